@@ -48,6 +48,15 @@ private:
   std::atomic<node*> next_ = nullptr;
 };
 
+/// Two that followed each other when a search passed. The writer may have put more between them
+/// since, also below the key that was sought: the link of `before` must not be read again.
+struct gap {
+  /// The last one below the key, or the head.
+  node* before;
+  /// The first one from the key on, or null.
+  node* after;
+};
+
 /// Of `bytes`, for a T, from the allocator of the table.
 template <class T>
 char* allocate(MemTableRep& table, std::size_t bytes) {
@@ -93,7 +102,7 @@ public:
   }
 
   bool Contains(const char* entry) const override {
-    auto* found = first_from(order_.decode_key(entry));
+    auto* found = gap_at(order_.decode_key(entry)).after;
     return found != nullptr && order_(found->entry(), order_.decode_key(entry)) == 0;
   }
 
@@ -118,9 +127,9 @@ private:
   }
 
   /// Goes down from the gap (from, beyond) of `level` and shows the gap of each lower level that
-  /// has the key, or begins with it. @returns where the lowest one begins.
+  /// has the key, or begins with it. @returns the lowest one.
   template <class Show>
-  node* descend(const Slice& key, node* from, node* beyond, std::size_t level,
+  gap descend(const Slice& key, node* from, node* beyond, std::size_t level,
                 const Show& show) const {
     while (level-- > 0) {
       auto* next = from->next(level);
@@ -134,16 +143,11 @@ private:
       beyond = next;
       show(level, from, beyond);
     }
-    return from;
+    return {from, beyond};
   }
 
-  /// The last one below the key, or the head.
-  node* last_below(const Slice& key) const {
+  gap gap_at(const Slice& key) const {
     return descend(key, head_, nullptr, height(), [](std::size_t, node*, node*) {});
-  }
-
-  node* first_from(const Slice& key) const {
-    return last_below(key)->next(0);
   }
 
   /// Or the head.
@@ -211,17 +215,16 @@ public:
   }
 
   void Prev() override {
-    move_back_to(list_.last_below(list_.order_.decode_key(key())));
+    move_back_to(list_.gap_at(list_.order_.decode_key(key())).before);
   }
 
   void Seek(const Slice& key, const char*) override {
-    at_ = list_.first_from(key);
+    at_ = list_.gap_at(key).after;
   }
 
   void SeekForPrev(const Slice& key, const char*) override {
-    auto* below = list_.last_below(key);
-    auto* next = below->next(0);
-    move_back_to(next != nullptr && list_.order_(next->entry(), key) == 0 ? next : below);
+    const auto [before, after] = list_.gap_at(key);
+    move_back_to(after != nullptr && list_.order_(after->entry(), key) == 0 ? after : before);
   }
 
   void SeekToFirst() override {

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <atomic>
+#include <functional>
 #include <gtest/gtest.h>
 #include <map>
 #include <random>
 #include <rocksdb/db.h>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace troupe::storage {
@@ -17,8 +19,10 @@ namespace {
 /// A database that keeps everything in one write buffer of ours.
 class database {
 public:
-  database() {
+  /// @param order outlives it.
+  explicit database(const rocksdb::Comparator& order = *rocksdb::BytewiseComparator()) {
     rocksdb::Options options;
+    options.comparator = &order;
     options.create_if_missing = true;
     options.allow_concurrent_memtable_write = false;
     options.memtable_factory = make_memtable_factory(1);
@@ -127,6 +131,40 @@ TEST(rocksdb_memtable, holds_what_was_written_in_any_order) {
     expect_same(db, model);
     ASSERT_TRUE(db->Flush({}).ok());
     expect_same(db, model);
+  }
+}
+
+/// Lets a writer in at an exact step of a search, as another thread might come.
+class interrupting_order final : public rocksdb::Comparator {
+public:
+  /// Once, in the middle of the next comparison.
+  mutable std::function<void()> interruption;
+
+  int Compare(const rocksdb::Slice& a, const rocksdb::Slice& b) const override {
+    if (interruption)
+      std::exchange(interruption, nullptr)();
+    return a.compare(b);
+  }
+
+  const char* Name() const override {
+    return "interrupting";
+  }
+
+  void FindShortestSeparator(std::string*, const rocksdb::Slice&) const override {}
+  void FindShortSuccessor(std::string*) const override {}
+};
+
+TEST(rocksdb_memtable, a_key_is_found_while_an_entry_is_put_right_before_it) {
+  // Another key, and a newer version of the same.
+  for (const auto* put : {"a", "b"}) {
+    interrupting_order order;
+    const database db{order};
+    ASSERT_TRUE(db->Put({}, "b", "before").ok());
+    order.interruption = [&] { EXPECT_TRUE(db->Put({}, put, "meanwhile").ok()); };
+    std::string value;
+    EXPECT_TRUE(db->Get({}, "b", &value).ok()) << put;
+    EXPECT_EQ(value, "before") << put;
+    EXPECT_FALSE(order.interruption);
   }
 }
 
