@@ -16,7 +16,7 @@ namespace {
 /// whoever ends the node.
 constexpr std::size_t entries_at_once = 1000;
 
-/// Of the log: a restart reads it into memory.
+/// Of the log, beside what came during the last flush: a restart reads it into memory.
 constexpr std::uint64_t most_unflushed_bytes = std::uint64_t{256} << 20;
 
 } // namespace
@@ -153,6 +153,8 @@ void applier_host::report() {
   auto now = progress();
   if (now.upto == reported.upto && now.flushed == reported.flushed)
     return;
+  if (now.flushed != reported.flushed)
+    unflushed_bytes = 0;
   reported = now;
   for (const auto& listener : listeners)
     caf::anon_send(listener, now);

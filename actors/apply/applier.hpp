@@ -140,7 +140,7 @@ struct applier_host {
   std::optional<entry_id> passed;
   /// Committed and not applied; consecutive.
   std::deque<entry> collected;
-  /// Of the log, applied since a flush was last asked for.
+  /// Of the log, applied since a flush was last asked for or done.
   std::uint64_t unflushed_bytes = 0;
 };
 

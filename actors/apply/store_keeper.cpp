@@ -44,12 +44,8 @@ store_keeper_host::store_keeper_host(mvcc::store& store, storage::engine& engine
       last_flush(this->time->now()) {}
 
 void store_keeper_host::flush_if_due() {
-  auto now = time->now();
-  auto unflushed = engine.sizes().unflushed;
-  bool due = unflushed > 0 && now - last_flush >= policy.interval;
-  if (!due && unflushed < policy.unflushed_bytes)
-    return;
-  flush();
+  if (time->now() - last_flush >= policy.interval && engine.sizes().unflushed > 0)
+    flush();
 }
 
 void store_keeper_host::flush() {

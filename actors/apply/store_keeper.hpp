@@ -34,10 +34,8 @@ struct run_defragment {};
 /// The keeper to itself: the next slice of counting.
 struct refine_counts {};
 
-/// When the store is made durable beside what the engine does by itself.
+/// When the store is made durable though its write buffers are not full: the engine sees to those.
 struct flush_policy {
-  /// A restart replays about this much of the log at most.
-  std::uint64_t unflushed_bytes = std::uint64_t{64} << 20;
   std::chrono::nanoseconds interval = std::chrono::seconds{60};
 };
 

@@ -1,3 +1,4 @@
+#include "actors/apply/applier.hpp"
 #include "actors/apply/store_keeper.hpp"
 #include "storage/memory_engine.hpp"
 #include "storage/storage_error.hpp"
@@ -92,6 +93,40 @@ TEST_F(store_keeper_test, counts_no_faster_where_ticks_come_meanwhile) {
     send(keeper, tick{});
   run();
   EXPECT_FALSE(store->keys());
+}
+
+/// While the engine flushes them they still count as unflushed: a flush more would make small
+/// files.
+TEST_F(store_keeper_test, leaves_full_write_buffers_to_the_engine) {
+  store->begin()->put("large", std::string(std::size_t{65} << 20, 'x'), {}, false);
+  store->commit({{1}, {2}});
+  send(keeper, tick{});
+  run();
+  EXPECT_NE(store->flushed(), store->applied());
+}
+
+TEST_F(store_keeper_test, is_asked_to_flush_after_much_log_since_the_last_flush) {
+  applier_host applier{apply_core{*store, {}, auto_compaction{{}, {}}}, keeper, nullptr};
+  // Refused, for there is no such lease: it leaves nothing in the store.
+  etcdserverpb::PutRequest put;
+  put.set_key("k");
+  put.set_value(std::string(std::size_t{1} << 20, 'x'));
+  put.set_lease(5);
+  const auto payload = encode_command(command_kind::put, put.SerializeAsString());
+  const auto apply_mib = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      applier.collected.push_back(
+        {.id = {{1}, store->applied().index + 1}, .kind = entry_kind::command, .payload = payload});
+      applier.apply();
+    }
+    run();
+  };
+  apply_mib(200);
+  store->flush();
+  apply_mib(200);
+  EXPECT_NE(store->flushed(), store->applied());
+  apply_mib(60);
+  EXPECT_EQ(store->flushed(), store->applied());
 }
 
 TEST_F(store_keeper_test, a_compaction_without_room_is_done_when_there_is_some) {
