@@ -48,6 +48,14 @@ private:
   std::atomic<node*> next_ = nullptr;
 };
 
+/// Links and key, as a rule: most of a search is waiting for them. @param wanted may be null.
+[[gnu::always_inline]] inline void prefetch(const node* wanted) {
+  constexpr std::uintptr_t cache_line_bytes = 64;
+  const auto at = reinterpret_cast<std::uintptr_t>(wanted);
+  __builtin_prefetch(wanted);
+  __builtin_prefetch(reinterpret_cast<const void*>(at + cache_line_bytes));
+}
+
 /// Two that followed each other when a search passed. The writer may have put more between them
 /// since, also below the key that was sought: the link of `before` must not be read again.
 struct gap {
@@ -130,11 +138,14 @@ private:
   /// has the key, or begins with it. @returns the lowest one.
   template <class Show>
   gap descend(const Slice& key, node* from, node* beyond, std::size_t level,
-                const Show& show) const {
+              const Show& show) const {
     while (level-- > 0) {
       auto* next = from->next(level);
       while (next != beyond) {
-        __builtin_prefetch(next->next(level));
+        // Either way that the comparison may send it.
+        if (level > 0)
+          prefetch(from->next(level - 1));
+        prefetch(next->next(level));
         if (!is_below(next, key))
           break;
         from = next;
@@ -212,6 +223,8 @@ public:
 
   void Next() override {
     at_ = at_->next(0);
+    if (at_ != nullptr)
+      prefetch(at_->next(0));
   }
 
   void Prev() override {
