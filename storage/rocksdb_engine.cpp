@@ -174,7 +174,7 @@ std::unique_ptr<write_batch> rocksdb_engine::make_batch() const {
 
 void rocksdb_engine::write(write_batch& changes) {
   const std::lock_guard writing{db_->gate->writing};
-  db_->pace->wrote(rocksdb_pace::clock::now());
+  db_->pace->wrote(static_cast<batch&>(changes).changes.Count(), rocksdb_pace::clock::now());
   write_to_all_families(changes);
 }
 

@@ -1,6 +1,7 @@
 #include "storage/rocksdb_options.hpp"
 
 #include "storage/rocksdb_memtable.hpp"
+#include "storage/rocksdb_pace.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -107,6 +108,9 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   // blocks of a megabyte a store of nothing would seem to take eight.
   family.arena_block_size = which == family::data ? std::size_t{256} << 10 : std::size_t{32} << 10;
   family.max_write_buffer_number = 4;
+  // Writes wait for compactions only when these have not rested for a while.
+  family.level0_slowdown_writes_trigger = rocksdb_pace::many_flushed_files + 8;
+  family.level0_stop_writes_trigger = rocksdb_pace::many_flushed_files + 24;
   family.level_compaction_dynamic_level_bytes = true;
   // The upper levels are rewritten soon: compressing them costs CPU per put and saves little.
   family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression,

@@ -3,6 +3,7 @@
 #include "storage/engine.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <ctime>
 #include <limits>
 #include <sys/resource.h>
@@ -14,6 +15,7 @@ namespace troupe::storage {
 namespace {
 
 using namespace std::chrono_literals;
+using fractional_seconds = std::chrono::duration<double>;
 
 constexpr auto shortest_stint = 500us;
 
@@ -24,12 +26,33 @@ constexpr auto shortest_rest = 200us;
 /// Some work writes nothing for long, and whoever closes the store waits for its end.
 constexpr auto longest_rest = 10ms;
 
-/// Nobody has to be let in where nobody has written for so long.
-constexpr auto writing_for = 10ms;
+/// Writes, or a flush, are over when nothing was heard of them for so long.
+constexpr auto over_after = 10ms;
 
-/// A compaction that takes so many flushed files comes late: four are enough for one, and from 20
-/// on RocksDB delays writes.
-constexpr std::ptrdiff_t many_flushed_files = 8;
+// Rest for each unit of work. A slower flush would not be done when the next one is due.
+constexpr double rest_of_flush = 1.5;
+constexpr double rest_of_compaction = 2;
+constexpr double rest_of_deferred_compaction = 16;
+
+// A burst: the recent rate of records is well above the usual one. What lasts becomes usual.
+constexpr auto recent_span = 100ms;
+constexpr auto usual_span = 20s;
+constexpr double burst_factor = 1.25;
+/// Per second; fewer take less than a tenth of a processor.
+constexpr double least_burst_rate = 20'000;
+
+/// The next value of an exponential moving average with the time constant `span`, per second.
+double averaged(double rate, fractional_seconds span, std::size_t records,
+                fractional_seconds passed) {
+  return rate * std::exp(-passed / span) + static_cast<double>(records) / span.count();
+}
+
+std::ptrdiff_t flushed_files_of(const rocksdb::CompactionJobInfo& info) {
+  if (info.cf_name != name(family::data) || info.base_input_level != 0)
+    return 0;
+  // RocksDB 7.8 counts these levels from the first that the compaction takes.
+  return std::ranges::count(info.input_file_infos, 0, &rocksdb::CompactionFileInfo::level);
+}
 
 rocksdb_pace::nanoseconds processor_time_of_thread() {
   timespec time{};
@@ -50,32 +73,60 @@ void step_back_once() {
 
 } // namespace
 
-rocksdb_pace::nanoseconds rocksdb_pace::rest_of(stint& current, nanoseconds worked,
-                                                clock::time_point now) const {
+void rocksdb_pace::wrote(std::size_t records, clock::time_point now) {
+  const auto passed = now - last_write_.exchange(now);
+  recent_rate_ = averaged(recent_rate_, recent_span, records, passed);
+  usual_rate_ = averaged(usual_rate_, usual_span, records, passed);
+  burst_ = recent_rate_ > std::max(burst_factor * usual_rate_, least_burst_rate);
+}
+
+double rocksdb_pace::rest_per_work(rocksdb::Env::IOPriority priority, clock::time_point now) const {
+  if (priority == rocksdb::Env::IO_USER || now >= last_write_.load() + over_after)
+    return 0;
+  if (priority == rocksdb::Env::IO_HIGH)
+    return rest_of_flush;
+  const bool deferred = !awaited_ && (burst_ || now < last_flush_work_.load() + over_after);
+  const auto slack = static_cast<double>(many_flushed_files - flushed_files_)
+                     / (many_flushed_files - few_flushed_files);
+  return std::clamp(slack, 0.0, 1.0)
+         * (deferred ? rest_of_deferred_compaction : rest_of_compaction);
+}
+
+rocksdb_pace::nanoseconds rocksdb_pace::rest_of(stint& current, rocksdb::Env::IOPriority priority,
+                                                nanoseconds worked, clock::time_point now) {
+  if (priority == rocksdb::Env::IO_HIGH)
+    last_flush_work_ = now;
   const auto work = worked - current.worked;
   if (work < shortest_stint)
     return 0ns;
   const auto waited = now - current.began - work;
-  const bool wanted = now < last_write_.load(std::memory_order_relaxed) + writing_for && !behind_;
+  const auto wanted = std::chrono::round<nanoseconds>(work * rest_per_work(priority, now));
   const auto rest =
-    wanted ? std::clamp<nanoseconds>(work - waited, shortest_rest, longest_rest) : 0ns;
+    wanted > 0ns ? std::clamp<nanoseconds>(wanted - waited, shortest_rest, longest_rest) : 0ns;
   current = {worked, now + rest};
   return rest;
 }
 
-void rocksdb_pace::Request(std::int64_t, rocksdb::Env::IOPriority, rocksdb::Statistics*) {
+void rocksdb_pace::Request(std::int64_t, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) {
   static thread_local stint current;
-  if (const auto rest = rest_of(current, processor_time_of_thread(), clock::now()); rest > 0ns)
-    std::this_thread::sleep_for(rest);
+  std::this_thread::sleep_for(rest_of(current, priority, processor_time_of_thread(), clock::now()));
+}
+
+void rocksdb_pace::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& info) {
+  if (info.cf_name == name(family::data))
+    ++flushed_files_;
 }
 
 void rocksdb_pace::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) {
   step_back_once();
-  if (info.cf_name != name(family::data) || info.base_input_level != 0)
-    return;
-  // RocksDB 7.8 counts these levels from the first that the compaction takes.
-  behind_ = std::ranges::count(info.input_file_infos, 0, &rocksdb::CompactionFileInfo::level)
-            >= many_flushed_files;
+  awaited_ = info.compaction_reason == rocksdb::CompactionReason::kManualCompaction;
+  if (const auto taken = flushed_files_of(info); taken > 0)
+    flushed_files_ = taken;
+}
+
+void rocksdb_pace::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) {
+  if (info.status.ok())
+    flushed_files_ -= flushed_files_of(info);
 }
 
 std::int64_t rocksdb_pace::GetSingleBurstBytes() const {

@@ -10,21 +10,30 @@
 namespace troupe::storage {
 
 /// Has flushes and compactions of RocksDB let others in between: while batches are written, each of
-/// its threads rests for as long as it has worked, every half of a millisecond. What it has waited
-/// for a processor anyway counts as rest, save a last bit.
+/// its threads rests after every half of a millisecond of work. What it has waited for a processor
+/// anyway counts as rest, save a last bit.
+///
+/// A flush cannot wait for long, a compaction can: it almost stands still beside a flush, and in a
+/// burst of writes, as when very many leases end. Its rests shrink as flushed files pile up, so
+/// that it makes up for that little by little, before writes have to wait for it.
 ///
 /// Linux lets a thread that has just woken wait for some milliseconds behind one that computes, and
 /// a put wakes several, one after the other. At half of the rate that two processors can take, the
 /// p99 of puts is a third of what it is without the rests.
 ///
-/// RocksDB asks a rate limiter before it writes to a file, and holds no lock then.
+/// These threads ask a rate limiter before they read or write a file, and do not hold the
+/// database's lock then.
 class rocksdb_pace final : public rocksdb::RateLimiter, public rocksdb::EventListener {
 public:
   using clock = std::chrono::steady_clock;
   using nanoseconds = std::chrono::nanoseconds;
 
   /// RocksDB asks about every so many bytes, if its buffers are so large.
-  static constexpr std::size_t piece_bytes = std::size_t{64} << 10;
+  static constexpr std::size_t piece_bytes = std::size_t{32} << 10;
+
+  /// Of `data`, not compacted yet: between these the rests of compactions shrink to nothing.
+  static constexpr int few_flushed_files = 12;
+  static constexpr int many_flushed_files = 28;
 
   /// What one thread has done since its last rest.
   struct stint {
@@ -33,19 +42,25 @@ public:
     clock::time_point began;
   };
 
-  /// A batch is written. Safe on any thread, as all that follows.
-  void wrote(clock::time_point now) {
-    last_write_.store(now, std::memory_order_relaxed);
-  }
+  /// Reads too: a compaction that drops what it reads writes nothing for long.
+  rocksdb_pace() : RateLimiter(Mode::kAllIo) {}
+
+  /// A batch of so many records is written. By one thread at a time; all that follows by any.
+  void wrote(std::size_t records, clock::time_point now);
 
   /// How long a thread should rest that has taken `worked` of processor time by now; zero: it goes
   /// on. Begins its next stint with the end of the rest.
-  nanoseconds rest_of(stint& current, nanoseconds worked, clock::time_point now) const;
+  /// @param priority IO_HIGH of a flush, IO_LOW of a compaction, IO_USER of either if writes were
+  /// held back when it opened the file.
+  nanoseconds rest_of(stint& current, rocksdb::Env::IOPriority priority, nanoseconds worked,
+                      clock::time_point now);
 
   void Request(std::int64_t bytes, rocksdb::Env::IOPriority priority,
                rocksdb::Statistics* statistics) override;
 
+  void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
+  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
 
   // There is no rate.
   void SetBytesPerSecond(std::int64_t) override {}
@@ -62,9 +77,19 @@ public:
   }
 
 private:
-  std::atomic<clock::time_point> last_write_ = clock::time_point::min();
-  /// The last compaction of what was flushed had much to do.
-  std::atomic<bool> behind_ = false;
+  double rest_per_work(rocksdb::Env::IOPriority priority, clock::time_point now) const;
+
+  // The writer's: records per second, averaged over a short and over a long time.
+  double recent_rate_ = 0;
+  double usual_rate_ = 0;
+
+  std::atomic<bool> burst_ = false;
+  /// Somebody waits for the compaction that began last: it is not deferred.
+  std::atomic<bool> awaited_ = false;
+  std::atomic<clock::time_point> last_write_;
+  std::atomic<clock::time_point> last_flush_work_;
+  /// Each compaction of them counts them anew: those of before a restart too.
+  std::atomic<std::ptrdiff_t> flushed_files_ = 0;
 };
 
 } // namespace troupe::storage

@@ -21,22 +21,37 @@ protected:
     worked_ += work;
     now_ += waiting + work;
     if (somebody_writes)
-      pace.wrote(now_);
-    const auto rest = pace.rest_of(current_, worked_, now_);
+      pace.wrote(1, now_);
+    const auto rest = pace.rest_of(current_, priority, worked_, now_);
     now_ += rest;
     return rest;
   }
 
-  void begin_compaction(family which, int level, int files) {
-    rocksdb::CompactionJobInfo info;
+  void write_for(nanoseconds span, std::size_t records_per_second) {
+    for (const auto end = now_ + span; now_ < end; now_ += 1ms)
+      pace.wrote(records_per_second / 1000, now_);
+    current_.began = now_;
+  }
+
+  void flush(family which, int times) {
+    rocksdb::FlushJobInfo info;
+    info.cf_name = name(which);
+    for (int i = 0; i < times; ++i)
+      pace.OnFlushCompleted(nullptr, info);
+  }
+
+  rocksdb::CompactionJobInfo begin_compaction(family which, int level, int files) {
+    rocksdb::CompactionJobInfo info{};
     info.cf_name = name(which);
     info.base_input_level = level;
     info.input_file_infos.assign(files, {0, 0, 0});
     info.input_file_infos.push_back({1, 0, 0});
     pace.OnCompactionBegin(nullptr, info);
+    return info;
   }
 
   rocksdb_pace pace;
+  rocksdb::Env::IOPriority priority = rocksdb::Env::IO_LOW;
   bool somebody_writes = true;
 
 private:
@@ -45,16 +60,16 @@ private:
   rocksdb_pace::clock::time_point now_{24h};
 };
 
-TEST_F(rocksdb_pace_test, a_thread_rests_as_long_as_it_has_worked) {
-  EXPECT_EQ(rest_after(600us), 600us);
+TEST_F(rocksdb_pace_test, a_compaction_rests_twice_as_long_as_it_has_worked) {
+  EXPECT_EQ(rest_after(600us), 1200us);
   EXPECT_EQ(rest_after(300us), 0us);
-  EXPECT_EQ(rest_after(300us), 600us);
+  EXPECT_EQ(rest_after(300us), 1200us);
 }
 
 TEST_F(rocksdb_pace_test, waiting_for_a_processor_counts_as_rest_but_not_as_all) {
-  EXPECT_EQ(rest_after(1ms, 400us), 600us);
+  EXPECT_EQ(rest_after(1ms, 400us), 1600us);
   EXPECT_EQ(rest_after(1ms, 5ms), 200us);
-  EXPECT_EQ(rest_after(1ms), 1ms);
+  EXPECT_EQ(rest_after(1ms), 2ms);
 }
 
 TEST_F(rocksdb_pace_test, no_rest_is_long) {
@@ -63,25 +78,74 @@ TEST_F(rocksdb_pace_test, no_rest_is_long) {
 
 TEST_F(rocksdb_pace_test, nobody_rests_while_nobody_writes) {
   somebody_writes = false;
-  EXPECT_EQ(rest_after(9ms), 9ms);
+  EXPECT_EQ(rest_after(4ms), 8ms);
   EXPECT_EQ(rest_after(9ms), 0ms);
   EXPECT_EQ(rest_after(1s), 0ms);
   somebody_writes = true;
-  EXPECT_EQ(rest_after(1ms), 1ms);
+  EXPECT_EQ(rest_after(1ms), 2ms);
 }
 
-TEST_F(rocksdb_pace_test, nobody_rests_while_compactions_are_behind) {
-  begin_compaction(family::data, 0, 7);
-  EXPECT_EQ(rest_after(1ms), 1ms);
-  begin_compaction(family::lease, 0, 8);
-  EXPECT_EQ(rest_after(1ms), 1ms);
-  begin_compaction(family::data, 5, 8);
-  EXPECT_EQ(rest_after(1ms), 1ms);
-  begin_compaction(family::data, 0, 8);
+TEST_F(rocksdb_pace_test, nobody_rests_for_whom_writes_wait) {
+  priority = rocksdb::Env::IO_USER;
   EXPECT_EQ(rest_after(1ms), 0ms);
-  begin_compaction(family::data, 5, 1);
-  EXPECT_EQ(rest_after(1ms), 0ms);
+}
+
+TEST_F(rocksdb_pace_test, a_compaction_gives_way_to_a_flush) {
+  priority = rocksdb::Env::IO_HIGH;
+  EXPECT_EQ(rest_after(1ms), 1500us);
+  priority = rocksdb::Env::IO_LOW;
+  EXPECT_EQ(rest_after(500us), 8ms);
+  EXPECT_EQ(rest_after(500us), 1ms);
+}
+
+TEST_F(rocksdb_pace_test, a_compaction_gives_way_to_a_burst_until_that_is_usual) {
+  write_for(60s, 100'000);
+  EXPECT_EQ(rest_after(500us), 1ms);
+  write_for(4s, 200'000);
+  EXPECT_EQ(rest_after(500us), 8ms);
+  write_for(30s, 200'000);
+  EXPECT_EQ(rest_after(500us), 1ms);
+}
+
+TEST_F(rocksdb_pace_test, a_compaction_that_was_asked_for_does_not_give_way_to_a_burst) {
+  write_for(1s, 200'000);
+  rocksdb::CompactionJobInfo manual{};
+  manual.compaction_reason = rocksdb::CompactionReason::kManualCompaction;
+  pace.OnCompactionBegin(nullptr, manual);
+  EXPECT_EQ(rest_after(500us), 1ms);
   begin_compaction(family::data, 0, 4);
+  EXPECT_EQ(rest_after(500us), 8ms);
+}
+
+TEST_F(rocksdb_pace_test, few_writes_are_no_burst) {
+  write_for(1s, 10'000);
+  EXPECT_EQ(rest_after(500us), 1ms);
+}
+
+TEST_F(rocksdb_pace_test, rests_shrink_as_flushed_files_pile_up) {
+  flush(family::lease, 28);
+  flush(family::data, 12);
+  EXPECT_EQ(rest_after(1ms), 2ms);
+  flush(family::data, 8);
+  EXPECT_EQ(rest_after(1ms), 1ms);
+  flush(family::data, 8);
+  EXPECT_EQ(rest_after(1ms), 0ms);
+  write_for(1s, 200'000);
+  EXPECT_EQ(rest_after(1ms), 0ms);
+}
+
+TEST_F(rocksdb_pace_test, flushed_files_count_until_they_are_compacted) {
+  begin_compaction(family::lease, 0, 28);
+  begin_compaction(family::data, 5, 28);
+  EXPECT_EQ(rest_after(1ms), 2ms);
+  auto failed = begin_compaction(family::data, 0, 28);
+  failed.status = rocksdb::Status::NoSpace();
+  pace.OnCompactionCompleted(nullptr, failed);
+  pace.OnCompactionCompleted(nullptr, begin_compaction(family::data, 5, 8));
+  EXPECT_EQ(rest_after(1ms), 0ms);
+  const auto again = begin_compaction(family::data, 0, 28);
+  flush(family::data, 20);
+  pace.OnCompactionCompleted(nullptr, again);
   EXPECT_EQ(rest_after(1ms), 1ms);
 }
 
