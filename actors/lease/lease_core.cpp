@@ -321,10 +321,6 @@ void lease_core::wants_note(lease_id id, lease& of, time_point now) {
 
 // -- what goes through the log
 
-nanoseconds lease_core::expiry_interval() const {
-  return others_write_ ? config_.shared_expiry_interval : config_.expiry_interval;
-}
-
 /// Few entries are under way at a time: what comes meanwhile shares the next.
 void lease_core::propose_due(time_point now, lease_output& out) {
   if (!leads_)
@@ -332,11 +328,16 @@ void lease_core::propose_due(time_point now, lease_output& out) {
   if (to_expire_.size() < config_.max_expiries) {
     run_timers(now);
     if (timer_due(now))
-      out.due = now + expiry_interval();
+      out.due = now + config_.expiry_interval;
   }
   while (!to_expire_.empty() && expiries_.size() < config_.max_expiry_entries) {
     if (now < next_expiry_) {
       out.due = next_expiry_;
+      break;
+    }
+    if (others_write_ && !expiries_.empty() && now < next_shared_expiry_) {
+      // The host's timer cannot be moved up when they are applied sooner.
+      out.due = std::min(next_shared_expiry_, now + config_.expiry_interval);
       break;
     }
     propose_expiries(now, out);
@@ -369,8 +370,9 @@ void lease_core::propose_expiries(time_point now, lease_output& out) {
   // What the timer is late by is made up for, by one entry.
   const auto share = static_cast<std::int64_t>(next.leases.size());
   const auto full = static_cast<std::int64_t>(config_.max_expiries);
-  const auto interval = expiry_interval();
+  const auto interval = config_.expiry_interval;
   next_expiry_ = std::max(next_expiry_, now - interval) + interval * share / full;
+  next_shared_expiry_ = now + config_.shared_expiry_interval * share / full;
   expiries_.push_back(std::move(next));
 }
 

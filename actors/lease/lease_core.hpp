@@ -22,12 +22,13 @@ struct lease_config {
   std::chrono::nanoseconds checkpoint_interval = std::chrono::minutes{5};
   /// Ends of leases in one entry of the log. Each is one write of the store and, with keys, one
   /// revision more; during all of an entry the applier does nothing else.
-  std::size_t max_expiries = 64;
+  std::size_t max_expiries = 80;
   /// A full entry of them leaves this long after the one before, so that where very many leases end
-  /// together the applier has time for others in between: about 37,000 leases/s,
-  std::chrono::nanoseconds expiry_interval = std::chrono::microseconds{1700};
-  /// or, while others write, 28,000.
-  std::chrono::nanoseconds shared_expiry_interval = std::chrono::microseconds{2300};
+  /// together the applier has time for others in between: about 33,000 leases/s.
+  std::chrono::nanoseconds expiry_interval = std::chrono::microseconds{2400};
+  /// While others write it also waits until those before it are applied, but at most this long
+  /// after the last: leases give way in the moments when the applier is behind, down to 6,700/s.
+  std::chrono::nanoseconds shared_expiry_interval = std::chrono::milliseconds{12};
   /// Entries of them under way at a time: what the log and the applier cannot take waits here.
   std::size_t max_expiry_entries = 8;
   std::size_t max_checkpoints = 1024;
@@ -170,7 +171,6 @@ private:
   lease* look(lease_id id);
   void apply(const lease_change& change, time_point now, lease_output& out);
   void on_applied(std::uint64_t counter, time_point now, lease_output& out);
-  std::chrono::nanoseconds expiry_interval() const;
   void check_leadership(time_point now, lease_output& out);
   void promote(time_point now);
   void demote();
@@ -210,6 +210,8 @@ private:
   std::vector<proposed> expiries_;
   /// No earlier than this leaves the next entry of them.
   time_point next_expiry_ = time_point::min();
+  /// No longer than until then it waits for those that are under way.
+  time_point next_shared_expiry_ = time_point::min();
   /// The applier had other entries between the last ones of them.
   bool others_write_ = false;
   proposed checkpoints_;

@@ -221,18 +221,29 @@ TEST_F(lease_core_test, entries_of_expiries_leave_at_the_pace_they_are_given) {
   EXPECT_THAT(expired_in(propose().to_propose.at(0)), ElementsAre(7, 8, 9));
 }
 
-TEST_F(lease_core_test, entries_of_expiries_leave_more_slowly_while_others_write) {
-  for (std::int64_t id = 1; id <= 12; ++id)
+TEST_F(lease_core_test, while_others_write_an_entry_of_expiries_waits_for_those_before_it) {
+  for (std::int64_t id = 1; id <= 9; ++id)
     grant(id, 10);
   auto first = pass(10s);
   now += quick.expiry_interval;
-  auto shared = apply_expiry(first.to_propose.at(0), true);
-  EXPECT_THAT(expired_in(shared.to_propose.at(0)), ElementsAre(7, 8, 9));
+  auto waiting = apply_expiry(first.to_propose.at(0), true);
+  EXPECT_THAT(waiting.to_propose, IsEmpty());
+  EXPECT_EQ(waiting.due, now + quick.expiry_interval);
   auto next = apply_expiry(first.to_propose.at(1), true);
-  EXPECT_THAT(next.to_propose, IsEmpty());
-  EXPECT_EQ(next.due, now + quick.shared_expiry_interval);
-  now = *next.due;
-  EXPECT_THAT(expired_in(propose().to_propose.at(0)), ElementsAre(10, 11, 12));
+  EXPECT_THAT(expired_in(next.to_propose.at(0)), ElementsAre(7, 8, 9));
+}
+
+TEST_F(lease_core_test, an_entry_of_expiries_does_not_wait_for_a_slow_disk) {
+  for (std::int64_t id = 1; id <= 9; ++id)
+    grant(id, 10);
+  auto first = pass(10s);
+  const auto latest = now + quick.shared_expiry_interval;
+  now = latest - 1ns;
+  auto waiting = apply_expiry(first.to_propose.at(0), true);
+  EXPECT_THAT(waiting.to_propose, IsEmpty());
+  EXPECT_EQ(waiting.due, latest);
+  now = latest;
+  EXPECT_THAT(expired_in(propose().to_propose.at(0)), ElementsAre(7, 8, 9));
 }
 
 TEST_F(lease_core_test, leases_that_end_together_leave_in_the_order_of_the_store) {
