@@ -91,16 +91,12 @@ private:
 /// Sees leases go by the keys attached to them.
 class key_watch {
 public:
-  key_watch(event_loop& loop, const settings& chosen, const std::vector<granted_lease>& leases)
-      : space_{chosen.prefix, leased_key_bytes, 0}, swarm_{
-                                                      connect_all(loop, chosen, 1, large_window),
-                                                      {.watchers = 1, .streams = 1},
-                                                      [this](std::uint32_t) {
-                                                        return space_.prefix();
-                                                      },
-                                                      end_of_prefix(chosen.prefix)} {
-    for (std::size_t i = 0; i < leases.size(); ++i)
-      numbers_.emplace(space_.key(i), i);
+  key_watch(event_loop& loop, const settings& chosen, std::size_t leases)
+      : space_{chosen.prefix, leased_key_bytes, 0}, leases_{leases},
+        swarm_{connect_all(loop, chosen, 1, large_window),
+               {.watchers = 1, .streams = 1},
+               [this](std::uint32_t) { return space_.prefix(); },
+               end_of_prefix(chosen.prefix)} {
     swarm_.create();
     loop.finish([&] { return swarm_.created() == 1; }, "the watcher of the attached keys");
   }
@@ -109,9 +105,8 @@ public:
     swarm_.listen([this, &who](std::uint32_t, const watch_event& event, instant at) {
       if (!event.deleted)
         return;
-      const auto found = numbers_.find(std::string{event.key});
-      if (found != numbers_.end())
-        who.gone(found->second, at);
+      if (const auto number = space_.number_of(event.key); number && *number < leases_)
+        who.gone(*number, at);
     });
   }
 
@@ -121,7 +116,7 @@ public:
 
 private:
   key_space space_;
-  std::unordered_map<std::string, std::size_t> numbers_;
+  std::size_t leases_;
   watch_swarm swarm_;
 };
 
@@ -182,7 +177,7 @@ public:
   void watch_end(outcome& to) {
     obituary who{leases_};
     if (chosen_.attach) {
-      key_watch watch{loop_, chosen_, leases_};
+      key_watch watch{loop_, chosen_, leases_.size()};
       watch.report_to(who);
       attach_source source{{chosen_.prefix, leased_key_bytes, 0}, leases_};
       run_load(source, "put with lease", to);

@@ -1,6 +1,7 @@
 #include "apps/troupe-bench/key_space.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <cstring>
 #include <limits>
 
@@ -43,6 +44,15 @@ std::string key_space::key(std::uint64_t number) const {
     left -= digits;
   }
   return result;
+}
+
+std::optional<std::uint64_t> key_space::number_of(std::string_view key) const {
+  if (key.size() != prefix_.size() + bytes_)
+    return std::nullopt;
+  const auto digits = key.substr(prefix_.size() + word_digits, word_digits);
+  std::uint64_t number = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
+  return key == this->key(number) ? std::optional{number} : std::nullopt;
 }
 
 std::string key_space::value(std::uint64_t number, std::uint64_t size) const {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,6 +23,9 @@ public:
   }
 
   std::string key(std::uint64_t number) const;
+
+  /// The reverse of `key`; none for a key that is not of this space. @pre `bytes` is at least 32.
+  std::optional<std::uint64_t> number_of(std::string_view key) const;
 
   /// `size` bytes that do not compress.
   std::string value(std::uint64_t number, std::uint64_t size) const;

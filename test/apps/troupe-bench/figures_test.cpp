@@ -168,6 +168,15 @@ TEST(KeySpace, AnotherSeedGivesOtherKeysAndValues) {
   EXPECT_EQ(one.value(5, 13).size(), 13u);
 }
 
+TEST(KeySpace, KnowsTheNumbersOfItsOwnKeysAlone) {
+  const key_space space{"p/", 32, 1};
+  for (const std::uint64_t number : {0ul, 99'999ul, ~0ul})
+    EXPECT_EQ(space.number_of(space.key(number)), number);
+  EXPECT_FALSE(space.number_of(key_space{"p/", 32, 2}.key(5)));
+  EXPECT_FALSE(space.number_of("p/" + std::string(32, 'x')));
+  EXPECT_FALSE(space.number_of("p/"));
+}
+
 TEST(KeySpace, EndOfPrefix) {
   EXPECT_EQ(end_of_prefix("a/"), "a0");
   EXPECT_EQ(end_of_prefix("a\xff"), "b");
