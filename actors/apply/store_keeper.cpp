@@ -41,15 +41,18 @@ void begin_counting(keeper_pointer self) {
 store_keeper_host::store_keeper_host(mvcc::store& store, storage::engine& engine,
                                      std::shared_ptr<const clock> time, flush_policy policy)
     : store(store), engine(engine), time(std::move(time)), policy(policy),
-      last_flush(this->time->now()) {}
+      last_flush(this->time->now()), flushed(store.flushed()) {}
 
 void store_keeper_host::flush_if_due() {
+  if (const auto upto = store.flushed(); upto != std::exchange(flushed, upto))
+    last_flush = time->now();
   if (time->now() - last_flush >= policy.interval && engine.sizes().unflushed > 0)
     flush();
 }
 
 void store_keeper_host::flush() {
   store.flush();
+  flushed = store.flushed();
   last_flush = time->now();
 }
 

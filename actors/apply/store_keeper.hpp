@@ -72,7 +72,9 @@ struct store_keeper_host {
   storage::engine& engine;
   std::shared_ptr<const clock> time;
   flush_policy policy;
+  /// Its own or the engine's, and how far that went.
   time_point last_flush;
+  entry_id flushed;
   /// A slice of counting is on its way.
   bool counting = false;
   service::answer_router edges;

@@ -105,6 +105,21 @@ TEST_F(store_keeper_test, leaves_full_write_buffers_to_the_engine) {
   EXPECT_NE(store->flushed(), store->applied());
 }
 
+TEST_F(store_keeper_test, counts_its_interval_from_a_flush_of_the_engine_too) {
+  const auto time = std::make_shared<busy_clock>();
+  store_keeper_host host{*store, engine, time, {.interval = 1s}};
+  const auto flushed_after = [&](int milliseconds) {
+    time->looked += milliseconds;
+    host.flush_if_due();
+    return store->flushed().index.value;
+  };
+  memory.flush_silently();
+  store->commit({{1}, {2}});
+  EXPECT_EQ(flushed_after(600), 1u);
+  EXPECT_EQ(flushed_after(600), 1u);
+  EXPECT_EQ(flushed_after(600), 2u);
+}
+
 TEST_F(store_keeper_test, is_asked_to_flush_after_much_log_since_the_last_flush) {
   applier_host applier{apply_core{*store, {}, auto_compaction{{}, {}}}, keeper, nullptr};
   // Refused, for there is no such lease: it leaves nothing in the store.
