@@ -17,20 +17,22 @@ void fill_with_zeros(file& to, std::uint64_t bytes) {
   block_buffer buffer;
   const auto zeros = buffer.obtain(std::min(bytes, zeros_at_once));
   std::ranges::fill(zeros, std::byte{});
-  for (std::uint64_t at = 0; at < bytes; at += zeros.size())
+  for (auto at = to.size(); at < bytes; at += zeros.size())
     to.write_durable(at, zeros.first(std::min<std::uint64_t>(zeros.size(), bytes - at)));
 }
 
 } // namespace
 
 void log_chore::run() {
+  const bool begun = made != nullptr;
   if (to.empty())
     files->remove(from);
   else if (!from.empty())
     files->rename(from, to);
   if (is_next) {
     try {
-      made = files->open(to, from.empty() ? open_mode::create : open_mode::existing);
+      if (!begun)
+        made = files->open(to, from.empty() ? open_mode::create : open_mode::existing);
       fill_with_zeros(*made, from.empty() ? bytes : 0);
     } catch (const storage_error& failure) {
       if (failure.code() != errc::disk_full)
@@ -39,7 +41,8 @@ void log_chore::run() {
         files->remove(to);
     }
   }
-  files->sync_directory(directory);
+  if (!begun || !made)
+    files->sync_directory(directory);
 }
 
 } // namespace troupe::storage

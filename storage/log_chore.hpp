@@ -20,14 +20,15 @@ struct log_chore {
   /// Outlives this.
   file_system* files = nullptr;
   std::string directory;
-  /// Becomes `to`; is removed if that is empty; is made anew, of zeros, if this is.
+  /// Becomes `to`; is removed if that is empty. If this is, `to` is made anew, of zeros.
   std::string from;
   std::string to;
-  /// Length of a file that is made.
+  /// Length that a file of zeros is to have afterwards.
   std::uint64_t bytes = 0;
-  /// The file `to`, if it is to be written next; still null after `run` where the disk has no room
-  /// for it.
+  /// The file `to` is to be written next.
   bool is_next = false;
+  /// That file: before `run` if an earlier chore has begun it; afterwards unless the disk has no
+  /// room for it.
   std::unique_ptr<file> made;
 };
 

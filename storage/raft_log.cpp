@@ -267,20 +267,33 @@ void raft_log::recycle_oldest() {
   }
 }
 
+/// The next file is begun when the present one is half full, and keeps step with that. All at once
+/// it would take the disk, or a processor, from the writes for a tenth of a second.
+std::uint64_t raft_log::next_file_bytes_due() const {
+  constexpr std::uint64_t zeros_per_written_byte = 3;
+  const auto written = segments_.back().end();
+  const auto half = options_.segment_bytes / 2;
+  if (!leaves_chores_ || lacks_room_ || written < half)
+    return 0;
+  const auto piece = std::max<std::uint64_t>(options_.fill_bytes, block_bytes);
+  const auto pieces = 1 + (written - half) * zeros_per_written_byte / piece;
+  return std::min(pieces * piece, options_.segment_bytes);
+}
+
 /// Files are released one at a time, oldest first and synced: a gap between them always means
 /// damage.
 std::optional<log_chore> raft_log::next_chore() {
   if (chore_is_out_)
     return std::nullopt;
   log_chore chore{.files = &files_, .directory = directory_};
-  const auto& current = segments_.back();
-  const bool needs_next =
-    leaves_chores_ && !next_file_ && !lacks_room_ && current.end() >= options_.segment_bytes / 2;
+  const auto due = next_file_bytes_due();
+  const bool needs_next = due > (next_file_ ? next_file_bytes_ : 0);
   if (needs_next && (!spare_paths_.empty() || released_.empty())) {
-    chore.to = path_of(current.number() + 1);
-    chore.bytes = options_.segment_bytes;
+    chore.to = path_of(segments_.back().number() + 1);
+    chore.bytes = due;
     chore.is_next = true;
-    if (!spare_paths_.empty()) {
+    chore.made = std::move(next_file_);
+    if (!chore.made && !spare_paths_.empty()) {
       chore.from = std::move(spare_paths_.back());
       spare_paths_.pop_back();
     }
@@ -303,6 +316,7 @@ void raft_log::take_back(log_chore done) {
   makes_next_file_ = false;
   if (done.is_next) {
     next_file_ = std::move(done.made);
+    next_file_bytes_ = done.from.empty() ? done.bytes : options_.segment_bytes;
     lacks_room_ = !next_file_;
   } else if (!done.to.empty()) {
     spare_paths_.push_back(std::move(done.to));

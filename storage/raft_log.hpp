@@ -131,7 +131,7 @@ public:
   }
 
   /// What can be done now, one at a time; look again after a write, a release and `take_back`.
-  /// Until the file that is written next is ready the present one may grow beyond a segment's size.
+  /// While a chore has the file that is written next the present one may outgrow a segment's size.
   std::optional<log_chore> next_chore();
 
   /// The chore has been run.
@@ -155,6 +155,7 @@ private:
   std::string path_of(segment_number number) const;
   /// Whether `more` bytes belong into the next segment.
   bool is_full(std::uint64_t more) const;
+  std::uint64_t next_file_bytes_due() const;
   void start_segment();
   std::unique_ptr<file> take_file(const std::string& path);
   void begin_new_log();
@@ -181,6 +182,8 @@ private:
   std::deque<released_file> released_;
   /// That of the next segment, ready to be written; or null.
   std::unique_ptr<file> next_file_;
+  /// How far chores have filled it; a spare counts as whole.
+  std::uint64_t next_file_bytes_ = 0;
   bool leaves_chores_ = false;
   bool chore_is_out_ = false;
   bool makes_next_file_ = false;

@@ -1,5 +1,5 @@
 # The file system and the Raft log.
-troupe_test(raft_log_test SOURCES raft_log_test.cpp LINKS storage_log sim_disk)
+troupe_test(raft_log_test SOURCES log_chore_test.cpp raft_log_test.cpp LINKS storage_log sim_disk)
 troupe_test(raft_log_damage_test SOURCES raft_log_damage_test.cpp LINKS storage_log sim_disk
   TIMEOUT 300)
 troupe_test(raft_log_crash_test SOURCES raft_log_crash_test.cpp LINKS storage_log sim_disk)

@@ -63,29 +63,6 @@ TEST_F(RaftLog, OneAppendIsOneSync) {
   EXPECT_EQ(reopen(log).entries, concat(first, second));
 }
 
-TEST_F(RaftLog, GoesOnWhereTheDiskHasNoRoomForAFileAheadOfTime) {
-  options.segment_bytes = 64 * block_bytes;
-  auto log = open().log;
-  log->leave_chores();
-  std::uint64_t last = 0;
-  const auto append = [&] { log->append(make_state(1), make_entries(++last, 1)); };
-  std::optional<log_chore> chore;
-  while (!chore) {
-    append();
-    chore = log->next_chore();
-  }
-  disk.fail_after(1, sim::disk_fault::disk_full);
-  chore->run();
-  EXPECT_TRUE(disk.failed_call());
-  EXPECT_FALSE(chore->made);
-  log->take_back(std::move(*chore));
-  EXPECT_FALSE(log->next_chore()) << "it asked again at once";
-  for (int i = 0; i < 200; ++i)
-    append();
-  EXPECT_TRUE(log->next_chore()) << "it never asked again";
-  EXPECT_EQ(reopen(log).entries, make_entries(1, last));
-}
-
 TEST_F(RaftLog, GoesOnWhereTheDiskHasNoRoomForZerosAhead) {
   options.fill_bytes = 8 * block_bytes;
   auto log = open().log;
