@@ -66,7 +66,7 @@ struct rocksdb_database {
   std::uint64_t per_revision = 2;
   std::atomic<bool> cancel_compactions = false;
   std::shared_ptr<rocksdb_flush_gate> gate = std::make_shared<rocksdb_flush_gate>();
-  std::shared_ptr<rocksdb_pace> pace = std::make_shared<rocksdb_pace>();
+  std::shared_ptr<rocksdb_pace> pace;
 
   rocksdb::ColumnFamilyHandle* handle(family where) const {
     return families[index(where)];

@@ -144,6 +144,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   const auto descriptors = family_descriptors(options, db_->cache);
   auto database = database_options(options, db_->cache);
+  db_->pace = std::make_shared<rocksdb_pace>(database.write_buffer_manager, burst_bytes(options));
   database.listeners.push_back(db_->gate);
   database.listeners.push_back(db_->pace);
   database.rate_limiter = db_->pace;
@@ -207,6 +208,7 @@ std::unique_ptr<read_view> rocksdb_engine::snapshot() const {
 }
 
 void rocksdb_engine::flush() {
+  const rocksdb_pace::waiter waiter{*db_->pace};
   const std::lock_guard flushing{db_->gate->flushing};
   // All families in one call: alone, one would leave the others behind (atomic_flush or not).
   check(db_->db->Flush({}, db_->families), "flush");
@@ -275,6 +277,7 @@ bool rocksdb_engine::rewrite(family where, const rocksdb::Slice* end) {
 }
 
 void rocksdb_engine::compact(bool data_too) {
+  const rocksdb_pace::waiter waiter{*db_->pace};
   const auto run = [&](family where, const rocksdb::Slice* end) {
     if (!rewrite(where, end))
       rewrite(where, end);

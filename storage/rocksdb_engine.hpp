@@ -21,8 +21,8 @@ class rocksdb_view;
 struct rocksdb_options {
   /// For block cache and write buffers together; index and filter blocks are in the cache.
   std::size_t memory_bytes = std::size_t{256} << 20;
-  /// Write buffers of all families beyond which the engine flushes by itself; at most half of
-  /// `memory_bytes` is used.
+  /// Write buffers of all families beyond which the engine flushes by itself; counts as half of
+  /// `memory_bytes` at most. Those that wait for their flush come on top.
   std::size_t write_buffer_bytes = std::size_t{64} << 20;
   /// Threads for flushes and compactions.
   int background_jobs = 2;

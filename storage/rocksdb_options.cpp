@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <mutex>
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
@@ -107,18 +108,25 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   // Sizes count the blocks of write buffers whole, and every batch touches every family: with
   // blocks of a megabyte a store of nothing would seem to take eight.
   family.arena_block_size = which == family::data ? std::size_t{256} << 10 : std::size_t{32} << 10;
-  family.max_write_buffer_number = 4;
-  // Writes wait for compactions only when these have not rested for a while.
-  family.level0_slowdown_writes_trigger = rocksdb_pace::many_flushed_files + 8;
-  family.level0_stop_writes_trigger = rocksdb_pace::many_flushed_files + 24;
+  // Those behind a flush are sealed when half full. Writes are delayed only beyond the room for a
+  // burst, and stopped before the buffers outgrow `memory_bytes`.
+  family.max_write_buffer_number =
+    2 + static_cast<int>(2 * burst_bytes(options) / write_buffer_bytes(options));
+  // Writes wait for compactions only when these have not rested for a while. The other families'
+  // files pile up behind a long one of `data`, and each of them would slow writes down once more.
+  family.level0_slowdown_writes_trigger =
+    rocksdb_pace::many_flushed_files + (which == family::data ? 8 : 24);
+  family.level0_stop_writes_trigger = family.level0_slowdown_writes_trigger + 16;
   family.level_compaction_dynamic_level_bytes = true;
   // The upper levels are rewritten soon: compressing them costs CPU per put and saves little.
   family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression,
                                   rocksdb::kLZ4Compression};
-  // Keys of events only rise: their files never overlap and move down as they are, but only between
-  // levels that compress alike.
-  if (which == family::events)
+  // Keys of events only rise: their files move down as they are, but only between levels that
+  // compress alike. The newest is rewritten with what is flushed, for all of these hold the marker.
+  if (which == family::events) {
     family.compression_per_level = {rocksdb::kLZ4Compression};
+    family.target_file_size_base = std::uint64_t{8} << 20;
+  }
   family.periodic_compaction_seconds = 0;
   family.ttl = 0;
   if (which == family::data) {
@@ -152,6 +160,10 @@ bool is_unreadable(const rocksdb::Status& status) {
 
 } // namespace
 
+std::size_t burst_bytes(const rocksdb_options& options) {
+  return std::min(write_buffer_bytes(options) * 5 / 2, options.memory_bytes / 8 * 5);
+}
+
 rocksdb::DBOptions database_options(const rocksdb_options& options,
                                     const std::shared_ptr<rocksdb::Cache>& cache) {
   rocksdb::DBOptions db;
@@ -167,6 +179,13 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
   // Little by little, not in bursts that the synced writes of the raft log would have to wait for.
   db.bytes_per_sync = 1 << 20;
   db.strict_bytes_per_sync = true;
+  // Else two system calls for each block, one of them for the pace.
+  db.compaction_readahead_size = 4 * rocksdb_pace::piece_bytes;
+  // A file system in memory clears all of a file then, and cannot rest meanwhile.
+  db.allow_fallocate = false;
+  // Where delays begin; RocksDB lowers it while compactions stay behind. Its own 16 MiB/s are so
+  // little that the first delay lets a steady load queue up for seconds.
+  db.delayed_write_rate = 64 << 20;
   // One thread writes: no need for the concurrent skip list.
   db.allow_concurrent_memtable_write = false;
   db.enable_write_thread_adaptive_yield = false;

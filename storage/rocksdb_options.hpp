@@ -2,6 +2,7 @@
 
 #include "storage/rocksdb_engine.hpp"
 
+#include <cstddef>
 #include <filesystem>
 #include <memory>
 #include <rocksdb/db.h>
@@ -9,6 +10,9 @@
 #include <vector>
 
 namespace troupe::storage {
+
+/// What the write buffers may hold before a flush stops giving way to a burst of writes.
+std::size_t burst_bytes(const rocksdb_options& options);
 
 /// Settings of the whole database; `cache` and the write buffers share the memory of `options`.
 rocksdb::DBOptions database_options(const rocksdb_options& options,

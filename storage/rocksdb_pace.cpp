@@ -24,7 +24,7 @@ constexpr auto shortest_stint = 500us;
 constexpr auto shortest_rest = 200us;
 
 /// Some work writes nothing for long, and whoever closes the store waits for its end.
-constexpr auto longest_rest = 10ms;
+constexpr auto longest_rest = 50ms;
 
 /// Writes, or a flush, are over when nothing was heard of them for so long.
 constexpr auto over_after = 10ms;
@@ -32,11 +32,12 @@ constexpr auto over_after = 10ms;
 // Rest for each unit of work. A slower flush would not be done when the next one is due.
 constexpr double rest_of_flush = 1.5;
 constexpr double rest_of_compaction = 2;
-constexpr double rest_of_deferred_compaction = 16;
+constexpr double rest_beside_flush = 16;
+constexpr double rest_in_burst = 100;
 
 // A burst: the recent rate of records is well above the usual one. What lasts becomes usual.
 constexpr auto recent_span = 100ms;
-constexpr auto usual_span = 20s;
+constexpr auto usual_span = 5s;
 constexpr double burst_factor = 1.25;
 /// Per second; fewer take less than a tenth of a processor.
 constexpr double least_burst_rate = 20'000;
@@ -73,6 +74,11 @@ void step_back_once() {
 
 } // namespace
 
+// Reads too: a compaction that drops what it reads writes nothing for long.
+rocksdb_pace::rocksdb_pace(std::shared_ptr<const rocksdb::WriteBufferManager> buffers,
+                           std::size_t burst_bytes)
+    : RateLimiter(Mode::kAllIo), buffers_(std::move(buffers)), burst_bytes_(burst_bytes) {}
+
 void rocksdb_pace::wrote(std::size_t records, clock::time_point now) {
   const auto passed = now - last_write_.exchange(now);
   recent_rate_ = averaged(recent_rate_, recent_span, records, passed);
@@ -83,13 +89,18 @@ void rocksdb_pace::wrote(std::size_t records, clock::time_point now) {
 double rocksdb_pace::rest_per_work(rocksdb::Env::IOPriority priority, clock::time_point now) const {
   if (priority == rocksdb::Env::IO_USER || now >= last_write_.load() + over_after)
     return 0;
+  const bool can_wait = waiters_ == 0;
   if (priority == rocksdb::Env::IO_HIGH)
-    return rest_of_flush;
-  const bool deferred = !awaited_ && (burst_ || now < last_flush_work_.load() + over_after);
+    return can_wait && burst_ && buffers_->memory_usage() < burst_bytes_ ? rest_in_burst
+                                                                         : rest_of_flush;
+  auto rest = rest_of_compaction;
+  if (can_wait && burst_)
+    rest = rest_in_burst;
+  else if (can_wait && now < last_flush_work_.load() + over_after)
+    rest = rest_beside_flush;
   const auto slack = static_cast<double>(many_flushed_files - flushed_files_)
                      / (many_flushed_files - few_flushed_files);
-  return std::clamp(slack, 0.0, 1.0)
-         * (deferred ? rest_of_deferred_compaction : rest_of_compaction);
+  return std::clamp(slack, 0.0, 1.0) * rest;
 }
 
 rocksdb_pace::nanoseconds rocksdb_pace::rest_of(stint& current, rocksdb::Env::IOPriority priority,
@@ -119,7 +130,6 @@ void rocksdb_pace::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& i
 
 void rocksdb_pace::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) {
   step_back_once();
-  awaited_ = info.compaction_reason == rocksdb::CompactionReason::kManualCompaction;
   if (const auto taken = flushed_files_of(info); taken > 0)
     flushed_files_ = taken;
 }

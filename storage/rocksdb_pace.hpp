@@ -4,8 +4,10 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <rocksdb/listener.h>
 #include <rocksdb/rate_limiter.h>
+#include <rocksdb/write_buffer_manager.h>
 
 namespace troupe::storage {
 
@@ -13,9 +15,10 @@ namespace troupe::storage {
 /// its threads rests after every half of a millisecond of work. What it has waited for a processor
 /// anyway counts as rest, save a last bit.
 ///
-/// A flush cannot wait for long, a compaction can: it almost stands still beside a flush, and in a
-/// burst of writes, as when very many leases end. Its rests shrink as flushed files pile up, so
-/// that it makes up for that little by little, before writes have to wait for it.
+/// In a burst of writes, as when very many leases end, both almost stand still: a flush as long as
+/// the write buffers have room for the burst. A compaction also gives way to a flush. Its rests
+/// shrink as flushed files pile up, so that it makes up for that little by little, before writes
+/// have to wait for it.
 ///
 /// Linux lets a thread that has just woken wait for some milliseconds behind one that computes, and
 /// a put wakes several, one after the other. At half of the rate that two processors can take, the
@@ -42,8 +45,27 @@ public:
     clock::time_point began;
   };
 
-  /// Reads too: a compaction that drops what it reads writes nothing for long.
-  rocksdb_pace() : RateLimiter(Mode::kAllIo) {}
+  /// Somebody waits for a flush or a compaction, and so for those before it: while this exists none
+  /// of them gives way.
+  class waiter {
+  public:
+    explicit waiter(rocksdb_pace& pace) : pace_(pace) {
+      ++pace_.waiters_;
+    }
+
+    ~waiter() {
+      --pace_.waiters_;
+    }
+
+    waiter(const waiter&) = delete;
+    waiter& operator=(const waiter&) = delete;
+
+  private:
+    rocksdb_pace& pace_;
+  };
+
+  /// @param burst_bytes flushes give way to a burst while `buffers` hold less.
+  rocksdb_pace(std::shared_ptr<const rocksdb::WriteBufferManager> buffers, std::size_t burst_bytes);
 
   /// A batch of so many records is written. By one thread at a time; all that follows by any.
   void wrote(std::size_t records, clock::time_point now);
@@ -71,7 +93,6 @@ public:
   std::int64_t GetTotalRequests(rocksdb::Env::IOPriority) const override {
     return 0;
   }
-  /// 0: writes that RocksDB delays keep its default rate.
   std::int64_t GetBytesPerSecond() const override {
     return 0;
   }
@@ -79,13 +100,15 @@ public:
 private:
   double rest_per_work(rocksdb::Env::IOPriority priority, clock::time_point now) const;
 
+  const std::shared_ptr<const rocksdb::WriteBufferManager> buffers_;
+  const std::size_t burst_bytes_;
+
   // The writer's: records per second, averaged over a short and over a long time.
   double recent_rate_ = 0;
   double usual_rate_ = 0;
 
   std::atomic<bool> burst_ = false;
-  /// Somebody waits for the compaction that began last: it is not deferred.
-  std::atomic<bool> awaited_ = false;
+  std::atomic<int> waiters_ = 0;
   std::atomic<clock::time_point> last_write_;
   std::atomic<clock::time_point> last_flush_work_;
   /// Each compaction of them counts them anew: those of before a restart too.

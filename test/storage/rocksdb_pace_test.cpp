@@ -50,7 +50,10 @@ protected:
     return info;
   }
 
-  rocksdb_pace pace;
+  static constexpr std::size_t burst_bytes = 1000;
+  std::shared_ptr<rocksdb::WriteBufferManager> buffers =
+    std::make_shared<rocksdb::WriteBufferManager>(400);
+  rocksdb_pace pace{buffers, burst_bytes};
   rocksdb::Env::IOPriority priority = rocksdb::Env::IO_LOW;
   bool somebody_writes = true;
 
@@ -72,8 +75,12 @@ TEST_F(rocksdb_pace_test, waiting_for_a_processor_counts_as_rest_but_not_as_all)
   EXPECT_EQ(rest_after(1ms), 2ms);
 }
 
+TEST_F(rocksdb_pace_test, is_asked_before_reads_too) {
+  EXPECT_TRUE(pace.IsRateLimited(rocksdb::RateLimiter::OpType::kRead));
+}
+
 TEST_F(rocksdb_pace_test, no_rest_is_long) {
-  EXPECT_EQ(rest_after(1s), 10ms);
+  EXPECT_EQ(rest_after(1s), 50ms);
 }
 
 TEST_F(rocksdb_pace_test, nobody_rests_while_nobody_writes) {
@@ -102,19 +109,30 @@ TEST_F(rocksdb_pace_test, a_compaction_gives_way_to_a_burst_until_that_is_usual)
   write_for(60s, 100'000);
   EXPECT_EQ(rest_after(500us), 1ms);
   write_for(4s, 200'000);
-  EXPECT_EQ(rest_after(500us), 8ms);
-  write_for(30s, 200'000);
+  EXPECT_EQ(rest_after(500us), 50ms);
+  write_for(1s, 200'000);
   EXPECT_EQ(rest_after(500us), 1ms);
 }
 
-TEST_F(rocksdb_pace_test, a_compaction_that_was_asked_for_does_not_give_way_to_a_burst) {
+TEST_F(rocksdb_pace_test, a_flush_gives_way_to_a_burst_while_the_write_buffers_have_room) {
+  priority = rocksdb::Env::IO_HIGH;
+  buffers->ReserveMem(burst_bytes - 1);
   write_for(1s, 200'000);
-  rocksdb::CompactionJobInfo manual{};
-  manual.compaction_reason = rocksdb::CompactionReason::kManualCompaction;
-  pace.OnCompactionBegin(nullptr, manual);
-  EXPECT_EQ(rest_after(500us), 1ms);
-  begin_compaction(family::data, 0, 4);
-  EXPECT_EQ(rest_after(500us), 8ms);
+  EXPECT_EQ(rest_after(500us), 50ms);
+  buffers->ReserveMem(1);
+  write_for(1s, 200'000);
+  EXPECT_EQ(rest_after(500us), 750us);
+}
+
+TEST_F(rocksdb_pace_test, nothing_gives_way_to_a_burst_while_somebody_waits) {
+  write_for(1s, 200'000);
+  {
+    const rocksdb_pace::waiter waiter{pace};
+    EXPECT_EQ(rest_after(500us), 1ms);
+    priority = rocksdb::Env::IO_HIGH;
+    EXPECT_EQ(rest_after(500us), 750us);
+  }
+  EXPECT_EQ(rest_after(500us), 50ms);
 }
 
 TEST_F(rocksdb_pace_test, few_writes_are_no_burst) {
