@@ -24,10 +24,10 @@ struct lease_config {
   /// revision more; during all of an entry the applier does nothing else.
   std::size_t max_expiries = 80;
   /// A full entry of them leaves this long after the one before, so that where very many leases end
-  /// together the applier has time for others in between: about 33,000 leases/s.
-  std::chrono::nanoseconds expiry_interval = std::chrono::microseconds{2400};
+  /// together the applier has time for others in between: about 29,000 leases/s.
+  std::chrono::nanoseconds expiry_interval = std::chrono::microseconds{2750};
   /// While others write it also waits until those before it are applied, but at most this long
-  /// after the last: leases give way in the moments when the applier is behind, down to 6,700/s.
+  /// after the last: leases give way in the moments when the applier is behind.
   std::chrono::nanoseconds shared_expiry_interval = std::chrono::milliseconds{12};
   /// Entries of them under way at a time: what the log and the applier cannot take waits here.
   std::size_t max_expiry_entries = 8;
