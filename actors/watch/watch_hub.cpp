@@ -21,17 +21,6 @@ constexpr std::size_t train_length = 64;
 /// Watchers ahead of the one that is woken, whose memory is fetched meanwhile.
 constexpr std::ptrdiff_t fetched_ahead = 3;
 
-/// Many watchers do not fit a cache, and waiting for their memory was a fifth of the time it took
-/// to tell a million of them. What an actor touches from `enqueue` to the end of its run lies in
-/// these bytes from its control block on: itself, and its behavior, allocated right after it.
-void fetch_memory_of(const watcher_face& watcher) {
-  constexpr std::size_t bytes = 1408;
-  constexpr std::size_t cache_line = 64;
-  const auto* first = reinterpret_cast<const char*>(watcher->ctrl());
-  for (std::size_t i = 0; i < bytes; i += cache_line)
-    __builtin_prefetch(first + i, 1);
-}
-
 /// When the last train of a slice has let go of it, the hub goes on. The hub must not outlive the
 /// scheduler's workers (a hidden actor would): what their end finds in the queue lets go under the
 /// lock that sending takes.
@@ -77,7 +66,7 @@ void hub_host::wake(const hub_core<watcher_face>::output& out, hub_actor::pointe
       if (!train)
         train = caf::make_counted<job_train>(self->system(), slice);
       if (end - next > fetched_ahead)
-        fetch_memory_of(*next[fetched_ahead]);
+        fetch_memory_of(caf::actor_cast<caf::abstract_actor*>(*next[fetched_ahead]));
       (**next++)->enqueue(nullptr, caf::make_message_id(), message, train.get());
       if (++aboard % train_length == 0)
         std::exchange(train, nullptr)->leave(*self->context());
