@@ -6,6 +6,7 @@
 #include <cmath>
 #include <ctime>
 #include <limits>
+#include <optional>
 #include <sys/resource.h>
 #include <thread>
 #include <utility>
@@ -41,6 +42,9 @@ constexpr auto usual_span = 5s;
 constexpr double burst_factor = 1.25;
 /// Per second; fewer take less than a tenth of a processor.
 constexpr double least_burst_rate = 20'000;
+
+/// What this thread last asked with; empty unless it flushes or compacts.
+thread_local std::optional<rocksdb::Env::IOPriority> priority_of_thread;
 
 /// The next value of an exponential moving average with the time constant `span`, per second.
 double averaged(double rate, fractional_seconds span, std::size_t records,
@@ -120,6 +124,7 @@ rocksdb_pace::nanoseconds rocksdb_pace::rest_of(stint& current, rocksdb::Env::IO
 
 void rocksdb_pace::Request(std::int64_t, rocksdb::Env::IOPriority priority, rocksdb::Statistics*) {
   static thread_local stint current;
+  priority_of_thread = priority;
   std::this_thread::sleep_for(rest_of(current, priority, processor_time_of_thread(), clock::now()));
 }
 
@@ -137,6 +142,11 @@ void rocksdb_pace::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobI
 void rocksdb_pace::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) {
   if (info.status.ok())
     flushed_files_ -= flushed_files_of(info);
+}
+
+void rocksdb_pace::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo&) {
+  if (priority_of_thread)
+    Request(0, *priority_of_thread, nullptr);
 }
 
 std::int64_t rocksdb_pace::GetSingleBurstBytes() const {

@@ -84,6 +84,10 @@ public:
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
 
+  /// What a compaction has replaced may be gigabytes. It deletes that, or the next flush does, and
+  /// rests between the files. A reader that was the last to need them does not rest.
+  void OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) override;
+
   // There is no rate.
   void SetBytesPerSecond(std::int64_t) override {}
   std::int64_t GetSingleBurstBytes() const override;

@@ -1,7 +1,10 @@
 #include "storage/engine.hpp"
 #include "storage/rocksdb_pace.hpp"
 
+#include <ctime>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <thread>
 
 namespace troupe::storage {
 namespace {
@@ -165,6 +168,32 @@ TEST_F(rocksdb_pace_test, flushed_files_count_until_they_are_compacted) {
   flush(family::data, 20);
   pace.OnCompactionCompleted(nullptr, again);
   EXPECT_EQ(rest_after(1ms), 1ms);
+}
+
+long sleeps_of_thread() {
+  rusage usage{};
+  getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_nvcsw;
+}
+
+/// Each file takes a millisecond of processor time.
+long sleeps_while_deleting(rocksdb_pace& pace, int files) {
+  const auto before = sleeps_of_thread();
+  for (int i = 0; i < files; ++i) {
+    for (const auto end = std::clock() + CLOCKS_PER_SEC / 1000; std::clock() < end;)
+      continue;
+    pace.OnTableFileDeleted({});
+  }
+  return sleeps_of_thread() - before;
+}
+
+TEST_F(rocksdb_pace_test, a_flush_rests_between_the_files_it_deletes_and_a_reader_does_not) {
+  pace.wrote(1, rocksdb_pace::clock::now() + 48h); // Writes go on, however slow the machine is.
+  std::thread{[&] {
+    EXPECT_LT(sleeps_while_deleting(pace, 40), 20);
+    pace.Request(1, rocksdb::Env::IO_HIGH, nullptr);
+    EXPECT_GT(sleeps_while_deleting(pace, 40), 20);
+  }}.join();
 }
 
 } // namespace
