@@ -169,6 +169,10 @@ public:
   /// Nothing to do where it is never long.
   virtual void cancel_compactions() {}
 
+  /// The node has other work for its processors, about as much as writing so many records. What the
+  /// engine does in the background may give way to a burst of it. From any thread; never waits.
+  virtual void note_other_work(std::size_t /*records*/) {}
+
   /// Makes `directory`, which must not exist, a store with everything written so far, the floor
   /// included; cheap on the same file system. Makes a flush point.
   virtual void checkpoint(const std::filesystem::path& directory) = 0;

@@ -55,6 +55,7 @@ public:
   std::int64_t floor() const override;
   void compact(bool data_too) override;
   void cancel_compactions() override;
+  void note_other_work(std::size_t records) override;
   void checkpoint(const std::filesystem::path& directory) override;
   std::optional<std::string> read_checkpoint(const std::filesystem::path& directory,
                                              std::string_view meta_key) const override;

@@ -39,7 +39,9 @@ constexpr double rest_in_burst = 100;
 // A burst: the recent rate of records is well above the usual one. What lasts becomes usual.
 constexpr auto recent_span = 100ms;
 constexpr auto usual_span = 5s;
-constexpr double burst_factor = 1.25;
+constexpr double burst_begins_above = 1.25;
+/// Lower: the rate also sags when processors are short, the worst moment to take up the work again.
+constexpr double burst_ends_below = 1.1;
 /// Per second; fewer take less than a tenth of a processor.
 constexpr double least_burst_rate = 20'000;
 
@@ -85,9 +87,12 @@ rocksdb_pace::rocksdb_pace(std::shared_ptr<const rocksdb::WriteBufferManager> bu
 
 void rocksdb_pace::wrote(std::size_t records, clock::time_point now) {
   const auto passed = now - last_write_.exchange(now);
+  if (const auto other = other_work_.exchange(0); passed < recent_span)
+    records += other;
   recent_rate_ = averaged(recent_rate_, recent_span, records, passed);
   usual_rate_ = averaged(usual_rate_, usual_span, records, passed);
-  burst_ = recent_rate_ > std::max(burst_factor * usual_rate_, least_burst_rate);
+  const auto factor = burst_ ? burst_ends_below : burst_begins_above;
+  burst_ = recent_rate_ > std::max(factor * usual_rate_, least_burst_rate);
 }
 
 double rocksdb_pace::rest_per_work(rocksdb::Env::IOPriority priority, clock::time_point now) const {

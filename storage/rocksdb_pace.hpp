@@ -15,10 +15,10 @@ namespace troupe::storage {
 /// its threads rests after every half of a millisecond of work. What it has waited for a processor
 /// anyway counts as rest, save a last bit.
 ///
-/// In a burst of writes, as when very many leases end, both almost stand still: a flush as long as
-/// the write buffers have room for the burst. A compaction also gives way to a flush. Its rests
-/// shrink as flushed files pile up, so that it makes up for that little by little, before writes
-/// have to wait for it.
+/// In a burst of work, as when very many leases end or watchers wake, both almost stand still: a
+/// flush as long as the write buffers have room for the burst. A compaction also gives way to a
+/// flush. Its rests shrink as flushed files pile up, so that it makes up for that little by little,
+/// before writes have to wait for it.
 ///
 /// Linux lets a thread that has just woken wait for some milliseconds behind one that computes, and
 /// a put wakes several, one after the other. At half of the rate that two processors can take, the
@@ -70,6 +70,11 @@ public:
   /// A batch of so many records is written. By one thread at a time; all that follows by any.
   void wrote(std::size_t records, clock::time_point now);
 
+  /// Counts as so many records more of the next batch, if that follows closely on the last.
+  void note_other_work(std::size_t records) {
+    other_work_ += records;
+  }
+
   /// How long a thread should rest that has taken `worked` of processor time by now; zero: it goes
   /// on. Begins its next stint with the end of the rest.
   /// @param priority IO_HIGH of a flush, IO_LOW of a compaction, IO_USER of either if writes were
@@ -111,6 +116,7 @@ private:
   double recent_rate_ = 0;
   double usual_rate_ = 0;
 
+  std::atomic<std::size_t> other_work_ = 0;
   std::atomic<bool> burst_ = false;
   std::atomic<int> waiters_ = 0;
   std::atomic<clock::time_point> last_write_;

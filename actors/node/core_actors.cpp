@@ -270,8 +270,10 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   core.history = spawn_history();
   // All watchers wait for what the hub asks: not behind those who catch up.
   core.hub_history = spawn_history();
-  core.hub = system.spawn(watch::hub_behavior, std::make_shared<watch::hub_host>(
-                                                 data.store->revision(), core.hub_history, meter));
+  const auto hub =
+    std::make_shared<watch::hub_host>(data.store->revision(), core.hub_history, meter);
+  hub->on_wake = [&engine = *data.engine](std::size_t woken) { engine.note_other_work(woken); };
+  core.hub = system.spawn(watch::hub_behavior, hub);
   core.watches = spawn_watches(system, config, data, meter, core, time);
 
   core.recipes = spawn_host(system, false, recipe::recipe_behavior,

@@ -79,6 +79,8 @@ void hub_host::wake(const hub_core<watcher_face>::output& out, hub_actor::pointe
 void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointer self) {
   if (!slice && (out.wants_tick || !out.wake_ups.empty()))
     slice = std::make_shared<slice_end>(hub_actor{self});
+  if (on_wake && !out.watchers.empty())
+    on_wake(out.watchers.size());
   wake(out, self);
   for (; out.progress_answers > 0; --out.progress_answers) {
     const auto& asked = questions.front();

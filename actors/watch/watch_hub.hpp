@@ -6,8 +6,10 @@
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
+#include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 
 namespace troupe::watch {
@@ -23,6 +25,8 @@ struct hub_host {
   hub_core<watcher_face> core;
   history_actor history;
   metrics::meter meter;
+  /// Told how many watchers a step wakes, on the hub's thread. May be empty; must not wait.
+  std::function<void(std::size_t)> on_wake;
   /// Until the applier has caught up: registrations wait, so that nobody takes for news what comes
   /// from before the start. Few: the service holds its clients back as long.
   bool caught_up = false;

@@ -30,9 +30,12 @@ protected:
     return rest;
   }
 
-  void write_for(nanoseconds span, std::size_t records_per_second) {
-    for (const auto end = now_ + span; now_ < end; now_ += 1ms)
+  void write_for(nanoseconds span, std::size_t records_per_second,
+                 std::size_t other_work_per_second = 0) {
+    for (const auto end = now_ + span; now_ < end; now_ += 1ms) {
+      pace.note_other_work(other_work_per_second / 1000);
       pace.wrote(records_per_second / 1000, now_);
+    }
     current_.began = now_;
   }
 
@@ -111,9 +114,34 @@ TEST_F(rocksdb_pace_test, a_compaction_gives_way_to_a_flush) {
 TEST_F(rocksdb_pace_test, a_compaction_gives_way_to_a_burst_until_that_is_usual) {
   write_for(60s, 100'000);
   EXPECT_EQ(rest_after(500us), 1ms);
-  write_for(4s, 200'000);
+  write_for(8s, 200'000);
   EXPECT_EQ(rest_after(500us), 50ms);
   write_for(1s, 200'000);
+  EXPECT_EQ(rest_after(500us), 1ms);
+}
+
+TEST_F(rocksdb_pace_test, a_burst_goes_on_at_a_rate_that_would_not_begin_one) {
+  write_for(60s, 100'000);
+  write_for(300ms, 124'000);
+  EXPECT_EQ(rest_after(500us), 1ms);
+  write_for(200ms, 200'000);
+  write_for(500ms, 124'000);
+  EXPECT_EQ(rest_after(500us), 50ms);
+  write_for(300ms, 100'000);
+  EXPECT_EQ(rest_after(500us), 1ms);
+}
+
+TEST_F(rocksdb_pace_test, other_work_is_a_burst_too_until_it_is_usual) {
+  write_for(60s, 100'000);
+  write_for(3s, 100'000, 500'000);
+  EXPECT_EQ(rest_after(500us), 50ms);
+  write_for(10s, 100'000, 500'000);
+  EXPECT_EQ(rest_after(500us), 1ms);
+}
+
+TEST_F(rocksdb_pace_test, other_work_of_a_time_without_writes_is_no_burst_afterwards) {
+  pace.note_other_work(1'000'000);
+  rest_after(500us, 1s);
   EXPECT_EQ(rest_after(500us), 1ms);
 }
 

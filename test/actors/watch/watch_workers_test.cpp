@@ -4,6 +4,7 @@
 #include "messages/type_ids.hpp"
 #include "test/support/recorder.hpp"
 
+#include <atomic>
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 #include <caf/atom.hpp>
@@ -126,9 +127,12 @@ TEST(watch_workers, every_watch_hears_of_each_change_once_and_in_order) {
   constexpr std::int64_t revisions = 4000;
   several_workers config;
   clients seen;
+  std::atomic<std::size_t> woken = 0;
   caf::actor_system system{config};
   const test::recorder<read_history, fill_previous> history{system};
-  const auto hub = system.spawn(hub_behavior, std::make_shared<hub_host>(0, history.actor));
+  auto of_hub = std::make_shared<hub_host>(0, history.actor);
+  of_hub->on_wake = [&](std::size_t watchers) { woken += watchers; };
+  const auto hub = system.spawn(hub_behavior, std::move(of_hub));
   auto host = std::make_shared<watch_service_host>();
   host->hub = hub;
   host->history = history.actor;
@@ -146,6 +150,9 @@ TEST(watch_workers, every_watch_hears_of_each_change_once_and_in_order) {
   }
   const auto all = streams * (revisions + (watches - 1) * revisions / 2);
   EXPECT_TRUE(seen.have(0, static_cast<std::size_t>(all)));
+  // One wake-up may bring several changes.
+  EXPECT_GE(woken, static_cast<std::size_t>(streams * watches));
+  EXPECT_LE(woken, static_cast<std::size_t>(all));
 
   for (const auto& [watch, heard] : seen.seen()) {
     const auto step = watch.second == 0 ? 1 : 2;
