@@ -27,6 +27,7 @@ def read_all(descriptor, process):
     out = b""
     deadline = time.monotonic() + PATIENCE_SECONDS
     while time.monotonic() < deadline:
+        ended = process.poll() is not None  # before the look: it may write and end right behind it
         if select.select([descriptor], [], [], 0.05)[0]:
             try:
                 part = os.read(descriptor, 65536)
@@ -35,7 +36,7 @@ def read_all(descriptor, process):
             if not part:
                 return out
             out += part
-        elif process.poll() is not None:
+        elif ended:
             return out
     process.kill()
     raise AssertionError(f"no end: {out}")
