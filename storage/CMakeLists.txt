@@ -26,11 +26,12 @@ troupe_library(storage_engine
     memory_engine.cpp
     memory_state_files.cpp
     rocksdb_engine.cpp
+    rocksdb_entry_list.cpp
     rocksdb_memtable.cpp
     rocksdb_options.cpp
     rocksdb_pace.cpp
     rocksdb_view.cpp
-  LINKS messages storage_log RocksDB::rocksdb-shared)
+  LINKS messages storage_log Boost::headers RocksDB::rocksdb-shared)
 
 add_subdirectory(mvcc)
 add_subdirectory(backup)

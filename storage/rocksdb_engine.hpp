@@ -26,8 +26,6 @@ struct rocksdb_options {
   std::size_t write_buffer_bytes = std::size_t{64} << 20;
   /// Threads for flushes and compactions.
   int background_jobs = 2;
-  /// With one that clients do not know they cannot make the search in write buffers long.
-  std::uint64_t seed = 0;
   engine_listener listener;
 };
 

@@ -132,11 +132,12 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   if (which == family::data) {
     family.comparator = rocksdb::BytewiseComparatorWithU64Ts();
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-    // A put of a new key asks whether it is there: the filter spares the search of the skip list.
+    // A put of a new key asks whether it is there: the filter spares the search of the write
+    // buffer.
     family.memtable_prefix_bloom_size_ratio = 0.02;
     family.memtable_whole_key_filtering = true;
   }
-  family.memtable_factory = make_memtable_factory(options.seed);
+  family.memtable_factory = make_memtable_factory(*family.comparator);
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return family;
 }

@@ -325,12 +325,10 @@ storage::recovered_log recover_log(storage::file_system& files, const std::strin
 }
 
 engine_opener rocksdb_opener(const node_config& config) {
-  const auto seed = config.random_seed != 0 ? config.random_seed : draw_seed();
-  return [seed, memory = config.memory_budget_bytes / engine_share](
-           const std::string& directory, storage::engine_listener listener) {
+  return [memory = config.memory_budget_bytes / engine_share](const std::string& directory,
+                                                              storage::engine_listener listener) {
     storage::rocksdb_options options;
     options.memory_bytes = memory;
-    options.seed = seed;
     options.listener = std::move(listener);
     return std::make_unique<storage::rocksdb_engine>(directory, options);
   };

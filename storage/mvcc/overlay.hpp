@@ -5,14 +5,15 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <ranges>
 #include <set>
 #include <string_view>
 #include <vector>
 
 namespace troupe::mvcc {
 
-/// The events of the open batch, and what each key they touch looks like because of them.
+/// The events of the open batch, and what each key they touch looks like because of them. They are
+/// put in the order of keys only when somebody asks for a key, or a revision has several of them:
+/// in many batches never.
 class overlay {
 public:
   static constexpr std::size_t none = static_cast<std::size_t>(-1);
@@ -55,9 +56,8 @@ public:
   overlay(const overlay&) = delete;
   overlay& operator=(const overlay&) = delete;
 
-  /// @pre e.at comes after every event before. `existed`: whether the key was there before the
-  /// batch; counts if this is its first event.
-  /// @returns the key's event before this one, or `none`.
+  /// @pre e.at comes after every event before. `existed`: whether the key was there before it.
+  /// @returns the event of the same key and revision that it replaces, or `none`.
   std::size_t add(event e, bool existed);
 
   const event& at(std::size_t index) const {
@@ -81,28 +81,33 @@ public:
   keys::const_iterator begin(const key_range& range) const;
   keys::const_iterator end(const key_range& range) const;
 
-  /// What each revision has made of each key: by key, the oldest first.
+  /// What each revision has made of each key, the oldest first.
   template <class Show>
   void visit(const Show& show) const {
-    std::vector<std::size_t> newest_first;
-    for (const auto& t : keys_) {
-      newest_first.clear();
-      for (auto index = t.latest; index != none; index = previous_[index])
-        if (newest_first.empty() || at(newest_first.back()).at.main != at(index).at.main)
-          newest_first.push_back(index);
-      for (const auto index : std::views::reverse(newest_first))
-        show(at(index));
-    }
+    for (std::size_t index = 0; index < events_.size(); ++index)
+      if (!notes_[index].replaced)
+        show(events_[index]);
   }
 
   /// Ends the batch.
   std::vector<event> take();
 
 private:
+  struct note {
+    bool existed;
+    /// By a later event of the same revision.
+    bool replaced = false;
+  };
+
+  /// With all events so far.
+  const keys& sorted() const;
+
   std::vector<event> events_;
-  /// For each event the one before of the same key, or `none`.
-  std::vector<std::size_t> previous_;
-  keys keys_;
+  /// One for each event.
+  std::vector<note> notes_;
+  /// For each event that is in `keys_` the one before of the same key, or `none`.
+  mutable std::vector<std::size_t> previous_;
+  mutable keys keys_;
 };
 
 } // namespace troupe::mvcc

@@ -19,6 +19,7 @@ target_link_libraries(engine_writer PRIVATE storage_engine)
 troupe_test(rocksdb_engine_test SOURCES rocksdb_engine_test.cpp LINKS engine_machine)
 target_compile_definitions(rocksdb_engine_test PRIVATE ENGINE_WRITER="$<TARGET_FILE:engine_writer>")
 add_dependencies(rocksdb_engine_test engine_writer)
+troupe_test(rocksdb_entry_list_test SOURCES rocksdb_entry_list_test.cpp LINKS storage_engine)
 troupe_test(rocksdb_memtable_test SOURCES rocksdb_memtable_test.cpp LINKS engine_machine)
 troupe_test(rocksdb_pace_test SOURCES rocksdb_pace_test.cpp LINKS storage_engine)
 

@@ -25,7 +25,7 @@ public:
     options.comparator = &order;
     options.create_if_missing = true;
     options.allow_concurrent_memtable_write = false;
-    options.memtable_factory = make_memtable_factory(1);
+    options.memtable_factory = make_memtable_factory(order);
     rocksdb::DB* opened = nullptr;
     const auto status = rocksdb::DB::Open(options, machine_.path("store").string(), &opened);
     if (!status.ok())
