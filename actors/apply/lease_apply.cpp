@@ -3,7 +3,6 @@
 #include "messages/ensure.hpp"
 #include "storage/mvcc/lease_key.hpp"
 
-#include <memory>
 #include <optional>
 #include <string>
 
@@ -17,50 +16,16 @@ using storage::family;
 /// the applier does nothing else during all of an entry.
 constexpr std::size_t many_expired_keys = 10'000;
 
-/// @param attachments a walk of the family. @returns at most `most` and one more.
-std::vector<std::string> attached_keys(lease_id lease, storage::read_view::walker& attachments,
-                                       std::size_t most) {
-  std::vector<std::string> keys;
-  auto range = mvcc::attachments_of(lease);
-  attachments.visit(range.begin, *range.end, [&](std::string_view attachment, std::string_view) {
-    keys.emplace_back(mvcc::attached_key(attachment));
-    return keys.size() <= most;
-  });
-  return keys;
-}
-
-/// Leases and their attachments, each cheap to find if its number is little above the last one's.
-class lease_walk {
-public:
-  explicit lease_walk(const mvcc::store& store)
-      : leases_(store.walk(family::lease)), attachments_(store.walk(family::lease)) {}
-
-  /// The lease that was granted there, if it has not ended since.
-  std::optional<record::LeaseRecord> find(const record::GrantedLease& named) {
-    std::optional<record::LeaseRecord> found;
-    auto key = mvcc::lease_key({named.id()});
-    leases_->visit(key, key + '\0', [&](std::string_view, std::string_view bytes) {
-      ensure(found.emplace().ParseFromArray(bytes.data(), static_cast<int>(bytes.size())),
-             "a stored lease record is well formed");
-      return false;
-    });
-    if (found && found->granted_at() != named.granted_at())
-      found.reset();
-    return found;
-  }
-
-  std::vector<std::string> keys_of(lease_id lease, std::size_t most) {
-    return attached_keys(lease, *attachments_, most);
-  }
-
-private:
-  // One for each: they lie far from each other.
-  const std::unique_ptr<storage::read_view::walker> leases_;
-  const std::unique_ptr<storage::read_view::walker> attachments_;
-};
-
-void store_lease(mvcc::store& store, const record::LeaseRecord& lease) {
-  store.put(family::lease, mvcc::lease_key({lease.id()}), lease.SerializeAsString());
+/// The lease that was granted there, if it has not ended since.
+std::optional<record::LeaseRecord> find(mvcc::lease_walk& walk, const record::GrantedLease& named) {
+  std::string bytes;
+  if (!walk.record_of({named.id()}, bytes))
+    return std::nullopt;
+  record::LeaseRecord found;
+  ensure(found.ParseFromString(bytes), "a stored lease record is well formed");
+  if (found.granted_at() != named.granted_at())
+    return std::nullopt;
+  return found;
 }
 
 void delete_keys(mvcc::store& store, const std::vector<std::string>& keys) {
@@ -97,7 +62,7 @@ errc grant(mvcc::store& store, const etcdserverpb::LeaseGrantRequest& request, l
   granted.set_id(lease.value);
   granted.set_ttl_seconds(request.ttl());
   granted.set_granted_at(at.value);
-  store_lease(store, granted);
+  store.add_lease(lease, granted.SerializeAsString());
   changes.push_back({lease_change::what::granted, lease, request.ttl(), at});
   response.set_id(lease.value);
   response.set_ttl(request.ttl());
@@ -111,7 +76,7 @@ errc revoke(mvcc::store& store, const etcdserverpb::LeaseRevokeRequest& request,
   lease_id lease{request.id()};
   if (!stored_leases{store}.lease_exists(lease))
     return errc::lease_not_found;
-  auto keys = attached_keys(lease, *store.walk(family::lease), most);
+  auto keys = store.walk_leases().keys_of(lease, most);
   if (keys.size() > most)
     return errc::request_too_large;
   end_lease(store, lease, keys, changes);
@@ -123,12 +88,12 @@ void expire(mvcc::store& store, const record::LeaseExpiry& expiry, term_t term,
             std::vector<lease_change>& changes, std::size_t most) {
   if (expiry.term() != term.value)
     return;
-  lease_walk walk{store};
+  auto walk = store.walk_leases();
   std::size_t deleted = 0;
   for (const auto& lease : expiry.leases()) {
     if (deleted >= many_expired_keys)
       return;
-    if (!walk.find(lease))
+    if (!find(walk, lease))
       continue;
     auto keys = walk.keys_of({lease.id()}, most);
     deleted += keys.size();
@@ -144,13 +109,13 @@ void checkpoint(mvcc::store& store, const record::LeaseCheckpoints& checkpoints,
                 std::vector<lease_change>& changes) {
   if (checkpoints.term() != term.value)
     return;
-  lease_walk walk{store};
+  auto walk = store.walk_leases();
   for (const auto& left : checkpoints.leases()) {
-    auto lease = walk.find(left.lease());
+    auto lease = find(walk, left.lease());
     if (!lease)
       continue;
     lease->set_remaining_ttl_seconds(left.seconds());
-    store_lease(store, *lease);
+    store.put(family::lease, mvcc::lease_key({lease->id()}), lease->SerializeAsString());
     changes.push_back({lease_change::what::checkpointed, {lease->id()}, left.seconds()});
   }
 }

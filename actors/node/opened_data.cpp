@@ -27,6 +27,7 @@ namespace {
 /// Shares of the memory budget; what is left is for connections, messages and the log's tail.
 constexpr std::uint64_t engine_share = 2;
 constexpr std::uint64_t head_cache_share = 8;
+constexpr std::uint64_t lease_cache_share = 16;
 
 std::vector<founding_member> founders(const node_config& config) {
   if (!config.initial_cluster.empty())
@@ -148,7 +149,8 @@ void open_state(opened_data& data, std::unique_ptr<storage::engine> engine,
   data.engine = std::move(engine);
   data.store = std::make_unique<mvcc::store>(
     *data.engine,
-    mvcc::store_options{.head_cache_bytes = config.memory_budget_bytes / head_cache_share});
+    mvcc::store_options{.head_cache_bytes = config.memory_budget_bytes / head_cache_share,
+                        .lease_cache_bytes = config.memory_budget_bytes / lease_cache_share});
 }
 
 /// In place of the state that is not to be used.

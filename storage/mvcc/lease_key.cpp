@@ -30,6 +30,12 @@ std::string lease_key(lease_id lease) {
   return marked(lease_mark, number_of(lease));
 }
 
+std::optional<lease_id> lease_of_key(std::string_view key) {
+  if (key.size() != prefix_bytes || key.front() != lease_mark)
+    return std::nullopt;
+  return lease_id{boost::endian::load_big_s64(reinterpret_cast<const unsigned char*>(&key[1]))};
+}
+
 key_range all_lease_keys() {
   return {std::string{lease_mark}, std::string{lease_mark + 1}};
 }

@@ -3,6 +3,7 @@
 #include "messages/ids.hpp"
 #include "storage/mvcc/key_range.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,6 +14,9 @@ namespace troupe::mvcc {
 
 /// Of the record of a lease. Leases order by id as an unsigned number.
 std::string lease_key(lease_id lease);
+
+/// The lease whose record this key is of; none for any other key.
+std::optional<lease_id> lease_of_key(std::string_view key);
 
 /// Every lease_key and nothing else.
 key_range all_lease_keys();

@@ -16,6 +16,10 @@ key_head head_of(const key_value& kv) {
   return {kv.create_revision, kv.mod_revision, kv.version, kv.lease};
 }
 
+std::optional<lease_id> lease_of(family where, std::string_view key) {
+  return where == family::lease ? lease_of_key(key) : std::nullopt;
+}
+
 /// What a record of `events` says about a change.
 event_record::type record_type(const event& e) {
   if (e.kind == event::type::deletion)
@@ -28,9 +32,9 @@ event_record::type record_type(const event& e) {
 } // namespace
 
 open_batch::open_batch(storage::engine& engine, const committed& below, store_state opened,
-                       std::size_t head_cache_bytes)
+                       std::size_t head_cache_bytes, std::size_t lease_cache_bytes)
     : engine_(engine), below_(below), state_(opened), committed_revision_(opened.revision),
-      heads_(head_cache_bytes), batch_(engine.make_batch()) {}
+      heads_(head_cache_bytes), leases_(lease_cache_bytes), batch_(engine.make_batch()) {}
 
 errc open_batch::get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const {
   found.reset();
@@ -126,10 +130,14 @@ void open_batch::erase(std::string_view key, std::int64_t sub) {
 void open_batch::move_attachment(std::string_view key, lease_id from, lease_id to) {
   if (from == to)
     return;
-  if (from != lease_id{})
+  if (from != lease_id{}) {
     erase(family::lease, attachment_key(from, key));
-  if (to != lease_id{})
+    leases_.detach(from);
+  }
+  if (to != lease_id{}) {
     put(family::lease, attachment_key(to, key), {});
+    leases_.attach(to, key);
+  }
 }
 
 /// What the key is now.
@@ -149,12 +157,10 @@ head_cache::slot& open_batch::head(std::string_view key) {
 
 /// Records the change in `events` and lays it over the engine.
 void open_batch::add(event e, bool existed) {
-  const auto at = e.at;
   encode_event({record_type(e), e.kv.key, {}}, record_);
-  batch_->put(family::events, event_key{at}.view(), record_);
+  batch_->put(family::events, event_key{e.at}.view(), record_);
   const auto earlier = overlay_.add(std::move(e), existed);
-  if (earlier != overlay::none && overlay_.at(earlier).at.main == at.main
-      && overlay_.at(earlier).kind == event::type::put)
+  if (earlier != overlay::none && overlay_.at(earlier).kind == event::type::put)
     keep_replaced(overlay_.at(earlier));
 }
 
@@ -179,14 +185,28 @@ void open_batch::compact(std::int64_t at) {
 void open_batch::put(family where, std::string_view key, std::string_view value) {
   state_.digest->put(where, key, value);
   plain_[index(where)].insert_or_assign(std::string{key}, std::string{value});
+  if (const auto lease = lease_of(where, key))
+    leases_.replace_record(*lease, value);
+}
+
+void open_batch::add_lease(lease_id lease, std::string_view record) {
+  put(family::lease, lease_key(lease), record);
+  leases_.add(lease, record);
 }
 
 void open_batch::erase(family where, std::string_view key) {
   state_.digest->erase(where, key);
   plain_[index(where)].insert_or_assign(std::string{key}, std::nullopt);
+  if (const auto lease = lease_of(where, key))
+    leases_.forget(*lease);
 }
 
 bool open_batch::get(family where, std::string_view key, std::string& value) const {
+  const auto lease = lease_of(where, key);
+  if (const auto* known = lease ? leases_.find(*lease) : nullptr) {
+    value = known->record;
+    return true;
+  }
   const auto& over = plain_[index(where)];
   const auto found = over.find(key);
   if (found == over.end())
@@ -248,8 +268,8 @@ std::unique_ptr<storage::read_view::walker> open_batch::walk(family where) const
   return std::make_unique<walker>(plain_[index(where)], engine_.latest().walk(where));
 }
 
-/// In the order of keys: the engine finds the place of each next to the one before, which among
-/// very many leases spares most of what an insert costs.
+/// In the order of keys: the engine need not search for one that goes right behind the last, as
+/// those of leases do that begin or end together.
 void open_batch::write_plain() {
   for (std::size_t i = 0; i < plain_.size(); ++i) {
     const auto where = static_cast<family>(i);
@@ -263,7 +283,6 @@ void open_batch::write_plain() {
   }
 }
 
-/// In the order of keys, for the same reason.
 void open_batch::write_versions() {
   overlay_.visit([this](const event& e) {
     if (e.kind == event::type::deletion)

@@ -66,8 +66,9 @@ public:
   state(storage::engine& on, const store_options& options)
       : engine(on), opened(open_state(on.latest())),
         counts(options.count, opened.revision, !has_keys(on.latest())), below(on.latest(), counts),
-        batch(on, below, opened, options.head_cache_bytes), revision(opened.revision),
-        compacted(opened.compacted), events_floor(opened.compacted), data_removed_to(on.floor()) {}
+        batch(on, below, opened, options.head_cache_bytes, options.lease_cache_bytes),
+        revision(opened.revision), compacted(opened.compacted), events_floor(opened.compacted),
+        data_removed_to(on.floor()) {}
 
   storage::engine& engine;
   const store_state opened; // with a digest
@@ -162,16 +163,18 @@ public:
   }
 
   std::int64_t delete_range(const key_range& range) override {
+    if (range.single())
+      return erase(range.begin) ? 1 : 0;
     std::vector<std::string> keys;
     const auto note = [&](const key_value_view& kv) {
       keys.emplace_back(kv.key);
       return true;
     };
-    if (range.single())
-      keys.push_back(range.begin);
-    else
-      ensure(visit(range, revision(), note) == errc::none, "the newest revision is readable");
-    return erase(keys);
+    ensure(visit(range, revision(), note) == errc::none, "the newest revision is readable");
+    std::int64_t deleted = 0;
+    for (const auto& key : keys)
+      deleted += erase(key) ? 1 : 0;
+    return deleted;
   }
 
   bool changed() const override {
@@ -184,16 +187,13 @@ private:
       of_.batch.next_revision();
   }
 
-  std::int64_t erase(const std::vector<std::string>& keys) {
-    std::int64_t deleted = 0;
-    for (const auto& key : keys) {
-      if (!of_.batch.exists(key))
-        continue;
-      start();
-      of_.batch.erase(key, subs_++);
-      ++deleted;
-    }
-    return deleted;
+  /// @returns whether it was there.
+  bool erase(std::string_view key) {
+    if (!of_.batch.exists(key))
+      return false;
+    start();
+    of_.batch.erase(key, subs_++);
+    return true;
   }
 
   state& of_;
@@ -356,8 +356,12 @@ void store::visit(family where, std::string_view begin, std::optional<std::strin
   state_->batch.visit(where, begin, end, show);
 }
 
-std::unique_ptr<storage::read_view::walker> store::walk(family where) const {
-  return state_->batch.walk(where);
+void store::add_lease(lease_id lease, std::string_view record) {
+  state_->batch.add_lease(lease, record);
+}
+
+lease_walk store::walk_leases() const {
+  return lease_walk{state_->batch};
 }
 
 std::size_t store::open_changes() const {

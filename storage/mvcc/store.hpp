@@ -5,6 +5,7 @@
 #include "storage/mvcc/count_index.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/mvcc/event.hpp"
+#include "storage/mvcc/lease_walk.hpp"
 #include "storage/mvcc/pinned.hpp"
 #include "storage/mvcc/snapshot.hpp"
 #include "storage/mvcc/source.hpp"
@@ -42,6 +43,8 @@ struct store_options {
   /// For the heads of keys written last, so that a put need not read the engine.
   std::size_t head_cache_bytes = std::size_t{32} << 20;
   count_limits count;
+  /// For leases with one key at most, so that their end need not read the engine.
+  std::size_t lease_cache_bytes = std::size_t{32} << 20;
 };
 
 /// The versioned key space on an engine, and whatever else the applier keeps in the same batch.
@@ -78,9 +81,10 @@ public:
   void visit(storage::family where, std::string_view begin, std::optional<std::string_view> end,
              const storage::read_view::shower& show) const;
 
-  /// As `storage::read_view::walk`; sees the open batch, also what is written to it meanwhile. Must
-  /// end before the batch does.
-  std::unique_ptr<storage::read_view::walker> walk(storage::family where) const;
+  /// Puts the first record of a lease. @pre no key has the lease.
+  void add_lease(lease_id lease, std::string_view record);
+
+  lease_walk walk_leases() const;
 
   /// Keys that the open batch has put or deleted, counted each time.
   std::size_t open_changes() const;
