@@ -1,6 +1,7 @@
 #pragma once
 
 #include "storage/engine.hpp"
+#include "storage/rocksdb_durable_memo.hpp"
 #include "storage/rocksdb_flush_gate.hpp"
 #include "storage/rocksdb_pace.hpp"
 
@@ -66,6 +67,7 @@ struct rocksdb_database {
   std::uint64_t per_revision = 2;
   std::atomic<bool> cancel_compactions = false;
   std::shared_ptr<rocksdb_flush_gate> gate = std::make_shared<rocksdb_flush_gate>();
+  std::shared_ptr<rocksdb_durable_memo> durable = std::make_shared<rocksdb_durable_memo>();
   std::shared_ptr<rocksdb_pace> pace;
 
   rocksdb::ColumnFamilyHandle* handle(family where) const {

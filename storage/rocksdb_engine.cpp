@@ -146,6 +146,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   auto database = database_options(options, db_->cache);
   db_->pace = std::make_shared<rocksdb_pace>(database.write_buffer_manager, burst_bytes(options));
   database.listeners.push_back(db_->gate);
+  database.listeners.push_back(db_->durable);
   database.listeners.push_back(db_->pace);
   database.rate_limiter = db_->pace;
   database.writable_file_max_buffer_size = rocksdb_pace::piece_bytes;
@@ -216,17 +217,20 @@ void rocksdb_engine::flush() {
   const std::lock_guard flushing{db_->gate->flushing};
   // All families in one call: alone, one would leave the others behind (atomic_flush or not).
   check(db_->db->Flush({}, db_->families), "flush");
+  db_->durable->forget();
 }
 
 std::optional<std::string> rocksdb_engine::durable(std::string_view meta_key) const {
-  rocksdb::ReadOptions options;
-  options.read_tier = rocksdb::kPersistedTier;
-  std::string value;
-  const auto status = db_->db->Get(options, db_->handle(family::meta), slice(meta_key), &value);
-  if (status.IsNotFound())
-    return std::nullopt;
-  check(status, "read of meta");
-  return value;
+  return db_->durable->get(meta_key, [&]() -> std::optional<std::string> {
+    rocksdb::ReadOptions options;
+    options.read_tier = rocksdb::kPersistedTier;
+    std::string value;
+    const auto status = db_->db->Get(options, db_->handle(family::meta), slice(meta_key), &value);
+    if (status.IsNotFound())
+      return std::nullopt;
+    check(status, "read of meta");
+    return value;
+  });
 }
 
 void rocksdb_engine::raise_floor(std::int64_t at) {

@@ -307,6 +307,17 @@ TEST(rocksdb_engine, a_failed_flush_is_told_and_final) {
   EXPECT_EQ(machine.open("store")->durable("n"), "1");
 }
 
+TEST(rocksdb_engine, what_it_has_flushed_by_itself_is_durable) {
+  const rocksdb_machine machine;
+  rocksdb_engine store{machine.path("store"), {.write_buffer_bytes = 1 << 20}};
+  auto batch = store.make_batch();
+  batch->put(family::meta, "n", std::string(1000, 'v'));
+  // Writes wait for flushes long before their number is reached.
+  for (int written = 0; written < 100'000 && !store.durable("n"); ++written)
+    store.write(*batch);
+  EXPECT_TRUE(store.durable("n"));
+}
+
 TEST(rocksdb_engine, compactions_can_be_cancelled) {
   rocksdb_machine machine;
   const auto store = machine.open("store");
