@@ -56,12 +56,15 @@ proposal proposal_of(std::uint64_t counter, command_kind kind,
 
 } // namespace
 
-/// The finalizer of splitmix64.
+/// The finalizer of splitmix64, but ids that follow each other stay together: leases that were
+/// granted together end together, as a rule, and each is then found near the last one in memory.
 std::size_t lease_core::mixed::operator()(lease_id id) const noexcept {
-  auto x = static_cast<std::uint64_t>(id.value) ^ seed;
+  constexpr std::uint64_t neighbours = 64;
+  const auto number = static_cast<std::uint64_t>(id.value);
+  auto x = (number / neighbours) ^ seed;
   x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9;
   x = (x ^ (x >> 27)) * 0x94d049bb133111eb;
-  return static_cast<std::size_t>(x ^ (x >> 31));
+  return static_cast<std::size_t>((x ^ (x >> 31)) + number % neighbours);
 }
 
 lease_core::lease_core(lease_config config) : config_(config), leases_(0, mixed{config.seed}) {}
