@@ -33,6 +33,7 @@ void applier_host::apply() {
   }
   const auto queued = collected.size();
   std::vector<entry> next;
+  next.reserve(std::min(queued, entries_at_once));
   std::size_t bytes = 0;
   while (!collected.empty() && next.size() < entries_at_once && bytes < batch_bytes) {
     bytes += collected.front().payload.size();

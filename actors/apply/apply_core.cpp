@@ -110,6 +110,7 @@ std::size_t apply_core::apply(std::span<const entry> entries, apply_output& out)
   std::size_t bytes = 0;
   std::size_t done = 0;
   auto expected = store_.applied().index + 1;
+  out.answers.reserve(std::min(entries.size(), pending_.size()));
   while (done < entries.size() && store_.open_changes() < many_changes) {
     const auto& next = entries[done++];
     ensure(next.id.index == expected, "entries are applied in order, each once");

@@ -2,40 +2,59 @@
 
 #include "messages/ensure.hpp"
 
+#include <algorithm>
+
 namespace troupe::apply {
 
 void pending_calls::add(const awaited_call& call) {
-  ensure(deadlines_.empty() || deadlines_.back().deadline <= call.deadline,
+  ensure(calls_.empty() || calls_.back().awaited.deadline <= call.deadline,
          "deadlines of waiting calls do not fall");
   ensure(call.counter > newest_, "a counter waits once, and counters rise");
   newest_ = call.counter;
-  calls_.emplace(call.counter, call.call);
-  deadlines_.push_back({call.deadline, call.counter});
+  calls_.push_back({call});
+  ++waiting_;
+}
+
+bool pending_calls::contains(std::uint64_t counter) const {
+  return place_of(counter).has_value();
 }
 
 std::optional<call_id> pending_calls::take(std::uint64_t counter) {
-  auto found = calls_.find(counter);
-  if (found == calls_.end())
-    return std::nullopt;
-  auto call = found->second;
-  calls_.erase(found);
-  return call;
+  const auto place = place_of(counter);
+  return place ? std::optional{take_at(*place)} : std::nullopt;
 }
 
 std::vector<call_id> pending_calls::give_up(std::uint64_t upto) {
   std::vector<call_id> given_up;
-  for (; !deadlines_.empty() && deadlines_.front().counter <= upto; deadlines_.pop_front())
-    if (auto call = take(deadlines_.front().counter))
-      given_up.push_back(*call);
+  while (!calls_.empty() && calls_.front().awaited.counter <= upto)
+    given_up.push_back(take_at(0));
   return given_up;
 }
 
 std::vector<call_id> pending_calls::expire(time_point now) {
   std::vector<call_id> expired;
-  for (; !deadlines_.empty() && deadlines_.front().deadline <= now; deadlines_.pop_front())
-    if (auto call = take(deadlines_.front().counter))
-      expired.push_back(*call);
+  while (!calls_.empty() && calls_.front().awaited.deadline <= now)
+    expired.push_back(take_at(0));
   return expired;
+}
+
+std::optional<std::size_t> pending_calls::place_of(std::uint64_t counter) const {
+  if (!calls_.empty() && calls_.front().awaited.counter == counter)
+    return 0;
+  const auto found =
+    std::ranges::lower_bound(calls_, counter, {}, [](const slot& x) { return x.awaited.counter; });
+  if (found == calls_.end() || found->awaited.counter != counter || found->taken)
+    return std::nullopt;
+  return found - calls_.begin();
+}
+
+call_id pending_calls::take_at(std::size_t place) {
+  const auto call = calls_[place].awaited.call;
+  calls_[place].taken = true;
+  --waiting_;
+  while (!calls_.empty() && calls_.front().taken)
+    calls_.pop_front();
+  return call;
 }
 
 } // namespace troupe::apply

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
 namespace troupe::apply {
@@ -18,9 +17,7 @@ public:
   /// @pre counters rise from one call to the next, and deadlines do not fall.
   void add(const awaited_call& call);
 
-  bool contains(std::uint64_t counter) const {
-    return calls_.contains(counter);
-  }
+  bool contains(std::uint64_t counter) const;
 
   /// Takes the call that waits for `counter` out; empty if its time was over.
   std::optional<call_id> take(std::uint64_t counter);
@@ -37,18 +34,23 @@ public:
   }
 
   std::size_t size() const {
-    return calls_.size();
+    return waiting_;
   }
 
 private:
-  struct due {
-    time_point deadline;
-    std::uint64_t counter;
+  struct slot {
+    awaited_call awaited;
+    bool taken = false;
   };
 
-  std::unordered_map<std::uint64_t, call_id> calls_;
-  /// In the order of their deadlines; holds answered calls too until their time has come.
-  std::deque<due> deadlines_;
+  /// Of the call that waits for `counter`, if one does.
+  std::optional<std::size_t> place_of(std::uint64_t counter) const;
+  call_id take_at(std::size_t place);
+
+  /// In the order of counters and deadlines, in which they are applied as a rule. The first one
+  /// waits; those that were taken before their turn stay until it has gone.
+  std::deque<slot> calls_;
+  std::size_t waiting_ = 0;
   std::uint64_t newest_ = 0;
 };
 

@@ -44,6 +44,22 @@ TEST(pending_calls, those_up_to_a_counter_can_be_given_up) {
   EXPECT_EQ(pending.newest(), 5u);
 }
 
+TEST(pending_calls, call_that_left_before_its_turn_does_not_leave_again) {
+  pending_calls pending;
+  for (std::uint64_t counter : {1, 3, 4, 6})
+    pending.add(call(counter, 7s));
+  EXPECT_EQ(pending.take(4)->stream, 4);
+  EXPECT_FALSE(pending.contains(4));
+  EXPECT_FALSE(pending.take(4));
+  EXPECT_FALSE(pending.take(2));
+  EXPECT_EQ(pending.size(), 3u);
+  std::vector<std::int32_t> expired;
+  for (const auto& each : pending.expire(time_point{7s}))
+    expired.push_back(each.stream);
+  EXPECT_EQ(expired, (std::vector{1, 3, 6}));
+  EXPECT_EQ(pending.size(), 0u);
+}
+
 TEST(pending_calls, proposal_of_another_member_or_boot_has_nobody) {
   pending_calls pending;
   EXPECT_FALSE(pending.take(42));
