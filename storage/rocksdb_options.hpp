@@ -11,7 +11,7 @@
 
 namespace troupe::storage {
 
-/// What the write buffers may hold before a flush stops giving way to a burst of writes.
+/// What the write buffers may hold before a flush stops giving way to a burst of work.
 std::size_t burst_bytes(const rocksdb_options& options);
 
 /// Settings of the whole database; `cache` and the write buffers share the memory of `options`.

@@ -45,6 +45,14 @@ public:
     real_.compact(data_too);
   }
 
+  void cancel_compactions() override {
+    real_.cancel_compactions();
+  }
+
+  void note_other_work(std::size_t records) override {
+    real_.note_other_work(records);
+  }
+
   void checkpoint(const std::filesystem::path& directory) override {
     real_.checkpoint(directory);
   }
