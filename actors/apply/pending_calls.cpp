@@ -7,10 +7,10 @@
 namespace troupe::apply {
 
 void pending_calls::add(const awaited_call& call) {
-  ensure(calls_.empty() || calls_.back().awaited.deadline <= call.deadline,
-         "deadlines of waiting calls do not fall");
+  ensure(call.deadline >= last_deadline_, "deadlines of waiting calls do not fall");
   ensure(call.counter > newest_, "a counter waits once, and counters rise");
   newest_ = call.counter;
+  last_deadline_ = call.deadline;
   calls_.push_back({call});
   ++waiting_;
 }

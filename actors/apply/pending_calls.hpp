@@ -52,6 +52,7 @@ private:
   std::deque<slot> calls_;
   std::size_t waiting_ = 0;
   std::uint64_t newest_ = 0;
+  time_point last_deadline_ = time_point::min();
 };
 
 } // namespace troupe::apply

@@ -71,5 +71,12 @@ TEST(pending_calls, counter_cannot_wait_twice) {
   EXPECT_THROW(pending.add(call(1, 7s)), invariant_error);
 }
 
+TEST(pending_calls, deadline_cannot_fall_below_that_of_an_answered_call) {
+  pending_calls pending;
+  pending.add(call(1, 7s));
+  ASSERT_TRUE(pending.take(1));
+  EXPECT_THROW(pending.add(call(2, 6s)), invariant_error);
+}
+
 } // namespace
 } // namespace troupe::apply
