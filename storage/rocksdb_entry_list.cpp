@@ -26,7 +26,8 @@ std::uint64_t abbreviation_of(std::string_view key, std::size_t shared) {
 }
 
 /// Of [first, end), in which those for which it holds come first: the first one for which it does
-/// not.
+/// not. Readers search slots that move under them: so this is not `std::partition_point`, which
+/// promises nothing unless the order stands.
 template <class Holds>
 std::size_t first_without(std::size_t first, std::size_t end, const Holds& holds) {
   while (first < end) {
