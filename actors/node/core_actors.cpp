@@ -28,6 +28,9 @@ constexpr std::chrono::milliseconds slow_tick{1000};
 /// `--warning-apply-duration`).
 constexpr std::chrono::milliseconds slow_apply{100};
 
+/// As that of compactions: its work can wait, but not for ever.
+constexpr int side_worker_niceness = 5;
+
 template <class Behavior, class Host>
 auto spawn_host(caf::actor_system& system, bool detached, Behavior behavior, Host host) {
   auto shared = std::make_shared<Host>(std::move(host));
@@ -186,6 +189,8 @@ std::vector<vital_actor> vital_actors(const core_actors& core) {
   result.push_back(vital("history", core.history, true));
   result.push_back(vital("history of the hub", core.hub_history, true));
   result.push_back(vital("watch hub", core.hub));
+  if (core.side_worker)
+    result.push_back(vital("side worker", core.side_worker));
   result.push_back(vital("watches", core.watches));
   for (const auto& reader : core.readers)
     result.push_back(vital("reader", reader, true));
@@ -273,6 +278,11 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   const auto hub =
     std::make_shared<watch::hub_host>(data.store->revision(), core.hub_history, meter);
   hub->on_wake = [&engine = *data.engine](std::size_t woken) { engine.note_other_work(woken); };
+  if (threads.detach_side_worker) {
+    core.side_worker =
+      system.spawn<caf::detached>(watch::side_worker_behavior, side_worker_niceness);
+    hub->aside.emplace(core.side_worker);
+  }
   core.hub = system.spawn(watch::hub_behavior, hub);
   core.watches = spawn_watches(system, config, data, meter, core, time);
 
@@ -402,6 +412,7 @@ std::vector<caf::strong_actor_ptr> core_actors::all() const {
   add(applier);
   add(watches);
   add(hub);
+  add(side_worker);
   add(history);
   add(hub_history);
   add(keeper);

@@ -17,6 +17,7 @@
 #include "actors/snapshot/sender.hpp"
 #include "actors/storage/storage_actor.hpp"
 #include "actors/watch/handles.hpp"
+#include "actors/watch/side_worker.hpp"
 #include "actors/watch/watch_service.hpp"
 
 #include <caf/actor_system.hpp>
@@ -50,6 +51,8 @@ struct core_actors {
   watch::history_actor history;
   watch::history_actor hub_history;
   watch::hub_actor hub;
+  /// None unless it has a thread.
+  watch::side_worker_actor side_worker;
   watch::watch_service_actor watches;
   lease::lease_manager_actor leases;
   recipe::recipe_actor recipes;

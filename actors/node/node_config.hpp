@@ -67,6 +67,8 @@ struct thread_config {
   bool detach_member = false;
   bool detach_roles = false;
   bool detach_history = true;
+  /// Who runs the watchers when very many wake beside writes.
+  bool detach_side_worker = true;
   /// Who sends snapshots and who takes them in.
   bool detach_snapshots = true;
   /// Large answers take long to write as JSON.
@@ -88,6 +90,7 @@ inline thread_config thread_config::none() {
           .detach_member = false,
           .detach_roles = false,
           .detach_history = false,
+          .detach_side_worker = false,
           .detach_snapshots = false,
           .detach_gateway = false,
           .point_readers = 0,

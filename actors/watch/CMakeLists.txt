@@ -3,8 +3,10 @@ troupe_library(watch_session ACTORS
   SOURCES session.cpp subscriber.cpp watch_service.cpp watcher.cpp
   LINKS answer_router failure messages_caf watch_session_core watch_train)
 
-# How many actors are woken together.
-troupe_library(watch_train ACTORS SOURCES job_train.cpp LINKS messages_caf watch_session_core)
+# How many actors are woken together, and where they run.
+troupe_library(watch_train ACTORS
+  SOURCES job_train.cpp side_worker.cpp
+  LINKS failure messages_caf watch_session_core)
 
 # The decisions of these; pure.
 troupe_library(watch_session_core

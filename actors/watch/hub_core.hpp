@@ -56,6 +56,10 @@ struct hub_output {
   std::optional<wanted_previous> to_fill;
   /// A tick is wanted, as soon as the watchers woken so far, if any, have run.
   bool wants_tick = false;
+  /// This is a slice of a long run (`hub_limits::long_run`), and more changes wait: somebody writes
+  /// meanwhile. The host takes it off the scheduler if it can. That is slower, and so not done for
+  /// a run that holds up no writer.
+  bool gives_way = false;
 };
 
 /// Takes in what the applier publishes and says which watcher to tell of what. Batches are told one
@@ -158,8 +162,12 @@ private:
     return woken_ >= slice() || compared_ >= limits_.compared;
   }
 
+  bool in_long_run() const {
+    return run_ >= limits_.long_run;
+  }
+
   std::size_t slice() const {
-    return run_ < limits_.long_run ? limits_.slice : limits_.slice_of_long_run;
+    return in_long_run() ? limits_.slice_of_long_run : limits_.slice;
   }
 
   void leave_out(hub_pending&& oldest) {
@@ -255,6 +263,7 @@ private:
       plan_.reset();
     if (resting() && !tick_wanted_)
       tick_wanted_ = out.wants_tick = true;
+    out.gives_way = in_long_run() && !queue_.empty();
     if (!plan_ && !gap_ && queue_.empty())
       run_ = 0;
     note_sent(out);

@@ -8,6 +8,7 @@
 #include <caf/make_counted.hpp>
 #include <caf/send.hpp>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
 namespace troupe::watch {
@@ -21,6 +22,15 @@ constexpr std::size_t train_length = 64;
 /// Watchers ahead of the one that is woken, whose memory is fetched meanwhile.
 constexpr std::ptrdiff_t fetched_ahead = 3;
 
+hub_pending pending_of(const publish& news) {
+  hub_pending result{.first = news.first, .last = news.last, .term = news.term};
+  if (news.events)
+    result.events = std::move(*news.events);
+  return result;
+}
+
+} // namespace
+
 /// When the last train of a slice has let go of it, the hub goes on. The hub must not outlive the
 /// scheduler's workers (a hidden actor would): what their end finds in the queue lets go under the
 /// lock that sending takes.
@@ -33,29 +43,24 @@ public:
 
   ~slice_end() {
     if (auto hub = caf::actor_cast<hub_actor>(hub_))
-      caf::anon_send(hub, tick{});
+      hub->enqueue(nullptr, caf::make_message_id(), caf::make_message(tick{}),
+                   aside ? &*aside : nullptr);
   }
+
+  /// Where it goes on, unless it is awake already. Empty: on the scheduler.
+  std::optional<side_unit> aside;
 
 private:
   /// The hub holds on to the end of its slice.
   caf::actor_addr hub_;
 };
 
-hub_pending pending_of(const publish& news) {
-  hub_pending result{.first = news.first, .last = news.last, .term = news.term};
-  if (news.events)
-    result.events = std::move(*news.events);
-  return result;
-}
-
-} // namespace
-
 hub_host::hub_host(std::int64_t published, history_actor history, metrics::meter meter,
                    hub_limits limits)
     : core(published, limits), history(std::move(history)), meter(std::move(meter)) {}
 
 /// One message for all of a wake-up: what it holds is counted, not copied.
-void hub_host::wake(const hub_core<watcher_face>::output& out, hub_actor::pointer self) {
+void hub_host::wake(const hub_core<watcher_face>::output& out, caf::execution_unit& where) {
   caf::intrusive_ptr<job_train> train;
   std::size_t aboard = 0;
   const auto* next = out.watchers.data();
@@ -64,16 +69,16 @@ void hub_host::wake(const hub_core<watcher_face>::output& out, hub_actor::pointe
     const auto message = caf::make_message(what);
     for (std::size_t i = 0; i < watchers; ++i) {
       if (!train)
-        train = caf::make_counted<job_train>(self->system(), slice);
+        train = caf::make_counted<job_train>(where.system(), slice);
       if (end - next > fetched_ahead)
         fetch_memory_of(caf::actor_cast<caf::abstract_actor*>(*next[fetched_ahead]));
       (**next++)->enqueue(nullptr, caf::make_message_id(), message, train.get());
       if (++aboard % train_length == 0)
-        std::exchange(train, nullptr)->leave(*self->context());
+        std::exchange(train, nullptr)->leave(where);
     }
   }
   if (train)
-    train->leave(*self->context());
+    train->leave(where);
 }
 
 void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointer self) {
@@ -81,7 +86,7 @@ void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointe
     slice = std::make_shared<slice_end>(hub_actor{self});
   if (on_wake && !out.watchers.empty())
     on_wake(out.watchers.size());
-  wake(out, self);
+  wake(out, out.gives_way && aside ? *aside : *self->context());
   for (; out.progress_answers > 0; --out.progress_answers) {
     const auto& asked = questions.front();
     caf::anon_send(asked.reply_to, progress_point{asked.request, core.sent(), core.term()});
@@ -92,8 +97,11 @@ void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointe
     caf::anon_send<caf::message_priority::high>(
       history, fill_previous{out.to_fill->request, std::move(out.to_fill->batch),
                              std::move(out.to_fill->which), hub_actor{self}});
-  if (out.wants_tick)
+  if (out.wants_tick) {
+    if (out.gives_way)
+      slice->aside = aside;
     slice.reset();
+  }
   meter->watches.pending_events.set(static_cast<std::int64_t>(core.waiting_events()));
 }
 

@@ -3,6 +3,7 @@
 #include "actors/metrics/meter.hpp"
 #include "actors/watch/handles.hpp"
 #include "actors/watch/hub_core.hpp"
+#include "actors/watch/side_worker.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -11,8 +12,11 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 
 namespace troupe::watch {
+
+class slice_end;
 
 struct hub_host {
   /// @param published the revision of the store when nothing is applied yet that will be published.
@@ -27,6 +31,8 @@ struct hub_host {
   metrics::meter meter;
   /// Told how many watchers a step wakes, on the hub's thread. May be empty; must not wait.
   std::function<void(std::size_t)> on_wake;
+  /// Where a long run gives way to writes, the hub's part of it too. Empty: on the scheduler.
+  std::optional<side_unit> aside;
   /// Until the applier has caught up: registrations wait, so that nobody takes for news what comes
   /// from before the start. Few: the service holds its clients back as long.
   bool caught_up = false;
@@ -34,10 +40,10 @@ struct hub_host {
   /// Whoever waits for progress, in the order of the core's questions.
   std::deque<ask_progress> questions;
   /// What the watchers woken since the last tick hold on to while they run; null: none was woken.
-  std::shared_ptr<const void> slice;
+  std::shared_ptr<slice_end> slice;
 
 private:
-  void wake(const hub_core<watcher_face>::output& out, hub_actor::pointer self);
+  void wake(const hub_core<watcher_face>::output& out, caf::execution_unit& where);
 };
 
 struct hub_state {

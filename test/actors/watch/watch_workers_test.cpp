@@ -121,7 +121,9 @@ publish news_of(std::int64_t revision) {
           .events = std::make_shared<std::vector<mvcc::event>>(1, std::move(event))};
 }
 
-TEST(watch_workers, every_watch_hears_of_each_change_once_and_in_order) {
+/// @param aside every few slices make a long run, so that watchers change between the scheduler and
+/// a side worker all the time.
+void expect_each_change_once_and_in_order(bool aside) {
   constexpr std::int32_t streams = 2;
   constexpr std::int64_t watches = 64;
   constexpr std::int64_t revisions = 4000;
@@ -130,7 +132,12 @@ TEST(watch_workers, every_watch_hears_of_each_change_once_and_in_order) {
   std::atomic<std::size_t> woken = 0;
   caf::actor_system system{config};
   const test::recorder<read_history, fill_previous> history{system};
-  auto of_hub = std::make_shared<hub_host>(0, history.actor);
+  auto of_hub = std::make_shared<hub_host>(
+    0, history.actor, metrics::meter{},
+    aside ? hub_limits{.slice = 40, .long_run = 80, .slice_of_long_run = 24} : hub_limits{});
+  // It ends with its last handle.
+  if (aside)
+    of_hub->aside.emplace(system.spawn<caf::detached>(side_worker_behavior, 0));
   of_hub->on_wake = [&](std::size_t watchers) { woken += watchers; };
   const auto hub = system.spawn(hub_behavior, std::move(of_hub));
   auto host = std::make_shared<watch_service_host>();
@@ -163,6 +170,14 @@ TEST(watch_workers, every_watch_hears_of_each_change_once_and_in_order) {
   }
   caf::anon_send_exit(service, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(hub, caf::exit_reason::user_shutdown);
+}
+
+TEST(watch_workers, every_watch_hears_of_each_change_once_and_in_order) {
+  expect_each_change_once_and_in_order(false);
+}
+
+TEST(watch_workers, so_it_does_where_long_runs_go_to_a_side_worker) {
+  expect_each_change_once_and_in_order(true);
 }
 
 } // namespace
