@@ -10,6 +10,7 @@
 #include "messages/version.hpp"
 
 #include <algorithm>
+#include <caf/scheduler/abstract_coordinator.hpp>
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 #include <utility>
@@ -27,9 +28,6 @@ constexpr std::chrono::milliseconds slow_tick{1000};
 /// An entry that takes longer to apply counts as slow (etcd's default of
 /// `--warning-apply-duration`).
 constexpr std::chrono::milliseconds slow_apply{100};
-
-/// As that of compactions: its work can wait, but not for ever.
-constexpr int side_worker_niceness = 5;
 
 template <class Behavior, class Host>
 auto spawn_host(caf::actor_system& system, bool detached, Behavior behavior, Host host) {
@@ -280,7 +278,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   hub->on_wake = [&engine = *data.engine](std::size_t woken) { engine.note_other_work(woken); };
   if (threads.detach_side_worker) {
     core.side_worker =
-      system.spawn<caf::detached>(watch::side_worker_behavior, side_worker_niceness);
+      system.spawn<caf::detached>(watch::side_worker_behavior, system.scheduler().max_throughput());
     hub->aside.emplace(core.side_worker);
   }
   core.hub = system.spawn(watch::hub_behavior, hub);

@@ -67,7 +67,7 @@ struct thread_config {
   bool detach_member = false;
   bool detach_roles = false;
   bool detach_history = true;
-  /// Who runs the watchers when very many wake beside writes.
+  /// Who runs the watchers when very many wake beside writes. If not, the scheduler does.
   bool detach_side_worker = true;
   /// Who sends snapshots and who takes them in.
   bool detach_snapshots = true;

@@ -5,7 +5,6 @@
 #include <caf/actor_system.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 #include <caf/send.hpp>
-#include <sys/resource.h>
 #include <utility>
 
 namespace troupe::watch {
@@ -15,13 +14,11 @@ void side_job::to_scheduler::operator()(caf::resumable* job) const {
 }
 
 side_worker_actor::behavior_type
-side_worker_behavior(side_worker_actor::stateful_pointer<side_worker_state> self, int niceness) {
+side_worker_behavior(side_worker_actor::stateful_pointer<side_worker_state> self,
+                     std::size_t max_throughput) {
   self->set_exception_handler(failure_of);
-  // 0: in Linux, this thread alone. If it fails everything still works.
-  setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + niceness);
   return {[=](const side_job& next) {
     auto job = std::move(*next.job);
-    const auto max_throughput = self->system().scheduler().max_throughput();
     // One that wants to go on is left to its owner, and so to the scheduler.
     if (job->resume(self->context(), max_throughput) != caf::resumable::resume_later)
       caf::intrusive_ptr_release(job.release());

@@ -5,6 +5,7 @@
 #include <caf/resumable.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
+#include <cstddef>
 #include <memory>
 
 namespace troupe::watch {
@@ -38,9 +39,10 @@ struct side_worker_state {
   static inline const char* name = "watch.side_worker";
 };
 
-/// @param niceness is added to that of its thread, as by nice(2); 0 unless it is detached.
+/// @param max_throughput messages that an actor may take in one job, as on the scheduler.
 side_worker_actor::behavior_type
-side_worker_behavior(side_worker_actor::stateful_pointer<side_worker_state> self, int niceness);
+side_worker_behavior(side_worker_actor::stateful_pointer<side_worker_state> self,
+                     std::size_t max_throughput);
 
 /// As the context of `enqueue`, or of a train that leaves, it has the job run by a side worker.
 /// From any thread.

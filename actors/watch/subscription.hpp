@@ -10,8 +10,7 @@ namespace troupe::watch {
 
 /// What a subscriber calls, on a thread of the node and one call at a time. They must not wait, for
 /// other watchers share the thread, nor call the node, which waits for that thread when it ends or
-/// starts anew. It may be one of lower priority, which a thread that they start would inherit. An
-/// exception ends the watch without another call.
+/// starts anew. An exception ends the watch without another call.
 struct subscriber_callbacks {
   /// Events of the interest, each once and in order; never empty. What one transaction changed
   /// comes together. May be kept: nobody changes a batch.

@@ -15,8 +15,8 @@ namespace troupe::watch {
 
 namespace {
 
-/// Watchers of one job of the scheduler: long enough that its queue costs little, short enough that
-/// the others behind it wait a fraction of a millisecond and several workers share a slice.
+/// Watchers of one job: long enough that its queue costs little, short enough that the others
+/// behind it wait a fraction of a millisecond and, on the scheduler, several workers share a slice.
 constexpr std::size_t train_length = 64;
 
 /// Watchers ahead of the one that is woken, whose memory is fetched meanwhile.

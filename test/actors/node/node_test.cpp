@@ -5,7 +5,7 @@
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 #include <future>
-#include <sys/resource.h>
+#include <thread>
 
 namespace troupe {
 namespace {
@@ -110,27 +110,27 @@ TEST_F(node_test, a_program_watches_its_own_node) {
   running->shutdown(0ms);
 }
 
-TEST_F(node_test,
-       beside_writes_very_many_subscribers_run_at_a_lower_priority_and_end_with_the_node) {
-  const auto own_niceness = getpriority(PRIO_PROCESS, 0);
-  if (own_niceness == PRIO_MAX - 1)
-    GTEST_SKIP() << "there is no lower priority";
-  std::atomic<bool> nicer = false;
+TEST_F(node_test, beside_writes_very_many_subscribers_leave_the_scheduler_and_end_with_the_node) {
+  auto config = config_of("n1");
+  config.threads.scheduler_workers = 1;
+  std::atomic<std::thread::id> first_thread;
+  std::atomic<bool> on_another = false;
   const watch::subscriber_callbacks calls{.on_events = [&](const watch::watch_events&) {
-    if (getpriority(PRIO_PROCESS, 0) > own_niceness)
-      nicer = true;
+    const auto here = std::this_thread::get_id();
+    if (std::thread::id first; !first_thread.compare_exchange_strong(first, here) && first != here)
+      on_another = true;
   }};
-  auto running = node::launch(config_of("n1"));
+  auto running = node::launch(config);
   std::vector<watch::subscription> subscriptions;
   for (int i = 0; i < 20'000; ++i)
     subscriptions.push_back(running->subscribe({mvcc::key_range::of("a", "")}, 0, calls));
   kv_client client{*running};
   // A put is answered long before all have heard of it.
   const auto until = std::chrono::steady_clock::now() + 30s;
-  while (!nicer && std::chrono::steady_clock::now() < until)
+  while (!on_another && std::chrono::steady_clock::now() < until)
     ASSERT_TRUE(client.put("a", "1").ok());
   running->shutdown(0ms);
-  EXPECT_TRUE(nicer);
+  EXPECT_TRUE(on_another);
 }
 
 TEST_F(node_test, a_program_elsewhere_watches_a_node) {

@@ -210,7 +210,7 @@ struct long_run_test : watch_hub_test {
     }
   }
 
-  side_worker_actor side_worker = own(system.spawn(side_worker_behavior, 0));
+  side_worker_actor side_worker = own(system.spawn(side_worker_behavior, std::size_t{1}));
 };
 
 TEST_F(long_run_test, beside_writes_it_takes_place_on_the_side_worker) {

@@ -8,6 +8,7 @@
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 #include <caf/atom.hpp>
+#include <caf/scheduler/abstract_coordinator.hpp>
 #include <caf/send.hpp>
 #include <chrono>
 #include <condition_variable>
@@ -137,7 +138,8 @@ void expect_each_change_once_and_in_order(bool aside) {
     aside ? hub_limits{.slice = 40, .long_run = 80, .slice_of_long_run = 24} : hub_limits{});
   // It ends with its last handle.
   if (aside)
-    of_hub->aside.emplace(system.spawn<caf::detached>(side_worker_behavior, 0));
+    of_hub->aside.emplace(
+      system.spawn<caf::detached>(side_worker_behavior, system.scheduler().max_throughput()));
   of_hub->on_wake = [&](std::size_t watchers) { woken += watchers; };
   const auto hub = system.spawn(hub_behavior, std::move(of_hub));
   auto host = std::make_shared<watch_service_host>();
