@@ -81,7 +81,7 @@ void job_train::deliver(const delivery_sink& session, watch_delivery&& what) {
   if (session == session_ && batch_->add(std::move(what)))
     return;
   session_ = session;
-  batch_ = std::make_shared<delivery_batch>(std::move(what));
+  batch_ = std::make_shared<delivery_batch>(std::move(what), token_);
   caf::actor_cast<caf::abstract_actor*>(session)->eq_impl(caf::make_message_id(), nullptr, this,
                                                           watch_deliveries{batch_});
 }

@@ -24,7 +24,8 @@ void fetch_memory_of(const caf::abstract_actor* watcher);
 /// Watchers of one session that follow each other deliver to it by one message.
 class job_train : public caf::ref_counted, public caf::resumable, public caf::execution_unit {
 public:
-  /// @param token is let go of when all have run.
+  /// @param token is let go of when all have run and the sessions have taken what they delivered.
+  /// Whoever waits for that before waking more bounds what a busy session finds in its mailbox.
   job_train(caf::actor_system& system, std::shared_ptr<const void> token);
 
   /// Jobs that have not run are given up as the scheduler gives up its own.

@@ -14,6 +14,7 @@ bool delivery_batch::add(watch_delivery&& next) {
 }
 
 std::vector<watch_delivery> delivery_batch::take() {
+  token_.reset();
   const std::scoped_lock lock{mutex_};
   return std::exchange(deliveries_, {});
 }

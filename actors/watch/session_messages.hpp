@@ -68,7 +68,9 @@ struct watch_delivery {
 /// What several watchers deliver to their session at once. Any thread.
 class delivery_batch {
 public:
-  explicit delivery_batch(watch_delivery&& first) {
+  /// @param token is let go of when the session takes the batch, or with the batch.
+  explicit delivery_batch(watch_delivery&& first, std::shared_ptr<const void> token = {})
+      : token_(std::move(token)) {
     deliveries_.push_back(std::move(first));
   }
 
@@ -80,6 +82,8 @@ public:
   std::vector<watch_delivery> take();
 
 private:
+  /// Only the session touches it.
+  std::shared_ptr<const void> token_;
   std::mutex mutex_;
   std::vector<watch_delivery> deliveries_;
 };

@@ -31,9 +31,9 @@ hub_pending pending_of(const publish& news) {
 
 } // namespace
 
-/// When the last train of a slice has let go of it, the hub goes on. The hub must not outlive the
-/// scheduler's workers (a hidden actor would): what their end finds in the queue lets go under the
-/// lock that sending takes.
+/// When the last train of a slice and the last of its deliveries have let go of it, the hub goes
+/// on. The hub must not outlive the scheduler's workers (a hidden actor would): what their end
+/// finds in the queue lets go under the lock that sending takes.
 class slice_end {
 public:
   explicit slice_end(const hub_actor& hub) : hub_(caf::actor_cast<caf::actor_addr>(hub)) {}

@@ -117,6 +117,24 @@ TEST_F(job_train_test, watchers_of_one_session_wake_it_by_one_message) {
   EXPECT_THAT(watches_of(other.take<watch_deliveries>()), ElementsAre(3));
 }
 
+TEST_F(job_train_test, the_token_is_kept_until_each_session_has_taken_its_deliveries_or_ended) {
+  test_session busy{system};
+  test_session ended{system};
+  const auto watchers = {spawn_watcher(1, busy), spawn_watcher(2, ended)};
+  caf::anon_send_exit(ended.actor, caf::exit_reason::kill);
+  run();
+  auto train = new_train();
+  for (const auto& watcher : watchers)
+    wake(watcher, train.get());
+  train->leave(scheduler);
+  train.reset();
+  run();
+  const auto delivered = busy.take<watch_deliveries>();
+  EXPECT_FALSE(end.expired());
+  EXPECT_THAT(watches_of(delivered), ElementsAre(1));
+  EXPECT_TRUE(end.expired());
+}
+
 TEST_F(job_train_test, who_is_awake_already_does_not_run_twice) {
   auto a = spawn("a");
   run();
