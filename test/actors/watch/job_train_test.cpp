@@ -5,6 +5,7 @@
 #include <caf/make_counted.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <gmock/gmock.h>
+#include <initializer_list>
 #include <memory>
 #include <string>
 #include <vector>
@@ -61,6 +62,15 @@ struct job_train_test : test::actor_fixture {
     return caf::make_counted<job_train>(system, std::exchange(token, nullptr));
   }
 
+  /// Wakes them, once they are idle, by one train, which then waits for the scheduler.
+  void send_train(std::initializer_list<passer> aboard) {
+    run();
+    const auto train = new_train();
+    for (const auto& who : aboard)
+      wake(who, train.get());
+    train->leave(scheduler);
+  }
+
   std::shared_ptr<std::vector<std::string>> order = std::make_shared<std::vector<std::string>>();
   std::shared_ptr<int> token = std::make_shared<int>(0);
   std::weak_ptr<int> end = token;
@@ -83,14 +93,7 @@ TEST_F(job_train_test,
        whom_several_wake_runs_behind_them_once_and_the_next_is_left_to_the_scheduler) {
   auto keeper = spawn("keeper");
   auto session = spawn("session", keeper);
-  auto a = spawn("a", session);
-  auto b = spawn("b", session);
-  run();
-  auto train = new_train();
-  wake(a, train.get());
-  wake(b, train.get());
-  train->leave(scheduler);
-  train.reset();
+  send_train({spawn("a", session), spawn("b", session)});
   ASSERT_TRUE(step_any());
   // The test scheduler gives everyone one message at a time.
   EXPECT_THAT(*order, ElementsAre("a", "b", "session"));
@@ -102,14 +105,8 @@ TEST_F(job_train_test,
 TEST_F(job_train_test, watchers_of_one_session_wake_it_by_one_message) {
   test_session one{system};
   test_session other{system};
-  const auto watchers = {spawn_watcher(1, one), spawn_watcher(2, one), spawn_watcher(3, other),
-                         spawn_watcher(4, one)};
-  run();
-  auto train = new_train();
-  for (const auto& watcher : watchers)
-    wake(watcher, train.get());
-  train->leave(scheduler);
-  train.reset();
+  send_train(
+    {spawn_watcher(1, one), spawn_watcher(2, one), spawn_watcher(3, other), spawn_watcher(4, one)});
   run();
   EXPECT_EQ(job_train::running(), nullptr);
   EXPECT_THAT(watches_of(one.take<watch_deliveries>()), ElementsAre(1, 2));
@@ -120,14 +117,8 @@ TEST_F(job_train_test, watchers_of_one_session_wake_it_by_one_message) {
 TEST_F(job_train_test, the_token_is_kept_until_each_session_has_taken_its_deliveries_or_ended) {
   test_session busy{system};
   test_session ended{system};
-  const auto watchers = {spawn_watcher(1, busy), spawn_watcher(2, ended)};
   caf::anon_send_exit(ended.actor, caf::exit_reason::kill);
-  run();
-  auto train = new_train();
-  for (const auto& watcher : watchers)
-    wake(watcher, train.get());
-  train->leave(scheduler);
-  train.reset();
+  send_train({spawn_watcher(1, busy), spawn_watcher(2, ended)});
   run();
   const auto delivered = busy.take<watch_deliveries>();
   EXPECT_FALSE(end.expired());
