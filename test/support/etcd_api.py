@@ -73,24 +73,23 @@ class Answer(NamedTuple):
 class Client:
     """One HTTP/2 connection of its own to `address` (host:port)."""
 
-    def __init__(self, address, options=()):
-        """`options`: gRPC's, beside the usual ones."""
-        self._channel = grpc.insecure_channel(
-            address,
-            options=[
-                (
-                    "grpc.use_local_subchannel_pool",
-                    1,
-                ),  # else channels to one address share a connection
-                ("grpc.max_receive_message_length", MAX_MESSAGE_BYTES),
-                ("grpc.max_send_message_length", MAX_MESSAGE_BYTES),
-                ("grpc.enable_retries", 0),
-                *options,
-            ],
-        )
+    def __init__(self, address, options=(), tls=None):
+        """`options`: gRPC's, beside the usual ones. `tls`: a pki.Identity to connect with."""
+        options = [
+            ("grpc.use_local_subchannel_pool", 1),  # else channels to one address share a connection
+            ("grpc.max_receive_message_length", MAX_MESSAGE_BYTES),
+            ("grpc.max_send_message_length", MAX_MESSAGE_BYTES),
+            ("grpc.enable_retries", 0),
+            *options,
+        ]
+        if tls is None:
+            self._channel = grpc.insecure_channel(address, options=options)
+        else:
+            files = [path and path.read_bytes() for path in (tls.ca, tls.key, tls.certificate)]
+            self._channel = grpc.secure_channel(address, grpc.ssl_channel_credentials(*files), options=options)
         self._methods = {}
 
-    def call(self, method, payload, timeout=20.0):
+    def call(self, method, payload, timeout=20.0, metadata=()):
         """Sends `payload` to "Service/Method" of etcdserverpb, or to an absolute "/path", and
         waits.
         """
@@ -99,7 +98,7 @@ class Client:
         if stub is None:
             stub = self._methods[path] = self._channel.unary_unary(path)
         try:
-            payload, call = stub.with_call(payload, timeout=timeout)
+            payload, call = stub.with_call(payload, timeout=timeout, metadata=metadata)
             return Answer("OK", "", payload, _metadata(call))
         except grpc.RpcError as error:
             return Answer(error.code().name, error.details(), b"", _metadata(error))

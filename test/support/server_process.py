@@ -7,6 +7,8 @@ Usage:
         server.kill()                                       # SIGKILL, as a crash would
         server.start(); server.wait_ready()                 # again, on the same data
 
+    Server(ETCD, directory).secure(pki.Authority(directory / "pki"))     # mutual TLS on both ports
+
 A server dies with its parent, however that ends. Its log is `directory`/log.
 """
 
@@ -93,13 +95,17 @@ def wait_until(condition, what, seconds=60.0):
         time.sleep(0.02)
 
 
-def founding(count, binary, directory, arguments=(), peer_scheme="http"):
-    """Servers m1, m2, ... that found a cluster together; none is started yet."""
+def founding(count, binary, directory, arguments=(), peer_scheme="http", authority=None):
+    """Servers m1, m2, ... that found a cluster together; none is started yet. With a pki.Authority,
+    both ports use mutual TLS.
+    """
     members = [Server(binary, pathlib.Path(directory) / f"m{n}", arguments) for n in range(1, count + 1)]
     for member in members:
         member.name = member.directory.name
         member.peer_scheme = peer_scheme
-    cluster = ",".join(f"{each.name}={peer_scheme}://{each.peer_address}" for each in members)
+        if authority:
+            member.secure(authority)
+    cluster = ",".join(f"{each.name}={each.peer_url}" for each in members)
     for member in members:
         member.initial_cluster = cluster
     return members
@@ -123,8 +129,35 @@ class Server:
         self.address = f"127.0.0.1:{client}"
         self.peer_address = f"127.0.0.1:{peer}"
         self.name = "m1"
+        self.client_scheme = "http"
         self.peer_scheme = "http"
+        self.tls = None  # the pki.Identity with which a test connects to an https client port
         self.initial_cluster = None  # a cluster of itself
+
+    def secure(self, authority, mutual=True, peers=True):
+        """Enables TLS from the next start on, with a new certificate of the pki.Authority. Returns self.
+
+        `mutual` demands client certificates, and `tls` then has one with the CN "client". `peers`
+        enables mutual TLS on the peer port too.
+        """
+        own = authority.issue(self.name)
+        self.client_scheme = "https"
+        self.arguments += own.server_flags(mutual)
+        self.tls = authority.anonymous()
+        if mutual:
+            self.tls = authority.issue(f"{self.name}-client", common_name="client")
+        if peers:
+            self.peer_scheme = "https"
+            self.arguments += own.peer_flags()
+        return self
+
+    @property
+    def url(self):
+        return f"{self.client_scheme}://{self.address}"
+
+    @property
+    def peer_url(self):
+        return f"{self.peer_scheme}://{self.peer_address}"
 
     def __enter__(self):
         try:
@@ -147,7 +180,7 @@ class Server:
         return self._process is not None and self._process.poll() is None
 
     def start(self):
-        client, peer = f"http://{self.address}", f"{self.peer_scheme}://{self.peer_address}"
+        client, peer = self.url, self.peer_url
         log = open(self.log_path, "ab")
         self._log_start = log.tell()
         self._process = subprocess.Popen(
@@ -235,7 +268,8 @@ class Server:
 
     def metric(self, name):
         """The sum over all labels, 0 if there is none. OSError if the server does not answer."""
-        with urllib.request.urlopen(f"http://{self.address}/metrics", timeout=30) as page:
+        context = self.tls.context() if self.tls else None
+        with urllib.request.urlopen(f"{self.url}/metrics", timeout=30, context=context) as page:
             text = page.read().decode()
         values = re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", text, re.MULTILINE)
         return sum(float(value) for value in values)
