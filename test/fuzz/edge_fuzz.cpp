@@ -116,7 +116,8 @@ private:
     auto known = calls_.find(event.call);
     auto begins = event.kind == request || event.kind == open;
     ensure(begins == (known == calls_.end()), "a call begins once");
-    ensure(begins == static_cast<bool>(event.metadata), "a call begins with its metadata");
+    ensure((begins || event.kind == message) == static_cast<bool>(event.metadata),
+           "each request message has its metadata");
     if (begins) {
       calls_[event.call] = event.kind == open ? call_state::open : call_state::requested;
       if (event.kind == request)
@@ -171,7 +172,7 @@ private:
     receives_ = request.body_goes_on;
     if (response.body_goes_on)
       http_open_ = request.call;
-    link_.answer(response, 0);
+    link_.answer(response, now_, 0);
     if (response.body_goes_on && !receives_)
       part(std::string(request.path.size() * 900, 'x'), request.path.size() % 4 == 1);
   }
@@ -190,7 +191,7 @@ private:
     auto call = *http_open_;
     if (last)
       http_open_.reset();
-    link_.answer(http_body_part{call, std::move(bytes), last}, out_);
+    link_.answer(http_body_part{call, std::move(bytes), last}, now_, out_);
   }
 
   connection_limits limits_ = small_limits();

@@ -118,7 +118,8 @@ private:
       ensure(event.body.size() <= 4'000, "messages keep to the limit");
       auto begins = event.kind == request || event.kind == open;
       ensure(begins == !calls_.contains(event.call), "a call begins once");
-      ensure(begins == static_cast<bool>(event.metadata), "a call begins with its metadata");
+      ensure((begins || event.kind == message) == static_cast<bool>(event.metadata),
+             "each request message has its metadata");
       auto& state = calls_[event.call];
       ensure(state != call_state::cancelled, "nothing follows the end of a call");
       // Otherwise said before the last answer arrived.

@@ -19,6 +19,16 @@ bool is_binary_metadata(std::string_view name) {
   return name.ends_with("-bin") && !name.starts_with("grpc-");
 }
 
+// As in etcd, the first field of a name counts. An empty token is invalid rather than absent, so it
+// is stored as a blank and never falls back to the common name.
+void set_token(std::string& to, std::string_view value) {
+  constexpr std::string_view scheme = "Bearer ";
+  if (value.starts_with(scheme))
+    value.remove_prefix(scheme.size());
+  if (to.empty())
+    to.assign(value.empty() ? " " : value);
+}
+
 std::string quoted_behind(std::string text, std::string_view quoted) {
   append_quoted(text, quoted);
   return text;
@@ -45,13 +55,15 @@ void call_header::add(std::string_view name, std::string_view value) {
   } else if (name == "grpc-encoding") {
     encoding_.assign(value == "identity" ? std::string_view{} : value);
   } else if (name == "token") {
-    token_.assign(value);
+    set_token(token_, value);
   } else if (name == "authorization") {
-    authorization_.assign(value);
+    set_token(authorization_, value);
   } else if (name == "hasleader") {
     require_leader_ = value == "true";
   } else if (name == "client-api-version") {
     client_api_version_.assign(value);
+  } else if (name == "grpcgateway-accept") {
+    proxied_ = true;
   } else if (is_binary_metadata(name)) {
     add_binary(name, value);
   }
@@ -97,13 +109,16 @@ std::optional<call_header::refused> call_header::refusal() const {
 }
 
 std::shared_ptr<const call_metadata>
-call_header::metadata(std::shared_ptr<const call_metadata> last, const std::string& remote) const {
+call_header::metadata(std::shared_ptr<const call_metadata> last, const std::string& remote,
+                      std::string_view common_name) const {
   const auto& token = token_.empty() ? authorization_ : token_;
+  if (proxied_)
+    common_name = {};
   if (last && last->token == token && last->require_leader == require_leader_
-      && last->client_api_version == client_api_version_)
+      && last->client_api_version == client_api_version_ && last->common_name == common_name)
     return last;
   return std::make_shared<const call_metadata>(
-    call_metadata{token, require_leader_, client_api_version_, remote});
+    call_metadata{token, require_leader_, client_api_version_, remote, std::string{common_name}});
 }
 
 void call_header::reset() {
@@ -111,6 +126,7 @@ void call_header::reset() {
   timeout_ = std::chrono::nanoseconds::max();
   require_leader_ = false;
   grpc_content_ = false;
+  proxied_ = false;
   forget_fields();
 }
 

@@ -11,6 +11,12 @@
 
 namespace troupe {
 
+/// Whether events of this kind carry `call_event::metadata`.
+constexpr bool has_metadata(call_event::what kind) {
+  return kind == call_event::what::request || kind == call_event::what::open
+         || kind == call_event::what::message;
+}
+
 /// What the header of one HTTP/2 request says about the call. Kept by a connection for one stream
 /// after another, so that its strings need not be allocated for every call.
 class call_header {
@@ -44,10 +50,11 @@ public:
     return encoding_ == "gzip";
   }
 
-  /// What services see of it. Calls of one connection mostly say the same: `last` is given back if
-  /// it fits.
+  /// Returns the call's metadata. `last` is that of the connection's previous call, and is reused
+  /// if it is equal. `common_name` comes from the client's certificate; no header field can set it.
   std::shared_ptr<const call_metadata> metadata(std::shared_ptr<const call_metadata> last,
-                                                const std::string& remote) const;
+                                                const std::string& remote,
+                                                std::string_view common_name) const;
 
   /// Forgets what `refusal` and `metadata` read, but for the memory of short strings: an open call
   /// needs no more than `shape` and `timeout`.
@@ -64,6 +71,8 @@ private:
   std::chrono::nanoseconds timeout_ = std::chrono::nanoseconds::max();
   bool require_leader_ = false;
   bool grpc_content_ = false;
+  /// The call comes from a grpc-gateway proxy, whose certificate does not identify the user.
+  bool proxied_ = false;
   /// Kept only where it names no method.
   std::string path_;
   /// Empty for identity.

@@ -241,7 +241,7 @@ void client_sockets::evict_stalled(time_point now, heard& out) {
     [&](client& c) { c.link.list_output(holders, c.unsent > 0 ? c.last_progress : now); });
   for (const auto& victim : choose_evictions(std::move(holders), budget, shortage, now)) {
     auto& c = *clients_.find(victim.connection);
-    if (c.link.is_grpc())
+    if (victim.stream != 0)
       c.link.evict(victim.stream, now, out);
     else
       cut(c, eviction_cause);

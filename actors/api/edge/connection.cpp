@@ -19,6 +19,10 @@ connection::connection(const connection_limits& limits, edge_shared& shared, cal
     : limits_(&limits), shared_(&shared), origin_(origin), remote_(std::move(remote)),
       session_(sniffing{.bytes = {}, .due = now + limits.header_timeout}) {}
 
+void connection::set_transport(transport_info transport) {
+  transport_ = std::move(transport);
+}
+
 void connection::receive(std::string_view bytes, time_point now, heard& out) {
   if (auto* http2 = std::get_if<http2_ptr>(&session_)) {
     (*http2)->receive(bytes, now, out);
@@ -35,17 +39,23 @@ void connection::choose(time_point now, heard& out) {
   auto bytes = std::move(first.bytes);
   if (bytes.starts_with(http2_preface) && !shared_->http.takes_calls) {
     reject("gRPC is not served on --listen-metrics-urls");
+  } else if (bytes.starts_with(http2_preface) && !transport_.serves_grpc) {
+    reject("gRPC is not served on --listen-client-http-urls");
   } else if (bytes.starts_with(http2_preface) && shared_->quarantined) {
     reject("this member is quarantined because its state is corrupt; use another member");
   } else if (bytes.starts_with(http2_preface)) {
-    session_ = std::make_unique<http2_session>(*limits_, *shared_, origin_, remote_, now);
+    session_ =
+      std::make_unique<http2_session>(*limits_, *shared_, origin_, remote_, transport_, now);
     std::get<http2_ptr>(session_)->receive(bytes, now, out);
   } else if (http2_preface.starts_with(bytes)) {
     first.bytes = std::move(bytes);
   } else if (bytes.front() == tls_handshake_record) {
     reject("TLS handshake on a plaintext port; use an http:// endpoint");
+  } else if (!transport_.serves_http) {
+    reject("this address serves only gRPC; send HTTP requests to --listen-client-http-urls");
   } else {
-    session_ = std::make_unique<http1_session>(*limits_, *shared_, origin_, remote_, now);
+    session_ = std::make_unique<http1_session>(*limits_, *shared_, origin_, remote_,
+                                               transport_.common_name, now);
     std::get<http1_ptr>(session_)->receive(bytes, now, out);
   }
 }
@@ -61,12 +71,12 @@ void connection::answer(rpc_answer answer, time_point now, heard& out) {
     (*http2)->answer(std::move(answer), now, out);
 }
 
-void connection::answer(http_response response, std::int64_t unix_seconds) {
+void connection::answer(http_response response, time_point, std::int64_t unix_seconds) {
   if (auto* http1 = std::get_if<http1_ptr>(&session_))
     (*http1)->answer(std::move(response), unix_seconds);
 }
 
-void connection::answer(http_body_part part, heard& out) {
+void connection::answer(http_body_part part, time_point, heard& out) {
   if (auto* http1 = std::get_if<http1_ptr>(&session_))
     (*http1)->answer(std::move(part), out);
 }

@@ -4,6 +4,7 @@
 #include "actors/api/edge/heard.hpp"
 #include "actors/api/edge/http1_session.hpp"
 #include "actors/api/edge/http2_session.hpp"
+#include "actors/api/edge/transport_info.hpp"
 #include "messages/clock.hpp"
 
 #include <memory>
@@ -29,6 +30,13 @@ public:
   connection(const connection_limits& limits, edge_shared& shared, call_id origin,
              std::string remote, time_point now);
 
+  /// Must be called before the first `receive`. Without a call, the defaults apply.
+  void set_transport(transport_info transport);
+
+  const transport_info& transport() const {
+    return transport_;
+  }
+
   /// Takes bytes of the client and appends to `out` what they mean.
   void receive(std::string_view bytes, time_point now, heard& out);
 
@@ -36,10 +44,10 @@ public:
   void answer(rpc_answer answer, time_point now, heard& out);
 
   /// Takes the answer to an HTTP/1.1 request; dropped if the request is gone.
-  void answer(http_response response, std::int64_t unix_seconds);
+  void answer(http_response response, time_point now, std::int64_t unix_seconds);
 
   /// Takes the next part of such an answer; dropped if the request is gone.
-  void answer(http_body_part part, heard& out);
+  void answer(http_body_part part, time_point now, heard& out);
 
   /// Appends what is to be sent until `to` holds at least `budget` bytes or nothing is left; one
   /// frame may go beyond.
@@ -100,6 +108,7 @@ private:
   edge_shared* shared_;
   call_id origin_;
   std::string remote_;
+  transport_info transport_;
   std::variant<sniffing, std::unique_ptr<http2_session>, std::unique_ptr<http1_session>> session_;
 };
 

@@ -173,7 +173,7 @@ void edge_host::on(http_response& msg) {
   auto* c = sockets_.find(msg.call.connection);
   if (c == nullptr)
     return;
-  c->link.answer(std::move(msg), parts_.clock->unix_seconds());
+  c->link.answer(std::move(msg), parts_.clock->now(), parts_.clock->unix_seconds());
   sockets_.touch(*c);
   sockets_.pump_touched(parts_.clock->now(), heard_);
   rounds_.end_later();
@@ -184,7 +184,7 @@ void edge_host::on(http_body_parts& msg) {
     auto* c = sockets_.find(part.call.connection);
     if (c == nullptr)
       continue;
-    c->link.answer(std::move(part), heard_);
+    c->link.answer(std::move(part), parts_.clock->now(), heard_);
     sockets_.touch(*c);
   }
   sockets_.pump_touched(parts_.clock->now(), heard_);
@@ -227,7 +227,8 @@ void edge_host::hand_on() {
 
 void edge_host::hand_on(http_request&& request) {
   parts_.counters->http_requests.add(1);
-  if (auto answer = config_.http.answer_at_once(request))
+  const auto* c = sockets_.find(request.call.connection);
+  if (auto answer = config_.http.answer_at_once(request, c != nullptr && c->link.transport().tls))
     return on(*answer);
   if (parts_.gateway && config_.http.is_gateway_path(request.path))
     return self_->send(parts_.gateway, std::move(request));

@@ -86,10 +86,10 @@ private:
 };
 
 http1_session::http1_session(const connection_limits& limits, edge_shared& shared, call_id origin,
-                             std::string remote, time_point now)
+                             std::string remote, std::string common_name, time_point now)
     : limits_(limits), shared_(shared), partial_(shared.requests), origin_(origin),
-      remote_(std::move(remote)), parser_(std::make_unique<parser>(limits)),
-      due_(now + limits.header_timeout) {}
+      remote_(std::move(remote)), common_name_(std::move(common_name)),
+      parser_(std::make_unique<parser>(limits)), due_(now + limits.header_timeout) {}
 
 http1_session::~http1_session() = default;
 
@@ -190,6 +190,7 @@ void http1_session::hand_on(heard& out) {
   request.call = origin_;
   request.method = std::string{message.method_string()};
   request.remote = remote_;
+  request.common_name = common_name_;
   request.path = std::string{path()};
   if (const auto question = target().find('?'); question != std::string_view::npos)
     request.query = std::string{target().substr(question + 1)};

@@ -27,7 +27,7 @@ class http1_session {
 public:
   /// `limits` and `shared` outlive the session.
   http1_session(const connection_limits& limits, edge_shared& shared, call_id origin,
-                std::string remote, time_point now);
+                std::string remote, std::string common_name, time_point now);
   ~http1_session();
 
   void receive(std::string_view bytes, time_point now, heard& out);
@@ -131,6 +131,7 @@ private:
   output_charge charge_;
   call_id origin_;
   std::string remote_;
+  std::string common_name_;
   std::unique_ptr<parser> parser_;
   std::string input_;
   byte_queue output_;

@@ -33,10 +33,11 @@ void grpc_stream::reset() {
 }
 
 http2_session::http2_session(const connection_limits& limits, edge_shared& shared, call_id origin,
-                             std::string remote, time_point now)
-    : limits_(limits), shared_(shared), origin_(origin), remote_(std::move(remote)), now_(now),
-      partial_(shared.requests), under_way_(shared.under_way),
-      header_due_(later(now, limits.header_timeout)), last_heard_(now) {
+                             std::string remote, transport_info transport, time_point now)
+    : limits_(limits), shared_(shared), origin_(origin), remote_(std::move(remote)),
+      transport_(std::move(transport)), now_(now), partial_(shared.requests),
+      under_way_(shared.under_way), header_due_(later(now, limits.header_timeout)),
+      last_heard_(now) {
   nghttp2_option* option = nullptr;
   ensure(nghttp2_option_new(&option) == 0, "memory for nghttp2");
   nghttp2_option_set_no_auto_window_update(option, 1);
@@ -299,7 +300,7 @@ void http2_session::on_request_header(grpc_stream& s) {
     return refuse_as_too_many(s, too_many_partial_requests);
   s.deadline = later(now_, s.header.timeout());
   due(s.deadline);
-  last_metadata_ = s.header.metadata(std::move(last_metadata_), remote_);
+  last_metadata_ = s.header.metadata(std::move(last_metadata_), remote_, transport_.common_name);
   s.metadata = last_metadata_;
   s.assembler.reset(limits_.max_message_bytes, s.header.gzip());
   s.header.forget_fields();
@@ -408,12 +409,11 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
 }
 
 call_event http2_session::event_of(const grpc_stream& s, call_event::what kind, blob body) const {
-  const auto begins = kind == call_event::what::request || kind == call_event::what::open;
   return {.kind = kind,
           .call = {origin_.edge, origin_.connection, s.id},
           .method = s.header.shape()->method,
           .body = std::move(body),
-          .metadata = begins ? s.metadata : nullptr,
+          .metadata = has_metadata(kind) ? s.metadata : nullptr,
           .deadline = s.deadline};
 }
 

@@ -7,6 +7,7 @@
 #include "actors/api/edge/field_rules.hpp"
 #include "actors/api/edge/grpc_wire.hpp"
 #include "actors/api/edge/heard.hpp"
+#include "actors/api/edge/transport_info.hpp"
 #include "actors/api/edge/unsent_messages.hpp"
 #include "messages/clock.hpp"
 
@@ -86,7 +87,7 @@ class http2_session {
 public:
   /// `origin` names edge and connection. `limits` and `shared` outlive the session.
   http2_session(const connection_limits& limits, edge_shared& shared, call_id origin,
-                std::string remote, time_point now);
+                std::string remote, transport_info transport, time_point now);
   ~http2_session();
   http2_session(const http2_session&) = delete;
   http2_session& operator=(const http2_session&) = delete;
@@ -205,6 +206,7 @@ private:
   edge_shared& shared_;
   call_id origin_;
   std::string remote_;
+  transport_info transport_;
   nghttp2_session* session_ = nullptr;
 
   /// Set while one of the public functions runs.

@@ -50,8 +50,9 @@ std::string_view http_rules::allowed_origin(std::string_view origin) const {
   return contains(origins, origin) ? origin : std::string_view{};
 }
 
-std::optional<http_response> http_rules::answer_at_once(const http_request& request) const {
-  if (!allows_all(hosts) && !contains(hosts, name_of(request.host)))
+std::optional<http_response> http_rules::answer_at_once(const http_request& request,
+                                                        bool tls) const {
+  if (!tls && !allows_all(hosts) && !contains(hosts, name_of(request.host)))
     return http_response{.call = request.call,
                          .status = 421,
                          .content_type = "text/plain; charset=utf-8",

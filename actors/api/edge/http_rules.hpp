@@ -29,7 +29,8 @@ struct http_rules {
   std::string_view allowed_origin(std::string_view origin) const;
 
   /// The answer to a request that is not to be handed on: an unknown host (421), or OPTIONS.
-  std::optional<http_response> answer_at_once(const http_request& request) const;
+  /// Over TLS the certificate prevents DNS rebinding, so any host is accepted.
+  std::optional<http_response> answer_at_once(const http_request& request, bool tls = false) const;
 
   bool is_gateway_path(std::string_view path) const;
 

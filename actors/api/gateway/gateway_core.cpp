@@ -55,7 +55,9 @@ caller caller_of(const http_request& request, time_point now) {
     if (is_metadata(key))
       header.add(key, value);
   }
-  result.metadata = header.metadata(nullptr, request.remote);
+  auto metadata = *header.metadata(nullptr, request.remote, request.common_name);
+  metadata.from_gateway = true;
+  result.metadata = std::make_shared<const call_metadata>(std::move(metadata));
   return result;
 }
 
@@ -75,6 +77,16 @@ http_response failure(call_id call, const grpc_refusal& why) {
   if (why.code == grpc_code::unauthenticated)
     result.headers.emplace_back("WWW-Authenticate", printable(why.text));
   return result;
+}
+
+/// etcd sends this before the request reaches its gateway: as plain text, without CORS headers.
+http_response common_name_refusal(call_id call) {
+  return {.call = call,
+          .status = 400,
+          .content_type = "text/plain; charset=utf-8",
+          .headers = {{"X-Content-Type-Options", "nosniff"}},
+          .body = std::string{status_of(errc::gateway_common_name).text} + "\n",
+          .cross_origin = false};
 }
 
 http_response success(call_id call) {
@@ -235,7 +247,7 @@ void gateway_core::emit(call& c, call_event::what kind, std::string body, gatewa
                        .call = {config_.edge, c.number, 1},
                        .method = method,
                        .body = body.empty() ? blob{} : blob{std::move(body)},
-                       .metadata = begins ? c.metadata : nullptr,
+                       .metadata = has_metadata(kind) ? c.metadata : nullptr,
                        .deadline = c.deadline});
 }
 
@@ -334,6 +346,10 @@ void gateway_core::on(call& c, const rpc_answer& answer, gateway_output& out) {
     return;
   if (answer.ends && answer.error == errc::none) {
     finish(c, out);
+  } else if (answer.ends && answer.error == errc::gateway_common_name && !c.responded) {
+    out.responses.push_back(common_name_refusal(c.http));
+    count_end(c, status_of(answer.error).code, out);
+    forget(c);
   } else if (answer.ends) {
     const auto row = status_of(answer.error, c.shape->method);
     fail(c, {row.code, answer.detail.empty() ? std::string{row.text} : answer.detail}, out);

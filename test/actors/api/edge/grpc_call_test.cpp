@@ -80,8 +80,8 @@ TEST(grpc_call, every_split_of_the_bytes_means_the_same) {
   };
   auto whole = hear({});
   // The client sends all headers before the first body.
-  EXPECT_EQ(whole, "1:3:: 0:1:first:t 2:3:second:- 2:3:third:- 3:3::- 0:5:" + std::string(300, 'x')
-                     + ": ");
+  EXPECT_EQ(whole,
+            "1:3:: 0:1:first:t 2:3:second: 2:3:third: 3:3::- 0:5:" + std::string(300, 'x') + ": ");
   for (std::size_t cut = 1; cut < bytes.size(); ++cut)
     ASSERT_EQ(hear({cut}), whole) << "cut at " << cut;
   std::vector<std::size_t> every_byte;

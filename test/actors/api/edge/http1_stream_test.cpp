@@ -63,12 +63,12 @@ struct http1_stream : testing::Test {
     http_response response{.call = call, .content_type = "application/json", .headers = {}};
     response.body = std::move(body);
     response.body_goes_on = true;
-    link.answer(response, 0);
+    link.answer(response, now, 0);
     return written();
   }
 
   std::string part(call_id call, std::string bytes, bool last = false) {
-    link.answer(http_body_part{call, std::move(bytes), last}, out);
+    link.answer(http_body_part{call, std::move(bytes), last}, now, out);
     return written();
   }
 
@@ -142,7 +142,7 @@ TEST_F(http1_stream, parts_for_others_are_dropped) {
   part(call, "", true);
   EXPECT_EQ(part(call, "x"), "") << "the answer is complete";
   http_response again{.call = call};
-  link.answer(again, 0);
+  link.answer(again, now, 0);
   EXPECT_EQ(written(), "");
 }
 
@@ -167,7 +167,7 @@ TEST_F(http1_stream, whoever_sends_parts_hears_when_the_client_has_read) {
   auto call = take();
   begin(call);
   EXPECT_EQ(kinds(), std::vector{what::writable}) << "the header has left";
-  link.answer(http_body_part{call, std::string(100'000, 'x')}, out);
+  link.answer(http_body_part{call, std::string(100'000, 'x')}, now, out);
   write(20'000);
   EXPECT_EQ(kinds(), std::vector<what>{}) << "80 KB are above the low water";
   write(20'000);
@@ -185,7 +185,7 @@ TEST_F(http1_stream, a_complete_answer_needs_no_more) {
   receive(get);
   http_response response{.call = take()};
   response.body = "x";
-  link.answer(response, 0);
+  link.answer(response, now, 0);
   written();
   EXPECT_EQ(kinds(), std::vector<what>{});
 }
@@ -196,10 +196,10 @@ TEST_F(http1_stream, a_client_that_falls_too_far_behind_is_cut) {
   auto call = take();
   begin(call);
   take_events();
-  link.answer(http_body_part{call, std::string(150'000, 'x')}, out);
+  link.answer(http_body_part{call, std::string(150'000, 'x')}, now, out);
   EXPECT_GE(shared.output->used(), 150'000u);
   EXPECT_FALSE(link.finished()) << "one part of any size may join";
-  link.answer(http_body_part{call, "x"}, out);
+  link.answer(http_body_part{call, "x"}, now, out);
   auto events = take_events();
   ASSERT_EQ(events.size(), 1u);
   EXPECT_EQ(events[0].kind, what::gone);
@@ -228,7 +228,7 @@ TEST_F(http1_stream, an_answered_request_is_not_gone) {
   auto call = take();
   begin(call);
   take_events();
-  link.answer(http_body_part{call, "x", true}, out);
+  link.answer(http_body_part{call, "x", true}, now, out);
   link.lost(out);
   EXPECT_EQ(kinds(), std::vector<what>{});
 }
@@ -376,7 +376,7 @@ TEST_F(http1_stream, a_paused_client_that_got_no_answer_yet_is_told) {
 TEST_F(http1_stream, an_answer_before_the_end_of_the_request_closes) {
   receive(std::string{post} + "5\r\nhel");
   http_response response{.call = take(), .status = 400};
-  link.answer(response, 0);
+  link.answer(response, now, 0);
   EXPECT_NE(written().find("Connection: close\r\n"), std::string::npos);
   EXPECT_TRUE(link.finished());
   receive("lo\r\n0\r\n\r\n");
@@ -422,7 +422,7 @@ TEST_F(http1_stream, a_broken_body_behind_the_beginning_of_the_answer_cuts) {
 TEST_F(http1_stream, pages_of_every_origin_may_read_answers) {
   receive(get);
   http_response response{.call = take()};
-  link.answer(response, 0);
+  link.answer(response, now, 0);
   auto text = written();
   EXPECT_NE(text.find("\r\nAccess-Control-Allow-Headers: accept, content-type, authorization\r\n"
                       "Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"
@@ -435,7 +435,7 @@ TEST_F(http1_stream, or_those_of_some) {
   auto ask = [this](const std::string& origin) {
     receive("GET / HTTP/1.1\r\nHost: x\r\n" + origin + "\r\n");
     http_response response{.call = take()};
-    link.answer(response, 0);
+    link.answer(response, now, 0);
     return written();
   };
   EXPECT_NE(ask("Origin: https://b:2\r\n").find("Access-Control-Allow-Origin: https://b:2\r\n"),

@@ -37,7 +37,7 @@ struct http1 : testing::Test {
     http_response response{.call = request.call, .content_type = "text/plain"};
     response.body = std::move(body);
     // 1994-11-15 08:12:31
-    link.answer(response, 784'887'151);
+    link.answer(response, now, 784'887'151);
     return written();
   }
 
@@ -112,7 +112,7 @@ TEST_F(http1, the_next_request_waits_until_the_answer_has_left) {
     receive("GET /1 HTTP/1.1\r\nHost: x\r\n\r\n");
   http_response response{.call = take().call};
   response.body.assign(1'000'000, 'b');
-  link.answer(response, 0);
+  link.answer(response, now, 0);
   EXPECT_TRUE(out.requests.empty());
   EXPECT_TRUE(link.wants_pause());
   EXPECT_GE(shared.output->used(), 1'000'000u);
@@ -301,7 +301,7 @@ TEST_F(http1, a_large_answer_leaves_in_pieces) {
   auto request = take();
   http_response response{.call = request.call};
   response.body.assign(3'000'000, 'b');
-  link.answer(response, 0);
+  link.answer(response, now, 0);
   std::string all;
   while (link.wants_write()) {
     std::vector<char> bytes;

@@ -363,7 +363,7 @@ TEST_F(gateway_core_test, each_object_of_a_stream_is_one_message) {
   auto out = post("/v3/watch", R"({"create_request":{"key":"YQ=="}} {"progress_request":{}})");
   EXPECT_THAT(kinds(out), ElementsAre(what::open, what::message, what::message, what::half_close));
   EXPECT_NE(out.calls[0].metadata, nullptr);
-  EXPECT_EQ(out.calls[1].metadata, nullptr);
+  EXPECT_EQ(out.calls[1].metadata, out.calls[0].metadata);
   etcdserverpb::WatchRequest request;
   ASSERT_TRUE(request.ParseFromString(std::string{out.calls[1].body.view()}));
   EXPECT_EQ(request.create_request().key(), "a");
