@@ -12,7 +12,8 @@ troupe_library(watch_train ACTORS
 troupe_library(watch_session_core
   SOURCES cursor.cpp watcher/packed_interest.cpp remote/remote_flow.cpp watcher/response_encoding.cpp
     session/session_core.cpp session/session_budget.cpp watcher/session_messages.cpp session/session_progress.cpp
-  LINKS kv_checks messages messages_proto port_output storage_mvcc)
+    session/session_permissions.cpp
+  LINKS auth_audit kv_checks messages messages_proto port_output storage_auth storage_mvcc)
 
 # Watches as remote actors: the port of a node, and what a program needs that connects to it.
 troupe_library(watch_remote ACTORS

@@ -120,7 +120,10 @@ session_actor::behavior_type session_behavior(session_pointer self, const sessio
   return {
     [=](const watch_deliveries& news) {
       step(self, [&](session_core& core, session_output& out) {
-        for (auto& delivery : news.batch->take())
+        // Watchers add to the batch until it is taken, so the check must come after that.
+        auto deliveries = news.batch->take();
+        core.check_permissions(out);
+        for (auto& delivery : deliveries)
           core.on_delivery(std::move(delivery), out);
       });
     },
@@ -154,6 +157,9 @@ session_actor::behavior_type session_behavior(session_pointer self, const sessio
     },
     [=](budget_check) {
       step(self, [](session_core& core, session_output& out) { core.on_budget_check(out); });
+    },
+    [=](permissions_changed) {
+      step(self, [](session_core& core, session_output& out) { core.check_permissions(out); });
     },
     [=](flush_session) { flush(self, false); },
   };

@@ -21,6 +21,9 @@ struct session_answers {
 /// From the watch service: the interval of progress notifications has passed.
 struct progress_due {};
 
+/// From the watch service: the permissions of the stream's user may have changed.
+struct permissions_changed {};
+
 /// To itself: everybody who had something to say at this moment has said it.
 struct flush_session {};
 
@@ -32,7 +35,7 @@ using session_actor =
   delivery_sink::extend<caf::reacts_to<call_batch>, caf::reacts_to<watches_registered>,
                         caf::reacts_to<watches_dropped>, caf::reacts_to<progress_point>,
                         caf::reacts_to<progress_due>, caf::reacts_to<flush_session>,
-                        caf::reacts_to<budget_check>>;
+                        caf::reacts_to<budget_check>, caf::reacts_to<permissions_changed>>;
 
 /// What a session needs of the watch service.
 using session_keeper =
@@ -77,5 +80,6 @@ session_actor::behavior_type session_behavior(session_actor::stateful_pointer<se
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::session_answers)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::progress_due)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::permissions_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::flush_session)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::budget_check)

@@ -41,7 +41,7 @@ void session_core::on(const std::vector<call_event>& events, session_output& out
       return;
     switch (event.kind) {
     case call_event::what::message:
-      on_message(event.body, out);
+      on_message(event, out);
       break;
     case call_event::what::writable:
       awaits_writable_ = false;
@@ -63,8 +63,8 @@ void session_core::on(const std::vector<call_event>& events, session_output& out
   confirm_silence(out);
 }
 
-void session_core::on_message(const blob& body, session_output& out) {
-  auto result = service::parse_streamed(request_, body.view());
+void session_core::on_message(const call_event& event, session_output& out) {
+  auto result = service::parse_streamed(request_, event.body.view());
   if (result.error != errc::none) {
     out.answers.add(refuse_with(call_, result.error, std::move(result.detail)));
     end(out);
@@ -72,7 +72,7 @@ void session_core::on_message(const blob& body, session_output& out) {
   }
   switch (request_.request_union_case()) {
   case etcdserverpb::WatchRequest::kCreateRequest:
-    create(request_.create_request(), out);
+    create(request_.create_request(), event.sender, out);
     break;
   case etcdserverpb::WatchRequest::kCancelRequest:
     cancel(request_.cancel_request().watch_id(), out);
@@ -92,9 +92,12 @@ void session_core::on_message(const blob& body, session_output& out) {
 }
 
 const char* session_core::refusal_of(const etcdserverpb::WatchCreateRequest& request,
-                                     const watch_interest& interest) const {
+                                     const watch_interest& interest, const caller_ptr& sender,
+                                     session_output& out) {
   if (request.start_revision() < 0)
     return "etcdserver: mvcc: required revision has been compacted";
+  if (const char* denial = authorize(sender, interest.keys, out))
+    return denial;
   if (interest.keys.empty())
     return "mvcc: watcher range is empty";
   if (request.watch_id() != 0 && taken(request.watch_id()))
@@ -104,9 +107,10 @@ const char* session_core::refusal_of(const etcdserverpb::WatchCreateRequest& req
   return nullptr;
 }
 
-void session_core::create(const etcdserverpb::WatchCreateRequest& request, session_output& out) {
+void session_core::create(const etcdserverpb::WatchCreateRequest& request, const caller_ptr& sender,
+                          session_output& out) {
   auto interest = interest_of(request);
-  if (const char* refusal = refusal_of(request, interest)) {
+  if (const char* refusal = refusal_of(request, interest, sender, out)) {
     // Clients retry only a stream that ends. One that has watches would create them again and
     // reach the limit again, forever.
     if (refusal == too_many_watches && watches_.empty()) {
@@ -134,6 +138,10 @@ void session_core::create(const etcdserverpb::WatchCreateRequest& request, sessi
     x.slot = free_slots_.back();
     free_slots_.pop_back();
   }
+  if (sender) {
+    ranges_.resize(slots_);
+    ranges_[x.slot] = packed_interest{interest};
+  }
   collected_creations_.push_back({id, x.epoch, x.from});
   collected_.watches.push_back({x.slot, id, x.epoch, std::move(interest), x.fragment, x.from == 0});
   watches_.emplace(id, x);
@@ -155,7 +163,7 @@ void session_core::cancel(std::int64_t id, session_output& out) {
   enroll_collected(out);
   if (ended_.erase(id) > 0) {
     end_step(out, true);
-    awaited_.back().cancellations.push_back(id);
+    awaited_.back().cancellations.push_back({id});
     return;
   }
   forget(id, out, true);
@@ -173,16 +181,18 @@ end_watches& session_core::end_step(session_output& out, bool confirm) {
   return *last;
 }
 
-void session_core::forget(std::int64_t id, session_output& out, bool confirm) {
+void session_core::forget(std::int64_t id, session_output& out, bool confirm, const char* reason) {
   auto& x = watches_.at(id);
   end_step(out, confirm).watches.push_back({x.slot, x.resumed});
   if (confirm)
-    awaited_.back().cancellations.push_back(id);
+    awaited_.back().cancellations.push_back({id, reason});
   else if (ended_.size() < limits_.max_ended)
     ended_.insert(id);
   move_to(x, state::live);
   auto was_marked = x.marked;
   free_slots_.push_back(x.slot);
+  if (x.slot < ranges_.size())
+    ranges_[x.slot] = {};
   watches_.erase(id);
   meter_->watches.watches.add(-1);
   if (was_marked && --round_.unpassed == 0)
@@ -237,9 +247,11 @@ void session_core::on_dropped(std::int64_t published, term_t term, session_outpu
     return;
   ensure(!awaited_.empty() && !awaited_.front().cancellations.empty(), "the hub answers in order");
   term_ = term;
-  for (auto id : awaited_.front().cancellations) {
+  for (const auto& [id, reason] : awaited_.front().cancellations) {
     auto message = response(id, published);
     message.set_canceled(true);
+    if (reason != nullptr)
+      message.set_cancel_reason(reason);
     answer(message, out);
   }
   awaited_.pop_front();

@@ -3,12 +3,14 @@
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/runtime/port/output_budget.hpp"
 #include "actors/watch/watch_interest.hpp"
+#include "actors/watch/watcher/packed_interest.hpp"
 #include "actors/watch/watcher/response_encoding.hpp"
 #include "actors/watch/watcher/session_messages.hpp"
 #include "messages/answer_bundle.hpp"
 #include "messages/ids.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "messages/rpc.hpp"
+#include "storage/auth/shared_auth_state.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -124,6 +126,8 @@ struct session_limits {
   std::shared_ptr<output_budget> budget = std::make_shared<output_budget>();
   /// The stream goes through the JSON gateway, which copies every event.
   bool sends_json = false;
+  /// Decides who may watch what. Shared by all streams of the node.
+  std::shared_ptr<const auth::shared_auth_state> auth = std::make_shared<auth::shared_auth_state>();
 };
 
 /// One gRPC stream with any number of watches (etcd-semantics 7): what its requests mean, and what
@@ -147,6 +151,11 @@ public:
 
   /// Events of this stream, in order. Nothing follows a cancel.
   void on(const std::vector<call_event>& events, session_output& out);
+
+  /// Cancels the watches that the newest auth state does not permit. Call it between receiving
+  /// deliveries and `on_delivery`: the state is then at least as new as their events. It visits the
+  /// watches only if the permissions of the stream's user have changed.
+  void check_permissions(session_output& out);
 
   void on_delivery(watch_delivery&& delivery, session_output& out);
   void on_notice(const watch_notice& notice, session_output& out);
@@ -206,9 +215,15 @@ private:
     const char* refusal = nullptr;
   };
 
+  struct cancellation {
+    std::int64_t watch = 0;
+    /// Null if the client asked for it.
+    const char* reason = nullptr;
+  };
+
   struct awaited {
     std::vector<creation> creations;
-    std::vector<std::int64_t> cancellations;
+    std::vector<cancellation> cancellations;
   };
 
   struct progress_round {
@@ -226,16 +241,22 @@ private:
     bool periodic = false;
   };
 
-  void on_message(const blob& body, session_output& out);
-  void create(const etcdserverpb::WatchCreateRequest& request, session_output& out);
+  void on_message(const call_event& event, session_output& out);
+  void create(const etcdserverpb::WatchCreateRequest& request, const caller_ptr& sender,
+              session_output& out);
   const char* refusal_of(const etcdserverpb::WatchCreateRequest& request,
-                         const watch_interest& interest) const;
+                         const watch_interest& interest, const caller_ptr& sender,
+                         session_output& out);
+  /// Makes `sender` the stream's user if it may watch `keys`. @returns null, or the cancel reason.
+  const char* authorize(const caller_ptr& sender, const mvcc::key_range& keys, session_output& out);
+  void cancel_forbidden(const auth::auth_state& current, session_output& out);
   void cancel(std::int64_t id, session_output& out);
   void enroll_collected(session_output& out);
   void created(const creation& x, std::int64_t published, std::int64_t floor, session_output& out);
   void end_compacted(std::int64_t id, std::int64_t floor, session_output& out);
-  /// Ends a watch. @param confirm the client has asked for it and gets an answer.
-  void forget(std::int64_t id, session_output& out, bool confirm);
+  /// Ends a watch. @param confirm the client gets a response, with `reason`, once the hub has
+  /// dropped the watch.
+  void forget(std::int64_t id, session_output& out, bool confirm, const char* reason = nullptr);
   end_watches& end_step(session_output& out, bool confirm);
 
   bool taken(std::int64_t id) const {
@@ -281,6 +302,14 @@ private:
   std::uint64_t next_epoch_ = 0;
   watcher_slot slots_ = 0;
   std::vector<watcher_slot> free_slots_;
+
+  /// The sender of the last create request that was authorized; all watches run with its
+  /// permissions. A stream has fixed credentials, so it changes only when auth is turned on or off.
+  caller_ptr user_;
+  /// The record of `user_` whose grants cover all watches; null if that is not known.
+  std::shared_ptr<const auth::user> checked_;
+  /// The key ranges of watches, by slot. Anonymous watches need none, and count as all keys.
+  std::vector<packed_interest> ranges_;
 
   /// Creations since the last step, not sent to the hub yet.
   enroll_watches collected_;

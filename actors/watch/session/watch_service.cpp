@@ -81,6 +81,30 @@ void forget(watch_service_host& host, call_id call) {
   host.meter->watches.streams.add(-1);
 }
 
+void note_sender(watch_service_host::stream& stream, const call_event& event) {
+  if (event.kind != call_event::what::message)
+    return;
+  if (!event.sender)
+    stream.anonymous = true;
+  else if (!event.sender->user.empty())
+    stream.user = event.sender;
+}
+
+/// Sessions check their permissions before they send events. This ends the watches of idle ones.
+void on_auth_update(watch_service_host& host, const auth::auth_state_ptr& now) {
+  const auto before = std::exchange(host.auth, now);
+  if (before == now || !now->enabled)
+    return;
+  // States share the records of users that did not change.
+  const auto changed = [&](const caller_ptr& sender) {
+    return !before
+           || &before->permissions_of(caller_of(sender)) != &now->permissions_of(caller_of(sender));
+  };
+  for (const auto& [call, stream] : host.streams)
+    if ((stream.user && changed(stream.user)) || (stream.anonymous && changed(nullptr)))
+      caf::anon_send(stream.session, permissions_changed{});
+}
+
 void hand_on(service_pointer self, call_id call, std::vector<call_event>&& events) {
   auto& host = *self->state.host;
   auto found = host.streams.find(call);
@@ -91,6 +115,8 @@ void hand_on(service_pointer self, call_id call, std::vector<call_event>&& event
   // Of a call that was refused, or has ended meanwhile.
   if (found == host.streams.end())
     return;
+  for (const auto& event : events)
+    note_sender(found->second, event);
   auto session = found->second.session;
   if (events.back().kind == call_event::what::cancel)
     forget(host, call);
@@ -212,6 +238,7 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
     [=](const watch_failed& failed) { end(self, failed.reason); },
     [=](const service::edge_joined& edge) { self->state.host->edges[edge.edge] = edge.handle; },
     [=](const raft_status& status) { on_status(*self->state.host, status); },
+    [=](const auth_update& update) { on_auth_update(*self->state.host, update.state); },
     [=](const tick&) {
       notify_progress(*self->state.host);
       end_streams_without_leader(self);

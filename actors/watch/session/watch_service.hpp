@@ -26,6 +26,8 @@ using watch_service_actor = caf::typed_actor<
   caf::reacts_to<call_batch>,
   // From the service: another leader, or none.
   caf::reacts_to<raft_status>,
+  // From the service: wakes the sessions whose permissions have changed.
+  caf::reacts_to<auth_update>,
   // From its sessions.
   caf::reacts_to<session_answers>, caf::reacts_to<watch_failed>,
   // Introduces an edge.
@@ -61,11 +63,17 @@ struct watch_service_host {
     session_actor session;
     std::multimap<time_point, call_id>::iterator timer;
     bool require_leader = false;
+    /// The last sender of a message that was known by name; null if there was none.
+    caller_ptr user = {};
+    /// A message has come from an anonymous sender.
+    bool anonymous = false;
   };
 
   std::map<call_id, stream> streams;
   /// When the next progress notification of each stream is due.
   std::multimap<time_point, call_id> timers;
+  /// From the last `auth_update`; null before the first.
+  auth::auth_state_ptr auth;
   /// No leader since then, if there is none.
   std::optional<time_point> leaderless_since;
 
