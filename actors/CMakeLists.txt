@@ -1,4 +1,5 @@
 add_subdirectory(runtime)
+add_subdirectory(auth)
 add_subdirectory(raft)
 add_subdirectory(peer)
 add_subdirectory(snapshot)

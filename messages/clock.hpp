@@ -17,7 +17,7 @@ public:
   /// Never goes back. Callable from every thread.
   virtual time_point now() const = 0;
 
-  /// Seconds since 1970, for what is shown to people (logs, metrics); no decision rests on it.
+  /// Seconds since 1970, for logs, metrics and the expiry of JWTs.
   virtual std::int64_t unix_seconds() const = 0;
 };
 

@@ -27,6 +27,9 @@ enum class command_kind : std::uint8_t {
   // See messages/feature_commands.hpp.
   raise_feature_level = 13,
   limited_txn = 14,
+  // See storage/auth/auth_commands.hpp.
+  with_caller = 15, ///< the caller, then another command
+  auth = 16,        ///< troupe.record.AuthCommand
 };
 
 struct command {

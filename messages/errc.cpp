@@ -138,6 +138,44 @@ std::string to_string(errc code) {
     return "data foreign";
   case errc::data_outdated:
     return "data outdated";
+  case errc::user_empty:
+    return "user empty";
+  case errc::invalid_auth_token:
+    return "invalid auth token";
+  case errc::auth_old_revision:
+    return "auth old revision";
+  case errc::auth_failed:
+    return "auth failed";
+  case errc::no_password_user:
+    return "no password user";
+  case errc::invalid_password:
+    return "invalid password";
+  case errc::verify_only:
+    return "verify only";
+  case errc::invalid_auth_management:
+    return "invalid auth management";
+  case errc::root_user_missing:
+    return "root user missing";
+  case errc::root_role_missing:
+    return "root role missing";
+  case errc::user_exists:
+    return "user exists";
+  case errc::user_not_found:
+    return "user not found";
+  case errc::role_empty:
+    return "role empty";
+  case errc::role_exists:
+    return "role exists";
+  case errc::role_not_found:
+    return "role not found";
+  case errc::role_not_granted:
+    return "role not granted";
+  case errc::permission_not_given:
+    return "permission not given";
+  case errc::permission_not_granted:
+    return "permission not granted";
+  case errc::gateway_common_name:
+    return "gateway common name";
   }
   return "error " + std::to_string(static_cast<unsigned>(code));
 }

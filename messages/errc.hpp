@@ -5,9 +5,9 @@
 
 namespace troupe {
 
-/// Every way in which a request can fail. `actors/api/edge/status_table` maps each to its gRPC code,
-/// etcd's text and the HTTP status. "Not executed" and "unknown" are told apart: only the codes of
-/// the second group leave the fate of a write open.
+/// Every way in which a request can fail. `actors/api/edge/status_table` maps each to its gRPC
+/// code, etcd's text and the HTTP status. "Not executed" and "unknown" are told apart: only the
+/// codes of the second group leave the fate of a write open.
 enum class errc : std::uint8_t {
   none = 0,
 
@@ -83,6 +83,28 @@ enum class errc : std::uint8_t {
   data_foreign,
   /// Its member has promised more than it holds (checklist 36).
   data_outdated,
+
+  // Authentication and authorization; nothing was executed. Members exchange these codes by
+  // number, so new ones go last.
+  user_empty,
+  invalid_auth_token,
+  auth_old_revision,
+  auth_failed,
+  no_password_user,
+  invalid_password,
+  verify_only,
+  invalid_auth_management,
+  root_user_missing,
+  root_role_missing,
+  user_exists,
+  user_not_found,
+  role_empty,
+  role_exists,
+  role_not_found,
+  role_not_granted,
+  permission_not_given,
+  permission_not_granted,
+  gateway_common_name,
 };
 
 /// The name of the code in lower case with blanks, for logs.

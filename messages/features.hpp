@@ -8,7 +8,7 @@
 namespace troupe {
 
 /// Tells two bootstraps of the same configuration apart, which have equal cluster and member ids.
-/// Drawn by the cluster's first leader and never shown to clients. 0: not known.
+/// Random, and never shown to clients. 0: not known.
 struct bootstrap_id {
   std::uint64_t value = 0;
 

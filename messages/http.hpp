@@ -13,8 +13,8 @@ namespace troupe {
 /// Name and value; names in lower case.
 using http_header = std::pair<std::string, std::string>;
 
-/// An HTTP/1.1 request of the client port. A connection has at most one open at a time, so
-/// `call.stream` only counts.
+/// A plain HTTP request of the client port. `call.stream` is its HTTP/2 stream, or a counter of the
+/// requests of an HTTP/1.1 connection.
 struct http_request {
   call_id call;
   /// As sent, for example "GET".
@@ -33,6 +33,8 @@ struct http_request {
   /// The body is not complete: the rest follows as `http_event::what::body`. Only on paths for
   /// which the edge was told so.
   bool body_goes_on = false;
+  /// As `call_metadata::common_name`.
+  std::string common_name;
 };
 
 /// The one answer to an `http_request`, or its beginning. Length, date and connection handling are

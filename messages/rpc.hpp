@@ -1,5 +1,6 @@
 #pragma once
 
+#include "messages/auth.hpp"
 #include "messages/blob.hpp"
 #include "messages/clock.hpp"
 #include "messages/errc.hpp"
@@ -33,6 +34,12 @@ struct call_metadata {
   std::string client_api_version;
   /// Address of the client, for logs.
   std::string remote;
+  /// Common name of the client's verified certificate, with `--client-cert-auth`; else empty.
+  std::string common_name;
+  /// The call came through the JSON gateway, where a common name is refused while auth is on.
+  bool from_gateway = false;
+  /// The call comes from the node's own process and is not checked.
+  bool trusted = false;
 };
 
 /// Something a client did. Order is kept per call.
@@ -59,10 +66,12 @@ struct call_event {
   call_id call;
   rpc_method method = rpc_method::kv_range;
   blob body;
-  /// Set for `request` and `open`.
+  /// Set for `request`, `open` and `message`. Null counts as an anonymous caller.
   std::shared_ptr<const call_metadata> metadata;
   /// When the client gives up; `time_point::max()` = never. On the node's clock.
   time_point deadline = time_point::max();
+  /// Set by the service from `metadata`, anew for each event that it passes to another service.
+  caller_ptr sender;
 };
 
 /// All that one read of the socket brought, over all its streams; never empty.

@@ -15,6 +15,8 @@ struct awaited_call {
   call_id call;
   /// After this the client is told `errc::timeout`; the proposal's fate stays unknown.
   time_point deadline = time_point::max();
+  /// Encoded fields that are appended to a successful response: those that must not enter the log.
+  blob response_tail;
 };
 
 /// To the applier, before the proposals of these counters go to member: it alone answers for them.
@@ -29,6 +31,8 @@ struct read_call {
   blob body;
   /// After this nobody waits for the answer.
   time_point deadline = time_point::max();
+  /// The reader checks its permissions.
+  caller_ptr sender;
 };
 
 /// To a reader: all of these from one snapshot, taken after this message arrived.

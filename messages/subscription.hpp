@@ -66,6 +66,34 @@ typename Inspector::result_type inspect(Inspector& f, subscribe_v1& x) {
   return f(x.key, x.range_end, x.puts, x.deletions, x.previous, x.start_revision);
 }
 
+/// Proves a subscriber's identity while authentication is on.
+struct credentials_v1 {
+  std::string user;
+  std::string password;
+  /// A token from the Authenticate RPC. If it is set, `user` and `password` are not used.
+  std::string token;
+
+  friend bool operator==(const credentials_v1&, const credentials_v1&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, credentials_v1& x) {
+  return f(x.user, x.password, x.token);
+}
+
+/// To the node: a `subscribe_v1` with credentials.
+struct subscribe_v2 {
+  subscribe_v1 request;
+  credentials_v1 credentials;
+
+  friend bool operator==(const subscribe_v2&, const subscribe_v2&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, subscribe_v2& x) {
+  return f(x.request, x.credentials);
+}
+
 /// From the node, before any changes: everything above `revision` comes as it happens.
 struct started_v1 {
   /// The revision of the store.
@@ -110,6 +138,10 @@ enum class loss : std::uint8_t {
   failed = 4,
   /// The node has ended or cannot be reached.
   disconnected = 5,
+  /// Authentication is on, and the credentials are missing or wrong.
+  unauthenticated = 6,
+  /// The user may not, or may no longer, read the range.
+  permission_denied = 7,
 };
 
 /// From the node: the subscription is over, or never began.

@@ -32,6 +32,7 @@ struct changes_v1;
 struct lost_v1;
 struct credit_v1;
 struct unsubscribe_v1;
+struct subscribe_v2;
 
 } // namespace troupe
 
@@ -70,6 +71,7 @@ CAF_ADD_TYPE_ID(troupe, (troupe::unsubscribe_v1))
 // Between members again: what came later stands last, so that the numbers before it stay.
 CAF_ADD_TYPE_ID(troupe, (troupe::lead_promise))
 CAF_ADD_TYPE_ID(troupe, (troupe::features_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v2))
 CAF_END_TYPE_ID_BLOCK(troupe)
 
 // caf::make_error(errc::..., context...) gives an error of this category.
@@ -115,6 +117,9 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::defragment)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lease_changes)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::await_index)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::lease_letter)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::auth_update)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::identify_token)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::caller)
 
 namespace caf {
 

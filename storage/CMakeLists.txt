@@ -36,4 +36,5 @@ troupe_library(storage_engine
 
 add_subdirectory(mvcc)
 add_subdirectory(backup)
+add_subdirectory(auth)
 add_subdirectory(requests)

@@ -26,6 +26,11 @@ struct listen_address {
   std::string host;
   /// 0 lets the system choose.
   std::uint16_t port = 0;
+  /// Connections use TLS (`https`, `unixs`), with `node_config::client_tls`. An address that is
+  /// listed twice, with and without it, accepts both. Peers follow `node_config::peer_tls` instead.
+  bool tls = false;
+  /// If not empty, the path of a Unix domain socket, and `host` and `port` are not used.
+  std::string unix_path = {};
 
   friend bool operator==(const listen_address&, const listen_address&) = default;
 };
@@ -82,6 +87,8 @@ struct thread_config {
   unsigned scheduler_workers = 0;
   /// Actor systems on the client port, each with one multiplexer thread; at least 1.
   unsigned edge_systems = 1;
+  /// Threads for bcrypt and for signing JWTs; 0 runs them on the scheduler.
+  unsigned password_workers = 2;
 };
 
 inline thread_config thread_config::none() {
@@ -94,7 +101,8 @@ inline thread_config thread_config::none() {
           .detach_snapshots = false,
           .detach_gateway = false,
           .point_readers = 0,
-          .detach_list_readers = false};
+          .detach_list_readers = false,
+          .password_workers = 0};
 }
 
 /// All that a node is told at launch. The daemon fills it from flags; a test or a program of its
@@ -193,7 +201,8 @@ struct node_config {
   /// Metrics tell how long calls take, per method.
   bool extensive_metrics = false;
 
-  /// Files of the Raft log (storage/raft_log/raft_log.hpp), and how far one is filled ahead; whole blocks.
+  /// Files of the Raft log (storage/raft_log/raft_log.hpp), and how far one is filled ahead; whole
+  /// blocks.
   std::uint64_t log_segment_bytes = std::uint64_t{64} << 20;
   std::uint64_t log_fill_bytes = std::uint64_t{1} << 20;
 
@@ -261,6 +270,20 @@ struct node_config {
   std::chrono::nanoseconds warning_apply_duration = std::chrono::milliseconds{100};
   /// A unary call that takes longer from request to response is logged.
   std::chrono::nanoseconds warning_unary_request_duration = std::chrono::milliseconds{300};
+
+  /// Listeners for HTTP alone. If there are any, `listen_client` serves gRPC alone.
+  std::vector<listen_address> listen_client_http = {};
+  /// For the client, HTTP and metrics listeners that have `listen_address::tls`.
+  std::optional<tls::tls_options> client_tls = {};
+  /// The common name of a verified client certificate is the user of calls without a token.
+  bool client_cert_auth = false;
+
+  /// "simple", or "jwt" and its options, as in `--auth-token`.
+  std::string auth_token = "simple";
+  /// A simple token expires on a member after it has not been used there for this long.
+  std::chrono::seconds auth_token_ttl{300};
+  /// The bcrypt cost of new password hashes, from 4 to 31.
+  std::uint32_t bcrypt_cost = 10;
 };
 
 } // namespace troupe

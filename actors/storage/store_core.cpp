@@ -64,6 +64,8 @@ std::optional<metrics::apply_op> op_of(command_kind kind) {
   case command_kind::lease_checkpoints:
     return metrics::apply_op::lease_checkpoint;
   case command_kind::raise_feature_level:
+  case command_kind::with_caller:
+  case command_kind::auth:
     break;
   }
   return std::nullopt;
@@ -260,6 +262,9 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
   case command_kind::quota_alarm:
   case command_kind::downgrade:
     return apply_maintenance(what, out);
+  case command_kind::with_caller:
+  case command_kind::auth:
+    break;
   }
   refuse_newer("a command of kind", static_cast<unsigned>(what.kind));
 }

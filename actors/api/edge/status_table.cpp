@@ -96,6 +96,30 @@ constexpr auto rows = std::to_array<status_row>({
   {errc::data_locked, unknown, "data directory is locked"},
   {errc::data_foreign, unknown, "data belongs to another member"},
   {errc::data_outdated, unknown, "data older than what was promised by it"},
+  {errc::user_empty, invalid_argument, "etcdserver: user name is empty"},
+  {errc::invalid_auth_token, unauthenticated, "etcdserver: invalid auth token"},
+  {errc::auth_old_revision, invalid_argument, "etcdserver: revision of auth store is old"},
+  {errc::auth_failed, invalid_argument,
+   "etcdserver: authentication failed, invalid user ID or password"},
+  {errc::no_password_user, unknown,
+   "auth: authentication failed, password was given for no password user"},
+  {errc::invalid_password, unknown, "auth: invalid password"},
+  {errc::verify_only, unknown, "auth: token signing attempted with verify-only key"},
+  {errc::invalid_auth_management, invalid_argument, "etcdserver: invalid auth management"},
+  {errc::root_user_missing, failed_precondition, "etcdserver: root user does not exist"},
+  {errc::root_role_missing, failed_precondition, "etcdserver: root user does not have root role"},
+  {errc::user_exists, failed_precondition, "etcdserver: user name already exists"},
+  {errc::user_not_found, failed_precondition, "etcdserver: user name not found"},
+  {errc::role_empty, invalid_argument, "etcdserver: role name is empty"},
+  {errc::role_exists, failed_precondition, "etcdserver: role name already exists"},
+  {errc::role_not_found, failed_precondition, "etcdserver: role name not found"},
+  {errc::role_not_granted, failed_precondition, "etcdserver: role is not granted to the user"},
+  {errc::permission_not_given, invalid_argument, "etcdserver: permission not given"},
+  {errc::permission_not_granted, failed_precondition,
+   "etcdserver: permission is not granted to the role"},
+  {errc::gateway_common_name, invalid_argument,
+   "CommonName of client sending a request against gateway will be ignored and not used as "
+   "expected"},
 });
 
 constexpr bool in_order() {
@@ -106,7 +130,7 @@ constexpr bool in_order() {
 }
 
 static_assert(in_order());
-static_assert(rows.size() == static_cast<std::size_t>(errc::data_outdated) + 1);
+static_assert(rows.size() == static_cast<std::size_t>(errc::gateway_common_name) + 1);
 
 } // namespace
 

@@ -113,6 +113,7 @@ struct apply_counters {
   gauge applied_index;
   /// The cluster feature level, as this member has applied it.
   gauge feature_level;
+  gauge auth_revision;
   /// Proposals of this member whose clients still wait.
   gauge proposals_pending;
   /// Refused before the log, or not applied in time.

@@ -1,10 +1,21 @@
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace troupe::tls {
+
+enum class version : std::uint8_t { tls1_2, tls1_3 };
+
+/// A certificate that the node creates for itself (`--auto-tls`, `--peer-auto-tls`).
+struct self_signed_options {
+  /// Host names and IP addresses for the subject alternative names.
+  std::vector<std::string> hosts;
+  std::uint32_t validity_years = 1;
+};
 
 /// Where one port's certificates are, and whom they let in.
 struct tls_options {
@@ -14,8 +25,8 @@ struct tls_options {
   std::filesystem::path key;
   /// PEM: whose signatures count. What the system trusts counts for nothing.
   std::filesystem::path ca;
-  /// PEM: certificates of that CA that count no more; empty: none. One that has expired still
-  /// counts, so that a list that nobody renewed does not take the cluster down.
+  /// Certificate revocation lists, DER or PEM; empty: none. An expired list still applies, so that
+  /// a missed renewal does not take the cluster down.
   std::filesystem::path crl;
   /// Who connects must show a certificate of the CA.
   bool client_certificates = true;
@@ -26,6 +37,17 @@ struct tls_options {
   /// If not empty, names or IP addresses for one of which the certificate at the other end must be
   /// valid.
   std::vector<std::string> allowed_hosts;
+
+  /// Presented instead of `certificate` and `key` on connections that this member opens.
+  std::filesystem::path client_certificate = {};
+  std::filesystem::path client_key = {};
+  /// IANA names of the TLS 1.2 cipher suites to allow; empty: the defaults.
+  std::vector<std::string> cipher_suites = {};
+  version min_version = version::tls1_2;
+  version max_version = version::tls1_3;
+  /// If set, the node creates `certificate` and `key` in its data directory unless they exist, and
+  /// does not verify the servers that it connects to.
+  std::optional<self_signed_options> self_signed = {};
 };
 
 } // namespace troupe::tls

@@ -1,0 +1,103 @@
+#include "storage/auth/auth_state.hpp"
+
+#include "messages/proto/auth.pb.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::auth {
+
+errc auth_state::check_identity(const caller& sender) const {
+  if (is_exempt(sender))
+    return errc::none;
+  switch (sender.proven_by) {
+  case caller::proof::none:
+    return errc::user_empty;
+  case caller::proof::certificate:
+    return errc::none;
+  case caller::proof::simple_token:
+    return find_user(sender.user) == nullptr || is_superseded(sender.user, sender.token_revision)
+             ? errc::invalid_auth_token
+             : errc::none;
+  case caller::proof::jwt:
+    if (sender.user.empty() || sender.token_revision == 0)
+      return errc::user_empty;
+    return is_superseded(sender.user, sender.token_revision) ? errc::auth_old_revision : errc::none;
+  default:
+    return errc::invalid_auth_token;
+  }
+}
+
+errc auth_state::check_root(const caller& sender) const {
+  if (const auto error = check_identity(sender); error != errc::none)
+    return error;
+  if (permissions_of(sender).unrestricted)
+    return errc::none;
+  return find_user(sender.user) == nullptr ? errc::user_not_found : errc::permission_denied;
+}
+
+errc auth_state::check_key_caller(const caller& sender) const {
+  if (const auto error = check_identity(sender); error != errc::none || is_exempt(sender))
+    return error;
+  if (sender.proven_by == caller::proof::jwt && sender.token_revision < revision)
+    return errc::auth_old_revision;
+  return errc::none;
+}
+
+errc auth_state::check_range(const caller& sender, access wanted,
+                             const mvcc::key_range& range) const {
+  if (const auto error = check_key_caller(sender); error != errc::none)
+    return error;
+  return permissions_of(sender).allow(wanted, range) ? errc::none : errc::permission_denied;
+}
+
+const permissions& auth_state::permissions_of(const caller& sender) const {
+  static const permissions all{.unrestricted = true};
+  static const permissions nothing;
+  if (is_exempt(sender))
+    return all;
+  const bool named =
+    sender.proven_by != caller::proof::none && sender.proven_by != caller::proof::invalid_token;
+  const auto* found = named ? find_user(sender.user) : nullptr;
+  return found == nullptr ? nothing : found->granted;
+}
+
+const user* auth_state::find_user(std::string_view name) const {
+  const auto found = users.find(name);
+  return found == users.end() ? nullptr : found->second.get();
+}
+
+bool auth_state::is_superseded(std::string_view name, std::uint64_t issued) const {
+  const auto* found = find_user(name);
+  return issued < disabled_revision || (found != nullptr && issued < found->password_revision);
+}
+
+void auth_state::set_user(const std::string& name, user value) {
+  using authpb::Permission;
+  std::vector<mvcc::key_range> readable;
+  std::vector<mvcc::key_range> writable;
+  for (const auto& held : value.roles) {
+    const auto role = roles.find(held);
+    if (role == roles.end())
+      continue;
+    for (const auto& [type, key, range_end] : *role->second) {
+      if (type == Permission::READ || type == Permission::READWRITE)
+        readable.push_back(mvcc::key_range::of(key, range_end));
+      if (type == Permission::WRITE || type == Permission::READWRITE)
+        writable.push_back(mvcc::key_range::of(key, range_end));
+    }
+  }
+  value.granted = {.unrestricted = std::ranges::binary_search(value.roles, root_role),
+                   .readable = range_set{std::move(readable)},
+                   .writable = range_set{std::move(writable)}};
+  users[name] = std::make_shared<const user>(std::move(value));
+}
+
+void auth_state::set_role(const std::string& name, std::vector<grant> grants) {
+  roles[name] = std::make_shared<const std::vector<grant>>(std::move(grants));
+  for (const auto& [user_name, holder] : users)
+    if (std::ranges::binary_search(holder->roles, name))
+      set_user(user_name, *holder);
+}
+
+} // namespace troupe::auth

@@ -1,0 +1,40 @@
+#include "storage/auth/range_set.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace troupe::auth {
+
+range_set::range_set(std::vector<mvcc::key_range> ranges) {
+  std::erase_if(ranges, [](const mvcc::key_range& range) { return range.empty(); });
+  std::ranges::sort(ranges, {}, &mvcc::key_range::begin);
+  for (auto& next : ranges) {
+    if (ranges_.empty() || (ranges_.back().end && *ranges_.back().end < next.begin)) {
+      ranges_.push_back(std::move(next));
+      continue;
+    }
+    auto& end = ranges_.back().end;
+    if (end && (!next.end || *next.end > *end))
+      end = std::move(next.end);
+  }
+}
+
+const mvcc::key_range* range_set::find(std::string_view key) const {
+  const auto after = std::ranges::upper_bound(
+    ranges_, key, {}, [](const mvcc::key_range& range) { return std::string_view{range.begin}; });
+  if (after == ranges_.begin() || !std::prev(after)->contains(key))
+    return nullptr;
+  return &*std::prev(after);
+}
+
+bool range_set::contains(std::string_view key) const {
+  return find(key) != nullptr;
+}
+
+bool range_set::covers(const mvcc::key_range& range) const {
+  const auto* granted = find(range.begin);
+  return granted != nullptr && (!granted->end || (range.end && *range.end <= *granted->end));
+}
+
+} // namespace troupe::auth

@@ -1,0 +1,31 @@
+#pragma once
+
+#include "storage/mvcc/key_range.hpp"
+
+#include <string_view>
+#include <vector>
+
+namespace troupe::auth {
+
+/// A union of key ranges.
+class range_set {
+public:
+  range_set() = default;
+
+  /// Merges ranges that overlap or touch, and drops empty ones.
+  explicit range_set(std::vector<mvcc::key_range> ranges);
+
+  /// Returns whether the set contains every key of `range`. An empty range counts as its `begin`.
+  bool covers(const mvcc::key_range& range) const;
+
+  bool contains(std::string_view key) const;
+
+private:
+  /// Returns the range that contains `key`, or null.
+  const mvcc::key_range* find(std::string_view key) const;
+
+  /// Ascending, with a gap between any two.
+  std::vector<mvcc::key_range> ranges_;
+};
+
+} // namespace troupe::auth
