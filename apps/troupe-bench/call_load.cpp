@@ -1,5 +1,7 @@
 #include "apps/troupe-bench/call_load.hpp"
 
+#include "apps/dial/token_errors.hpp"
+
 #include <utility>
 
 namespace troupe::bench {
@@ -14,13 +16,8 @@ public:
     intended_ = intended;
     sent_ = now;
     under_way_ = true;
-    answered_ = false;
-    error_.clear();
-    const bool keep = load_.plan_.keep_streams;
-    if (stream_ != nullptr && keep)
-      on_.send(*stream_, message);
-    else
-      stream_ = &on_.open(load_.source_.path(), message, !keep, *this);
+    retries_ = 0;
+    send(message);
   }
 
   void on_message(std::string_view message, instant at) override {
@@ -36,6 +33,14 @@ public:
     stream_ = nullptr;
     if (!under_way_)
       return;
+    if (on_.user().enabled() && dial::is_token_error(end.text)
+        && retries_++ < dial::max_token_retries) {
+      on_.user().renew(on_, token_generation_, [this] {
+        load_.source_.request(call_, load_.message_);
+        send(load_.message_);
+      });
+      return;
+    }
     if (!end.ok())
       error_ = end.describe();
     else if (!answered_)
@@ -44,6 +49,18 @@ public:
   }
 
 private:
+  void send(std::string_view message) {
+    answered_ = false;
+    error_.clear();
+    const bool keep = load_.plan_.keep_streams;
+    if (stream_ != nullptr && keep) {
+      on_.send(*stream_, message);
+      return;
+    }
+    token_generation_ = on_.user().generation();
+    stream_ = &on_.open(load_.source_.path(), message, !keep, *this);
+  }
+
   void finish(instant at) {
     under_way_ = false;
     load_.ended(*this, intended_, at, error_);
@@ -53,6 +70,8 @@ private:
   connection& on_;
   connection::stream* stream_ = nullptr;
   std::uint64_t call_ = 0;
+  std::uint64_t token_generation_ = 0; // of the token that `stream_` carries
+  int retries_ = 0;
   instant intended_, sent_;
   bool under_way_ = false, answered_ = false;
   std::string error_;

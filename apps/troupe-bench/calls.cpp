@@ -63,7 +63,7 @@ struct worker {
 
   void run(const settings& chosen, std::uint64_t connections, const load_plan& plan,
            progress_bar* bar) try {
-    event_loop loop{seconds_of(chosen.timeout_seconds)};
+    event_loop loop{chosen};
     const auto source = source_of(chosen);
     call_load load{*source, connect_all(loop, chosen, connections, large_window), plan};
     loop.add(load);
@@ -143,7 +143,7 @@ outcome run_calls(const settings& chosen) {
 }
 
 outcome run_renewals(const settings& chosen) {
-  event_loop loop{seconds_of(chosen.timeout_seconds)};
+  event_loop loop{chosen};
   const auto over = connect_all(loop, chosen, chosen.connections, usual_window);
   const auto leases = grant(loop, chosen, over);
   const usage_watch usage{chosen.server_pid};

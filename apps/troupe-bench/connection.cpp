@@ -1,14 +1,13 @@
 #include "apps/troupe-bench/connection.hpp"
 
+#include "apps/troupe-bench/login.hpp"
+#include "apps/troupe-bench/wire.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstring>
-#include <netdb.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 namespace troupe::bench {
 
@@ -31,26 +30,6 @@ void check(ssize_t result) {
     throw run_failed(std::string{"HTTP/2: "} + nghttp2_strerror(static_cast<int>(result)));
 }
 
-int connect_to(const endpoint& to) {
-  const auto name = to.host + ":" + to.port;
-  const addrinfo hints{.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-  addrinfo* found = nullptr;
-  if (const int error = getaddrinfo(to.host.c_str(), to.port.c_str(), &hints, &found); error != 0)
-    throw run_failed(name + ": " + gai_strerror(error));
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> all{found, freeaddrinfo};
-  for (const auto* each = found; each != nullptr; each = each->ai_next) {
-    const int fd = socket(each->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-      fail_system("socket");
-    if (connect(fd, each->ai_addr, each->ai_addrlen) == 0)
-      return fd;
-    const int reason = errno;
-    close(fd);
-    errno = reason;
-  }
-  fail_system("cannot connect to " + name);
-}
-
 /// Points to literals and to what lives as long as the session: nghttp2 need not copy.
 nghttp2_nv header(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) {
@@ -58,6 +37,13 @@ nghttp2_nv header(std::string_view name, std::string_view value) {
   };
   return {bytes(name), bytes(value), name.size(), value.size(),
           NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
+}
+
+/// For a value that may change before the request is sent.
+nghttp2_nv copied_header(std::string_view name, std::string_view value) {
+  auto result = header(name, value);
+  result.flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
+  return result;
 }
 
 void append_frame(std::string_view message, std::string& to) {
@@ -116,17 +102,16 @@ std::string stream_end::describe() const {
   return status_names[static_cast<std::size_t>(status)] + (text.empty() ? "" : ": " + text);
 }
 
-connection::connection(const endpoint& to, std::int32_t stream_window,
-                       std::vector<connection*>& to_flush)
-    : authority_{to.host + ":" + to.port}, fd_{connect_to(to)}, to_flush_{to_flush} {
-  const int on = 1;
-  setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+connection::connection(const endpoint& to, const dial::tls_credentials* tls, instant deadline,
+                       login& user, std::int32_t stream_window, std::vector<connection*>& to_flush)
+    : authority_{to.unix_path.empty() ? to.name() : "localhost"}, scheme_{to.tls ? "https"
+                                                                                 : "http"},
+      transport_{to, tls, "h2", deadline}, user_{user}, to_flush_{to_flush} {
   set_up_session(stream_window);
 }
 
 connection::~connection() {
   nghttp2_session_del(session_);
-  close(fd_);
 }
 
 void connection::set_up_session(std::int32_t stream_window) {
@@ -165,14 +150,18 @@ connection::stream& connection::open(const char* path, std::string_view message,
   opened.reset(listener, last);
   append_frame(message, opened.out);
   const std::array headers{header(":method", "POST"),
-                           header(":scheme", "http"),
+                           header(":scheme", scheme_),
                            header(":path", path),
                            header(":authority", authority_),
                            header("content-type", "application/grpc"),
-                           header("te", "trailers")};
+                           header("te", "trailers"),
+                           copied_header("token", user_.token())};
+  // etcd 3.4 refuses a login that carries an expired token.
+  const bool with_token = !user_.token().empty() && std::string_view{path} != authenticate_path;
+  const auto header_count = headers.size() - (with_token ? 0 : 1);
   nghttp2_data_provider source{{.ptr = &opened}, read_body};
   opened.id =
-    nghttp2_submit_request(session_, nullptr, headers.data(), headers.size(), &source, &opened);
+    nghttp2_submit_request(session_, nullptr, headers.data(), header_count, &source, &opened);
   check(opened.id);
   free_.pop_back();
   want_flush();
@@ -195,22 +184,19 @@ bool connection::read_all() {
   static thread_local std::array<std::uint8_t, 128 << 10> buffer;
   bool any = false;
   for (;;) {
-    const auto count = recv(fd_, buffer.data(), buffer.size(), MSG_DONTWAIT);
-    if (count == 0)
+    const auto count = transport_.receive(buffer);
+    if (transport_.closed())
       throw run_failed("the server closed a connection");
-    if (count < 0 && (errno == EAGAIN || errno == EINTR))
+    if (count == 0)
       return any;
-    if (count < 0)
-      fail_system("recv");
     any = true;
     read_at_ = clock::now();
-    const auto used =
-      nghttp2_session_mem_recv(session_, buffer.data(), static_cast<std::size_t>(count));
+    const auto used = nghttp2_session_mem_recv(session_, buffer.data(), count);
     if (failure_)
       std::rethrow_exception(failure_);
     check(used);
     want_flush();
-    if (static_cast<std::size_t>(count) < buffer.size())
+    if (count < buffer.size())
       return any; // drained; what comes now raises another edge
   }
 }
@@ -233,13 +219,10 @@ void connection::flush() {
     if (out_.empty())
       return;
     while (sent_ < out_.size()) {
-      const auto count =
-        ::send(fd_, out_.data() + sent_, out_.size() - sent_, MSG_NOSIGNAL | MSG_DONTWAIT);
-      if (count < 0 && (errno == EAGAIN || errno == EINTR))
+      const auto count = transport_.send(std::string_view{out_}.substr(sent_));
+      if (count == 0)
         return;
-      if (count < 0)
-        fail_system("send");
-      sent_ += static_cast<std::size_t>(count);
+      sent_ += count;
     }
     out_.clear();
     sent_ = 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/dial/transport.hpp"
 #include "apps/troupe-bench/pace.hpp"
 #include "apps/troupe-bench/settings.hpp"
 
@@ -11,6 +12,8 @@
 #include <vector>
 
 namespace troupe::bench {
+
+class login;
 
 /// The run cannot go on: no connection, broken protocol, silence.
 struct run_failed : std::runtime_error {
@@ -51,16 +54,23 @@ class connection {
 public:
   struct stream;
 
-  /// Connects and waits for it. `stream_window`: bytes that the server may send on a stream ahead
-  /// of us. `to_flush`: where the connection puts itself, once, when there is something to send.
-  /// @throws run_failed
-  connection(const endpoint& to, std::int32_t stream_window, std::vector<connection*>& to_flush);
+  /// Connects, and waits for that until `deadline`. `tls` may be null if `to` has no TLS.
+  /// `stream_window`: bytes that the server may send on a stream ahead of us. `to_flush`: where the
+  /// connection puts itself, once, when there is something to send.
+  /// @throws dial::transport_error
+  connection(const endpoint& to, const dial::tls_credentials* tls, instant deadline, login& user,
+             std::int32_t stream_window, std::vector<connection*>& to_flush);
   ~connection();
   connection(const connection&) = delete;
   connection& operator=(const connection&) = delete;
 
   int fd() const {
-    return fd_;
+    return transport_.fd();
+  }
+
+  /// Returns the source of the token that new streams carry.
+  login& user() const {
+    return user_;
   }
 
   /// Starts a call of "/service/method" and sends its first message; `last`: there is no other.
@@ -72,13 +82,15 @@ public:
   /// From now on what arrives on the stream gives the server no new window.
   static void stall(stream& which);
 
-  /// Takes all that has arrived. @returns whether there was anything. @throws run_failed
+  /// Takes all that has arrived. @returns whether there was anything.
+  /// @throws run_failed, dial::transport_error
   bool read_all();
 
   /// The socket takes bytes again.
   void on_writable();
 
-  /// Sends until nothing is left or the socket takes no more. @throws run_failed
+  /// Sends until nothing is left or the socket takes no more.
+  /// @throws run_failed, dial::transport_error
   void flush();
 
 private:
@@ -99,7 +111,9 @@ private:
   static int on_close(nghttp2_session*, std::int32_t id, std::uint32_t error, void* user);
 
   std::string authority_;
-  int fd_ = -1;
+  std::string_view scheme_;
+  dial::transport transport_;
+  login& user_;
   nghttp2_session* session_ = nullptr;
   std::vector<connection*>& to_flush_;
   bool flush_wanted_ = false;

@@ -24,10 +24,12 @@ timespec timespec_of(instant when) {
 
 } // namespace
 
-event_loop::event_loop(nanoseconds silence)
-    : silence_{silence}, poller_{epoll_create1(EPOLL_CLOEXEC)}, timer_{timerfd_create(
-                                                                  CLOCK_MONOTONIC,
-                                                                  TFD_CLOEXEC | TFD_NONBLOCK)} {
+event_loop::event_loop(const settings& chosen)
+    : silence_{seconds_of(chosen.timeout_seconds)}, login_{chosen.user, chosen.password} {
+  if (std::ranges::any_of(chosen.endpoints, &endpoint::tls))
+    tls_.emplace(chosen.tls());
+  poller_ = epoll_create1(EPOLL_CLOEXEC);
+  timer_ = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
   epoll_event interest{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
   if (poller_ < 0 || timer_ < 0 || epoll_ctl(poller_, EPOLL_CTL_ADD, timer_, &interest) != 0)
     fail_system("epoll");
@@ -40,12 +42,21 @@ event_loop::~event_loop() {
 }
 
 connection& event_loop::connect(const endpoint& to, std::int32_t stream_window) {
-  connections_.push_back(std::make_unique<connection>(to, stream_window, to_flush_));
+  connections_.push_back(std::make_unique<connection>(
+    to, tls_ ? &*tls_ : nullptr, clock::now() + silence_, login_, stream_window, to_flush_));
   auto& made = *connections_.back();
   epoll_event interest{.events = EPOLLIN | EPOLLOUT | EPOLLET, .data = {.ptr = &made}};
   if (epoll_ctl(poller_, EPOLL_CTL_ADD, made.fd(), &interest) != 0)
     fail_system("epoll_ctl");
   return made;
+}
+
+void event_loop::log_in(connection& over) {
+  if (!login_.enabled())
+    return;
+  const auto before = login_.generation();
+  login_.renew(over, before, [] {});
+  finish([&] { return login_.generation() != before; }, "the login");
 }
 
 void event_loop::add(job& which) {

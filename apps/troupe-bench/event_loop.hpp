@@ -1,8 +1,9 @@
 #pragma once
 
-#include "apps/troupe-bench/connection.hpp"
+#include "apps/troupe-bench/login.hpp"
 
 #include <functional>
+#include <optional>
 
 namespace troupe::bench {
 
@@ -19,14 +20,20 @@ public:
 /// sends all of it, waits.
 class event_loop {
 public:
-  /// `silence`: how long finish() waits while nothing arrives.
-  explicit event_loop(nanoseconds silence);
+  /// Takes the credentials from `chosen`, and its timeout as the time of silence: how long finish()
+  /// waits while nothing arrives.
+  /// @throws dial::bad_tls_file
+  explicit event_loop(const settings& chosen);
   ~event_loop();
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
 
   /// As the constructor of connection. @returns valid as long as the loop.
   connection& connect(const endpoint& to, std::int32_t stream_window);
+
+  /// Gets a new token for all connections and waits for it. Does nothing without --user.
+  /// @throws run_failed
+  void log_in(connection& over);
 
   /// `which` must live until it is removed or the loop runs no more.
   void add(job& which);
@@ -47,6 +54,8 @@ private:
   void flush_all();
 
   nanoseconds silence_;
+  std::optional<dial::tls_credentials> tls_; // set if an endpoint uses TLS
+  login login_;
   int poller_ = -1;
   int timer_ = -1;
   instant armed_; // what the timer is set to

@@ -230,7 +230,7 @@ private:
 outcome run_expiry(const settings& chosen) {
   outcome result;
   const usage_watch usage{chosen.server_pid};
-  event_loop loop{seconds_of(chosen.timeout_seconds)};
+  event_loop loop{chosen};
   expiry leases{loop, chosen};
   leases.grant(result);
   leases.watch_end(result);

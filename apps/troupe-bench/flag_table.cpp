@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::array all_flags{
   // clang-format off
-  flag{"connections", &settings::connections, 1, "N", "Number of TCP connections, spread evenly over the endpoints."},
+  flag{"connections", &settings::connections, 1, "N", "Number of connections, spread evenly over the endpoints."},
   flag{"streams", &settings::streams, 1, "N", "Total number of HTTP/2 streams, spread over the connections. For unary calls, the number of calls in flight."},
   flag{"threads", &settings::threads, 1, "N", "Number of client threads; at most --connections."},
   flag{"total", &settings::total, 0, "N", "Number of calls. With 0, or with only --duration given, calls continue until --duration has passed."},
@@ -37,7 +37,13 @@ constexpr std::array all_flags{
   flag{"together", &settings::together, 0, "", "Shorten the TTL of later grants so that all leases expire within the same second."},
   flag{"attach", &settings::attach, 0, "", "Attach a key to each lease and detect expiry by watching for its deletion, instead of polling the lease list."},
   flag{"calls-to", &settings::calls_to, 0, "FILE", "Write one line per call to FILE: its scheduled start (CLOCK_MONOTONIC) and its latency, both in nanoseconds."},
-  flag{"endpoints", &settings::endpoint_list, 0, "HOST:PORT[,...]", "Comma-separated client addresses of the members. TLS is not supported."},
+  flag{"endpoints", &settings::endpoint_list, 0, "HOST:PORT[,...]", "Comma-separated client addresses of the members, as host:port or as http, https, unix or unixs URLs. Any TLS flag turns TLS on for host:port and unix."},
+  flag{"cacert", &settings::ca_file, 0, "FILE", "Path to the CA certificates that verify the server's TLS certificate. The default is the system's CAs."},
+  flag{"cert", &settings::certificate_file, 0, "FILE", "Path to the TLS client certificate."},
+  flag{"key", &settings::key_file, 0, "FILE", "Path to the private key for --cert."},
+  flag{"insecure-skip-tls-verify", &settings::skip_verify, 0, "", "Do not verify the server's TLS certificate."},
+  flag{"user", &settings::user, 0, "NAME[:PASSWORD]", "Log in as this user, and again whenever the token expires."},
+  flag{"password", &settings::password, 0, "TEXT", "Password for --user, if that does not include one."},
   flag{"server-pid", &settings::server_pid, 0, "PID", "Also report the CPU time and resident memory of this local process. 0 disables the report."},
   flag{"timeout", &settings::timeout_seconds, 0, "SECONDS", "Fail if no response arrives for this many seconds, or if an event is this late."},
   flag{"output", &settings::output, 0, "text|json", "Output format: a text report, or one line of JSON."},
@@ -46,6 +52,12 @@ constexpr std::array all_flags{
 
 constexpr std::array common{
   preset{"endpoints", "127.0.0.1:2379"},
+  preset{"cacert", ""},
+  preset{"cert", ""},
+  preset{"key", ""},
+  preset{"insecure-skip-tls-verify", ""},
+  preset{"user", ""},
+  preset{"password", ""},
   preset{"server-pid", "0"},
   preset{"timeout", "30"},
   preset{"output", "text"},

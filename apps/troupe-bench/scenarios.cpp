@@ -39,6 +39,7 @@ std::vector<connection*> connect_all(event_loop& loop, const settings& chosen, s
   std::vector<connection*> result;
   for (std::uint64_t i = 0; i < count; ++i)
     result.push_back(&loop.connect(chosen.endpoints[i % chosen.endpoints.size()], stream_window));
+  loop.log_in(*result.front());
   return result;
 }
 

@@ -24,7 +24,7 @@ outcome run_expiry(const settings& chosen);
 /// where answers are large.
 constexpr std::int32_t usual_window = 65'535, large_window = 1 << 24;
 
-/// `count` connections, over the endpoints in turn.
+/// Opens `count` connections, at least one, to the endpoints in turn, and then logs in.
 std::vector<connection*> connect_all(event_loop& loop, const settings& chosen, std::uint64_t count,
                                      std::int32_t stream_window);
 

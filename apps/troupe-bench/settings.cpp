@@ -73,12 +73,18 @@ std::string help_of(const command_entry& entry) {
   throw usage_error(text);
 }
 
+/// Removes the value from "--flag=value" for an error message, because it may be a password.
+std::string without_value(const std::string& argument) {
+  return argument.substr(0, argument.find('='));
+}
+
 const command_entry& command_of(const std::string& name) {
   const auto* found = find_command(name);
   if (found != nullptr)
     return *found;
   if (name.starts_with("-"))
-    refuse("the command must come before its flags, as in 'troupe-bench put " + name + " ...'");
+    refuse("the command must come before its flags, as in 'troupe-bench put " + without_value(name)
+           + " ...'");
   std::vector<std::string_view> names;
   for (const auto& each : commands())
     names.push_back(each.name);
@@ -121,7 +127,7 @@ po::variables_map parse(std::span<const std::string> arguments, const command_en
               values);
     return values;
   } catch (const po::unknown_option& error) {
-    refuse_unknown(error.get_option_name(), entry);
+    refuse_unknown(without_value(error.get_option_name()), entry);
   } catch (const po::too_many_positional_options_error&) {
     refuse("unexpected argument: " + std::string{entry.name}
            + " takes only flags, which start with '--'");
@@ -169,37 +175,39 @@ struct assign {
   void operator()(bool settings::*) const {}
 };
 
-endpoint read_endpoint(std::string text) {
-  const auto wrong = [&] {
-    refuse("--endpoints must be a comma-separated list of host:port, not '" + text + "'");
-  };
-  if (text.starts_with("https://"))
-    refuse("--endpoints: TLS is not supported; write host:port instead of '" + text + "'");
-  if (text.starts_with("http://"))
-    text.erase(0, 7);
-  const auto colon = text.rfind(':');
-  if (colon == text.npos || colon == 0)
-    wrong();
-  auto host = text.substr(0, colon);
-  const auto port = text.substr(colon + 1);
-  std::uint16_t number = 0;
-  if (!read_number(port, number) || number == 0)
-    wrong();
-  if (host.starts_with('[') && host.ends_with(']') && host.size() > 2)
-    host = host.substr(1, host.size() - 2);
-  else if (host.find(':') != host.npos)
-    wrong();
-  return {host, port};
+bool is_valid(const endpoint& one, const std::string& text) {
+  if (!one.unix_path.empty())
+    return true;
+  std::uint16_t port = 0;
+  const bool bare_ipv6 = one.host.find(':') != one.host.npos && text.find('[') == text.npos;
+  return !one.host.empty() && !bare_ipv6 && read_number(one.port, port) && port != 0;
 }
 
-std::vector<endpoint> read_endpoints(const std::string& list) {
-  std::vector<endpoint> result;
-  std::istringstream parts{list};
+std::vector<endpoint> read_endpoints(const std::string& list, bool tls_by_default) {
+  std::vector<std::string> texts;
+  std::istringstream parts{list + ","};
   for (std::string part; std::getline(parts, part, ',');)
-    result.push_back(read_endpoint(part));
-  if (result.empty() || list.ends_with(','))
-    refuse("--endpoints must be a comma-separated list of host:port, not '" + list + "'");
+    texts.push_back(part);
+  auto result = dial::parse_addresses(texts, tls_by_default);
+  for (std::size_t i = 0; i < texts.size(); ++i)
+    if (!is_valid(result[i], texts[i]))
+      refuse("--endpoints must be a comma-separated list of host:port or of http, https, unix or "
+             "unixs URLs, not '"
+             + list + "'");
   return result;
+}
+
+/// Splits --user name:password, unless --password is given.
+void read_user(settings& chosen) {
+  if (chosen.user.empty() && !chosen.password.empty())
+    refuse("--password requires --user");
+  if (chosen.user.empty() || !chosen.password.empty())
+    return;
+  const auto colon = chosen.user.find(':');
+  if (colon == 0 || colon == chosen.user.npos)
+    refuse("--user must be name:password, or a name together with --password");
+  chosen.password = chosen.user.substr(colon + 1);
+  chosen.user.resize(colon);
 }
 
 void check_load(const settings& chosen) {
@@ -264,7 +272,8 @@ settings read_settings(std::span<const std::string> arguments) {
     else
       std::visit(assign{result, which, value.as<std::string>()}, which.field);
   }
-  result.endpoints = read_endpoints(result.endpoint_list);
+  result.endpoints = read_endpoints(result.endpoint_list, result.tls().any());
+  read_user(result);
   if (result.output != "text" && result.output != "json")
     refuse("--output must be text or json, not '" + result.output + "'");
   if (result.timeout_seconds == 0)

@@ -1,5 +1,8 @@
 #pragma once
 
+#include "apps/dial/address.hpp"
+#include "apps/dial/tls_credentials.hpp"
+
 #include <cstdint>
 #include <span>
 #include <stdexcept>
@@ -19,12 +22,7 @@ enum class command : std::uint8_t {
   lease_expire,
 };
 
-struct endpoint {
-  std::string host; // name or address, IPv6 without brackets
-  std::string port;
-
-  bool operator==(const endpoint&) const = default;
-};
+using endpoint = dial::address;
 
 /// What the command line says. A field whose flag the command does not have is at its default here;
 /// the others start from the presets of the command (flag_table.cpp), which --help shows.
@@ -35,6 +33,11 @@ struct settings {
 
   std::string endpoint_list; // as given
   std::vector<endpoint> endpoints;
+  std::string ca_file, certificate_file, key_file;
+  bool skip_verify = false;
+  std::string user; // empty: no login
+  std::string password;
+
   std::uint64_t connections = 1;
   /// In all, not per connection.
   std::uint64_t streams = 1;
@@ -76,6 +79,11 @@ struct settings {
   std::uint64_t server_pid = 0; // 0: none
   double timeout_seconds = 30;
   std::string output;
+
+  dial::tls_flags tls() const {
+    return {
+      .ca = ca_file, .certificate = certificate_file, .key = key_file, .skip_verify = skip_verify};
+  }
 };
 
 /// The command line is wrong; the text is one line and says what would be right.

@@ -201,7 +201,7 @@ private:
 outcome run_watch_create(const settings& chosen) {
   outcome result;
   const usage_watch usage{chosen.server_pid};
-  event_loop loop{seconds_of(chosen.timeout_seconds)};
+  event_loop loop{chosen};
   const auto space = space_of(chosen);
   const auto keys = chosen.keys == 0 ? chosen.watchers : chosen.keys;
   watch_swarm swarm{connect_all(loop, chosen, chosen.connections, usual_window), shape_of(chosen),
@@ -220,7 +220,7 @@ outcome run_watch_create(const settings& chosen) {
 
 outcome run_fanout(const settings& chosen) {
   outcome result;
-  event_loop loop{seconds_of(chosen.timeout_seconds)};
+  event_loop loop{chosen};
   fanout watched{loop, chosen};
   progress_bar bar;
   loop.add(bar);

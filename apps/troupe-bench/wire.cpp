@@ -59,6 +59,18 @@ void encode_lease_leases(std::string& to) {
   LeaseLeasesRequest{}.SerializeToString(&to);
 }
 
+void encode_authenticate(const std::string& user, const std::string& password, std::string& to) {
+  AuthenticateRequest request;
+  request.set_name(user);
+  request.set_password(password);
+  request.SerializeToString(&to);
+}
+
+std::string decode_token(std::string_view bytes) {
+  AuthenticateResponse response;
+  return parse(response, bytes) ? response.token() : std::string{};
+}
+
 struct decoder::messages {
   RangeResponse range;
   LeaseGrantResponse grant;

@@ -15,6 +15,7 @@ constexpr const char* watch_path = "/etcdserverpb.Watch/Watch";
 constexpr const char* lease_grant_path = "/etcdserverpb.Lease/LeaseGrant";
 constexpr const char* lease_keep_alive_path = "/etcdserverpb.Lease/LeaseKeepAlive";
 constexpr const char* lease_leases_path = "/etcdserverpb.Lease/LeaseLeases";
+constexpr const char* authenticate_path = "/etcdserverpb.Auth/Authenticate";
 
 // Each replaces the content of `to`.
 void encode_put(std::string_view key, std::string_view value, std::int64_t lease, std::string& to);
@@ -27,6 +28,10 @@ void encode_watch_create(std::string_view key, std::string_view range_end, std::
 void encode_lease_grant(std::uint64_t ttl_seconds, std::string& to);
 void encode_lease_keep_alive(std::int64_t id, std::string& to);
 void encode_lease_leases(std::string& to);
+void encode_authenticate(const std::string& user, const std::string& password, std::string& to);
+
+/// Returns the token of an Authenticate response, or an empty string if it cannot be parsed.
+std::string decode_token(std::string_view bytes);
 
 struct key_value {
   std::string_view key, value;

@@ -66,7 +66,32 @@ TEST(Settings, Endpoints) {
   for (const auto* wrong : {"a", ":1", "a:", "a:x", "a:0", "a:70000", "a:1,", "::1:3", ","})
     EXPECT_THAT(refusal(std::string{"put --endpoints "} + wrong), HasSubstr("list of host:port"))
       << wrong;
-  EXPECT_THAT(refusal("put --endpoints https://a:1"), HasSubstr("TLS is not supported"));
+}
+
+TEST(Settings, SchemesAndTlsFlagsSelectTls) {
+  const auto tls = [](const std::string& flags) {
+    std::vector<bool> result;
+    for (const auto& each : read("put --endpoints " + flags).endpoints)
+      result.push_back(each.tls);
+    return result;
+  };
+  EXPECT_THAT(tls("a:1,unix:/s,https://b:1,unixs:/s"), ElementsAre(false, false, true, true));
+  EXPECT_THAT(tls("a:1,unix:/s,http://b:1 --cacert ca"), ElementsAre(true, true, false));
+  EXPECT_THAT(tls("a:1 --insecure-skip-tls-verify"), ElementsAre(true));
+}
+
+TEST(Settings, UserMayIncludeThePassword) {
+  const auto joined = read("put --user root:a:b");
+  EXPECT_EQ(joined.user, "root");
+  EXPECT_EQ(joined.password, "a:b");
+  EXPECT_EQ(read("put --user a:b --password c").user, "a:b");
+  EXPECT_THAT(refusal("put --user root"), HasSubstr("name:password"));
+  EXPECT_EQ(refusal("put --password c"), "--password requires --user");
+}
+
+TEST(Settings, ErrorsDoNotRepeatAPassword) {
+  EXPECT_EQ(refusal("put --pasword=hunter2"), "unknown flag --pasword; did you mean --password?");
+  EXPECT_THAT(refusal("--user=root:hunter2 put"), testing::Not(HasSubstr("hunter2")));
 }
 
 TEST(Settings, ARefusalSaysWhatIsRight) {

@@ -1,0 +1,33 @@
+#pragma once
+
+#include <span>
+#include <string>
+#include <vector>
+
+namespace troupe::dial {
+
+/// The location of a client endpoint, and whether to use TLS for it.
+struct address {
+  std::string host;      // name or IP address, IPv6 without brackets; empty for a Unix socket
+  std::string port;      // empty if the endpoint has none
+  std::string unix_path; // empty for TCP
+  bool tls = false;
+
+  /// Returns "host:port" or "unix:path". Both are valid gRPC targets.
+  std::string name() const;
+
+  /// Returns the name that the server's certificate must have. For a Unix socket it is the file
+  /// name without a ":port" suffix, as in etcd's Go client.
+  std::string server_name() const;
+
+  bool operator==(const address&) const = default;
+};
+
+/// Parses endpoints such as "host:port", "https://host:port", "unix:path" and "unixs:///path".
+/// Does not validate hosts or ports.
+///
+/// https and unixs use TLS, and http does not. Any other endpoint follows the first one if that
+/// has one of these three schemes, and `tls_by_default` otherwise.
+std::vector<address> parse_addresses(std::span<const std::string> endpoints, bool tls_by_default);
+
+} // namespace troupe::dial

@@ -1,0 +1,128 @@
+#include "apps/dial/tls_credentials.hpp"
+
+#include <array>
+#include <cctype>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <unistd.h>
+#include <vector>
+
+namespace troupe::dial {
+
+namespace {
+
+using bio_ptr = std::unique_ptr<BIO, decltype(&BIO_free)>;
+using x509_ptr = std::unique_ptr<X509, decltype(&X509_free)>;
+
+/// Reports errno in etcdctl's wording.
+[[noreturn]] void fail_file(const std::string& action, const std::string& path) {
+  std::string reason = std::strerror(errno);
+  reason[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(reason[0])));
+  throw bad_tls_file(action + " " + path + ": " + reason);
+}
+
+std::string read_pem_file(const std::string& path) {
+  constexpr std::size_t max_bytes = 16 << 20;
+  const std::unique_ptr<FILE, int (*)(FILE*)> file{std::fopen(path.c_str(), "re"), std::fclose};
+  if (file == nullptr)
+    fail_file("open", path);
+  std::string result;
+  std::array<char, 4096> buffer{};
+  while (const auto count = std::fread(buffer.data(), 1, buffer.size(), file.get())) {
+    result.append(buffer.data(), count);
+    if (result.size() > max_bytes)
+      throw bad_tls_file("read " + path + ": larger than 16 MiB");
+  }
+  if (std::ferror(file.get()) != 0)
+    fail_file("read", path);
+  return result;
+}
+
+bio_ptr reader_of(const std::string& pem) {
+  return {BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), BIO_free};
+}
+
+/// Keeps OpenSSL from prompting for the passphrase of an encrypted key.
+int no_passphrase(char*, int, int, void*) {
+  return -1;
+}
+
+/// Returns at least one certificate. `source` names the file for the error.
+std::vector<x509_ptr> certificates_in(const std::string& pem, const std::string& source) {
+  std::vector<x509_ptr> result;
+  const auto reader = reader_of(pem);
+  while (auto* next = PEM_read_bio_X509(reader.get(), nullptr, no_passphrase, nullptr))
+    result.emplace_back(next, X509_free);
+  ERR_clear_error();
+  if (result.empty())
+    throw bad_tls_file(source + ": no PEM certificate found");
+  return result;
+}
+
+} // namespace
+
+tls_credentials::tls_credentials(tls_flags flags)
+    : flags_{std::move(flags)}, context_{SSL_CTX_new(TLS_client_method()), SSL_CTX_free} {
+  if (context_ == nullptr)
+    throw std::bad_alloc{};
+  SSL_CTX_set_min_proto_version(context_.get(), TLS1_2_VERSION);
+  SSL_CTX_set_verify(context_.get(), flags_.skip_verify ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
+                     nullptr);
+  load_identity();
+  load_ca();
+}
+
+void tls_credentials::load_ca() {
+  auto path = flags_.ca;
+  auto source = flags_.prefix + "cacert ";
+  if (const char* variable = std::getenv("SSL_CERT_FILE");
+      path.empty() && variable != nullptr && access(variable, R_OK) == 0) {
+    path = variable;
+    source = "SSL_CERT_FILE=";
+  }
+  if (path.empty())
+    return;
+  ca_ = read_pem_file(path);
+  for (const auto& each : certificates_in(ca_, source + path))
+    X509_STORE_add_cert(SSL_CTX_get_cert_store(context_.get()), each.get());
+}
+
+void tls_credentials::load_identity() {
+  if (flags_.certificate.empty() != flags_.key.empty())
+    throw bad_tls_file("KeyFile and CertFile must both be present[key: " + flags_.key
+                       + ", cert: " + flags_.certificate + "]");
+  if (flags_.certificate.empty())
+    return;
+  certificate_ = read_pem_file(flags_.certificate);
+  key_ = read_pem_file(flags_.key);
+  const auto certificate_flag = flags_.prefix + "cert " + flags_.certificate;
+  const auto key_flag = flags_.prefix + "key " + flags_.key;
+  const auto chain = certificates_in(certificate_, certificate_flag);
+  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key{
+    PEM_read_bio_PrivateKey(reader_of(key_).get(), nullptr, no_passphrase, nullptr), EVP_PKEY_free};
+  if (key == nullptr)
+    throw bad_tls_file(key_flag + ": no unencrypted PEM private key found");
+  if (X509_check_private_key(chain[0].get(), key.get()) != 1)
+    throw bad_tls_file(key_flag + " does not match " + certificate_flag);
+  bool usable = SSL_CTX_use_certificate(context_.get(), chain[0].get()) == 1
+                && SSL_CTX_use_PrivateKey(context_.get(), key.get()) == 1;
+  for (std::size_t i = 1; usable && i < chain.size(); ++i)
+    usable = SSL_CTX_add1_chain_cert(context_.get(), chain[i].get()) == 1;
+  if (!usable) {
+    const char* reason = ERR_reason_error_string(ERR_get_error());
+    throw bad_tls_file(certificate_flag + ": " + (reason == nullptr ? "cannot be used" : reason));
+  }
+}
+
+SSL_CTX* tls_credentials::context() const {
+  if (ca_.empty() && !flags_.skip_verify)
+    std::call_once(system_cas_loaded_, SSL_CTX_set_default_verify_paths, context_.get());
+  return context_.get();
+}
+
+} // namespace troupe::dial
