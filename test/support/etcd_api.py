@@ -32,14 +32,14 @@ MAX_MESSAGE_BYTES = 64 << 20
 
 class EtcdApi:
     """Every message of etcdserverpb as an attribute; `mvccpb`, `v3lockpb` and `v3electionpb` have
-    those of these packages.
+    those of these packages. `methods` maps "Service/Method" to the descriptor of every RPC.
     """
 
     def __init__(self):
         out = tempfile.mkdtemp(prefix="troupe-api-")
         schemas = [
             SOURCE_ROOT / "messages/proto" / f"{name}.proto"
-            for name in ("kv", "auth", "rpc", "v3lock", "v3election")
+            for name in ("kv", "auth", "rpc", "v3lock", "v3election", "health")
         ]
         subprocess.run(["protoc", f"-I{SOURCE_ROOT}", f"--python_out={out}", *schemas], check=True)
         sys.path.insert(0, out)
@@ -48,6 +48,13 @@ class EtcdApi:
         self.mvccpb = importlib.import_module("messages.proto.kv_pb2")
         self.v3lockpb = importlib.import_module("messages.proto.v3lock_pb2")
         self.v3electionpb = importlib.import_module("messages.proto.v3election_pb2")
+        health = importlib.import_module("messages.proto.health_pb2")
+        self.methods = {
+            f"{service.name}/{method.name}": method
+            for module in (self._rpc, self.v3lockpb, self.v3electionpb, health)
+            for service in module.DESCRIPTOR.services_by_name.values()
+            for method in service.methods
+        }
         sys.path.remove(out)
         shutil.rmtree(out)  # now: a server that uses this ends by SIGKILL
 
@@ -93,7 +100,7 @@ class Client:
         """Sends `payload` to "Service/Method" of etcdserverpb, or to an absolute "/path", and
         waits.
         """
-        path = method if method.startswith("/") else f"/etcdserverpb.{method}"
+        path = _path(method)
         stub = self._methods.get(path)
         if stub is None:
             stub = self._methods[path] = self._channel.unary_unary(path)
@@ -104,15 +111,19 @@ class Client:
             return Answer(error.code().name, error.details(), b"", _metadata(error))
 
     def stream(self, method, requests, metadata=(), timeout=None, patient=False):
-        """Opens a stream of "Service/Method" that sends what the iterator `requests` yields;
+        """Opens a stream of "Service/Method" or "/path" that sends what the iterator `requests` yields;
         returns gRPC's call, which yields the answers. `patient`: it waits while there is no server.
         """
-        return self._channel.stream_stream(f"/etcdserverpb.{method}")(
+        return self._channel.stream_stream(_path(method))(
             requests, metadata=metadata, timeout=timeout, wait_for_ready=patient
         )
 
     def close(self):
         self._channel.close()
+
+
+def _path(method):
+    return method if method.startswith("/") else f"/etcdserverpb.{method}"
 
 
 def _metadata(call):
