@@ -1,4 +1,5 @@
-# Certificates and handshakes, without actors: the peer network and whoever else has a TLS port.
+# Certificates and TLS connections for the client and peer ports, without actors.
 troupe_library(tls
-  SOURCES tls_context.cpp tls_session.cpp
-  LINKS OpenSSL::SSL)
+  SOURCES certificate_files.cpp certificate_policy.cpp cipher_suites.cpp tls_context.cpp tls_error.cpp tls_session.cpp
+    tls_stream.cpp
+  LINKS log OpenSSL::SSL)

@@ -1,81 +1,94 @@
 #pragma once
 
+#include "actors/runtime/tls/tls_error.hpp"
 #include "actors/runtime/tls/tls_options.hpp"
 #include "actors/runtime/tls/tls_session.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
-#include <mutex>
 #include <optional>
-#include <stdexcept>
 #include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 namespace troupe::tls {
 
-/// Certificates that cannot be used; the text is for the operator.
-class tls_error : public std::runtime_error {
-public:
-  using std::runtime_error::runtime_error;
+/// The port that a context serves. The client port offers HTTP/2 and HTTP/1.1 through ALPN.
+enum class port : std::uint8_t { peer, client };
+
+/// "peer" or "client".
+std::string_view name_of(port which);
+
+/// The certificate that expires first among those loaded from one file.
+struct certificate_expiry {
+  /// "certificate", "client_certificate" or "ca".
+  std::string_view kind;
+  std::filesystem::path file;
+  std::string subject;
+  std::int64_t unix_seconds = 0;
 };
 
-/// What all TLS connections of a port share: TLS 1.2 or newer, ciphers with forward secrecy, no
-/// resumption, no renegotiation. Callable from every thread; connections keep what they began with.
+/// The certificates and settings of all TLS connections of a port. There is no session resumption
+/// and no renegotiation, so every connection is verified against the current files. Thread-safe.
+///
+/// Changed files are reloaded before the next handshake; open connections are not affected. The key
+/// pair, the client key pair, the CA bundle and the CRL each keep their last good version, so one
+/// bad file does not block an update of the others.
 class tls_context {
 public:
-  /// @throws tls_error naming the file that cannot be used.
-  explicit tls_context(tls_options options);
+  /// @throws tls_error naming the file or setting that cannot be used.
+  explicit tls_context(tls_options options, port which = port::peer);
+  ~tls_context();
 
   /// Whether who connects has to come from where its certificate is for.
-  bool wants_clients_at_home() const {
-    return options_.client_certificates && options_.clients_at_home;
-  }
+  bool wants_clients_at_home() const;
 
-  /// For a connection that somebody else opened on this socket, which stays the caller's.
-  session accept(int descriptor) const;
+  /// Starts the server side of a connection. The socket stays the caller's. @throws tls_error
+  session accept(int descriptor);
 
-  /// For a connection to `host`, a name or an IP address: the certificate there must be valid for
-  /// it. The socket stays the caller's.
-  session connect(int descriptor, const std::string& host) const;
+  /// The same over `transport`, which it takes over.
+  session accept(BIO* transport);
 
-  /// Reads all files anew. @returns why they cannot be used; then the old ones stay in use.
+  /// Starts the client side. The server's certificate must be valid for `host`, a name or an IP
+  /// address, unless that is empty. Without a CA file the system's CAs are trusted.
+  /// @throws tls_error
+  session connect(int descriptor, const std::string& host);
+
+  /// Reads all files again. Returns why some cannot be used, and logs nothing.
   std::optional<std::string> reload();
 
-  /// The same, if a file has changed since they were last read; else does nothing.
+  /// The same for the files that changed since they were last read.
   std::optional<std::string> reload_if_changed();
 
-  /// How often files were taken into use after the first time, and how often they were unusable.
+  /// To be called about once a second. Reloads changed files and logs the result once per change.
+  /// Warns every `warning_interval` of certificates that expire within `warning_period`.
+  void maintain(std::chrono::system_clock::time_point now = std::chrono::system_clock::now());
+
+  static constexpr std::chrono::days warning_period{30};
+  static constexpr std::chrono::hours warning_interval{1};
+
+  /// Reloads after the initial load.
   struct reload_counts {
     std::uint64_t loaded = 0;
     std::uint64_t refused = 0;
+    /// A file is invalid now, and its last good version is in use.
+    bool failing = false;
   };
+
   reload_counts reloads() const;
 
+  std::vector<certificate_expiry> expiries() const;
+
+  /// The port counts the incoming handshakes that fail, because only it sees timeouts.
+  void count_failed_handshake();
+  std::uint64_t failed_handshakes() const;
+
 private:
-  /// What changes when a file does, or who may read it; zeros for one that cannot be looked at.
-  struct stamp {
-    std::uint64_t inode = 0;
-    std::int64_t bytes = 0;
-    std::int64_t seconds = 0;
-    std::int64_t nanoseconds = 0;
+  struct parts;
 
-    friend bool operator==(const stamp&, const stamp&) = default;
-  };
-
-  using stamps = std::vector<stamp>;
-
-  stamps look() const;
-  std::shared_ptr<SSL_CTX> load() const;
-  std::shared_ptr<SSL_CTX> in_use() const;
-  std::optional<std::string> reload(stamps seen);
-
-  tls_options options_;
-  mutable std::mutex mutex_;
-  stamps seen_;
-  std::shared_ptr<SSL_CTX> context_;
-  reload_counts counts_;
+  std::unique_ptr<parts> parts_;
 };
 
 } // namespace troupe::tls

@@ -1,42 +1,17 @@
 #include "actors/runtime/tls/tls_session.hpp"
 
-#include <algorithm>
+#include "actors/runtime/tls/certificate_policy.hpp"
+
 #include <arpa/inet.h>
 #include <cerrno>
-#include <cstring>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
+#include <system_error>
 #include <utility>
 
 namespace troupe::tls {
 
 namespace {
-
-struct release_certificate {
-  void operator()(X509* certificate) const {
-    X509_free(certificate);
-  }
-};
-
-std::string common_name_of(X509& certificate) {
-  const auto* subject = X509_get_subject_name(&certificate);
-  auto place = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (place < 0)
-    return {};
-  const auto* text = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, place));
-  unsigned char* bytes = nullptr;
-  auto size = ASN1_STRING_to_UTF8(&bytes, text);
-  if (size < 0)
-    return {};
-  std::string result{reinterpret_cast<char*>(bytes), static_cast<std::size_t>(size)};
-  OPENSSL_free(bytes);
-  return result;
-}
-
-bool valid_for(X509& certificate, const std::string& host) {
-  return X509_check_ip_asc(&certificate, host.c_str(), 0) == 1
-         || X509_check_host(&certificate, host.c_str(), host.size(), 0, nullptr) == 1;
-}
 
 certificate_names names_in(X509& certificate) {
   certificate_names result;
@@ -66,92 +41,54 @@ certificate_names names_in(X509& certificate) {
 
 } // namespace
 
-std::string take_errors() {
-  std::string result;
-  while (auto code = ERR_get_error()) {
-    char text[256];
-    ERR_error_string_n(code, text, sizeof text);
-    result += (result.empty() ? "" : "; ");
-    result += text;
-  }
-  return result;
-}
+session::session(SSL* owned, std::shared_ptr<const certificate_policy> policy)
+    : ssl_(owned), policy_(std::move(policy)) {}
 
-session::session(SSL* owned, demands wanted) : ssl_(owned), demands_(std::move(wanted)) {}
-
-void session::expect_client() {
-  SSL_set_accept_state(ssl_.get());
-}
-
-void session::expect_server(const std::string& host, bool is_address) {
-  SSL_set_connect_state(ssl_.get());
-  // Without certificates of clients there still is one of the server.
-  SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER, SSL_get_verify_callback(ssl_.get()));
-  if (is_address) {
-    X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_.get()), host.c_str());
-    return;
-  }
-  SSL_set_hostflags(ssl_.get(), X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  SSL_set1_host(ssl_.get(), host.c_str());
-  SSL_set_tlsext_host_name(ssl_.get(), host.c_str());
-}
-
-outcome session::refuse(std::string why) {
-  why_ = std::move(why);
-  return outcome::failed;
-}
-
-bool session::satisfied() {
-  const auto& [names, hosts] = demands_;
-  if (names.empty() && hosts.empty())
-    return true;
-  std::unique_ptr<X509, release_certificate> certificate{SSL_get1_peer_certificate(ssl_.get())};
-  if (!certificate) {
-    why_ = "the peer provided no certificate";
-    return false;
-  }
-  auto name = common_name_of(*certificate);
-  if (!names.empty() && std::ranges::find(names, name) == names.end())
-    why_ =
-      "the certificate's common name \"" + name + "\" is not allowed by --peer-cert-allowed-cn";
-  else if (!hosts.empty() && std::ranges::none_of(hosts, [&](const auto& host) {
-             return valid_for(*certificate, host);
-           }))
-    why_ = "the certificate matches no name in --peer-cert-allowed-hostname";
-  return why_.empty();
+int session::verify_chain(X509_STORE_CTX* chain, void*) {
+  const auto* ssl =
+    static_cast<SSL*>(X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  auto* self = static_cast<session*>(SSL_get_app_data(ssl));
+  if (self == nullptr || !self->policy_)
+    return 0;
+  if (SSL_get_verify_mode(ssl) == SSL_VERIFY_NONE)
+    return 1;
+  self->rejection_ = self->policy_->verify(*chain, SSL_is_server(ssl) == 1);
+  self->verified_ = self->rejection_.empty();
+  return self->verified_ ? 1 : 0;
 }
 
 outcome session::judge(int result) {
-  auto system_error = errno;
-  switch (SSL_get_error(ssl_.get(), result)) {
-  case SSL_ERROR_WANT_READ:
+  const auto system_error = errno;
+  const auto error = SSL_get_error(ssl_.get(), result);
+  if (error == SSL_ERROR_WANT_READ)
     return outcome::wants_read;
-  case SSL_ERROR_WANT_WRITE:
+  if (error == SSL_ERROR_WANT_WRITE)
     return outcome::wants_write;
-  case SSL_ERROR_ZERO_RETURN:
+  const bool disconnected =
+    system_error == 0 || system_error == ECONNRESET || system_error == EPIPE;
+  why_ = take_errors();
+  if (error == SSL_ERROR_ZERO_RETURN || (error == SSL_ERROR_SYSCALL && disconnected)) {
     why_ = "connection closed by peer";
     return outcome::closed;
-  case SSL_ERROR_SYSCALL:
-    why_ = take_errors();
-    if (why_.empty())
-      why_ = system_error == 0 ? "connection closed by peer" : std::strerror(system_error);
-    return outcome::failed;
-  default:
-    return refuse(take_errors());
   }
+  if (distrusts())
+    why_ = "failed to verify certificate: " + rejection_;
+  else if (why_.empty())
+    why_ = std::generic_category().message(system_error);
+  return outcome::failed;
 }
 
 outcome session::handshake() {
   ERR_clear_error();
   errno = 0;
-  auto result = SSL_do_handshake(ssl_.get());
-  if (result == 1)
-    return satisfied() ? outcome::done : outcome::failed;
-  auto how = judge(result);
-  auto verified = SSL_get_verify_result(ssl_.get());
-  if (how == outcome::failed && verified != X509_V_OK)
-    why_ += std::string{": "} + X509_verify_cert_error_string(verified);
-  return how;
+  // A session may move between calls, so `verify_chain` gets its address for this one only.
+  SSL_set_app_data(ssl_.get(), this);
+  const auto result = SSL_do_handshake(ssl_.get());
+  SSL_set_app_data(ssl_.get(), nullptr);
+  if (result != 1)
+    return judge(result);
+  policy_.reset();
+  return outcome::done;
 }
 
 outcome session::read(void* to, std::size_t size, std::size_t& moved) {
@@ -175,9 +112,21 @@ outcome session::write(const void* from, std::size_t size, std::size_t& moved) {
   return result == 1 ? outcome::done : judge(result);
 }
 
+void session::shutdown() {
+  ERR_clear_error();
+  SSL_shutdown(ssl_.get());
+}
+
 certificate_names session::names() const {
-  std::unique_ptr<X509, release_certificate> certificate{SSL_get1_peer_certificate(ssl_.get())};
-  return certificate ? names_in(*certificate) : certificate_names{};
+  auto* certificate = SSL_get0_peer_certificate(ssl_.get());
+  return certificate != nullptr ? names_in(*certificate) : certificate_names{};
+}
+
+std::string session::verified_common_name() const {
+  const auto* certificate = SSL_get0_peer_certificate(ssl_.get());
+  // The other end proves that it has the key only after its chain was verified.
+  const bool proven = verified_ && !policy_ && certificate != nullptr;
+  return proven ? common_name_of(*certificate) : std::string{};
 }
 
 std::size_t session::pending() const {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "actors/runtime/tls/tls_error.hpp"
+
 #include <cstddef>
 #include <memory>
 #include <openssl/ssl.h>
@@ -8,7 +10,10 @@
 
 namespace troupe::tls {
 
-/// What an operation needs before it can be tried again.
+struct certificate_policy;
+
+/// The result of an operation. `closed`: the other end closed or reset the connection. `failed`:
+/// any other error.
 enum class outcome { done, wants_read, wants_write, closed, failed };
 
 /// For whom a certificate is valid by its alternative names: IP addresses as text, and host names,
@@ -25,18 +30,12 @@ struct certificate_names {
 /// left there would count against this one.
 class session {
 public:
-  /// Once the handshake is over the certificate of whoever it talks to must have one of these
-  /// common names, and be valid for one of these hosts; empty: any.
-  struct demands {
-    std::vector<std::string> common_names;
-    std::vector<std::string> hosts;
-  };
+  /// Takes over `owned`, which is in its accept or connect state and whose context has
+  /// `verify_chain` as its certificate verification callback.
+  session(SSL* owned, std::shared_ptr<const certificate_policy> policy);
 
-  session(SSL* owned, demands wanted);
-
-  /// One of these comes before the handshake. A server's certificate must be valid for `host`.
-  void expect_client();
-  void expect_server(const std::string& host, bool is_address);
+  /// For `SSL_CTX_set_cert_verify_callback`: applies the policy of the chain's session.
+  static int verify_chain(X509_STORE_CTX* chain, void* unused);
 
   /// Goes on with the handshake. `done`: it is over and the other end is who it must be. On
   /// `failed` and `closed`, `why()` tells the reason.
@@ -49,16 +48,22 @@ public:
   /// As `read`, but the bytes stay.
   outcome peek(void* to, std::size_t size, std::size_t& moved);
 
+  /// Sends close_notify. Must not be called after an operation has `failed`.
+  void shutdown();
+
   /// Bytes that were received and decrypted: the socket will not announce them.
   std::size_t pending() const;
 
-  /// Whether there was a certificate that does not count.
+  /// Whether the certificate of the other end was rejected.
   bool distrusts() const {
-    return SSL_get_verify_result(ssl_.get()) != X509_V_OK;
+    return !rejection_.empty();
   }
 
   /// Of the certificate at the other end; none if there is no certificate.
   certificate_names names() const;
+
+  /// The common name of the other end. Empty unless it presented a certificate that was verified.
+  std::string verified_common_name() const;
 
   /// Of the last failure; for people.
   const std::string& why() const {
@@ -67,8 +72,6 @@ public:
 
 private:
   outcome judge(int result);
-  bool satisfied();
-  outcome refuse(std::string why);
 
   struct release {
     void operator()(SSL* ssl) const {
@@ -77,11 +80,11 @@ private:
   };
 
   std::unique_ptr<SSL, release> ssl_;
-  demands demands_;
+  /// Null after the handshake, so that open connections do not keep old CRLs in memory.
+  std::shared_ptr<const certificate_policy> policy_;
+  bool verified_ = false;
+  std::string rejection_;
   std::string why_;
 };
-
-/// OpenSSL's reasons for the failure of the last call, oldest first, and forgets them.
-std::string take_errors();
 
 } // namespace troupe::tls
