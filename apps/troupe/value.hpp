@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/runtime/text/go_duration.hpp"
 #include "apps/troupe/flag_table.hpp"
 
 #include <chrono>
@@ -16,9 +17,7 @@ std::optional<bool> parse_boolean(std::string_view text);
 std::optional<std::int64_t> parse_integer(std::string_view text);
 std::optional<std::uint64_t> parse_count(std::string_view text);
 
-/// A signed sum of decimal numbers with a unit each (ns, us, µs, ms, s, m, h): "1h30m", "-1.5s",
-/// "0".
-std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text);
+using troupe::parse_duration;
 
 /// A count with an optional k, M, G or T, also as KiB, MB and so on; all are powers of 1024.
 std::optional<std::uint64_t> parse_bytes(std::string_view text);
