@@ -1,4 +1,4 @@
-foreach(directory api/metrics runtime/log raft peer snapshot storage lease apply apply/compare read api/service watch
+foreach(directory api/metrics runtime/log auth raft peer snapshot storage lease apply apply/compare read api/service watch
     api/recipe api/edge api/gateway sim node)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
     add_subdirectory(${directory})

@@ -23,3 +23,4 @@ endfunction()
 
 troupe_fuzz(edge_fuzz CORPUS edge SOURCES edge_fuzz.cpp LINKS edge_connection)
 troupe_fuzz(gateway_fuzz CORPUS gateway SOURCES gateway_fuzz.cpp LINKS gateway_core)
+troupe_fuzz(jwt_fuzz CORPUS jwt SOURCES jwt_fuzz.cpp LINKS auth_crypto protobuf::libprotobuf)
