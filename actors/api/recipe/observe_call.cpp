@@ -1,6 +1,7 @@
 #include "actors/api/recipe/observe_call.hpp"
 
 #include "actors/api/recipe/requests.hpp"
+#include "actors/auth/audit_log.hpp"
 #include "messages/proto/v3election.pb.h"
 
 namespace troupe::recipe {
@@ -82,7 +83,7 @@ void observe_call::watched(const etcdserverpb::WatchResponse& response, step s) 
     return;
   drop(s);
   if (response.compact_revision() == 0)
-    return failed({errc::internal, response.cancel_reason()}, s);
+    return close(s);
   ask_for_leader(s);
 }
 
@@ -121,8 +122,15 @@ void observe_call::failed(const failure& why, step s) {
     refuse(errc::no_leader, s);
   else if (why.passes())
     try_again(s);
+  else if (auth::is_denial(why.error))
+    close(s);
   else
     refuse(errc::observe_closed, s);
+}
+
+void observe_call::close(step at) {
+  at.out.answers.push_back({.call = client(), .ends = true});
+  finish(at);
 }
 
 void observe_call::again(step s) {

@@ -33,6 +33,8 @@ protected:
 private:
   void ask_for_leader(step s);
   void follow(step s);
+  /// Ends the stream with status OK, as etcd does when a read is denied or its watch is canceled.
+  void close(step at);
   /// @returns false if there was no room: then it was not taken.
   bool show(const mvccpb::KeyValue& kv, etcdserverpb::ResponseHeader header, step s);
 

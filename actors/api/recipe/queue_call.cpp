@@ -59,7 +59,7 @@ void queue_call::start(step s) {
 void queue_call::enter(step s) {
   stage_ = stage::entering;
   key_ = key_of(name_, lease_);
-  place_ = places_->try_emplace(key_).first;
+  place_ = places_->try_emplace({frame().user, key_}).first;
   ++place_->second.calls;
   ++place_->second.wanted;
   ask_for_place(s);
@@ -239,6 +239,9 @@ void queue_call::look_back(step s) {
 
 void queue_call::leave(step s) {
   stage_ = stage::leaving;
+  // The client was allowed to write this key, but may have lost its token or its permission since.
+  // A key that stayed would block the waiters behind it.
+  act_as_node();
   ++leave_attempts_;
   ask<etcdserverpb::TxnResponse>(
     rpc_method::kv_txn, leave_line(key_, created_), [this](const auto&, step at) { left(at); }, s);

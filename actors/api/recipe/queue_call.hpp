@@ -7,11 +7,12 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 namespace troupe::recipe {
 
-/// What is known of a key while calls of this member stand in line with it. Calls that bring the
-/// same lease share one.
+/// What is known of a key while calls of this member stand in line with it. Calls of one user that
+/// bring the same lease share one.
 struct place_in_line {
   /// Calls that have asked for the key and are not over.
   std::size_t calls = 0;
@@ -21,8 +22,8 @@ struct place_in_line {
   bool taken = false;
 };
 
-/// By key.
-using places_in_line = std::map<std::string, place_in_line>;
+/// By user and key.
+using places_in_line = std::map<std::pair<std::string, std::string>, place_in_line>;
 
 /// Lock and Campaign: stands in line with a key of its own until no older key is left.
 ///

@@ -143,12 +143,19 @@ void recipe_call::drop(step s) {
 }
 
 call_event recipe_call::event(call_event::what kind, blob body) const {
-  bool begins = kind == call_event::what::request || kind == call_event::what::open;
+  const bool is_checked = kind == call_event::what::request || kind == call_event::what::open
+                          || kind == call_event::what::message;
   return {.kind = kind,
           .call = frame_.inner,
           .method = open_method_,
           .body = std::move(body),
-          .metadata = begins ? frame_.metadata : nullptr};
+          .metadata = is_checked ? frame_.metadata : nullptr};
+}
+
+void recipe_call::act_as_node() {
+  auto metadata = std::make_shared<call_metadata>(*frame_.metadata);
+  metadata->trusted = true;
+  frame_.metadata = std::move(metadata);
 }
 
 void recipe_call::try_again(step s) {

@@ -57,7 +57,10 @@ struct call_frame {
   /// `edge` and `connection` of all its inner calls; `stream` counts them.
   call_id inner;
   rpc_method method = rpc_method::lock_lock;
+  /// Of the inner calls, which so run with the client's permissions.
   std::shared_ptr<const call_metadata> metadata;
+  /// Empty for an anonymous client.
+  std::string user;
   /// How long an inner call that is no watch may take.
   std::chrono::nanoseconds inner_timeout{};
   /// How long to wait before what failed for a passing reason is done again.
@@ -149,6 +152,9 @@ protected:
 
   /// Gives up the open inner call, if any: a write may still be executed.
   void drop(step s);
+
+  /// Exempts all further inner calls from permission checks.
+  void act_as_node();
 
   /// Calls `again` after a pause. @pre no inner call is open.
   void try_again(step s);

@@ -102,6 +102,7 @@ std::unique_ptr<recipe_call> recipe_core::make(const call_event& event) {
                    .inner = {limits_.edge, last_, 0},
                    .method = event.method,
                    .metadata = metadata_of(event),
+                   .user = caller_of(event.sender).user,
                    .inner_timeout = limits_.inner_timeout,
                    .pause = limits_.pause};
   switch (event.method) {

@@ -1,5 +1,5 @@
 troupe_test(recipe_core_test
-  SOURCES election_test.cpp lock_test.cpp
+  SOURCES election_test.cpp lock_test.cpp permissions_test.cpp
   LINKS recipe_core kv_apply range_query)
 set_target_properties(recipe_core_test PROPERTIES UNITY_BUILD ON) # as recipe_core
 

@@ -279,7 +279,7 @@ TEST_F(election_test, an_observer_survives_a_lost_watch) {
 TEST_F(election_test, a_watch_that_fails_for_good_ends_the_observation) {
   auto call = observe("el");
   run();
-  deliver(service.lose_watches(errc::permission_denied));
+  deliver(service.lose_watches(errc::internal));
   EXPECT_EQ(told(call), "error: election: observe closed early");
   EXPECT_EQ(core.calls(), 0u);
 }

@@ -30,7 +30,8 @@ protected:
                .call = {0, 1, ++last_},
                .method = method,
                .body = blob{request.SerializeAsString()},
-               .metadata = metadata});
+               .metadata = metadata,
+               .sender = sender});
     return last_;
   }
 
@@ -111,8 +112,9 @@ protected:
   void take(recipe_output&& out) {
     for (const auto& event : out.inner) {
       EXPECT_EQ(event.call.edge, inner_edge);
-      bool begins = event.kind == call_event::what::request || event.kind == call_event::what::open;
-      EXPECT_EQ(event.metadata ? event.metadata->token : "", begins ? "who" : "");
+      const bool is_checked =
+        event.kind != call_event::what::cancel && event.kind != call_event::what::writable;
+      EXPECT_EQ(event.metadata ? event.metadata->token : "", is_checked ? "who" : "");
     }
     service.take(std::move(out.inner));
     for (auto& answer : out.answers) {
@@ -140,6 +142,8 @@ protected:
   recipe_core core{limits};
   test::fake_service service;
   time_point now{};
+  /// Of the calls that begin from now on.
+  caller_ptr sender;
 
 private:
   static std::string words(const rpc_answer& answer) {
