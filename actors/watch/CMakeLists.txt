@@ -18,7 +18,8 @@ troupe_library(watch_session_core
 # Watches as remote actors: the port of a node, and what a program needs that connects to it.
 troupe_library(watch_remote ACTORS
   SOURCES remote/remote_face.cpp remote/remote_port.cpp remote_subscription.cpp remote/remote_watcher.cpp
-  LINKS CAF::io failure log messages_caf port_system watch_session_core)
+    remote/authenticator.cpp
+  LINKS CAF::io auth_audit failure log messages_caf port_system storage_auth watch_session_core)
 
 # What has changed, to whoever wants to hear of it: the hub and the history.
 troupe_library(watch_hub ACTORS

@@ -21,7 +21,8 @@
 namespace troupe::watch {
 
 /// The one actor that a node publishes. Who sends to it is the subscriber, hence no anonymous
-/// messages, and has the shape of `remote_subscriber`.
+/// messages, and has the shape of `remote_subscriber`. It also takes `subscribe_v2`, which is not
+/// listed because CAF would then refuse to connect to a node that lacks it.
 using subscription_face = caf::typed_actor<caf::reacts_to<subscribe_v1>, caf::reacts_to<credit_v1>,
                                            caf::reacts_to<unsubscribe_v1>>;
 
@@ -44,8 +45,6 @@ struct remote_parcel {
 struct end_subscriptions {};
 
 using parcel_sink = caf::typed_actor<caf::reacts_to<remote_parcel>>;
-using face_actor =
-  subscription_face::extend<caf::reacts_to<remote_parcel>, caf::reacts_to<end_subscriptions>>;
 
 } // namespace troupe::watch
 

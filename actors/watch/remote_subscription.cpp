@@ -33,7 +33,8 @@ void end(client_pointer self, const lost_v1& why) {
 }
 
 remote_subscriber::behavior_type client(client_pointer self, const subscription_face& node,
-                                        const subscribe_v1& wanted, const remote_calls& calls) {
+                                        const subscribe_v1& wanted, const remote_calls& calls,
+                                        const credentials_v1& credentials) {
   self->state.node = node;
   self->state.calls = calls;
   self->set_exception_handler(failure_of);
@@ -43,6 +44,10 @@ remote_subscriber::behavior_type client(client_pointer self, const subscription_
   });
   self->set_down_handler([self](const caf::down_msg&) { end(self, lost_v1{loss::disconnected}); });
   self->monitor(node);
+  // A node without authentication silently drops `subscribe_v2`, so `subscribe_v1` follows it.
+  if (credentials != credentials_v1{})
+    self->send(caf::actor_cast<caf::typed_actor<caf::reacts_to<subscribe_v2>>>(node),
+               subscribe_v2{wanted, credentials});
   self->send(node, wanted);
   return {
     [=](const started_v1& started) {
@@ -75,7 +80,13 @@ subscription_face connect(caf::actor_system& system, const std::string& host, st
 
 subscription subscribe(caf::actor_system& system, const subscription_face& node,
                        subscribe_v1 wanted, remote_calls calls) {
-  auto actor = system.spawn(client, node, std::move(wanted), std::move(calls));
+  return subscribe(system, node, std::move(wanted), std::move(calls), {});
+}
+
+subscription subscribe(caf::actor_system& system, const subscription_face& node,
+                       subscribe_v1 wanted, remote_calls calls, credentials_v1 credentials) {
+  auto actor =
+    system.spawn(client, node, std::move(wanted), std::move(calls), std::move(credentials));
   // Not to hold it: a handle must not outlive the actor system.
   return subscription{[weak = caf::actor_cast<caf::weak_actor_ptr>(actor)] {
     if (auto alive = weak.lock())

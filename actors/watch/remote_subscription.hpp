@@ -52,4 +52,9 @@ subscription_face connect(caf::actor_system& system, const std::string& host, st
 subscription subscribe(caf::actor_system& system, const subscription_face& node,
                        subscribe_v1 wanted, remote_calls calls);
 
+/// The same as a user of a cluster that has authentication on. While it is off, the credentials are
+/// ignored. They are sent unencrypted.
+subscription subscribe(caf::actor_system& system, const subscription_face& node,
+                       subscribe_v1 wanted, remote_calls calls, credentials_v1 credentials);
+
 } // namespace troupe::watch

@@ -1,5 +1,6 @@
 #include "actors/watch/remote/remote_face.hpp"
 
+#include "actors/auth/audit_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -15,6 +16,7 @@ namespace {
 using face_pointer = face_actor::stateful_pointer<face_state>;
 
 constexpr std::size_t max_key_bytes = 65'536;
+constexpr std::size_t max_credential_bytes = 65'536;
 
 /// Without a sender: other programs need not know of the face what they were not told.
 void hand_over(const caf::strong_actor_ptr& to, caf::message content) {
@@ -41,12 +43,14 @@ void forget(face_pointer self, std::uint64_t number) {
   auto found = state.subscriptions.find(number);
   if (found == state.subscriptions.end())
     return;
-  const auto& [subscriber, watcher] = found->second;
-  self->demonitor(caf::actor_cast<caf::actor_addr>(subscriber));
-  self->demonitor(watcher.address());
-  caf::anon_send_exit(watcher, caf::exit_reason::user_shutdown);
-  state.numbers.erase(caf::actor_cast<caf::actor_addr>(subscriber));
-  state.numbers.erase(watcher.address());
+  const auto subscriber = caf::actor_cast<caf::actor_addr>(found->second.subscriber);
+  self->demonitor(subscriber);
+  state.numbers.erase(subscriber);
+  if (const auto& watcher = found->second.watcher) {
+    self->demonitor(watcher.address());
+    caf::anon_send_exit(watcher, caf::exit_reason::user_shutdown);
+    state.numbers.erase(watcher.address());
+  }
   state.subscriptions.erase(found);
   *state.config.context->subscriptions = state.subscriptions.size();
 }
@@ -57,45 +61,136 @@ bool well_formed(const subscribe_v1& wanted) {
          && !mvcc::key_range::of(wanted.key, wanted.range_end).empty();
 }
 
-void begin(face_pointer self, caf::strong_actor_ptr subscriber, const subscribe_v1& wanted) {
+void end_with(face_pointer self, std::uint64_t number, loss reason) {
+  refuse(self->state.subscriptions.at(number).subscriber, reason);
+  forget(self, number);
+}
+
+void deny(face_pointer self, std::uint64_t number, errc error) {
+  auth::audit_denial("Subscribe", self->state.subscriptions.at(number).sender, error);
+  end_with(self, number,
+           error == errc::permission_denied ? loss::permission_denied : loss::unauthenticated);
+}
+
+/// Ends a running subscription if `current` does not permit it. Its token may have expired.
+/// @returns whether it goes on.
+bool check_permission(face_pointer self, std::uint64_t number, const auth::auth_state& current) {
+  const auto& entry = self->state.subscriptions.at(number);
+  if (current.permissions_of(entry.sender).allow(auth::access::read, entry.interest.keys))
+    return true;
+  deny(self, number, entry.sender.user.empty() ? errc::user_empty : errc::permission_denied);
+  return false;
+}
+
+void check_all_permissions(face_pointer self) {
+  const auto current = self->state.config.context->auth->get();
+  auto& all = self->state.subscriptions;
+  for (auto next = all.begin(); next != all.end();)
+    if (const auto& [number, entry] = *next++; entry.watcher)
+      check_permission(self, number, *current);
+}
+
+/// Starts a subscription if `sender` may read its range.
+void begin(face_pointer self, std::uint64_t number, caller sender) {
   auto& state = self->state;
-  auto number = ++state.last_number;
-  watch_interest interest{.keys = mvcc::key_range::of(wanted.key, wanted.range_end),
-                          .puts = wanted.puts,
-                          .deletions = wanted.deletions,
-                          .previous = wanted.previous};
-  auto watcher = spawn_remote_watcher(*state.config.core, state.config.context,
-                                      {.face = self,
-                                       .number = number,
-                                       .interest = std::move(interest),
-                                       .start_revision = wanted.start_revision});
-  self->monitor(subscriber);
-  self->monitor(watcher);
-  state.numbers[caf::actor_cast<caf::actor_addr>(subscriber)] = number;
-  state.numbers[watcher.address()] = number;
-  state.subscriptions[number] = {std::move(subscriber), std::move(watcher)};
-  *state.config.context->subscriptions = state.subscriptions.size();
+  auto& entry = state.subscriptions.at(number);
+  entry.sender = std::move(sender);
+  entry.sender.remote = "subscription port";
+  const auto error = state.config.context->auth->get()->check_range(
+    entry.sender, auth::access::read, entry.interest.keys);
+  if (error != errc::none) {
+    deny(self, number, error);
+    return;
+  }
+  entry.watcher = spawn_remote_watcher(*state.config.core, state.config.context,
+                                       {.face = self,
+                                        .number = number,
+                                        .interest = entry.interest,
+                                        .start_revision = entry.start_revision});
+  self->monitor(entry.watcher);
+  state.numbers[entry.watcher.address()] = number;
+}
+
+/// Adds a subscription of the current sender, without starting it. @returns nothing if refused.
+std::optional<std::uint64_t> admit(face_pointer self, const subscribe_v1& wanted,
+                                   const credentials_v1& credentials) {
+  auto& state = self->state;
+  const auto& subscriber = self->current_sender();
+  const auto credential_bytes =
+    credentials.user.size() + credentials.password.size() + credentials.token.size();
+  if (!subscriber)
+    return std::nullopt;
+  if (auto number = number_of_sender(self)) {
+    end_with(self, *number, loss::malformed);
+  } else if (!well_formed(wanted) || credential_bytes > max_credential_bytes) {
+    refuse(subscriber, loss::malformed);
+  } else if (state.subscriptions.size() >= state.config.max_subscriptions) {
+    refuse(subscriber, loss::too_many);
+  } else {
+    self->monitor(subscriber);
+    state.numbers[caf::actor_cast<caf::actor_addr>(subscriber)] = ++state.last_number;
+    state.subscriptions[state.last_number] = {
+      .subscriber = subscriber,
+      .interest = {.keys = mvcc::key_range::of(wanted.key, wanted.range_end),
+                   .puts = wanted.puts,
+                   .deletions = wanted.deletions,
+                   .previous = wanted.previous},
+      .start_revision = wanted.start_revision};
+    *state.config.context->subscriptions = state.subscriptions.size();
+    return state.last_number;
+  }
+  return std::nullopt;
 }
 
 void on_subscribe(face_pointer self, const subscribe_v1& wanted) {
-  const auto& subscriber = self->current_sender();
-  if (!subscriber)
+  if (const auto known = number_of_sender(self);
+      known && std::exchange(self->state.subscriptions.at(*known).expects_fallback, false))
     return;
-  if (auto number = number_of_sender(self)) {
-    forget(self, *number);
-    refuse(subscriber, loss::malformed);
-  } else if (!well_formed(wanted)) {
-    refuse(subscriber, loss::malformed);
-  } else if (self->state.subscriptions.size() >= self->state.config.max_subscriptions) {
-    refuse(subscriber, loss::too_many);
-  } else {
-    begin(self, subscriber, wanted);
+  if (const auto number = admit(self, wanted, {}))
+    begin(self, *number, {});
+}
+
+void on_subscribe(face_pointer self, const subscribe_v2& wanted) {
+  const auto number = admit(self, wanted.request, wanted.credentials);
+  if (!number)
+    return;
+  self->state.subscriptions.at(*number).expects_fallback = true;
+  caf::anon_send(self->state.authenticator, identify_subscriber{*number, wanted.credentials});
+}
+
+loss loss_of_login(errc error) {
+  switch (error) {
+  case errc::too_many_requests:
+    return loss::too_many;
+  case errc::no_leader:
+  case errc::leader_changed:
+  case errc::not_supported_for_learner:
+  case errc::unhealthy:
+  case errc::timeout:
+  case errc::timeout_leader_failure:
+  case errc::timeout_connection_lost:
+  case errc::timeout_waiting_for_apply:
+    return loss::disconnected;
+  default:
+    return loss::unauthenticated;
   }
 }
 
+void on_identified(face_pointer self, const subscriber_identified& result) {
+  if (!self->state.subscriptions.contains(result.number))
+    return;
+  // While auth is off, credentials are ignored.
+  if (result.error == errc::none || !self->state.config.context->auth->get()->enabled)
+    begin(self, result.number, result.sender);
+  else
+    end_with(self, result.number, loss_of_login(result.error));
+}
+
+// The auth state that is read here is at least as new as the parcel's events.
 void on_parcel(face_pointer self, const remote_parcel& parcel) {
   auto found = self->state.subscriptions.find(parcel.number);
-  if (found == self->state.subscriptions.end())
+  if (found == self->state.subscriptions.end()
+      || !check_permission(self, parcel.number, *self->state.config.context->auth->get()))
     return;
   hand_over(found->second.subscriber, parcel.content);
   if (parcel.last)
@@ -107,7 +202,7 @@ void on_down(face_pointer self, const caf::actor_addr& who) {
   auto number = number_of(self->state, who);
   if (!number)
     return;
-  auto entry = self->state.subscriptions.at(*number);
+  const auto& entry = self->state.subscriptions.at(*number);
   if (entry.watcher.address() == who)
     refuse(entry.subscriber, loss::failed);
   forget(self, *number);
@@ -115,7 +210,8 @@ void on_down(face_pointer self, const caf::actor_addr& who) {
 
 void end(face_pointer self) {
   for (const auto& [number, entry] : self->state.subscriptions)
-    caf::anon_send_exit(entry.watcher, caf::exit_reason::user_shutdown);
+    if (entry.watcher)
+      caf::anon_send_exit(entry.watcher, caf::exit_reason::user_shutdown);
   self->quit();
 }
 
@@ -138,7 +234,13 @@ face_actor::behavior_type face_behavior(face_pointer self, const face_config& co
       if (auto number = number_of_sender(self))
         forget(self, *number);
     },
+    [=](const subscribe_v2& wanted) { on_subscribe(self, wanted); },
     [=](const remote_parcel& parcel) { on_parcel(self, parcel); },
+    [=](const subscriber_identified& result) { on_identified(self, result); },
+    [=](recheck_subscriptions) { check_all_permissions(self); },
+    [=](const authenticate_with& introduction) {
+      self->state.authenticator = introduction.authenticator;
+    },
     [=](end_subscriptions) { end(self); },
   };
 }

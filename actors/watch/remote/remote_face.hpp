@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/watch/remote/authenticator.hpp"
 #include "actors/watch/remote/remote_watcher.hpp"
 #include "actors/watch/remote_handles.hpp"
 
@@ -13,6 +14,21 @@
 #include <memory>
 
 namespace troupe::watch {
+
+/// From the node to the face, before the port listens.
+struct authenticate_with {
+  authenticator_actor authenticator;
+};
+
+using face_actor = subscription_face::extend<
+  // From a subscriber.
+  caf::reacts_to<subscribe_v2>,
+  // From the watchers.
+  caf::reacts_to<remote_parcel>,
+  // From the authenticator.
+  caf::reacts_to<subscriber_identified>, caf::reacts_to<recheck_subscriptions>,
+  // From the node.
+  caf::reacts_to<authenticate_with>, caf::reacts_to<end_subscriptions>>;
 
 struct face_config {
   std::shared_ptr<const remote_context> context;
@@ -28,10 +44,17 @@ struct face_state {
 
   struct entry {
     caf::strong_actor_ptr subscriber;
-    remote_watcher_actor watcher;
+    watch_interest interest;
+    std::int64_t start_revision = 0;
+    /// Null while the credentials are being checked.
+    remote_watcher_actor watcher = {};
+    caller sender = {};
+    /// A `subscribe_v2` is followed by a `subscribe_v1` for older nodes, which has not come yet.
+    bool expects_fallback = false;
   };
 
   face_config config;
+  authenticator_actor authenticator;
   std::uint64_t last_number = 0;
   std::map<std::uint64_t, entry> subscriptions;
   /// The subscription of a subscriber, and that of a watcher.
@@ -43,3 +66,5 @@ face_actor::behavior_type face_behavior(face_actor::stateful_pointer<face_state>
                                         const face_config& config);
 
 } // namespace troupe::watch
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::authenticate_with)

@@ -26,11 +26,13 @@ void log_failure(const caf::error& reason) {
 } // namespace
 
 struct remote_port::parts {
-  parts(caf::actor_system& core, remote_context context) {
+  parts(caf::actor_system& core, remote_context context, const authenticator_config& logins) {
     face =
       system.spawn(face_behavior,
                    face_config{std::make_shared<const remote_context>(std::move(context)), &core});
     face->attach_functor(log_failure);
+    authenticator = spawn_authenticator(core, logins, face);
+    caf::anon_send(face, authenticate_with{authenticator});
   }
 
   ~parts() {
@@ -42,12 +44,18 @@ struct remote_port::parts {
   port_system_config config;
   caf::actor_system system{config};
   face_actor face;
+  authenticator_actor authenticator;
 };
 
-remote_port::remote_port(caf::actor_system& core, remote_context context)
-    : parts_(std::make_unique<parts>(core, std::move(context))) {}
+remote_port::remote_port(caf::actor_system& core, remote_context context,
+                         const authenticator_config& logins)
+    : parts_(std::make_unique<parts>(core, std::move(context), logins)) {}
 
 remote_port::~remote_port() = default;
+
+const authenticator_actor& remote_port::authenticator() const {
+  return parts_->authenticator;
+}
 
 std::uint16_t remote_port::listen(const std::string& host, std::uint16_t port) {
   auto address = host + " port " + std::to_string(port);

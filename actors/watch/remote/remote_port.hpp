@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/watch/remote/authenticator.hpp"
 #include "actors/watch/remote/remote_watcher.hpp"
 
 #include <cstdint>
@@ -24,24 +25,29 @@ public:
 /// Where programs subscribe as remote actors (DESIGN 7): an actor system of its own with its own
 /// I/O thread, which publishes the subscription face and nothing else.
 ///
-/// CAF's network protocol has no authentication, and without mutual TLS whoever reaches the port
+/// With auth on, a subscription needs credentials and the permission to read its range. But CAF's
+/// network protocol has no authentication, and without mutual TLS whoever reaches the port
 /// can make the node allocate: a header may announce a payload of 4 GiB, which is zeroed at once;
 /// connections are neither counted nor closed for silence; a `kill` message ends the face, after
 /// which the port answers nothing (the node lives on). So the port listens on loopback addresses
 /// only and not at all unless asked to: it is for programs of the same machine, whose users are
-/// trusted with the node. What a well-behaved program can cause by accident is bounded: the number
-/// of subscriptions, the bytes on their way to each, the size of a message; one that stops reading
-/// holds no more than its window.
+/// trusted not to disrupt the node. What a well-behaved program can cause by accident is bounded:
+/// the number of subscriptions, the bytes on their way to each, the size of a message; one that
+/// stops reading holds no more than its window.
 class remote_port {
 public:
   /// @param core the system of hub and history; outlives the port.
-  remote_port(caf::actor_system& core, remote_context context);
+  remote_port(caf::actor_system& core, remote_context context,
+              const authenticator_config& logins = {});
 
   /// Ends every subscription; their watchers end soon after, before `core` does.
   ~remote_port();
 
   remote_port(const remote_port&) = delete;
   remote_port& operator=(const remote_port&) = delete;
+
+  /// Before `listen`, make it the edge of its logins and let it follow the applier's auth updates.
+  const authenticator_actor& authenticator() const;
 
   /// @param host an IP literal; must be a loopback address. @param port 0: any free one.
   /// @returns the port that was chosen. @throws remote_port_error

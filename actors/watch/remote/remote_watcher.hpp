@@ -5,6 +5,7 @@
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/remote/remote_flow.hpp"
 #include "actors/watch/remote_handles.hpp"
+#include "storage/auth/shared_auth_state.hpp"
 
 #include <atomic>
 #include <caf/stateful_actor.hpp>
@@ -43,6 +44,8 @@ struct remote_context {
   std::shared_ptr<output_budget> budget = std::make_shared<output_budget>();
   /// Budget checks, 100 ms apart, without a credit after which a shortage ends the subscription.
   unsigned max_stalled_checks = 50;
+  /// Decides who may subscribe to what.
+  std::shared_ptr<const auth::shared_auth_state> auth = std::make_shared<auth::shared_auth_state>();
 
   /// Charges `shared` from now on and scales the windows to it.
   void use_budget(std::shared_ptr<output_budget> shared);

@@ -1,6 +1,6 @@
 troupe_test(watch_session_test ACTORS
   SOURCES cursor_test.cpp response_encoding_test.cpp session_core_test.cpp session_flow_test.cpp session_progress_test.cpp
-    session_budget_test.cpp subscriber_test.cpp watch_service_test.cpp
+    session_budget_test.cpp session_permissions_test.cpp subscriber_test.cpp watch_service_test.cpp
   LINKS watch_session)
 
 troupe_test(watch_hub_test ACTORS
@@ -16,7 +16,7 @@ troupe_test(watch_storm_test ACTORS
 
 # Watches of other programs: by value and by message, then over a real connection.
 troupe_test(watch_remote_test ACTORS
-  SOURCES remote_face_test.cpp remote_flow_test.cpp remote_subscription_test.cpp
+  SOURCES remote_auth_test.cpp remote_face_test.cpp remote_flow_test.cpp remote_subscription_test.cpp
   LINKS watch_remote watch_hub)
 
 # The same on threads.

@@ -326,6 +326,7 @@ Message sent_over(caf::actor_system& system, Message original) {
 TEST_F(remote_face_test, messages_cross_processes_whole) {
   auto same = [&](auto original) { EXPECT_EQ(sent_over(system, original), original); };
   same(subscribe_v1{"a", "b", false, false, true, 7});
+  same(subscribe_v2{{"a", "b", false, false, true, 7}, {"user", "password", "token"}});
   same(started_v1{8});
   same(changes_v1{1, 9, {{true, {"k", "v", 1, 2, 3, 4}, true, {"p", "w", 5, 6, 7, 8}}, {}}});
   same(lost_v1{loss::compacted, 3});

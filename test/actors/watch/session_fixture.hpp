@@ -38,6 +38,8 @@ protected:
     for (const auto& request : requests)
       events.push_back({call_event::what::message, stream, rpc_method::watch_watch,
                         blob{request.SerializeAsString()}});
+    for (auto& each : events)
+      each.sender = sender;
     core.on(events, out);
   }
 
@@ -139,6 +141,8 @@ protected:
   std::shared_ptr<metrics::node_counters> counters = std::make_shared<metrics::node_counters>();
   session_core core;
   session_output out;
+  /// Of the requests that are sent from now on.
+  caller_ptr sender;
 
 private:
   std::vector<rpc_answer> answers_;

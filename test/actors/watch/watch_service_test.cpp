@@ -1,5 +1,6 @@
 #include "actors/watch/session/watch_service.hpp"
 #include "messages/answer_bundle.hpp"
+#include "test/actors/watch/auth_states.hpp"
 #include "test/support/actor_fixture.hpp"
 #include "test/support/hand_clock.hpp"
 #include "test/support/recorder.hpp"
@@ -20,6 +21,8 @@ protected:
   watch_service_test() {
     auto host = std::make_shared<watch_service_host>();
     host->config.identity = {cluster_id{1}, member_id{2}};
+    accounts.set_enabled(false);
+    host->config.limits.auth = accounts.shared;
     host->hub = hub.actor;
     host->history = history.actor;
     host->time = time;
@@ -97,8 +100,43 @@ protected:
     system};
   test::recorder<read_history, fill_previous> history{system};
   test::recorder<rpc_answers> edge{system};
+  auth_states accounts;
   watch_service_actor service;
 };
+
+TEST_F(watch_service_test, an_auth_update_cancels_the_forbidden_watch_of_an_idle_stream) {
+  send(service, auth_update{accounts.shared->get()});
+  open(1);
+  accounts.set_enabled(true);
+  send(service, auth_update{accounts.shared->get()});
+  run();
+  EXPECT_EQ(hub.all<drop_watches>().size(), 1U);
+}
+
+TEST_F(watch_service_test, an_auth_update_wakes_only_the_streams_of_changed_users) {
+  accounts.set_enabled(true);
+  auto request = create(1);
+  request.sender = std::make_shared<caller>(auth_states::alice());
+  send(service, auth_update{accounts.shared->get()});
+  send(service, call_batch{{event(call_event::what::open, 1), request}});
+  run();
+  accounts.change([](auth::auth_state& state) { state.set_user("bob", {}); });
+  send(service, auth_update{accounts.shared->get()});
+  EXPECT_EQ(run(), 1U);
+  accounts.let_alice_read("x", "");
+  send(service, auth_update{accounts.shared->get()});
+  run();
+  EXPECT_EQ(hub.all<drop_watches>().size(), 1U);
+}
+
+TEST_F(watch_service_test, drops_an_event_that_overtakes_the_auth_update) {
+  const auto watcher = open(1);
+  accounts.set_enabled(true);
+  send(watcher, one_event(101));
+  run();
+  EXPECT_TRUE(answers().empty());
+  EXPECT_EQ(hub.all<drop_watches>().size(), 1U);
+}
 
 TEST_F(watch_service_test, a_stream_that_asks_for_a_leader_ends_when_there_is_none_for_long) {
   auto gone = open(1, true);

@@ -1,0 +1,104 @@
+#include "actors/watch/remote/authenticator.hpp"
+
+#include "actors/runtime/failure/failure.hpp"
+#include "messages/proto/rpc.pb.h"
+
+#include <caf/send.hpp>
+#include <caf/stateful_actor.hpp>
+#include <caf/typed_event_based_actor.hpp>
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace troupe::watch {
+
+namespace {
+
+struct authenticator_state {
+  authenticator_state() = default;
+
+  static inline const char* name = "watch.authenticator";
+
+  authenticator_config config;
+  identity_listener listener;
+  /// From the last `auth_update`.
+  std::shared_ptr<const auth::auth_state> latest;
+};
+
+using authenticator_pointer = authenticator_actor::stateful_pointer<authenticator_state>;
+
+void report_failure(authenticator_pointer self, std::uint64_t number, errc error) {
+  caf::anon_send(self->state.listener, subscriber_identified{.number = number, .error = error});
+}
+
+void identify(authenticator_pointer self, std::uint64_t number, std::string token,
+              bool from_password) {
+  self->request(self->state.config.service, caf::infinite, identify_token{std::move(token)})
+    .then(
+      [=](caller sender) {
+        // Any auth change outdates a JWT, and this subscriber has no token to renew.
+        if (from_password && sender.proven_by == caller::proof::jwt)
+          sender.proven_by = caller::proof::simple_token;
+        caf::anon_send(self->state.listener,
+                       subscriber_identified{.number = number, .sender = std::move(sender)});
+      },
+      [=](const caf::error&) { report_failure(self, number, errc::unhealthy); });
+}
+
+void log_in(authenticator_pointer self, const identify_subscriber& wanted) {
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(wanted.credentials.user);
+  request.set_password(wanted.credentials.password);
+  call_event call{.call = {.edge = self->state.config.edge, .connection = wanted.number},
+                  .method = rpc_method::auth_authenticate,
+                  .body = blob{request.SerializeAsString()},
+                  .metadata =
+                    std::make_shared<call_metadata>(call_metadata{.remote = "subscription port"})};
+  caf::anon_send(self->state.config.service, call_batch{{std::move(call)}});
+}
+
+void on_login(authenticator_pointer self, const rpc_answer& answer) {
+  const auto number = answer.call.connection;
+  etcdserverpb::AuthenticateResponse response;
+  if (answer.error != errc::none)
+    report_failure(self, number, answer.error);
+  else if (!response.ParseFromString(std::string{answer.message.view()}.append(answer.tail.view())))
+    report_failure(self, number, errc::internal);
+  else
+    identify(self, number, response.token(), true);
+}
+
+authenticator_actor::behavior_type authenticator_behavior(authenticator_pointer self,
+                                                          const authenticator_config& config,
+                                                          const identity_listener& listener) {
+  self->set_exception_handler(failure_of);
+  self->state.config = config;
+  self->state.listener = listener;
+  self->monitor(listener);
+  self->set_down_handler([self](const caf::down_msg&) { self->quit(); });
+  return {
+    [=](const identify_subscriber& wanted) {
+      if (wanted.credentials.token.empty())
+        log_in(self, wanted);
+      else
+        identify(self, wanted.number, wanted.credentials.token, false);
+    },
+    [=](const rpc_answers& batch) {
+      for (const auto& answer : batch.answers)
+        on_login(self, answer);
+    },
+    [=](const auth_update& update) {
+      if (std::exchange(self->state.latest, update.state) != update.state)
+        caf::anon_send(self->state.listener, recheck_subscriptions{});
+    },
+  };
+}
+
+} // namespace
+
+authenticator_actor spawn_authenticator(caf::actor_system& core, const authenticator_config& config,
+                                        const identity_listener& listener) {
+  return core.spawn(authenticator_behavior, config, listener);
+}
+
+} // namespace troupe::watch
