@@ -1,5 +1,5 @@
-# The command line client. Only client.cpp and endpoint_choice.cpp see gRPC's headers; the stubs are not needed,
-# because every call goes through one generic function.
+# The command line client. Only channel.cpp, client.cpp and endpoint_choice.cpp see gRPC's headers; the stubs are not
+# needed, because every call goes through one generic function.
 pkg_check_modules(grpc++ REQUIRED IMPORTED_TARGET grpc++)
 troupe_library(troupectl_commands COLD
   SOURCES client.cpp completion.cpp context.cpp dispatch.cpp endpoint.cpp endpoint_choice.cpp flags.cpp globals.cpp
@@ -12,8 +12,8 @@ troupe_library(troupectl_commands COLD
     commands/snapshot.cpp commands/tree.cpp commands/txn.cpp commands/waiting_line.cpp commands/watch.cpp
     commands/watch_arguments.cpp printers/fields.cpp printers/json.cpp printers/protobuf.cpp printers/rows.cpp
     printers/simple.cpp printers/table.cpp
-  ALONE watching.cpp commands/dialog.cpp commands/member.cpp
-  LINKS data_directory messages messages_proto peer_url_matcher troupe_options)
+  ALONE channel.cpp password.cpp watching.cpp commands/auth_commands.cpp commands/dialog.cpp commands/member.cpp
+  LINKS data_directory dial messages messages_proto peer_url_matcher troupe_options)
 target_link_libraries(troupectl_commands PRIVATE Boost::program_options PkgConfig::grpc++ nlohmann_json::nlohmann_json)
 
 add_executable(troupectl main.cpp)

@@ -70,5 +70,53 @@ struct call_of<pb::HashKVRequest>
 template <>
 struct call_of<pb::MoveLeaderRequest>
     : call_shape<rpc_method::maintenance_move_leader, pb::MoveLeaderResponse> {};
+template <>
+struct call_of<pb::AuthEnableRequest>
+    : call_shape<rpc_method::auth_auth_enable, pb::AuthEnableResponse> {};
+template <>
+struct call_of<pb::AuthDisableRequest>
+    : call_shape<rpc_method::auth_auth_disable, pb::AuthDisableResponse> {};
+template <>
+struct call_of<pb::AuthStatusRequest>
+    : call_shape<rpc_method::auth_auth_status, pb::AuthStatusResponse> {};
+template <>
+struct call_of<pb::AuthUserAddRequest>
+    : call_shape<rpc_method::auth_user_add, pb::AuthUserAddResponse> {};
+template <>
+struct call_of<pb::AuthUserGetRequest>
+    : call_shape<rpc_method::auth_user_get, pb::AuthUserGetResponse> {};
+template <>
+struct call_of<pb::AuthUserListRequest>
+    : call_shape<rpc_method::auth_user_list, pb::AuthUserListResponse> {};
+template <>
+struct call_of<pb::AuthUserDeleteRequest>
+    : call_shape<rpc_method::auth_user_delete, pb::AuthUserDeleteResponse> {};
+template <>
+struct call_of<pb::AuthUserChangePasswordRequest>
+    : call_shape<rpc_method::auth_user_change_password, pb::AuthUserChangePasswordResponse> {};
+template <>
+struct call_of<pb::AuthUserGrantRoleRequest>
+    : call_shape<rpc_method::auth_user_grant_role, pb::AuthUserGrantRoleResponse> {};
+template <>
+struct call_of<pb::AuthUserRevokeRoleRequest>
+    : call_shape<rpc_method::auth_user_revoke_role, pb::AuthUserRevokeRoleResponse> {};
+template <>
+struct call_of<pb::AuthRoleAddRequest>
+    : call_shape<rpc_method::auth_role_add, pb::AuthRoleAddResponse> {};
+template <>
+struct call_of<pb::AuthRoleGetRequest>
+    : call_shape<rpc_method::auth_role_get, pb::AuthRoleGetResponse> {};
+template <>
+struct call_of<pb::AuthRoleListRequest>
+    : call_shape<rpc_method::auth_role_list, pb::AuthRoleListResponse> {};
+template <>
+struct call_of<pb::AuthRoleDeleteRequest>
+    : call_shape<rpc_method::auth_role_delete, pb::AuthRoleDeleteResponse> {};
+template <>
+struct call_of<pb::AuthRoleGrantPermissionRequest>
+    : call_shape<rpc_method::auth_role_grant_permission, pb::AuthRoleGrantPermissionResponse> {};
+template <>
+struct call_of<pb::AuthRoleRevokePermissionRequest>
+    : call_shape<rpc_method::auth_role_revoke_permission, pb::AuthRoleRevokePermissionResponse> {};
 
 } // namespace troupe::ctl

@@ -1,19 +1,19 @@
 #include "apps/troupectl/client.hpp"
 
+#include "apps/troupectl/channel.hpp"
 #include "apps/troupectl/endpoint.hpp"
 #include "apps/troupectl/endpoint_choice.hpp"
 #include "apps/troupectl/exit.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdlib>
-#include <fstream>
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/impl/client_unary_call.h>
 #include <grpcpp/impl/codegen/proto_utils.h>
 #include <grpcpp/support/sync_stream.h>
 #include <mutex>
 #include <set>
-#include <sstream>
 #include <thread>
 
 namespace troupe::ctl {
@@ -26,54 +26,6 @@ using std::chrono::system_clock;
 
 system_clock::time_point deadline_in(nanoseconds span) {
   return system_clock::now() + std::chrono::duration_cast<system_clock::duration>(span);
-}
-
-std::string read_file(const std::string& path) {
-  if (path.empty())
-    return {};
-  std::ifstream file(path);
-  std::ostringstream text;
-  text << file.rdbuf();
-  if (!file)
-    throw command_failed(exit_bad_arguments, "open " + path + ": no such file or directory");
-  return text.str();
-}
-
-bool wants_tls(const endpoint& one, const client_options& options) {
-  if (one.wanted != endpoint::security::by_flags)
-    return one.wanted == endpoint::security::tls;
-  return !options.insecure || !options.tls.ca.empty() || !options.tls.certificate.empty();
-}
-
-std::shared_ptr<grpc::ChannelCredentials> credentials(const endpoint& one,
-                                                      const client_options& options) {
-  if (!wants_tls(one, options))
-    return grpc::InsecureChannelCredentials();
-  return grpc::SslCredentials(
-    {read_file(options.tls.ca), read_file(options.tls.key), read_file(options.tls.certificate)});
-}
-
-int milliseconds(nanoseconds span) {
-  return static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(span).count());
-}
-
-grpc::ChannelArguments channel_arguments(const client_options& options) {
-  constexpr int default_request_bytes = 2 << 20;
-  grpc::ChannelArguments result;
-  result.SetMaxSendMessageSize(options.max_request_bytes > 0 ? options.max_request_bytes
-                                                             : default_request_bytes);
-  result.SetMaxReceiveMessageSize(options.max_receive_bytes > 0 ? options.max_receive_bytes : -1);
-  // As Go does: never more often than every 10 s.
-  auto time = std::max<nanoseconds>(options.keepalive_time, std::chrono::seconds{10});
-  result.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, milliseconds(time));
-  result.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, milliseconds(options.keepalive_timeout));
-  result.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
-  result.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 100);
-  result.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
-  result.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  // Clients in one process share no connection: `check perf` counts on it.
-  result.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  return result;
 }
 
 std::string path_of(rpc_method method) {
@@ -100,7 +52,7 @@ bool needs_leader(rpc_method method, const Message& request) {
   case rpc_method::cluster_member_promote:
     return true;
   default:
-    return false;
+    return shape_of(method).service == "etcdserverpb.Auth";
   }
 }
 
@@ -109,9 +61,28 @@ void ask_for_leader(grpc::ClientContext& context) {
   context.AddMetadata("hasleader", "true");
 }
 
-bool only_reads(rpc_method method) {
-  return method == rpc_method::kv_range || method == rpc_method::lease_time_to_live
-         || method == rpc_method::lease_leases || method == rpc_method::cluster_member_list;
+/// Whether a call may be repeated although its outcome is unknown.
+bool is_repeatable(rpc_method method) {
+  switch (method) {
+  case rpc_method::kv_range:
+  case rpc_method::lease_time_to_live:
+  case rpc_method::lease_leases:
+  case rpc_method::cluster_member_list:
+  case rpc_method::auth_authenticate:
+  case rpc_method::auth_auth_status:
+  case rpc_method::auth_user_get:
+  case rpc_method::auth_user_list:
+  case rpc_method::auth_role_get:
+  case rpc_method::auth_role_list:
+    return true;
+  default:
+    return false;
+  }
+}
+
+void add_token(grpc::ClientContext& context, const std::string& token) {
+  if (!token.empty())
+    context.AddMetadata("token", token);
 }
 
 /// Of an unavailable endpoint: whether it is certain that the request changed nothing.
@@ -131,8 +102,22 @@ std::string text_of(int status, const std::string& message) {
 
 } // namespace
 
-call_failed::call_failed(int status, std::string message)
-    : std::runtime_error(text_of(status, message)), status(status), message(std::move(message)) {}
+call_failed::call_failed(int status, std::string message, std::string tls_problem)
+    : std::runtime_error(text_of(status, message)
+                         + (tls_problem.empty() ? "" : ": " + tls_problem)),
+      status(status), message(std::move(message)), tls_problem(std::move(tls_problem)) {}
+
+std::vector<dial::address> client_options::addresses() const {
+  return dial::parse_addresses(endpoints, !insecure || tls.any());
+}
+
+void client_options::load_credentials() try {
+  if (credentials == nullptr
+      && (tls.any() || std::ranges::any_of(addresses(), &dial::address::tls)))
+    credentials = std::make_shared<dial::tls_credentials>(tls);
+} catch (const dial::bad_tls_file& error) {
+  throw command_failed(exit_bad_arguments, error.what());
+}
 
 namespace {
 
@@ -189,6 +174,8 @@ struct stream::impl {
 
   std::string path;
   std::shared_ptr<endpoint_choice> endpoints;
+  std::shared_ptr<auth_session> session;
+  auth_session::token token;
   endpoint_choice::channel channel; // outlives the call
   call_context context;
   std::unique_ptr<grpc::ClientReaderWriter<grpc::ByteBuffer, grpc::ByteBuffer>> calls;
@@ -224,8 +211,17 @@ void stream::cancel() {
 void stream::finish() {
   auto status = impl_->calls->Finish();
   impl_->endpoints->on_end(impl_->channel, status);
-  if (!status.ok())
-    throw call_failed(status.error_code(), status.error_message());
+  if (status.ok())
+    return;
+  call_failed error(status.error_code(), status.error_message());
+  error.token_expired = dial::is_token_error(error.message) && expire_token();
+  throw call_failed{error};
+}
+
+bool stream::expire_token() {
+  if (impl_->session != nullptr)
+    impl_->session->expire(impl_->token);
+  return impl_->session != nullptr;
 }
 
 namespace {
@@ -243,9 +239,27 @@ std::string connection_problem(grpc::Channel& channel) {
     .error_message();
 }
 
-call_failed no_connection(grpc::Channel& channel) {
-  call_failed result(status_deadline_exceeded, "Deadline Exceeded");
-  result.detail = connection_problem(channel);
+/// Whether a connection_problem() says that the endpoint is silent, so that a probe would only
+/// wait.
+bool is_timeout(const std::string& problem) {
+  return problem.find("timed out") != problem.npos || problem.find("Timeout") != problem.npos
+         || problem.find("Deadline") != problem.npos;
+}
+
+call_failed no_connection(const endpoint_choice& endpoints, const client_options& options) {
+  const auto addresses = options.addresses();
+  std::string first_problem, tls_problems;
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    const auto problem = connection_problem(*endpoints.at(i));
+    if (i == 0)
+      first_problem = problem;
+    const auto tls_problem = is_timeout(problem) ? "" : diagnose_tls(addresses[i], options);
+    if (!tls_problem.empty())
+      tls_problems += (tls_problems.empty() ? "" : "; ") + tls_problem;
+  }
+  call_failed result(status_deadline_exceeded, "Deadline Exceeded", tls_problems);
+  if (tls_problems.empty())
+    result.detail = first_problem;
   return result;
 }
 
@@ -265,8 +279,21 @@ struct client::impl {
   endpoint_choice::channel connected(system_clock::time_point deadline);
 
   grpc::Status attempt(const endpoint_choice::channel& on, rpc_method method,
-                       const Message& request, Message& response,
+                       const Message& request, Message& response, const std::string& token,
                        system_clock::time_point deadline);
+
+  /// Makes a call with one token, on as many endpoints as is safe.
+  /// @throws call_failed if there is no connection
+  grpc::Status call(rpc_method method, const Message& request, Message& response,
+                    const std::string& token, nanoseconds timeout);
+
+  /// Returns the session's token, after a login if needed. It is empty without a session.
+  /// @throws call_failed
+  auth_session::token current_token(nanoseconds timeout);
+
+  /// @throws call_failed
+  std::string log_in(const std::string& user, const std::string& password,
+                     system_clock::time_point deadline);
 
   /// Whether to ask the next endpoint after `tries` failures, of which `status` is the last.
   bool goes_on(rpc_method method, const grpc::Status& status, std::size_t tries) const;
@@ -280,16 +307,17 @@ endpoint_choice::channel client::impl::connected(system_clock::time_point deadli
   if (calls->canceled())
     throw call_failed(status_canceled, "CANCELLED");
   if (found == nullptr)
-    throw no_connection(*endpoints->front());
+    throw no_connection(*endpoints, options);
   return found;
 }
 
 grpc::Status client::impl::attempt(const endpoint_choice::channel& on, rpc_method method,
                                    const Message& request, Message& response,
-                                   system_clock::time_point deadline) {
+                                   const std::string& token, system_clock::time_point deadline) {
   auto path = path_of(method);
   call_context context(calls);
   context.set_deadline(deadline);
+  add_token(context, token);
   if (endpoints->size() > 1 && needs_leader(method, request))
     ask_for_leader(context);
   grpc::internal::RpcMethod rpc(path.c_str(), grpc::internal::RpcMethod::NORMAL_RPC);
@@ -302,7 +330,59 @@ grpc::Status client::impl::attempt(const endpoint_choice::channel& on, rpc_metho
 bool client::impl::goes_on(rpc_method method, const grpc::Status& status, std::size_t tries) const {
   if (status.error_code() != grpc::StatusCode::UNAVAILABLE || endpoints->size() == 1)
     return false;
-  return did_nothing(status) || (only_reads(method) && tries < endpoints->size());
+  return did_nothing(status) || (is_repeatable(method) && tries < endpoints->size());
+}
+
+grpc::Status client::impl::call(rpc_method method, const Message& request, Message& response,
+                                const std::string& token, nanoseconds timeout) {
+  auto channel = connected(deadline_in(patience(timeout)));
+  auto deadline = deadline_in(timeout);
+  for (std::size_t tries = 1;; ++tries) {
+    auto status = attempt(channel, method, request, response, token, deadline);
+    if (status.ok() || !goes_on(method, status, tries))
+      return status;
+    if (tries % endpoints->size() == 0)
+      std::this_thread::sleep_for(std::chrono::milliseconds{50}); // until a leader is elected
+    channel = connected(std::min(deadline, deadline_in(patience(timeout))));
+  }
+}
+
+auth_session::token client::impl::current_token(nanoseconds timeout) {
+  if (options.session == nullptr)
+    return {};
+  const auto deadline = deadline_in(patience(timeout));
+  auto token = options.session->get(deadline, [&](const auto& user, const auto& password) {
+    return log_in(user, password, deadline);
+  });
+  if (!token)
+    throw call_failed(status_deadline_exceeded, "Deadline Exceeded");
+  return *std::move(token);
+}
+
+std::string client::impl::log_in(const std::string& user, const std::string& password,
+                                 system_clock::time_point deadline) {
+  pb::AuthenticateRequest request;
+  request.set_name(user);
+  request.set_password(password);
+  pb::AuthenticateResponse response;
+  for (;;) {
+    const auto status =
+      call(rpc_method::auth_authenticate, request, response, {}, deadline - system_clock::now());
+    if (status.error_message() == dial::auth_not_enabled)
+      return {};
+    if (status.ok())
+      break;
+    // The server limits the number of passwords that wait to be checked.
+    constexpr std::chrono::milliseconds backoff{100};
+    if (status.error_message() != "etcdserver: too many requests"
+        || deadline_in(backoff) > deadline)
+      throw call_failed(status.error_code(), status.error_message());
+    std::this_thread::sleep_for(backoff);
+  }
+  // gRPC aborts the process on such a header.
+  if (!std::ranges::all_of(response.token(), [](char c) { return c >= ' ' && c <= '~'; }))
+    throw call_failed(grpc::StatusCode::UNKNOWN, "the server's token is not printable ASCII");
+  return response.token();
 }
 
 client::client(client_options options) : impl_(std::make_unique<impl>()) {
@@ -311,13 +391,18 @@ client::client(client_options options) : impl_(std::make_unique<impl>()) {
   impl_->options = std::move(options);
   if (impl_->options.endpoints.empty())
     throw command_failed(exit_bad_connection, "etcdclient: no available endpoints");
+  impl_->options.load_credentials();
   std::vector<endpoint_choice::channel> channels;
-  for (const auto& text : impl_->options.endpoints) {
-    auto one = read_endpoint(text);
-    channels.push_back(grpc::CreateCustomChannel(one.target, credentials(one, impl_->options),
-                                                 channel_arguments(impl_->options)));
-  }
+  for (const auto& address : impl_->options.addresses())
+    channels.push_back(make_channel(address, impl_->options));
   impl_->endpoints = std::make_shared<endpoint_choice>(std::move(channels));
+  if (const auto& session = impl_->options.session; session == nullptr || session->has_logged_in())
+    return;
+  try {
+    impl_->current_token(no_timeout);
+  } catch (const call_failed& error) {
+    throw login_failed(error);
+  }
 }
 
 client::~client() = default;
@@ -328,18 +413,21 @@ const client_options& client::options() const {
 
 void client::call(rpc_method method, const Message& request, Message& response,
                   nanoseconds timeout) {
-  auto patience = impl_->patience(timeout);
-  auto channel = impl_->connected(deadline_in(patience));
-  auto deadline = deadline_in(timeout);
-  for (std::size_t tries = 1;; ++tries) {
-    auto status = impl_->attempt(channel, method, request, response, deadline);
+  const auto& session = impl_->options.session;
+  const auto deadline = deadline_in(timeout);
+  for (int retries = 0;; ++retries) {
+    const auto token = impl_->current_token(timeout);
+    const auto status = impl_->call(method, request, response, token.text, timeout);
     if (status.ok())
       return;
-    if (!impl_->goes_on(method, status, tries))
+    // A user that a certificate names has no session, and an auth change fails its writes too.
+    const bool retry = session != nullptr ? dial::is_token_error(status.error_message())
+                                          : status.error_message() == dial::auth_old_revision;
+    timeout = deadline - system_clock::now();
+    if (!retry || retries == dial::max_token_retries || timeout <= nanoseconds::zero())
       throw call_failed(status.error_code(), status.error_message());
-    if (tries % impl_->endpoints->size() == 0)
-      std::this_thread::sleep_for(std::chrono::milliseconds{50}); // until somebody is elected
-    channel = impl_->connected(std::min(deadline, deadline_in(patience)));
+    if (session != nullptr)
+      session->expire(token);
   }
 }
 
@@ -350,7 +438,10 @@ std::unique_ptr<stream> client::open(rpc_method method, bool require_leader,
   auto it = std::make_unique<stream::impl>(impl_->calls);
   it->path = path_of(method);
   it->endpoints = impl_->endpoints;
-  it->channel = impl_->connected(deadline_in(impl_->patience(whole)));
+  it->session = impl_->options.session;
+  it->token = impl_->current_token(whole);
+  it->channel = impl_->connected(std::min(deadline, deadline_in(impl_->patience(whole))));
+  add_token(it->context, it->token.text);
   if (require_leader)
     ask_for_leader(it->context);
   if (timeout)

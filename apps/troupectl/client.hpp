@@ -1,6 +1,11 @@
 #pragma once
 
+#include "apps/dial/address.hpp"
+#include "apps/dial/tls_credentials.hpp"
+#include "apps/dial/token_errors.hpp"
+#include "apps/troupectl/auth_session.hpp"
 #include "apps/troupectl/calls.hpp"
+#include "apps/troupectl/exit.hpp"
 
 #include <chrono>
 #include <memory>
@@ -12,39 +17,70 @@
 /// The connection to a cluster. No gRPC header is seen from here.
 namespace troupe::ctl {
 
-/// Files in PEM; all empty: no TLS unless an endpoint says https.
-struct tls_files {
-  std::string ca;
-  std::string certificate;
-  std::string key;
-};
-
 struct client_options {
-  std::vector<std::string> endpoints; // host:port, or with http://, https://, unix:
+  std::vector<std::string> endpoints; // host:port, or with http://, https://, unix:, unixs:
   std::chrono::nanoseconds dial_timeout{};
   std::chrono::nanoseconds command_timeout{};
   std::chrono::nanoseconds keepalive_time{};
   std::chrono::nanoseconds keepalive_timeout{};
   int max_request_bytes = 0; // 0: 2 MiB
   int max_receive_bytes = 0; // 0: 2 GiB - 1
-  bool insecure = true;      // endpoints without a scheme are plain, unless `tls` names files
-  tls_files tls;
+  bool insecure = true;      // endpoints without a scheme are plain, unless a `tls` flag is set
+  dial::tls_flags tls;
+  std::shared_ptr<const dial::tls_credentials> credentials; // set by load_credentials()
+  std::shared_ptr<auth_session> session;                    // null: calls carry no token
+
+  /// Returns the parsed `endpoints`.
+  std::vector<dial::address> addresses() const;
+
+  /// Reads the TLS files, if they are needed and not loaded yet.
+  /// @throws command_failed
+  void load_credentials();
 };
 
 /// A call that did not succeed; what() is etcdctl's text: the bare message of a server's error, and
 /// Go's words for what gRPC says.
 class call_failed : public std::runtime_error {
 public:
-  call_failed(int status, std::string message);
+  call_failed(int status, std::string message, std::string tls_problem = {});
 
   int status;          // gRPC's number
   std::string message; // as it came
   std::string detail;  // why there is no connection, if that is what failed
+  /// Set instead of `detail` if a TLS handshake failed. It is also part of what().
+  std::string tls_problem;
+  /// The server refused a stream's token. The next stream logs in first.
+  bool token_expired = false;
 };
+
+/// A client's first login failed.
+class login_failed : public command_failed {
+public:
+  explicit login_failed(const call_failed& cause)
+      : command_failed(exit_bad_connection, cause.what()), status(cause.status),
+        detail(cause.detail) {}
+
+  int status;
+  std::string detail;
+};
+
+/// Calls `use_stream`, and again if it fails because the stream's token has expired.
+template <class Function>
+auto retry_expired_token(Function use_stream) {
+  for (int retries = 0;; ++retries) {
+    try {
+      return use_stream();
+    } catch (const call_failed& error) {
+      if (!error.token_expired || retries == dial::max_token_retries)
+        throw;
+    }
+  }
+}
 
 inline constexpr int status_canceled = 1;
 inline constexpr int status_deadline_exceeded = 4;
 inline constexpr int status_permission_denied = 7;
+inline constexpr int status_unavailable = 14;
 
 /// Both directions of a stream, blocking. One thread may read while another writes or cancels.
 class stream {
@@ -65,6 +101,10 @@ public:
   /// @throws call_failed unless the server ended the stream without an error.
   void finish();
 
+  /// Makes the client log in before its next call or stream, unless it has a newer token than this
+  /// stream. Returns false if the client has no user.
+  bool expire_token();
+
 private:
   std::unique_ptr<impl> impl_;
 };
@@ -72,15 +112,17 @@ private:
 class client {
 public:
   /// Connects with the first call, to the first endpoint that answers; goes on to the next when
-  /// that one is away, silent or without a leader.
+  /// that one is away, silent or without a leader. Logs in at once if `options` has a new session.
   /// @throws command_failed if there is no usable endpoint or a file cannot be read.
+  /// @throws login_failed
   explicit client(client_options options);
   ~client();
 
   const client_options& options() const;
 
   /// No `timeout`: that of the command. With several endpoints the next one is asked if one fails
-  /// that cannot have changed anything. @throws call_failed
+  /// that cannot have changed anything. After a token error it logs in and retries.
+  /// @throws call_failed
   template <class Request>
   auto call(const Request& request, std::optional<std::chrono::nanoseconds> timeout = {}) {
     typename call_of<Request>::response response;

@@ -37,7 +37,8 @@ public:
   /// The same to others. @throws command_failed
   std::unique_ptr<ctl::client> client_of(std::vector<std::string> endpoints);
 
-  /// What the global flags say about the connection. @throws command_failed
+  /// What the global flags say about the connection. The first call reads the TLS files and may
+  /// prompt for a password. @throws command_failed
   const client_options& connection();
 
   /// @throws command_failed if there is no such format
@@ -79,6 +80,7 @@ private:
 
   flag_values flags_;
   std::optional<client_options> connection_;
+  bool has_credentials_ = false;
   std::unique_ptr<ctl::client> client_;
   std::unique_ptr<printer> printer_;
   print_options printing_;

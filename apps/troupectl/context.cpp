@@ -2,6 +2,7 @@
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/globals.hpp"
 #include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/password.hpp"
 #include "apps/troupectl/safe_text.hpp"
 
 #include <sstream>
@@ -47,6 +48,12 @@ void context::read_settings() {
 
 const client_options& context::connection() {
   read_settings();
+  if (!has_credentials_) {
+    connection_->load_credentials();
+    connection_->session =
+      session_of(*this, flags_.text("user"), flags_.text("password"), "Password: ");
+    has_credentials_ = true;
+  }
   return *connection_;
 }
 
@@ -58,6 +65,9 @@ client& context::client() {
 
 std::unique_ptr<client> context::client_of(std::vector<std::string> endpoints) {
   auto options = connection();
+  // Other endpoints may belong to another cluster, so they get a login of their own.
+  if (options.session != nullptr && endpoints != options.endpoints)
+    options.session = options.session->without_token();
   options.endpoints = std::move(endpoints);
   return std::make_unique<ctl::client>(std::move(options));
 }

@@ -129,6 +129,14 @@ void print_error(const invocation& how, const terminal& streams, std::string_vie
   streams.err << heading << safe_text_if(how.makes_safe(streams.err_is_terminal), text) << '\n';
 }
 
+void print_connection_error(const invocation& how, const terminal& streams, std::string_view text,
+                            std::string_view detail) {
+  streams.out.flush();
+  print_error(how, streams, "Error: ", text);
+  if (!how.as_etcdctl() && !detail.empty())
+    print_error(how, streams, "No connection: ", detail);
+}
+
 bool equal_but_for_capitals(std::string_view a, std::string_view b) {
   auto small = [](unsigned char c) { return std::tolower(c); };
   return std::ranges::equal(a, b, {}, small, small);
@@ -225,16 +233,16 @@ int run(const invocation& given, terminal streams) {
   try {
     chosen = resolve(how);
     return run_found(how, chosen, help_wanted, streams);
+  } catch (const login_failed& error) {
+    print_connection_error(how, streams, error.what(), error.detail);
+    return failure_of(chosen.found, error.code);
   } catch (const command_failed& error) {
     streams.out.flush();
     if (*error.what() != 0)
       print_error(how, streams, "Error: ", error.what());
     return failure_of(chosen.found, error.code);
   } catch (const call_failed& error) {
-    streams.out.flush();
-    print_error(how, streams, "Error: ", error.what());
-    if (!how.as_etcdctl() && !error.detail.empty())
-      print_error(how, streams, "No connection: ", error.detail);
+    print_connection_error(how, streams, error.what(), error.detail);
     return failure_of(chosen.found, exit_error);
   }
 }

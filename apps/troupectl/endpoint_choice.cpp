@@ -29,9 +29,9 @@ void endpoint_choice::wait(std::chrono::system_clock::time_point deadline) {
     return std::min(deadline, std::chrono::system_clock::now() + std::chrono::milliseconds{count});
   };
   if (all_.size() == 1)
-    front()->WaitForConnected(soon(50));
+    all_.front()->WaitForConnected(soon(50));
   else // on the first; the others are looked at after it
-    front()->WaitForStateChange(front()->GetState(true), soon(5));
+    all_.front()->WaitForStateChange(all_.front()->GetState(true), soon(5));
 }
 
 void endpoint_choice::on_end(const channel& used, const grpc::Status& status) {

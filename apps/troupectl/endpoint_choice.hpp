@@ -21,8 +21,8 @@ public:
     return all_.size();
   }
 
-  const channel& front() const {
-    return all_.front();
+  const channel& at(std::size_t index) const {
+    return all_.at(index);
   }
 
   /// A connected channel, the same as before if it still is; null while there is none.

@@ -3,7 +3,9 @@
 #include "apps/troupe/value.hpp"
 #include "apps/troupectl/go_text.hpp"
 
+#include <algorithm>
 #include <boost/program_options.hpp>
+#include <cctype>
 
 namespace troupe::ctl {
 
@@ -29,6 +31,18 @@ std::string full_name(const flag& which) {
 }
 
 } // namespace
+
+std::string without_secret(std::string_view assignment) {
+  const auto equals = assignment.find('=');
+  std::string name{assignment.substr(0, equals)};
+  std::ranges::transform(name, name.begin(),
+                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  if (equals != assignment.npos && equals + 1 < assignment.size())
+    for (const auto* hint : {"pas", "pw", "secret", "token", "user"})
+      if (name.find(hint) != name.npos)
+        return std::string{assignment.substr(0, equals + 1)} + "***";
+  return std::string{assignment};
+}
 
 std::string problem_of(flag_kind kind, std::string_view text) {
   switch (kind) {
@@ -137,7 +151,7 @@ private:
   std::vector<po::option> read_long(const std::string& token,
                                     std::vector<std::string>& arguments) const {
     if (token[2] == '-' || token[2] == '=')
-      throw flag_error("bad flag syntax: " + token);
+      throw flag_error("bad flag syntax: " + without_secret(token));
     auto equals = token.find('=');
     auto name = token.substr(2, equals == token.npos ? equals : equals - 2);
     const auto* known = known_.find(name);
@@ -156,7 +170,7 @@ private:
     for (std::string_view letters = std::string_view{token}.substr(1); !letters.empty();
          letters.remove_prefix(1)) {
       const auto* known = known_.find(letters[0]);
-      auto where = "'" + std::string{letters[0]} + "' in -" + std::string{letters};
+      auto where = "'" + std::string{letters[0]} + "' in -" + without_secret(letters);
       if (known == nullptr)
         throw flag_error("unknown shorthand flag: " + where);
       auto rest = letters.substr(1);

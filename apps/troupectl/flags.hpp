@@ -92,6 +92,10 @@ parsed_arguments parse_arguments(std::span<const std::string> arguments,
 
 extern const flag help_flag;
 
+/// Returns a "name=value" flag or variable for display, with "***" as its value if the name
+/// suggests a password or a token. The name may be misspelt.
+std::string without_secret(std::string_view assignment);
+
 /// What is wrong with `text` as a value of this kind, in Go's words; empty if nothing is.
 std::string problem_of(flag_kind kind, std::string_view text);
 

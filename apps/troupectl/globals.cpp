@@ -12,7 +12,6 @@ namespace troupe::ctl {
 namespace {
 
 constexpr std::string_view no_discovery = "DNS SRV discovery is not available; use --endpoints";
-constexpr std::string_view no_users = "authentication is not available yet";
 
 constexpr auto globals = std::to_array<flag>({
   {"cacert", flag_kind::text, "",
@@ -32,8 +31,7 @@ constexpr auto globals = std::to_array<flag>({
   {"insecure-discovery", flag_kind::boolean, "true", "Accept SRV records of endpoints without TLS",
    0, "", no_discovery},
   {"insecure-skip-tls-verify", flag_kind::boolean, "false",
-   "Do not verify the server's TLS certificate; for testing only", 0, "",
-   "certificates are always verified; name their CA with --cacert"},
+   "Do not verify the server's TLS certificate; for testing only"},
   {"insecure-transport", flag_kind::boolean, "true",
    "Connect without TLS, unless the endpoint is https or a certificate flag is set"},
   {"keepalive-time", flag_kind::duration, "2s", "Time between keepalive pings to the server"},
@@ -42,10 +40,9 @@ constexpr auto globals = std::to_array<flag>({
   {"key", flag_kind::text, "", "Path to the private key for --cert"},
   {"max-recv-bytes", flag_kind::integer, "0", "Maximum response size in bytes; 0 means 2147483647"},
   {"max-request-bytes", flag_kind::integer, "0", "Maximum request size in bytes; 0 means 2 MiB"},
-  {"password", flag_kind::text, "", "Password for --user, if that does not include one", 0, "",
-   no_users},
-  {"user", flag_kind::text, "", "User to authenticate as, in the form name[:password]", 0, "",
-   no_users},
+  {"password", flag_kind::text, "", "Password for --user, which is then only a name"},
+  {"user", flag_kind::text, "",
+   "User to authenticate as, in the form name[:password]; prompts if no password is given"},
   {"write-out", flag_kind::text, "simple", "Output format: simple, table, json, fields or protobuf",
    'w', "fields json protobuf simple table"},
 });
@@ -128,16 +125,21 @@ void apply_environment(flag_values& flags, std::span<const std::string> environm
       continue;
     if (flag_of(flags, name) == nullptr)
       err << R"({"level":"warn","msg":"unrecognized environment variable",)"
-          << R"("environment-variable":)" << go::json_string(one) << "}\n";
+          << R"("environment-variable":)" << go::json_string(without_secret(one)) << "}\n";
     apply_variable(flags, name, std::string_view{one}.substr(equals + 1));
   }
 }
 
 void print_settings(const flag_values& flags, std::ostream& err) {
   for (const auto& one : globals) {
-    bool list = one.kind == flag_kind::list;
-    err << variable_of(one) << '=' << (list ? "[" : "") << flags.text(one.name) << (list ? "]" : "")
-        << '\n';
+    auto value = flags.text(one.name);
+    if (one.kind == flag_kind::list)
+      value = "[" + value + "]";
+    else if (one.name == "password" && !value.empty())
+      value = "***";
+    else if (const auto colon = value.find(':'); one.name == "user" && colon != value.npos)
+      value = value.substr(0, colon) + ":***";
+    err << variable_of(one) << '=' << value << '\n';
   }
 }
 
@@ -158,7 +160,8 @@ client_options connection_of(const flag_values& flags) {
   result.insecure = flags.boolean("insecure-transport");
   result.tls = {.ca = refuse_empty(flags, "cacert"),
                 .certificate = refuse_empty(flags, "cert"),
-                .key = refuse_empty(flags, "key")};
+                .key = refuse_empty(flags, "key"),
+                .skip_verify = flags.boolean("insecure-skip-tls-verify")};
   return result;
 }
 

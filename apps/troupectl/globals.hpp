@@ -23,7 +23,7 @@ std::span<const flag> added_global_flags();
 void apply_environment(flag_values& flags, std::span<const std::string> environment,
                        std::ostream& err);
 
-/// Every setting as ETCDCTL_NAME=value: what --debug prints.
+/// Every setting as ETCDCTL_NAME=value: what --debug prints. Passwords are masked.
 void print_settings(const flag_values& flags, std::ostream& err);
 
 /// @throws command_failed for a flag that promises what we do not have.

@@ -8,7 +8,6 @@ namespace troupe::ctl {
 namespace {
 
 constexpr int status_not_found = 5;
-constexpr int status_unavailable = 14;
 
 void pause_until(lease_clock::time_point end, const std::function<bool()>& stopped) {
   while (!stopped() && lease_clock::now() < end)
@@ -36,7 +35,8 @@ bool may_come_back(const call_failed& error) {
 } // namespace
 
 pb::LeaseKeepAliveResponse keep_alive_once(client& to, std::int64_t lease) {
-  auto response = renew(to.open(rpc_method::lease_keep_alive), lease);
+  auto response =
+    retry_expired_token([&] { return renew(to.open(rpc_method::lease_keep_alive), lease); });
   if (response.ttl() <= 0)
     throw call_failed(status_not_found, "etcdserver: requested lease not found");
   return response;
@@ -44,12 +44,16 @@ pb::LeaseKeepAliveResponse keep_alive_once(client& to, std::int64_t lease) {
 
 void keep_alive(client& to, std::int64_t lease, lease_clock::time_point valid_until,
                 const renewal_handler& on_renewal, const std::function<bool()>& stopped) {
+  std::optional<call_failed> tls_failure; // since the last renewal
   while (!stopped() && lease_clock::now() < valid_until) {
     auto sent = lease_clock::now();
     try {
-      // Half of what is left: the other half is for another member, if this one is silent.
-      auto connection = to.open(rpc_method::lease_keep_alive, true, (valid_until - sent) / 2);
-      auto response = renew(std::move(connection), lease);
+      auto response = retry_expired_token([&] {
+        // Half of what is left: the other half is for another member, if this one is silent.
+        const auto timeout = (valid_until - lease_clock::now()) / 2;
+        return renew(to.open(rpc_method::lease_keep_alive, true, timeout), lease);
+      });
+      tls_failure.reset();
       if (response.ttl() <= 0)
         return;
       std::chrono::seconds ttl{response.ttl()};
@@ -59,10 +63,14 @@ void keep_alive(client& to, std::int64_t lease, lease_clock::time_point valid_un
     } catch (const call_failed& error) {
       if (!may_come_back(error))
         throw;
+      if (!error.tls_problem.empty())
+        tls_failure = error;
       pause_until(std::min(valid_until, lease_clock::now() + std::chrono::milliseconds{500}),
                   stopped);
     }
   }
+  if (tls_failure && !stopped())
+    throw call_failed{*tls_failure};
 }
 
 lease_session::lease_session(client& to, std::int64_t ttl_seconds, std::function<void()> on_lost) {

@@ -21,7 +21,8 @@ using renewal_handler = std::function<void(const pb::LeaseKeepAliveResponse& res
 /// Renews a lease every third of its TTL, over lost connections too, until it is gone.
 /// Returns when the lease is gone, at `valid_until` if no renewal succeeds before (each sets it
 /// anew), or when `stopped` (asked at least every 100 ms) says so.
-/// @throws call_failed if the server refuses the stream.
+/// @throws call_failed if the server refuses the stream or a login, or if TLS handshakes fail
+/// until `valid_until`.
 void keep_alive(client& to, std::int64_t lease, lease_clock::time_point valid_until,
                 const renewal_handler& on_renewal, const std::function<bool()>& stopped);
 

@@ -65,6 +65,16 @@ public:
   virtual void alarms(const pb::AlarmResponse&) = 0;
   virtual void move_leader(std::uint64_t from, std::uint64_t to, const pb::MoveLeaderResponse&) = 0;
   virtual void snapshot(const snapshot_status&) = 0;
+
+  /// Prints the response to a change of a user or a role, which has only a header. `summary` is
+  /// the line of the simple format.
+  virtual void auth_change(const std::string& summary, const google::protobuf::Message& response,
+                           const pb::ResponseHeader& header) = 0;
+  virtual void auth_status(const pb::AuthStatusResponse&) = 0;
+  virtual void user(const std::string& name, const pb::AuthUserGetResponse&) = 0;
+  virtual void users(const pb::AuthUserListResponse&) = 0;
+  virtual void role(const std::string& name, const pb::AuthRoleGetResponse&) = 0;
+  virtual void roles(const pb::AuthRoleListResponse&) = 0;
 };
 
 /// Keys and values in JSON.

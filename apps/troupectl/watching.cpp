@@ -8,7 +8,6 @@ namespace troupe::ctl {
 namespace {
 
 constexpr int status_internal = 13;
-constexpr int status_unavailable = 14;
 
 /// A cluster that is away is waited for, also when it has not been there yet.
 bool may_come_back(int status) {
@@ -36,6 +35,8 @@ void watching::open() {
 /// Keeps up with where a new connection must go on. Whether the response is for the caller.
 bool watching::handle(const pb::WatchResponse& response) {
   if (response.created() && !response.canceled()) {
+    refusals_ = 0;
+    denial_.reset();
     if (request_.start_revision() == 0)
       request_.set_start_revision(response.header().revision() + 1);
     return false;
@@ -48,6 +49,30 @@ bool watching::handle(const pb::WatchResponse& response) {
   return true;
 }
 
+/// Whether the server canceled the watch for a reason that a new token may remove. A denial gets
+/// one retry: etcd 3.4 reports an expired token as a denial, and a watch that started while
+/// authentication was off has no token.
+bool watching::retries_after_login(const pb::WatchResponse& response) {
+  const auto& reason = response.cancel_reason();
+  const bool denied = reason.ends_with("etcdserver: permission denied");
+  if (!response.canceled() || !(denied || dial::is_token_error(reason)))
+    return false;
+  if (denial_ || refusals_++ >= dial::max_token_retries || !stream_->expire_token())
+    return false;
+  if (denied)
+    denial_ = response;
+  return true;
+}
+
+void watching::report(const call_failed& error) {
+  const bool tls = !error.tls_problem.empty();
+  const auto& reason = tls ? error.tls_problem : error.detail;
+  if (!on_waiting_ || reason.empty() || (tls ? reason == reported_ : !reported_.empty()))
+    return;
+  reported_ = reason;
+  on_waiting_(reason);
+}
+
 void watching::wait_before_retry() {
   for (int i = 0; i < 10 && !canceled_; ++i)
     std::this_thread::sleep_for(std::chrono::milliseconds{10});
@@ -58,18 +83,27 @@ bool watching::next(pb::WatchResponse& response) {
     try {
       if (stream_ == nullptr)
         open();
-      while (stream_->read(response))
-        if (handle(response))
+      bool refused = false;
+      while (!refused && stream_->read(response)) {
+        refused = retries_after_login(response);
+        if (!refused && handle(response))
           return true;
+      }
       std::lock_guard lock(mutex_);
-      stream_->finish();
+      if (!refused)
+        stream_->finish();
     } catch (const call_failed& error) {
       if (canceled_)
         return false;
-      if (!may_come_back(error.status))
+      const bool retry = may_come_back(error.status)
+                         || (error.token_expired && refusals_++ < dial::max_token_retries);
+      if (!retry && denial_) { // The user is gone or has another password.
+        response = *denial_;
+        return handle(response);
+      }
+      if (!retry)
         throw;
-      if (on_waiting_ && !error.detail.empty())
-        std::exchange(on_waiting_, nullptr)(error.detail);
+      report(error);
     }
     wait_before_retry();
     std::lock_guard lock(mutex_);
@@ -98,6 +132,8 @@ std::string cancel_reason(const pb::WatchResponse& response) {
     return "etcdserver: mvcc: required revision has been compacted";
   if (response.cancel_reason().empty())
     return "etcdserver: mvcc: required revision is a future revision";
+  if (response.cancel_reason().starts_with("rpc error: "))
+    return response.cancel_reason();
   constexpr int failed_precondition = 9;
   return call_failed(failed_precondition, response.cancel_reason()).what();
 }

@@ -136,7 +136,7 @@ bool judge(const load_result& got, std::int64_t rate, std::ostream& out) {
 }
 
 double memory_now(context& it) {
-  auto memory = resident_memory_of(it.connection().endpoints.at(0));
+  auto memory = resident_memory_of(it.connection());
   if (!memory.problem.empty())
     it.out << memory.problem << '\n';
   return memory.bytes;

@@ -1,10 +1,12 @@
+#include "apps/troupectl/commands/auth_commands.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/kv_requests.hpp"
 #include "apps/troupectl/commands/watch_arguments.hpp"
 
 namespace troupe::ctl {
 
-// Those of etcdctl; what we have beyond it is in added_commands.cpp.
+// etcdctl's commands. Those for authentication are in auth_commands.cpp, and those that etcdctl
+// lacks in added_commands.cpp.
 //
 // To add a command: write `int name(context&)` and, if it has any, its `name_flags` in a file under
 // commands/; declare both in commands/commands.hpp; add the file to CMakeLists.txt and a line here.
@@ -192,6 +194,7 @@ std::span<const command> commands() {
   };
   static const auto all = [] {
     auto both = table;
+    both.insert(both.end(), auth_commands().begin(), auth_commands().end());
     for (auto one : added_commands()) {
       one.added = true;
       both.push_back(one);

@@ -23,7 +23,7 @@ class observer {
 public:
   observer(context& it, const std::string& name) : it_(it), name_(name) {}
 
-  /// Until the server ends a watch. @throws call_failed
+  /// Until the server ends a watch. @throws call_failed, command_failed
   void run();
 
 private:
@@ -58,6 +58,8 @@ pb::RangeResponse observer::first_put(std::int64_t from_revision) {
   watching watch(it_.client(), request);
   pb::WatchResponse response;
   while (watch.next(response)) {
+    if (response.canceled() && response.compact_revision() == 0)
+      throw command_failed(exit_error, cancel_reason(response));
     for (const auto& event : response.events()) {
       if (event.type() != mvccpb::Event::PUT)
         continue;

@@ -29,6 +29,8 @@ std::vector<std::string> chosen_endpoints(context& it) {
     for (const auto& member : response.members())
       result.insert(result.end(), member.clienturls().begin(), member.clienturls().end());
     return result;
+  } catch (const login_failed& error) {
+    throw command_failed(exit_error, error.what());
   } catch (const call_failed& error) {
     throw command_failed(exit_error,
                          std::string{"failed to fetch endpoints from etcd cluster member list: "}
@@ -87,10 +89,17 @@ std::string ask_each(context& it, const char* complaint, std::vector<of_endpoint
     try {
       auto connection = it.client_of({endpoint});
       out.push_back({endpoint, ask(*connection)});
+      continue;
     } catch (const call_failed& error) {
       problem = error.what();
-      it.err << it.for_err(complaint + endpoint + " (" + problem + ")\n");
+    } catch (const login_failed& error) {
+      // etcdctl stops here even if only this member is down.
+      if (it.how.as_etcdctl()
+          || (error.status != status_deadline_exceeded && error.status != status_unavailable))
+        throw;
+      problem = error.what();
     }
+    it.err << it.for_err(complaint + endpoint + " (" + problem + ")\n");
   }
   return problem;
 }
@@ -102,7 +111,11 @@ int endpoint_health_command(context& it) {
   std::vector<std::future<endpoint_health>> asked;
   for (const auto& endpoint : chosen_endpoints(it))
     asked.push_back(std::async(std::launch::async, [&it, endpoint] {
-      return health_of(endpoint, *it.client_of({endpoint}));
+      try {
+        return health_of(endpoint, *it.client_of({endpoint}));
+      } catch (const login_failed& error) {
+        return endpoint_health{.endpoint = endpoint, .error = error.what()};
+      }
     }));
   std::vector<endpoint_health> all;
   bool healthy = true;

@@ -147,15 +147,6 @@ void check_bounds(std::int64_t least, std::int64_t most, const std::string& what
 
 } // namespace
 
-std::string prefix_end(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff')
-    prefix.pop_back();
-  if (prefix.empty())
-    return std::string(1, '\0');
-  ++prefix.back();
-  return prefix;
-}
-
 bool serializable(const flag_values& flags) {
   const auto& text = flags.text("consistency");
   if (text != "s" && text != "l")

@@ -2,6 +2,7 @@
 
 #include "apps/troupectl/calls.hpp"
 #include "apps/troupectl/flags.hpp"
+#include "apps/troupectl/key_range.hpp"
 
 #include <functional>
 #include <string>
@@ -30,9 +31,6 @@ pb::RangeRequest get_request(const flag_values& flags, const std::vector<std::st
 /// @throws command_failed
 pb::DeleteRangeRequest del_request(const flag_values& flags,
                                    const std::vector<std::string>& arguments);
-
-/// The first key behind all that start with `prefix`; a 0 byte (no end) if there is none.
-std::string prefix_end(std::string prefix);
 
 /// Whether --consistency says serializable. @throws command_failed if it says neither.
 bool serializable(const flag_values& flags);

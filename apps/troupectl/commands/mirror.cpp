@@ -1,6 +1,7 @@
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/kv_requests.hpp"
 #include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/password.hpp"
 #include "apps/troupectl/progress.hpp"
 #include "apps/troupectl/watching.hpp"
 
@@ -26,10 +27,9 @@ const std::vector<flag> make_mirror_flags{
   {"dest-insecure-transport", flag_kind::boolean, "true",
    "Connect to the destination without TLS, unless it is https or a certificate flag is set"},
   {"dest-user", flag_kind::text, "",
-   "User to authenticate as at the destination, in the form name[:password]", 0, "",
-   "authentication is not available yet"},
-  {"dest-password", flag_kind::text, "", "Password for --dest-user, if that does not include one",
-   0, "", "authentication is not available yet"},
+   "User to authenticate as at the destination, in the form name[:password]; prompts if no "
+   "password is given"},
+  {"dest-password", flag_kind::text, "", "Password for --dest-user, which is then only a name"},
 };
 
 namespace {
@@ -92,8 +92,8 @@ private:
 class mirror {
 public:
   mirror(context& it, client& destination)
-      : source_(it.client()), destination_(destination), prefix_(it.flags().text("prefix")),
-        destination_prefix_(it.flags().text("dest-prefix")),
+      : it_(it), source_(it.client()), destination_(destination),
+        prefix_(it.flags().text("prefix")), destination_prefix_(it.flags().text("dest-prefix")),
         max_operations_(static_cast<int>(std::min<std::uint64_t>(
           std::max<std::uint64_t>(it.flags().count("max-txn-ops"), 1), 1u << 20))),
         reporter_(it) {
@@ -118,6 +118,7 @@ private:
   void send(pb::TxnRequest& request);
   void copy(const pb::WatchResponse& response);
 
+  context& it_;
   client& source_;
   client& destination_;
   std::string prefix_;
@@ -189,7 +190,10 @@ void mirror::copy_changes(std::int64_t revision) {
   request.set_key(prefix_.empty() ? std::string(1, '\0') : prefix_);
   request.set_range_end(prefix_end(prefix_));
   request.set_start_revision(revision + 1);
-  watching watch(source_, request);
+  watching watch(source_, request, [this](const std::string& why) {
+    if (!it_.how.as_etcdctl())
+      it_.err << "Waiting for a connection: " << it_.for_err(why) << std::endl;
+  });
   pb::WatchResponse response;
   while (watch.next(response)) {
     if (response.canceled())
@@ -199,13 +203,19 @@ void mirror::copy_changes(std::int64_t revision) {
   throw command_failed(exit_error, "the source cluster closed the watch; mirroring stopped");
 }
 
+/// Takes the source's timeouts and limits, but none of its TLS flags or credentials.
 client_options destination_of(context& it) {
+  auto session = session_of(it, it.flags().text("dest-user"), it.flags().text("dest-password"),
+                            "Destination Password: ");
   auto options = it.connection();
+  options.session = std::move(session);
+  options.credentials = nullptr;
   options.endpoints = {it.arguments[0]};
   options.insecure = it.flags().boolean("dest-insecure-transport");
   options.tls = {.ca = it.flags().text("dest-cacert"),
                  .certificate = it.flags().text("dest-cert"),
-                 .key = it.flags().text("dest-key")};
+                 .key = it.flags().text("dest-key"),
+                 .prefix = "--dest-"};
   return options;
 }
 

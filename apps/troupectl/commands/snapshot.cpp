@@ -138,11 +138,13 @@ int snapshot_save(context& it) try {
                            + "]");
   }
   const auto& path = it.arguments[0];
-  const auto version = receive(it, path);
+  const auto version = retry_expired_token([&] { return receive(it, path); });
   it.out << "Snapshot saved at " << path << '\n';
   if (!version.empty())
     it.out << "Server version " << it.for_out(version) << '\n';
   return exit_success;
+} catch (const login_failed& error) {
+  throw command_failed(exit_interrupted, error.what());
 } catch (const call_failed& error) {
   throw command_failed(exit_interrupted, error.what());
 } catch (const std::system_error& error) {

@@ -164,6 +164,29 @@ public:
     }
   }
 
+  void auth_change(const std::string&, const google::protobuf::Message&,
+                   const pb::ResponseHeader& response_header) override {
+    header(response_header);
+  }
+
+  void role(const std::string&, const pb::AuthRoleGetResponse& response) override {
+    header(response.header());
+    for (const auto& one : response.perm()) {
+      field("PermType",
+            " " + authpb::Permission::Type_Name(one.permtype())); // two spaces in etcdctl
+      field("Key", go::quote(one.key()));
+      field("RangeEnd", go::quote(one.range_end()));
+    }
+  }
+
+  void roles(const pb::AuthRoleListResponse& response) override {
+    header(response.header());
+    out_ << "\"Roles\" :";
+    for (const auto& one : response.roles())
+      out_ << ' ' << go::quote(one);
+    out_ << '\n';
+  }
+
 private:
   template <class Value>
   void field(std::string_view name, const Value& value) {

@@ -132,6 +132,25 @@ public:
   void move_leader(std::uint64_t, std::uint64_t, const pb::MoveLeaderResponse& response) override {
     print(response);
   }
+  void auth_change(const std::string&, const Message& response,
+                   const pb::ResponseHeader&) override {
+    print(response);
+  }
+  void auth_status(const pb::AuthStatusResponse& response) override {
+    print(response);
+  }
+  void user(const std::string&, const pb::AuthUserGetResponse& response) override {
+    print(response);
+  }
+  void users(const pb::AuthUserListResponse& response) override {
+    print(response);
+  }
+  void role(const std::string&, const pb::AuthRoleGetResponse& response) override {
+    print(response);
+  }
+  void roles(const pb::AuthRoleListResponse& response) override {
+    print(response);
+  }
 
 private:
   void print(const Message& message) {

@@ -38,6 +38,13 @@ public:
   void alarms(const pb::AlarmResponse&) override;
   void move_leader(std::uint64_t, std::uint64_t, const pb::MoveLeaderResponse&) override;
   void snapshot(const snapshot_status&) override;
+  void auth_change(const std::string&, const google::protobuf::Message&,
+                   const pb::ResponseHeader&) override;
+  void auth_status(const pb::AuthStatusResponse&) override;
+  void user(const std::string&, const pb::AuthUserGetResponse&) override;
+  void users(const pb::AuthUserListResponse&) override;
+  void role(const std::string&, const pb::AuthRoleGetResponse&) override;
+  void roles(const pb::AuthRoleListResponse&) override;
 
 private:
   [[noreturn]] void refuse() const;

@@ -148,6 +148,25 @@ void refusing_printer::move_leader(std::uint64_t, std::uint64_t, const pb::MoveL
 void refusing_printer::snapshot(const snapshot_status&) {
   refuse();
 }
+void refusing_printer::auth_change(const std::string&, const google::protobuf::Message&,
+                                   const pb::ResponseHeader&) {
+  refuse();
+}
+void refusing_printer::auth_status(const pb::AuthStatusResponse&) {
+  refuse();
+}
+void refusing_printer::user(const std::string&, const pb::AuthUserGetResponse&) {
+  refuse();
+}
+void refusing_printer::users(const pb::AuthUserListResponse&) {
+  refuse();
+}
+void refusing_printer::role(const std::string&, const pb::AuthRoleGetResponse&) {
+  refuse();
+}
+void refusing_printer::roles(const pb::AuthRoleListResponse&) {
+  refuse();
+}
 
 std::unique_ptr<printer> make_printer(std::string_view format, print_options options,
                                       std::ostream& out, std::ostream& err) {

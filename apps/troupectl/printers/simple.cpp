@@ -1,4 +1,5 @@
 #include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/key_range.hpp"
 #include "apps/troupectl/printers/printers.hpp"
 #include "apps/troupectl/safe_text.hpp"
 
@@ -13,6 +14,13 @@ namespace {
 std::string padded_hex(std::uint64_t id) {
   auto digits = go::hex(id);
   return digits.size() < 16 ? digits.insert(0, 16 - digits.size(), ' ') : digits;
+}
+
+std::string permission_text(const authpb::Permission& one) {
+  if (one.range_end().empty())
+    return one.key();
+  const bool prefix = !one.key().empty() && one.range_end() == prefix_end(one.key());
+  return range_text(one.key(), one.range_end()) + (prefix ? " (prefix " + one.key() + ")" : "");
 }
 
 class simple_printer : public printer {
@@ -154,6 +162,45 @@ public:
 
   void move_leader(std::uint64_t from, std::uint64_t to, const pb::MoveLeaderResponse&) override {
     out_ << "Leadership transferred from " << go::hex(from) << " to " << go::hex(to) << '\n';
+  }
+
+  void auth_change(const std::string& summary, const google::protobuf::Message&,
+                   const pb::ResponseHeader&) override {
+    out_ << shown(summary) << '\n';
+  }
+
+  void auth_status(const pb::AuthStatusResponse& response) override {
+    out_ << "Authentication Status: " << (response.enabled() ? "true" : "false")
+         << "\nAuthRevision: " << response.authrevision() << '\n';
+  }
+
+  void user(const std::string& name, const pb::AuthUserGetResponse& response) override {
+    out_ << "User: " << shown(name) << "\nRoles:";
+    for (const auto& one : response.roles())
+      out_ << ' ' << shown(one);
+    out_ << '\n';
+  }
+
+  void users(const pb::AuthUserListResponse& response) override {
+    for (const auto& one : response.users())
+      out_ << shown(one) << '\n';
+  }
+
+  void role(const std::string& name, const pb::AuthRoleGetResponse& response) override {
+    out_ << "Role " << shown(name) << '\n';
+    for (const auto type : {authpb::Permission::READ, authpb::Permission::WRITE}) {
+      out_ << (type == authpb::Permission::READ ? "KV Read:\n" : "KV Write:\n");
+      if (name == "root" && response.perm().empty())
+        out_ << "\t[, <open ended>\n";
+      for (const auto& one : response.perm())
+        if (one.permtype() == type || one.permtype() == authpb::Permission::READWRITE)
+          out_ << '\t' << shown(permission_text(one)) << '\n';
+    }
+  }
+
+  void roles(const pb::AuthRoleListResponse& response) override {
+    for (const auto& one : response.roles())
+      out_ << shown(one) << '\n';
   }
 
 private:

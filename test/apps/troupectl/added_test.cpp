@@ -339,11 +339,8 @@ TEST(Added, IsToldByHelp) {
 }
 
 TEST(Added, HelpSaysWhichFlagsAreRefused) {
-  for (const auto& line : {std::vector<std::string>{}, {"make-mirror", "--help"}}) {
-    EXPECT_THAT(call("troupectl", line).out,
-                HasSubstr("(refused: authentication is not available yet)"));
-    EXPECT_THAT(call("etcdctl", line).out, Not(HasSubstr("refused")));
-  }
+  EXPECT_THAT(call("troupectl", {}).out, HasSubstr("(refused: DNS SRV discovery is not available"));
+  EXPECT_THAT(call("etcdctl", {}).out, Not(HasSubstr("refused")));
 }
 
 TEST(Added, SaysWhatWouldBeRight) {

@@ -175,11 +175,9 @@ TEST(GlobalFlags, UnknownVariablesAreNamed) {
 }
 
 TEST(GlobalFlags, WhatWeDoNotHaveIsRefused) {
-  EXPECT_THAT(refusal({"--user=root:x"}), HasSubstr("4 --user is not supported"));
-  EXPECT_THAT(refusal({"--insecure-skip-tls-verify"}), HasSubstr("--cacert"));
   EXPECT_THAT(refusal({"-d", "example.org"}), HasSubstr("--endpoints"));
   EXPECT_EQ(refusal({"--cert="}), "128 empty string is passed to --cert option");
-  EXPECT_EQ(refusal({"--insecure-skip-tls-verify=false", "--user="}), "");
+  EXPECT_EQ(refusal({"--insecure-discovery=true", "--user="}), "");
 }
 
 TEST(GlobalFlags, BecomeTheConnection) {

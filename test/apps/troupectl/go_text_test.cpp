@@ -80,19 +80,6 @@ TEST(GoText, WritesHexadecimals) {
   EXPECT_EQ(go::escaped_hex("a\xff"), "\\x61\\xff");
 }
 
-TEST(Endpoint, TellsSchemeAndTarget) {
-  using security = endpoint::security;
-  auto is = [](std::string_view text, std::string_view target, security wanted) {
-    auto got = read_endpoint(text);
-    return got.target == target && got.wanted == wanted;
-  };
-  EXPECT_TRUE(is("h:1", "h:1", security::by_flags));
-  EXPECT_TRUE(is("http://h:1", "h:1", security::plain));
-  EXPECT_TRUE(is("https://h:1", "h:1", security::tls));
-  EXPECT_TRUE(is("unix:///run/x", "unix:/run/x", security::plain));
-  EXPECT_TRUE(is("unixs:/run/x", "unix:/run/x", security::tls));
-}
-
 TEST(CallProblem, IsBareOnlyForErrorsOfEtcd) {
   EXPECT_EQ(call_problem(3, "etcdserver: key is not provided"), "etcdserver: key is not provided");
   EXPECT_EQ(call_problem(12, "unknown method X"),

@@ -1,0 +1,16 @@
+#pragma once
+
+#include "apps/troupectl/command.hpp"
+
+namespace troupe::ctl {
+
+/// Prints `prompt` and reads one line from standard input, without echo on a terminal. A signal
+/// that ends the process meanwhile restores the terminal first.
+std::string ask_password(context& it, std::string_view prompt);
+
+/// Returns the session for the values of --user and --password, and prompts if neither has the
+/// password. Returns null if the name or the password is empty: etcdctl then does not log in.
+std::shared_ptr<auth_session> session_of(context& it, std::string user, std::string password,
+                                         std::string_view prompt);
+
+} // namespace troupe::ctl
