@@ -3,6 +3,7 @@
 #include "actors/apply/membership_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "storage/auth/auth_state.hpp"
 
 #include <algorithm>
 #include <caf/send.hpp>
@@ -39,6 +40,8 @@ void applier_host::carry_out(apply_output&& out) {
   if (out.members_changed)
     publish_members();
   update_features(out);
+  if (out.auth)
+    publish_auth(*out.auth);
   publish(std::move(out.events));
   tell_leases(std::move(out.leases));
   report();
@@ -58,6 +61,8 @@ void applier_host::start(applier_actor::pointer actor) {
   features.on_applied(core.applied_entry(), core.feature_level());
   features_published = {.level = core.feature_level()};
   core.meter()->apply.feature_level.set(core.feature_level());
+  if (core.auth_state())
+    publish_auth({core.auth_state(), {}});
 }
 
 void applier_host::publish_members() {
@@ -92,6 +97,12 @@ void applier_host::publish_features() {
   core.meter()->apply.feature_level.set(now.level);
   for (const auto& listener : feature_listeners)
     caf::anon_send(listener, now);
+}
+
+void applier_host::publish_auth(const auth_update& update) {
+  core.meter()->apply.auth_revision.set(static_cast<std::int64_t>(update.state->revision));
+  for (const auto& listener : auth_listeners)
+    caf::anon_send(listener, update);
 }
 
 void applier_host::publish(std::vector<mvcc::event>&& events) {
@@ -224,6 +235,11 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       auto& host = *self->state.host;
       host.feature_listeners.push_back(follow.listener);
       caf::anon_send(follow.listener, host.features.status());
+    },
+    [=](const follow_auth& follow) {
+      auto& host = *self->state.host;
+      host.auth_listeners.push_back(follow.listener);
+      caf::anon_send(follow.listener, auth_update{host.core.auth_state(), {}});
     },
     [=](peer_features& announced) {
       self->state.host->features.on(std::move(announced));

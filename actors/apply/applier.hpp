@@ -42,6 +42,13 @@ struct follow_features {
   feature_sink listener;
 };
 
+using auth_sink = caf::typed_actor<caf::reacts_to<auth_update>>;
+
+/// Subscribes an actor to the auth state: it gets the present one, then every update.
+struct follow_auth {
+  auth_sink listener;
+};
+
 /// Introduces member, to whom compactions are proposed.
 struct propose_to {
   compaction_sink member;
@@ -91,7 +98,7 @@ using applier_actor = caf::typed_actor<
   // Times out overdue calls, and polls the store if it is idle.
   caf::reacts_to<tick>, caf::reacts_to<follow_applied>, caf::reacts_to<follow_members>,
   caf::reacts_to<propose_to>, caf::reacts_to<watched_by>, caf::reacts_to<leases_managed_by>,
-  caf::reacts_to<compared_by>, caf::reacts_to<follow_features>,
+  caf::reacts_to<compared_by>, caf::reacts_to<follow_features>, caf::reacts_to<follow_auth>,
   // From the peer manager.
   caf::reacts_to<peer_features>,
   // From who compares states.
@@ -113,6 +120,7 @@ struct applier_host {
   /// Publishes a changed feature status, and proposes a higher level when it is due.
   void update_features(apply_output& out);
   void publish_features();
+  void publish_auth(const auth_update& update);
   /// Tells the lease manager, if there is one, what concerns it.
   void tell_leases(lease_changes&& news);
   void tell_leases(const await_index& wanted);
@@ -140,6 +148,7 @@ struct applier_host {
   /// As last published.
   feature_status features_published;
   std::vector<feature_sink> feature_listeners;
+  std::vector<auth_sink> auth_listeners;
   compaction_sink member;
   publish_sink hub;
   entry_id ready;
@@ -176,6 +185,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::follow_applied)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::follow_members)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::follow_features)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::follow_auth)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::propose_to)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::watched_by)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::leases_managed_by)

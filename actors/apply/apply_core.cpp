@@ -29,7 +29,7 @@ proposal proposal_of(command_kind kind, const google::protobuf::MessageLite& req
 apply_core::apply_core(apply_identity identity, store_overview store, auto_compaction compaction,
                        std::int64_t quota_bytes)
     : identity_(identity), store_(store.status), members_(std::move(store.members)),
-      compaction_(std::move(compaction)), guard_(quota_bytes) {
+      auth_(std::move(store.auth)), compaction_(std::move(compaction)), guard_(quota_bytes) {
   marks_.note(store.mark);
 }
 
@@ -82,9 +82,12 @@ void apply_core::on(store_result result, apply_output& out) {
     marks_.note(mark);
   if (result.members)
     members_ = std::move(*result.members);
+  if (result.auth)
+    auth_ = result.auth->state;
 
   out.alarms_changed = store_.progress.alarms != before.alarms;
   out.members_changed = result.members.has_value();
+  out.auth = std::move(result.auth);
   out.events = std::move(result.events);
   out.leases = std::move(result.leases);
   out.leases.others = sent.queued > out.leases.applied_proposals.size();
@@ -108,6 +111,10 @@ void apply_core::on(store_result result, apply_output& out) {
 void apply_core::answer(std::vector<entry_response>& responses, apply_output& out) {
   out.answers.reserve(responses.size());
   for (auto& response : responses) {
+    if (const auto tail = pending_.tail_of(response.counter);
+        !tail.empty() && response.answer.has_message)
+      response.answer.message =
+        blob{std::string{response.answer.message.view()}.append(tail.view())};
     if (const auto call = pending_.take(response.counter)) {
       response.answer.call = *call;
       (response.after_removal ? out.when_removed : out.answers)

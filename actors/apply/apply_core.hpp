@@ -24,6 +24,8 @@ struct apply_output {
   bool alarms_changed = false;
   /// The membership or the attributes of a member changed.
   bool members_changed = false;
+  /// To the service.
+  std::optional<auth_update> auth;
   /// To the watch hub: all changes, in revision order.
   std::vector<mvcc::event> events;
   /// To the lease manager; `upto` is the last entry of the step.
@@ -123,6 +125,10 @@ public:
     return members_;
   }
 
+  const std::shared_ptr<const auth::auth_state>& auth_state() const {
+    return auth_;
+  }
+
   entry_id applied_entry() const {
     return store_.progress.upto;
   }
@@ -178,6 +184,7 @@ private:
   apply_identity identity_;
   store_status store_;
   members_applied members_;
+  std::shared_ptr<const auth::auth_state> auth_;
   recent_marks marks_;
   raft_status raft_;
   /// The time of the last tick.

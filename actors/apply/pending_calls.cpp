@@ -19,6 +19,11 @@ bool pending_calls::contains(std::uint64_t counter) const {
   return place_of(counter).has_value();
 }
 
+blob pending_calls::tail_of(std::uint64_t counter) const {
+  const auto place = place_of(counter);
+  return place ? calls_[*place].awaited.response_tail : blob{};
+}
+
 std::optional<call_id> pending_calls::take(std::uint64_t counter) {
   const auto place = place_of(counter);
   return place ? std::optional{take_at(*place)} : std::nullopt;

@@ -19,6 +19,9 @@ public:
 
   bool contains(std::uint64_t counter) const;
 
+  /// Returns the `response_tail` of the call that waits for `counter`; empty if none does.
+  blob tail_of(std::uint64_t counter) const;
+
   /// Takes the call that waits for `counter` out; empty if its time was over.
   std::optional<call_id> take(std::uint64_t counter);
 

@@ -45,6 +45,7 @@ void spawn_apply(caf::actor_system& system, const node_config& config, const ope
   apply::store_host store{{*data.store, identity, std::move(database_size)}, {}};
   store.core.count_in(meter, config.warning_apply_duration);
   store.core.limit_responses(config.max_response_bytes);
+  store.core.share_auth_state(core.auth);
   if (transfer && !data.quarantine)
     store.save_bootstrap_id = [&disk = transfer->disk, directory = data.directory](
                                 bootstrap_id id) { write_bootstrap_id(disk, directory, id); };
@@ -86,6 +87,7 @@ watch::watch_service_actor spawn_watches(caf::actor_system& system, const node_c
   auto host = std::make_shared<watch::watch_service_host>();
   host->config = watch_config_of(config, data);
   host->config.limits.budget = core.output;
+  host->config.limits.auth = core.auth;
   host->config.gateway_edge = gateway_edge;
   host->hub = core.hub;
   host->history = core.history;
@@ -96,7 +98,7 @@ watch::watch_service_actor spawn_watches(caf::actor_system& system, const node_c
 
 read::reader_actor spawn_reader(caf::actor_system& system, bool detached, const node_config& config,
                                 const opened_data& data, const metrics::meter& meter,
-                                std::shared_ptr<const clock> time) {
+                                const core_actors& actors, std::shared_ptr<const clock> time) {
   read::read_core core{*data.store,
                        *data.engine,
                        {.cluster = data.identity.cluster,
@@ -104,6 +106,7 @@ read::reader_actor spawn_reader(caf::actor_system& system, bool detached, const 
                         .version = std::string{etcd_version},
                         .quota_bytes = config.quota_bytes}};
   core.count_in(meter, config.warning_apply_duration);
+  core.check_callers(actors.auth);
   core.limit_requests({.response_bytes = config.max_response_bytes,
                        .txn_reads = {config.max_txn_read_keys, config.max_txn_read_bytes}});
   return spawn_host(system, detached, read::reader_behavior,
@@ -226,6 +229,8 @@ std::vector<vital_actor> vital_actors(const core_actors& core) {
   result.push_back(vital("watches", core.watches));
   for (const auto& reader : core.readers)
     result.push_back(vital("reader", reader, true));
+  for (const auto& worker : core.password_workers)
+    result.push_back(vital("password worker", worker));
   return result;
 }
 
@@ -270,10 +275,10 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   // the points.
   for (unsigned i = 0; i < std::max(threads.point_readers, 1U); ++i)
     core.readers.push_back(
-      spawn_reader(system, threads.point_readers > 0, config, data, meter, time));
+      spawn_reader(system, threads.point_readers > 0, config, data, meter, core, time));
   for (int i = 0; i < 2; ++i)
     core.readers.push_back(
-      spawn_reader(system, threads.detach_list_readers, config, data, meter, time));
+      spawn_reader(system, threads.detach_list_readers, config, data, meter, core, time));
   caf::anon_send(core.readers.back(), read::leave_long_reads{*(core.readers.end() - 2)});
 
   core.member = raft::spawn_member(system, member_config_of(config, data));
@@ -315,6 +320,14 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                             recipe::recipe_host{recipe_core_of(config), time});
   core.leases = spawn_leases(system, config, data, meter, core, seams, time);
 
+  const auth::password_settings passwords{config.bcrypt_cost,
+                                          auth::make_jwt_codec(config.auth_token)};
+  for (unsigned i = 0; i < std::max(threads.password_workers, 1U); ++i)
+    core.password_workers.push_back(
+      threads.password_workers > 0
+        ? system.spawn<caf::detached>(auth::password_worker_behavior, passwords, time)
+        : system.spawn(auth::password_worker_behavior, passwords, time));
+
   service::service_peers peers{.member = core.member,
                                .applier = core.applier,
                                .point_readers = {core.readers.begin(), core.readers.end() - 2},
@@ -322,10 +335,16 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                                .watches = core.watches,
                                .leases = core.leases,
                                .recipes = core.recipes,
-                               .keeper = core.keeper};
+                               .keeper = core.keeper,
+                               .password_workers = core.password_workers};
   if (seams.around_service)
     seams.around_service(core, peers);
-  service::service_host service{service_core_of(config, data), std::move(peers), time};
+  service::service_host service{service_core_of(config, data, passwords.jwt), std::move(peers),
+                                time};
+  // Both need the stored auth state before their first call.
+  const auth_update stored_auth{core.auth->get(), {}};
+  service.core.on(stored_auth, time->now());
+  caf::anon_send(core.watches, stored_auth);
   service.meter = meter;
   core.service = spawn_host(system, false, service::service_behavior, std::move(service));
   if (config.json_gateway)
@@ -377,6 +396,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   caf::anon_send(core.applier, apply::watched_by{core.hub, data.last_applied_before()});
   caf::anon_send(core.applier, apply::leases_managed_by{core.leases});
   caf::anon_send(core.applier, apply::follow_applied{core.member});
+  caf::anon_send(core.applier, apply::follow_auth{core.service});
   caf::anon_send(core.applier, apply::follow_applied{core.service});
   caf::anon_send(core.applier, apply::follow_members{core.service});
   caf::anon_send(core.applier, apply::follow_features{core.service});
@@ -429,6 +449,8 @@ std::vector<caf::strong_actor_ptr> core_actors::all() const {
   add(gateway);
   add(recipes);
   add(service);
+  for (const auto& worker : password_workers)
+    add(worker);
   add(leases);
   add(member);
   add(snapshots);

@@ -58,6 +58,7 @@ struct core_actors {
   watch::watch_service_actor watches;
   lease::lease_manager_actor leases;
   recipe::recipe_actor recipes;
+  std::vector<auth::password_worker> password_workers;
   service::service_actor service;
   service::http_pages_actor pages;
   /// None if the node serves no JSON.
@@ -65,6 +66,8 @@ struct core_actors {
   supervisor_actor supervisor;
   /// Shared by the watches, the gateway, the edges and remote subscriptions.
   std::shared_ptr<output_budget> output;
+  /// Set by the store actor.
+  std::shared_ptr<auth::shared_auth_state> auth = std::make_shared<auth::shared_auth_state>();
   /// Nothing with a deadline happens before somebody follows them: `start_ticking`, or a simulation
   /// by its own clocks.
   std::vector<tick_plan> ticks;

@@ -3,6 +3,7 @@
 #include "actors/node/seed.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/proto/record.pb.h"
 #include "messages/version.hpp"
 
@@ -164,8 +165,17 @@ recipe::recipe_core recipe_core_of(const node_config& config) {
     {.edge = recipe_edge, .inner_timeout = request_timeout(config) + std::chrono::seconds{1}}};
 }
 
-service::service_core service_core_of(const node_config& config, const opened_data& data) {
+service::service_core service_core_of(const node_config& config, const opened_data& data,
+                                      std::shared_ptr<const auth::jwt_codec> jwt) {
   service::service_limits limits;
+  limits.joined = data.identity.joined;
+  limits.tokens = {.jwt = std::move(jwt), .idle_lifetime = config.auth_token_ttl};
+  limits.bcrypt_cost = config.bcrypt_cost;
+  limits.password_workers = std::max(config.threads.password_workers, 1U);
+  // A login needs no level: it fails while auth is off.
+  for (const auto& rule : service::rpc_table())
+    if (rule.path == service::rpc_path::auth && rule.method != rpc_method::auth_authenticate)
+      limits.required_levels[rule.method] = auth_feature_level;
   limits.max_txn_ops = config.max_txn_ops;
   limits.max_request_bytes = config.max_request_bytes;
   limits.txn_reads = {config.max_txn_read_keys, config.max_txn_read_bytes};

@@ -54,7 +54,9 @@ lease::call_limits lease_limits_of(const node_config& config);
 recipe::recipe_core recipe_core_of(const node_config& config);
 
 /// It announces this member to the others, unless that has no state to serve from.
-service::service_core service_core_of(const node_config& config, const opened_data& data);
+/// @param jwt null for simple tokens.
+service::service_core service_core_of(const node_config& config, const opened_data& data,
+                                      std::shared_ptr<const auth::jwt_codec> jwt);
 
 /// Its calls are counted in `metrics`.
 gateway::gateway_core gateway_core_of(const node_config& config, metrics::node_metrics& metrics,

@@ -5,6 +5,7 @@
 #include "messages/ensure.hpp"
 #include "messages/proto/record.pb.h"
 #include "messages/version.hpp"
+#include "storage/auth/request_access.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/requests/downgrade.hpp"
@@ -77,7 +78,7 @@ read_core::read_core(const mvcc::store& store, const storage::engine& engine,
 void read_core::on(const read_batch& batch, const clock& time, const sender& send) {
   raft_ = batch.raft;
   applied_ = batch.applied;
-  std::shared_ptr<const mvcc::snapshot> source = store_.snapshot();
+  auto source = take_snapshot();
   meter_->reads.batch_reads.observe(batch.calls.size());
   std::vector<rpc_answer> answers;
   answers.reserve(batch.calls.size());
@@ -129,7 +130,7 @@ rpc_answer read_core::answer_newest(const read_call& call,
                                     std::shared_ptr<const mvcc::snapshot>& source) {
   auto result = answer(call, source);
   for (int again = 0; again < 3 && result.error == errc::compacted; ++again) {
-    std::shared_ptr<const mvcc::snapshot> newer = store_.snapshot();
+    auto newer = take_snapshot();
     // The floor stands where it stood: the call itself names what is gone.
     if (newer->compacted() == source->compacted())
       break;
@@ -159,10 +160,11 @@ rpc_answer read_core::answer(const read_call& call,
   case rpc_method::lease_time_to_live:
     return attached_keys(call, *source);
   case rpc_method::auth_auth_status:
-    return auth_status(call, *source);
-  case rpc_method::auth_authenticate:
-    // A client with a password goes on without a token then.
-    return refuse_with(call.call, errc::auth_not_enabled);
+  case rpc_method::auth_user_get:
+  case rpc_method::auth_user_list:
+  case rpc_method::auth_role_get:
+  case rpc_method::auth_role_list:
+    return auth_query(call, *source);
   default:
     fail_invariant("only reads reach a reader", std::source_location::current());
   }
@@ -193,6 +195,9 @@ void read_core::note_duration(std::string_view prefix, const Request& request,
 
 rpc_answer read_core::range(const read_call& call, const mvcc::snapshot& source) {
   parse(range_request_, call.body);
+  if (const auto denial = auth::check_request(*auth_, caller_of(call.sender), range_request_);
+      denial != errc::none)
+    return deny(call, denial);
   range_response_.Clear();
   auto start = meter_.now();
   const brief_source brief{source, longest_};
@@ -225,6 +230,9 @@ rpc_answer read_core::transaction(const read_call& call, const mvcc::snapshot& s
   etcdserverpb::TxnRequest request;
   etcdserverpb::TxnResponse response;
   parse(request, call.body);
+  if (const auto denial = auth::check_request(*auth_, caller_of(call.sender), request);
+      denial != errc::none)
+    return deny(call, denial);
   const auto start = meter_.now();
   const brief_source brief{source, longest_};
   // Each pass over the transaction starts with the whole limit.
@@ -267,6 +275,9 @@ rpc_answer read_core::open_stream(const read_call& call,
   if (streams_.size() >= max_streams)
     return refuse_with(call.call, errc::too_many_requests);
   parse(range_request_, call.body);
+  if (const auto denial = auth::check_request(*auth_, caller_of(call.sender), range_request_);
+      denial != errc::none)
+    return deny(call, denial);
   range_stream stream{std::move(source), range_request_, stream_part_bytes};
   auto first = next_part(call.call, stream);
   if (!first.ends)
@@ -289,7 +300,11 @@ rpc_answer read_core::start_backup(const read_call& call, const clock& time) {
   if (backups_.size() >= max_backups)
     return refuse_with(call.call, errc::too_many_requests);
   auto sizes = engine_.sizes();
-  backup::backup_writer writer{store_.pin(),
+  auto pinned = store_.pin();
+  if (const auto denial = shared_auth_->get()->check_root(caller_of(call.sender));
+      denial != errc::none)
+    return deny(call, denial);
+  backup::backup_writer writer{std::move(pinned),
                                {identity_.cluster, identity_.member, time.unix_seconds()}};
   log::info("sending database snapshot to client",
             {{"revision", writer.about().revision}, {"estimated-bytes", sizes.in_use()}});
@@ -381,14 +396,6 @@ rpc_answer read_core::member_list(const read_call& call) {
     return true;
   };
   engine_.latest().visit(storage::family::member, {}, std::nullopt, show);
-  return reply(call.call, response);
-}
-
-rpc_answer read_core::auth_status(const read_call& call, const mvcc::snapshot& source) const {
-  etcdserverpb::AuthStatusResponse response;
-  fill(*response.mutable_header());
-  response.mutable_header()->set_revision(source.revision());
-  response.set_authrevision(1);
   return reply(call.call, response);
 }
 

@@ -5,6 +5,7 @@
 #include "messages/ids.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "messages/service.hpp"
+#include "storage/auth/shared_auth_state.hpp"
 #include "storage/mvcc/store.hpp"
 #include "storage/requests/backup_stream.hpp"
 #include "storage/requests/brief_source.hpp"
@@ -50,6 +51,11 @@ public:
 
   void limit_requests(const request_limits& limits) {
     limits_ = limits;
+  }
+
+  /// Checks callers against this state. Without it, auth is off.
+  void check_callers(std::shared_ptr<const auth::shared_auth_state> shared) {
+    shared_auth_ = std::move(shared);
   }
 
   /// From now on counts here; a read that takes longer than `slow` is logged and counted as slow.
@@ -120,8 +126,16 @@ private:
   void note_duration(std::string_view prefix, const Request& request,
                      std::chrono::nanoseconds took) const;
   rpc_answer member_list(const read_call& call);
-  /// Authentication is never enabled.
-  rpc_answer auth_status(const read_call& call, const mvcc::snapshot& source) const;
+
+  // In read_auth.cpp.
+  /// Takes a snapshot, and then the auth state, which is therefore at least as new.
+  std::shared_ptr<const mvcc::snapshot> take_snapshot();
+  /// Refuses a call for `reason`, and writes the audit record.
+  static rpc_answer deny(const read_call& call, errc reason);
+  rpc_answer auth_query(const read_call& call, const mvcc::snapshot& source) const;
+  template <class Request, class Response>
+  rpc_answer auth_query(const read_call& call, const mvcc::snapshot& source) const;
+
   rpc_answer alarm_list(const read_call& call, const mvcc::snapshot& source);
   rpc_answer downgrade(const read_call& call, const mvcc::snapshot& source);
   rpc_answer status(const read_call& call, const mvcc::snapshot& source);
@@ -137,6 +151,10 @@ private:
   const mvcc::store& store_;
   const storage::engine& engine_;
   read_identity identity_;
+  std::shared_ptr<const auth::shared_auth_state> shared_auth_ =
+    std::make_shared<const auth::shared_auth_state>();
+  /// As of the last `take_snapshot`.
+  auth::auth_state_ptr auth_;
   raft_status raft_;
   log_index applied_;
   std::map<call_id, range_stream> streams_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "messages/auth.hpp"
 #include "messages/lease.hpp"
 #include "messages/membership.hpp"
 #include "messages/raft.hpp"
@@ -9,6 +10,7 @@
 #include "storage/requests/alarms.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -58,6 +60,7 @@ struct store_overview {
   store_status status;
   members_applied members;
   state_mark mark;
+  std::shared_ptr<const auth::auth_state> auth;
 };
 
 /// The response to an awaited entry.
@@ -81,6 +84,8 @@ struct store_result {
   std::vector<state_mark> marks;
   /// Set if the membership or the attributes of a member changed.
   std::optional<members_applied> members;
+  /// Set if users, roles or permissions changed, or simple tokens were issued.
+  std::optional<auth_update> auth;
   /// The batch raised the compaction revision.
   bool floor_raised = false;
   /// The store is full: compacted history should be removed at any cost.

@@ -1,8 +1,13 @@
 #include "actors/storage/store_core.hpp"
 
+#include "actors/auth/audit_log.hpp"
 #include "actors/runtime/log/slow_request_log.hpp"
+#include "actors/storage/auth_change_log.hpp"
 #include "messages/ensure.hpp"
 #include "messages/feature_level.hpp"
+#include "storage/auth/auth_commands.hpp"
+#include "storage/auth/lease_access.hpp"
+#include "storage/auth/request_access.hpp"
 #include "storage/requests/downgrade.hpp"
 #include "storage/requests/kv_apply.hpp"
 #include "storage/requests/kv_checks.hpp"
@@ -14,6 +19,7 @@
 
 #include <algorithm>
 #include <string>
+#include <type_traits>
 #include <utility>
 
 namespace troupe::apply {
@@ -93,6 +99,30 @@ std::string summary_of(const command& what) {
   }
 }
 
+/// Returns the RPC that proposes this command, for the audit log.
+std::string_view name_of(command_kind kind) {
+  switch (kind) {
+  case command_kind::put:
+    return "Put";
+  case command_kind::delete_range:
+    return "DeleteRange";
+  case command_kind::txn:
+    return "Txn";
+  case command_kind::compact:
+    return "Compact";
+  case command_kind::lease_grant:
+    return "LeaseGrant";
+  case command_kind::lease_revoke:
+    return "LeaseRevoke";
+  case command_kind::alarm:
+    return "Alarm";
+  case command_kind::downgrade:
+    return "Downgrade";
+  default:
+    return "Auth";
+  }
+}
+
 bool is_physical_compaction(const command& what) {
   return what.kind == command_kind::compact
          && parse<etcdserverpb::CompactionRequest>(what).physical();
@@ -103,7 +133,12 @@ bool is_physical_compaction(const command& what) {
 store_core::store_core(mvcc::store& store, apply_identity identity,
                        std::function<std::uint64_t()> database_size)
     : store_(store), identity_(identity), database_size_(std::move(database_size)), alarms_(store),
-      raised_(alarms_.raised()) {}
+      raised_(alarms_.raised()), auth_(store) {}
+
+void store_core::share_auth_state(std::shared_ptr<auth::shared_auth_state> shared) {
+  shared_auth_ = std::move(shared);
+  shared_auth_->set(auth_.published());
+}
 
 void store_core::count_in(metrics::meter meter, std::chrono::nanoseconds slow) {
   meter_ = std::move(meter);
@@ -113,7 +148,8 @@ void store_core::count_in(metrics::meter meter, std::chrono::nanoseconds slow) {
 }
 
 store_overview store_core::overview() const {
-  return {status(), applied_members(store_, identity_.cluster), mark(store_.applied())};
+  return {status(), applied_members(store_, identity_.cluster), mark(store_.applied()),
+          auth_.published()};
 }
 
 store_status store_core::status() const {
@@ -162,6 +198,9 @@ store_result store_core::execute(store_batch batch) {
 }
 
 void store_core::commit(entry_id upto, store_result& out) {
+  out.auth = auth_.take_update();
+  if (out.auth && shared_auth_)
+    shared_auth_->set(out.auth->state);
   const auto start = meter_.now();
   out.events = store_.commit(upto);
   const auto took = meter_.since(start);
@@ -216,6 +255,11 @@ void store_core::execute_entry(const batch_entry& next, store_result& out) {
   }
   auto command = decode_command(what.payload);
   ensure(command.has_value(), "a command is never empty");
+  has_sender_ = command->kind == command_kind::with_caller;
+  if (has_sender_)
+    auth::unwrap_with_caller(*command, sender_);
+  else if (sender_.proven_by != caller::proof::none)
+    sender_ = {};
   txn_limit_.reset();
   if (command->kind == command_kind::limited_txn)
     txn_limit_ = unwrap_limited_txn(*command);
@@ -226,13 +270,71 @@ void store_core::execute_entry(const batch_entry& next, store_result& out) {
         meter_.since(start));
   if (identity_.proposed(what) && counter >= first_lease_counter)
     out.leases.applied_proposals.push_back(counter);
+  if (awaited_ && answer.error != errc::user_not_found)
+    auth::audit_denial(name_of(command->kind), sender_, answer.error);
   if (awaited_) {
     const bool after_removal = answer.error == errc::none && is_physical_compaction(*command);
     out.responses.push_back({counter, std::move(answer), after_removal});
   }
 }
 
+// A compaction, alarm, downgrade or grant without a caller comes from a member itself, or was
+// admitted while auth was off.
+errc store_core::check_caller(const command& what) const {
+  const auto& state = auth_.state();
+  if (!state.enabled)
+    return errc::none;
+  switch (what.kind) {
+  case command_kind::compact:
+  case command_kind::alarm:
+  case command_kind::downgrade:
+    return has_sender_ ? state.check_root(sender_) : errc::none;
+  case command_kind::lease_grant:
+    return has_sender_ ? state.check_identity(sender_) : errc::none;
+  case command_kind::lease_revoke:
+    if (const auto error = state.check_identity(sender_); error != errc::none)
+      return error;
+    return may_write_lease({parse<etcdserverpb::LeaseRevokeRequest>(what).id()})
+             ? errc::none
+             : errc::permission_denied;
+  default:
+    return errc::none;
+  }
+}
+
+bool store_core::may_write_lease(lease_id lease) const {
+  return auth::allows_lease(auth_.state().permissions_of(sender_), auth::access::write, store_,
+                            lease);
+}
+
+template <class Request>
+errc store_core::check_keys(const Request& request) const {
+  if (!auth_.state().enabled)
+    return errc::none;
+  if constexpr (std::is_same_v<Request, etcdserverpb::DeleteRangeRequest>)
+    return auth::check_request(auth_.state(), sender_, request);
+  else
+    return auth::check_request(
+      auth_.state(), sender_, request,
+      auth::lease_check{[this](lease_id lease) { return may_write_lease(lease); }});
+}
+
+rpc_answer store_core::apply_auth(const command& what, log_index at) {
+  const auto request = parse<record::AuthCommand>(what);
+  auto verdict = request.has_login() ? errc::none : auth_.state().check_root(sender_);
+  if (verdict == errc::none)
+    verdict = auth_.apply(request);
+  if (verdict == errc::none)
+    log_auth_change(request, sender_, at);
+  // The responses to all auth commands share this wire format.
+  etcdserverpb::AuthEnableResponse response;
+  response.mutable_header()->set_revision(store_.revision());
+  return finish(verdict, response);
+}
+
 rpc_answer store_core::apply_command(const command& what, entry_id at, store_result& out) {
+  if (auto verdict = check_caller(what); verdict != errc::none)
+    return refuse_with({}, verdict);
   if (auto verdict = service::check_alarms(raised_, what.kind, false); verdict != errc::none)
     return refuse_with({}, verdict);
   switch (what.kind) {
@@ -262,8 +364,9 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
   case command_kind::quota_alarm:
   case command_kind::downgrade:
     return apply_maintenance(what, out);
-  case command_kind::with_caller:
   case command_kind::auth:
+    return apply_auth(what, at.index);
+  case command_kind::with_caller:
     break;
   }
   refuse_newer("a command of kind", static_cast<unsigned>(what.kind));
@@ -280,6 +383,8 @@ rpc_answer store_core::apply_kv(const command& what) {
   if (what.kind == command_kind::put) {
     etcdserverpb::PutResponse response;
     auto request = parse<etcdserverpb::PutRequest>(what);
+    if (const auto denial = check_keys(request); denial != errc::none)
+      return refuse_with({}, denial);
     auto txn = store_.begin();
     auto verdict = apply::apply(*txn, request, response, state, room_);
     if (verdict == errc::none)
@@ -288,15 +393,19 @@ rpc_answer store_core::apply_kv(const command& what) {
   }
   if (what.kind == command_kind::delete_range) {
     etcdserverpb::DeleteRangeResponse response;
+    const auto request = parse<etcdserverpb::DeleteRangeRequest>(what);
+    if (const auto denial = check_keys(request); denial != errc::none)
+      return refuse_with({}, denial);
     auto txn = store_.begin();
-    auto verdict =
-      apply::apply(*txn, parse<etcdserverpb::DeleteRangeRequest>(what), response, room_);
+    auto verdict = apply::apply(*txn, request, response, room_);
     if (verdict == errc::none)
       count({.deletes = 1});
     return finish(verdict, response);
   }
   etcdserverpb::TxnResponse response;
   auto request = parse<etcdserverpb::TxnRequest>(what);
+  if (const auto denial = check_keys(request); denial != errc::none)
+    return refuse_with({}, denial);
   if (raised_.no_space && service::can_put(request))
     return refuse_with({}, errc::no_space);
   auto txn = store_.begin();

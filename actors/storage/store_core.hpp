@@ -5,6 +5,8 @@
 #include "messages/command.hpp"
 #include "messages/feature_commands.hpp"
 #include "messages/proto/rpc.pb.h"
+#include "storage/auth/auth_store.hpp"
+#include "storage/auth/shared_auth_state.hpp"
 #include "storage/mvcc/store.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/requests/answer_room.hpp"
@@ -14,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -37,6 +40,9 @@ public:
     max_response_bytes_ = bytes;
   }
 
+  /// Sets `shared` now, and before each commit that changes users, roles or permissions.
+  void share_auth_state(std::shared_ptr<auth::shared_auth_state> shared);
+
   /// Executes the entries and commits them in one atomic write. Stops early after an entry that
   /// makes the write very large, because all changes stay in memory until they are published.
   /// @throws invariant_error if the entries do not follow the applied index; storage_error if the
@@ -52,6 +58,13 @@ private:
   std::uint64_t database_size() const;
   void execute_entry(const batch_entry& next, store_result& out);
   rpc_answer apply_command(const command& what, entry_id at, store_result& out);
+  /// Checks the caller of a command that names no keys.
+  errc check_caller(const command& what) const;
+  /// Checks the caller of a put, a delete or a transaction.
+  template <class Request>
+  errc check_keys(const Request& request) const;
+  bool may_write_lease(lease_id lease) const;
+  rpc_answer apply_auth(const command& what, log_index at);
   rpc_answer apply_kv(const command& what);
   rpc_answer apply_lease(const command& what, entry_id at, std::vector<lease_change>& changes);
   rpc_answer apply_maintenance(const command& what, store_result& out);
@@ -72,6 +85,8 @@ private:
   alarm_table alarms_;
   /// Caches `alarms_.raised()`.
   raised_alarms raised_;
+  auth::auth_store auth_;
+  std::shared_ptr<auth::shared_auth_state> shared_auth_;
   std::size_t max_response_bytes_ = read::answer_room::largest_message;
   metrics::meter meter_;
   std::chrono::nanoseconds slow_ = std::chrono::nanoseconds::max();
@@ -82,6 +97,9 @@ private:
 
   // The current entry.
   bool awaited_ = false;
+  /// Whether the entry names its caller. If not, `sender_` is anonymous.
+  bool has_sender_ = false;
+  caller sender_;
   /// Zero unless the entry is awaited: its ranges would otherwise be read on every member, and
   /// again in every replay.
   read::answer_room room_;

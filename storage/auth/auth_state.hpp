@@ -98,8 +98,6 @@ public:
   std::uint64_t revision = 1;
   /// The auth revision at which auth was last disabled.
   std::uint64_t disabled_revision = 0;
-  /// The store revision at the last change. An older snapshot must not be judged by this state.
-  std::int64_t store_revision = 0;
   by_name<user> users;
   /// The grants of each role, sorted by key.
   by_name<std::vector<grant>> roles;

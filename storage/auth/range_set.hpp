@@ -20,10 +20,10 @@ public:
 
   bool contains(std::string_view key) const;
 
-private:
-  /// Returns the range that contains `key`, or null.
+  /// Returns the largest range of the set that contains `key`, or null.
   const mvcc::key_range* find(std::string_view key) const;
 
+private:
   /// Ascending, with a gap between any two.
   std::vector<mvcc::key_range> ranges_;
 };

@@ -73,6 +73,8 @@ void write_raft(const node_counters& from, family_writer& to) {
   to.gauge("troupe_cluster_feature_level",
            "The cluster feature level that this member has applied.",
            number(from.apply.feature_level));
+  to.gauge("etcd_debugging_auth_revision", "The current revision of auth store.",
+           number(from.apply.auth_revision));
   to.gauge("troupe_raft_term", "The Raft term of this member.", number(raft.term));
   to.gauge("troupe_raft_last_index", "Index of the last entry in the log of this member.",
            number(raft.last_index));

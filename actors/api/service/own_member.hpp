@@ -37,6 +37,11 @@ public:
     return !announcement_ || announced_;
   }
 
+  /// The applied state has the attributes that this member published in this run or an earlier one.
+  bool was_ever_announced() const {
+    return ever_announced_;
+  }
+
   /// By the applied configuration.
   bool is_learner() const {
     return is_learner_;
@@ -46,6 +51,7 @@ private:
   std::optional<announcement> announcement_;
   /// It is applied.
   bool announced_ = false;
+  bool ever_announced_ = false;
   /// When it was proposed last.
   time_point announced_at_ = time_point::min();
   bool is_learner_ = false;

@@ -195,7 +195,7 @@ call_event page_core::probe(call_id call, bool serializable, time_point deadline
           .call = call,
           .method = rpc_method::kv_range,
           .body = blob{request.SerializeAsString()},
-          .metadata = std::make_shared<call_metadata>(),
+          .metadata = std::make_shared<call_metadata>(call_metadata{.trusted = true}),
           .deadline = deadline};
 }
 

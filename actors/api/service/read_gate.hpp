@@ -22,6 +22,8 @@ struct gated_read {
   bool cancellable = false;
   /// Goes to no reader: a learner's call waits here to see whether the member has been promoted.
   bool checks_role = false;
+  /// Goes to no reader: a call waits here to be checked against the current auth state.
+  bool checks_auth = false;
 };
 
 /// Holds reads until the state is new enough for them. A linearizable read waits for a read round

@@ -1,6 +1,7 @@
 #include "actors/api/service/request_judge.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/auth/request_access.hpp"
 #include "storage/requests/kv_checks.hpp"
 #include "storage/requests/request_parser.hpp"
 
@@ -90,6 +91,20 @@ judged_request request_judge::judge(const call_event& call) {
   }
 }
 
+errc request_judge::check_keys(rpc_method method, const auth::auth_state& state,
+                               const caller& sender) const {
+  switch (method) {
+  case rpc_method::kv_put:
+    return auth::check_request(state, sender, put_);
+  case rpc_method::kv_delete_range:
+    return auth::check_request(state, sender, delete_range_);
+  case rpc_method::kv_txn:
+    return auth::check_request(state, sender, txn_);
+  default:
+    return errc::none;
+  }
+}
+
 judged_request request_judge::judge_read(const call_event& call) {
   switch (call.method) {
   case rpc_method::kv_range: {
@@ -112,8 +127,14 @@ judged_request request_judge::judge_read(const call_event& call) {
   }
   case rpc_method::auth_auth_status:
     return take_small<etcdserverpb::AuthStatusRequest>(call.body);
-  case rpc_method::auth_authenticate:
-    return take_small<etcdserverpb::AuthenticateRequest>(call.body);
+  case rpc_method::auth_user_get:
+    return take_small<etcdserverpb::AuthUserGetRequest>(call.body);
+  case rpc_method::auth_user_list:
+    return take_small<etcdserverpb::AuthUserListRequest>(call.body);
+  case rpc_method::auth_role_get:
+    return take_small<etcdserverpb::AuthRoleGetRequest>(call.body);
+  case rpc_method::auth_role_list:
+    return take_small<etcdserverpb::AuthRoleListRequest>(call.body);
   case rpc_method::maintenance_hash_kv:
     return take_local<etcdserverpb::HashKVRequest>(call.body);
   case rpc_method::maintenance_hash:

@@ -3,6 +3,7 @@
 #include "messages/errc.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "messages/rpc.hpp"
+#include "storage/auth/auth_state.hpp"
 
 #include <cstdint>
 #include <string>
@@ -36,6 +37,10 @@ public:
 
   /// @pre `rpc_table` has the path `proposal`, `either` or `read` for its method.
   judged_request judge(const call_event& call);
+
+  /// Checks the caller's permissions for the put, delete or transaction that was judged last. The
+  /// keys of its leases are checked when it is applied. Other methods pass.
+  errc check_keys(rpc_method method, const auth::auth_state& state, const caller& sender) const;
 
 private:
   judged_request judge_read(const call_event& call);

@@ -31,13 +31,22 @@ enum class rpc_path : std::uint8_t {
   recipe,
   /// Answered by the edge itself.
   edge,
-  /// Refused with UNIMPLEMENTED.
-  unimplemented,
+  /// A login, or a change of users or roles: through bcrypt if need be, then appended to the log.
+  auth,
 };
 
-/// What authentication asks of the caller, as etcd 3.6 does; as long as there is none, nothing is
-/// asked.
-enum class rpc_guard : std::uint8_t { nothing, valid_user, key_permission, root };
+/// What a caller needs while auth is on.
+enum class rpc_guard : std::uint8_t {
+  nothing,
+  /// A valid token or certificate. Alarm needs root unless it only lists; UserGet and RoleGet need
+  /// root unless callers ask about themselves.
+  valid_user,
+  /// That, and permissions for the keys that the request touches, which are checked where it runs.
+  key_permission,
+  /// The service that takes the call checks each message, or makes calls with the same credentials.
+  per_message,
+  root,
+};
 
 /// Which kind of room a call needs when the node is short of it; nobody sheds load by it yet.
 enum class rpc_rate_class : std::uint8_t { write, read, control };

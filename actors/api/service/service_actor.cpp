@@ -67,9 +67,26 @@ void service_host::carry_out(service_output&& out, service_actor::pointer self) 
   delegate(peers.watches, std::move(out.watches));
   delegate(peers.leases, std::move(out.leases));
   delegate(peers.recipes, std::move(out.recipes));
+  for (auto& job : out.password_jobs)
+    start(std::move(job), self);
   log_failures(out, core.limits());
   edges.send(std::move(out.answers));
   meter->reads.waiting.set(static_cast<std::int64_t>(core.waiting_reads()));
+}
+
+void service_host::start(auth::password_job&& job, service_actor::pointer self) {
+  const auto worker = peers.password_workers.back();
+  peers.password_workers.pop_back();
+  self->request(worker, caf::infinite, std::move(job))
+    .then(
+      [this, self, worker](const auth::password_job& done) {
+        peers.password_workers.push_back(worker);
+        service_output out;
+        core.on(done, time->now(), out);
+        carry_out(std::move(out), self);
+      },
+      // A worker has failed, and the supervisor stops the node.
+      [](const caf::error&) {});
 }
 
 void service_host::note_failed_reads(const service_output& out, errc reason,
@@ -100,6 +117,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
                                               const std::shared_ptr<service_host>& host) {
   self->set_exception_handler(failure_of);
   self->state.host = host;
+  host->core.set_unix_seconds(host->time->unix_seconds());
   // Runs one step of the core and carries its output out.
   auto step = [self](const auto& decide) {
     service_output out;
@@ -138,6 +156,15 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
       step([&](service_core& core, service_output& out) { core.on(reply, out); });
     },
     [=](const feature_status& status) { self->state.host->core.on(status); },
+    [=](const auth_update& update) {
+      auto& host = *self->state.host;
+      if (update.state != host.core.auth_state())
+        self->send(host.peers.watches, auth_update{update.state, {}});
+      host.core.on(update, host.time->now());
+    },
+    [=](const identify_token& request) {
+      return self->state.host->core.identify(request.token, self->state.host->time->now());
+    },
     [=](const members_applied& news) {
       auto& host = *self->state.host;
       host.core.on(news);
@@ -145,6 +172,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     },
     [=](const tick&) {
       step([&](service_core& core, service_output& out) {
+        core.set_unix_seconds(self->state.host->time->unix_seconds());
         core.on_tick(self->state.host->time->now(), out);
         const auto& host = *self->state.host;
         host.note_failed_reads(out, errc::timeout, host.meter->reads.slow_rounds);

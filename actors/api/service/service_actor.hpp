@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/service/service_core.hpp"
+#include "actors/auth/password_worker.hpp"
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/runtime/routing/answer_router.hpp"
 #include "messages/clock.hpp"
@@ -30,6 +31,10 @@ using service_actor = caf::typed_actor<
   caf::reacts_to<transfer_reply>,
   // From the applier: who the members are.
   caf::reacts_to<members_applied>, caf::reacts_to<feature_status>,
+  // From the applier: users, roles or tokens changed.
+  caf::reacts_to<auth_update>,
+  // From the subscription port.
+  caf::replies_to<identify_token>::with<caller>,
   // Looks after deadlines.
   caf::reacts_to<tick>,
   // Introduces an edge.
@@ -48,8 +53,8 @@ using await_sink = caf::typed_actor<caf::reacts_to<await_applied>, caf::reacts_t
 /// the edges itself.
 using delegate_sink = caf::typed_actor<caf::reacts_to<call_batch>>;
 
-/// The same, which is also told when there is another leader, or none.
-using watch_sink = delegate_sink::extend<caf::reacts_to<raft_status>>;
+/// The same, which also gets each change of the leader and of the auth state.
+using watch_sink = delegate_sink::extend<caf::reacts_to<raft_status>, caf::reacts_to<auth_update>>;
 
 /// What it needs of a reader.
 using read_sink = caf::typed_actor<caf::reacts_to<read_batch>, caf::reacts_to<read_stream_event>>;
@@ -69,12 +74,16 @@ struct service_peers {
   delegate_sink leases;
   delegate_sink recipes;
   keeper_sink keeper;
+  /// The idle ones; at first `service_limits::password_workers` of them.
+  std::vector<auth::password_worker> password_workers;
 };
 
 struct service_host {
   service_host(service_core core, service_peers peers, std::shared_ptr<const clock> time);
 
   void carry_out(service_output&& out, service_actor::pointer self);
+  /// Sends a job to an idle worker, and its result to the core.
+  void start(auth::password_job&& job, service_actor::pointer self);
   /// Counts what a step of the core has failed for want of a read index.
   void note_failed_reads(const service_output& out, errc reason, metrics::counter& in) const;
 

@@ -41,6 +41,11 @@ command_kind command_of(rpc_method method) {
   }
 }
 
+rpc_guard guard_of(rpc_method method, bool reads) {
+  return method == rpc_method::maintenance_alarm && !reads ? rpc_guard::root
+                                                           : rule_of(method).guard;
+}
+
 /// Whether another service takes the calls of this method, whole.
 bool is_delegated(rpc_method method) {
   auto path = rule_of(method).path;
@@ -89,6 +94,9 @@ service_core::service_core(service_limits limits, catch_up replay)
       early_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
       held_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
       role_checks_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
+      level_waits_(limits_.max_parked_writes, limits_.max_waiting_bytes), callers_(limits_.tokens),
+      auth_checks_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
+      passwords_(limits_.password_workers),
       requests_(limits_.max_txn_ops, limits_.min_lease_seconds, limits_.seed) {}
 
 void service_core::on(const call_batch& batch, time_point now, service_output& out) {
@@ -107,8 +115,11 @@ void service_core::on(const call_event& event, time_point now, service_output& o
       out.answers.push_back(refuse_with(event.call, errc::unhealthy, limits_.out_of_service));
     return;
   }
-  if (begins && refuse_below_level(event, out))
+  if (begins ? is_below_level(event) : level_waits_.contains(event.call)) {
+    if (!level_waits_.add(event, now + limits_.leader_wait))
+      refuse_below_level(event.call, out);
     return;
+  }
   if (begins ? is_beyond_a_learner(event) : role_checks_.contains(event.call)) {
     check_role(event, begins, now, out);
     return;
@@ -117,13 +128,25 @@ void service_core::on(const call_event& event, time_point now, service_output& o
     hold(event, now, out);
     return;
   }
+  dispatch(event, false, now, out);
+}
+
+void service_core::dispatch(const call_event& event, bool confirmed, time_point now,
+                            service_output& out) {
+  const bool begins =
+    event.kind == call_event::what::request || event.kind == call_event::what::open;
+  if (begins ? !confirmed && needs_current_state(event) : auth_checks_.contains(event.call)) {
+    if (!(begins ? await_current_state(event, now) : auth_checks_.add(event, time_point::max())))
+      out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
+    return;
+  }
   if (is_delegated(event.method)) {
-    delegate(event, now, out);
+    delegate(event, confirmed, now, out);
     return;
   }
   switch (event.kind) {
   case call_event::what::request:
-    start(event, now, out);
+    start({event, callers_.identify(event.metadata, now), confirmed}, now, out);
     break;
   case call_event::what::open:
     out.answers.push_back(refuse_with(event.call, errc::unimplemented));
@@ -135,6 +158,8 @@ void service_core::on(const call_event& event, time_point now, service_output& o
     // A write goes on, and so does a read that waits for its reader: that has a deadline.
     if (is_cancellable(event.method) && !reads_.forget(event.call))
       out.stream_events.push_back({.call = event.call, .cancelled = true});
+    if (rule_of(event.method).path == rpc_path::auth)
+      passwords_.cancel(event.call);
     break;
   case call_event::what::message:
   case call_event::what::half_close:
@@ -144,12 +169,21 @@ void service_core::on(const call_event& event, time_point now, service_output& o
 
 // Events of a call that was refused here reach a service that does not know the call, which ignores
 // them.
-void service_core::delegate(const call_event& event, time_point now, service_output& out) {
-  if (replay_.done())
-    sink_of(event.method, out).push_back(event);
-  else if (!early_.add(event,
-                       is_patient(event) ? time_point::max() : now + limits_.request_timeout))
-    out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
+void service_core::delegate(const call_event& event, bool confirmed, time_point now,
+                            service_output& out) {
+  if (!replay_.done()) {
+    if (!early_.add(event, is_patient(event) ? time_point::max() : now + limits_.request_timeout))
+      out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
+    return;
+  }
+  auto sender = callers_.identify(event.metadata, now);
+  const bool begins =
+    event.kind == call_event::what::request || event.kind == call_event::what::open;
+  if (begins
+      && !admit({event, sender, confirmed},
+                check_guard(rule_of(event.method).guard, caller_of(sender)), now, out))
+    return;
+  sink_of(event.method, out).emplace_back(event).sender = std::move(sender);
 }
 
 void service_core::hold(const call_event& event, time_point now, service_output& out) {
@@ -172,22 +206,28 @@ void service_core::check_role(const call_event& event, bool begins, time_point n
 }
 
 void service_core::fail_read(call_id call, errc reason, service_output& out) {
+  if (const auto events = auth_checks_.take(call);
+      !events.empty() && !needs_current_state(events.front())) {
+    resume(events, out);
+    return;
+  }
   const bool checks_role = !role_checks_.take(call).empty();
   out.answers.push_back(refuse_with(call, checks_role ? errc::not_supported_for_learner : reason));
 }
 
-bool service_core::refuse_below_level(const call_event& call, service_output& out) const {
+bool service_core::is_below_level(const call_event& call) const {
   const auto required = limits_.required_levels.find(call.method);
-  if (required == limits_.required_levels.end() || required->second <= features_.level)
-    return false;
+  return required != limits_.required_levels.end() && required->second > features_.level;
+}
+
+void service_core::refuse_below_level(call_id call, service_output& out) const {
   out.answers.push_back(refuse_with(
-    call.call, errc::unhealthy,
-    "etcdserver: the request needs cluster feature level " + std::to_string(required->second)
+    call, errc::unhealthy,
+    "etcdserver: the request needs a cluster feature level above " + std::to_string(features_.level)
       + (features_.waiting_for == member_id{}
-           ? ", which the leader is about to enable"
+           ? ", which the leader has not enabled yet"
            : ", which waits for member " + hex(features_.waiting_for)
                + ": upgrade it, start it or remove it")));
-  return true;
 }
 
 void service_core::note_leaderless(time_point now) {
@@ -199,6 +239,7 @@ void service_core::note_leaderless(time_point now) {
 }
 
 void service_core::on(const read_index_reply& reply, time_point now, service_output& out) {
+  now_ = now;
   auto failed = reads_.on(reply);
   for (auto& read : failed) {
     // Nobody leads just now: the reads wait for the next leader as long as their time allows.
@@ -219,8 +260,8 @@ void service_core::on(const applied& done, service_output& out) {
   replay_.on_applied(done.upto);
   alarms_ = done.alarms;
   if (replay_.done()) {
-    for (auto& event : early_.take())
-      sink_of(event.method, out).push_back(std::move(event));
+    for (const auto& event : early_.take())
+      dispatch(event, false, now_, out);
   }
   reads_.on_applied(replay_.applied(), replay_.done());
   release(out);
@@ -254,6 +295,14 @@ void service_core::on_tick(time_point now, service_output& out) {
     fail_read(call, reason, out);
     out.reads_without_index += reason == errc::timeout ? 1 : 0;
   }
+  if (std::exchange(tried_level_, features_.level) != features_.level)
+    for (const auto& event : level_waits_.take())
+      on(event, now, out);
+  for (const auto& call : level_waits_.expire(now))
+    refuse_below_level(call, out);
+  for (const auto& call : passwords_.expire(now))
+    out.answers.push_back(refuse_with(call, errc::too_many_requests));
+  callers_.on_tick(now);
   for (const auto& call : held_.expire(now))
     out.answers.push_back(refuse_with(call, errc::no_leader));
   for (const auto& call : early_.expire(now))
@@ -266,6 +315,7 @@ void service_core::on_tick(time_point now, service_output& out) {
     if (auto command = own_.on_tick(now))
       submit(std::move(*command), out);
   out.to_confirm = reads_.next_round(now);
+  release(out);
 }
 
 void service_core::on(const members_applied& news) {
@@ -276,27 +326,35 @@ void service_core::on(const members_applied& news) {
 }
 
 void service_core::release(service_output& out) {
-  bool promoted = false;
+  bool resumed = false;
   for (auto& read : reads_.take_ready()) {
-    if (!read.checks_role) {
-      (read.point ? out.points : out.lists).push_back(std::move(read.call));
+    if (read.checks_auth) {
+      resumed = true;
+      resume(auth_checks_.take(read.call.call), out);
+    } else if (!read.checks_role) {
+      if (!auth_->enabled || admit_released(read.call, out))
+        (read.point ? out.points : out.lists).push_back(std::move(read.call));
     } else if (own_.is_learner()) {
       fail_read(read.call.call, errc::not_supported_for_learner, out);
     } else {
-      promoted = true;
+      resumed = true;
       for (const auto& event : role_checks_.take(read.call.call))
         on(event, now_, out);
     }
   }
-  if (promoted && !out.to_confirm)
+  if (!resumed)
+    return;
+  if (!out.to_confirm)
     out.to_confirm = reads_.next_round(now_);
+  // The resumed calls may be serializable reads, which are ready at once.
+  release(out);
 }
 
 // The caller asks for a leader, and this member knows none.
 bool service_core::lacks_leader(const call_event& call) const {
   const auto& rule = rule_of(call.method);
   return raft_.leader == member_id{} && call.metadata && call.metadata->require_leader
-         && rule.leader_matters && rule.path != rpc_path::unimplemented;
+         && rule.leader_matters;
 }
 
 // As etcd, where also the answer of a learner that does not depend on others is welcome.
@@ -317,17 +375,21 @@ bool service_core::is_beyond_a_learner(const call_event& call) const {
          || !range.serializable();
 }
 
-void service_core::start(const call_event& call, time_point now, service_output& out) {
+void service_core::start(const admission& attempt, time_point now, service_output& out) {
+  const auto& call = attempt.call;
   const auto& rule = rule_of(call.method);
-  if (rule.path == rpc_path::unimplemented) {
-    out.answers.push_back(refuse_with(call.call, errc::unimplemented));
+  const bool judged =
+    rule.path == rpc_path::proposal || rule.path == rpc_path::either || rule.path == rpc_path::read;
+  if (!judged && !admit(attempt, check_guard(rule.guard, caller_of(attempt.sender)), now, out))
     return;
-  }
   switch (rule.path) {
   case rpc_path::proposal:
   case rpc_path::either:
   case rpc_path::read:
-    start_judged(call, now, out);
+    start_judged(attempt, now, out);
+    break;
+  case rpc_path::auth:
+    start_auth(call, attempt.sender, now, out);
     break;
   case rpc_path::membership:
     change_members(call, now, out);
@@ -345,27 +407,37 @@ void service_core::start(const call_event& call, time_point now, service_output&
   case rpc_path::lease:
   case rpc_path::recipe:
   case rpc_path::edge:
-  case rpc_path::unimplemented:
     fail_invariant("what others serve does not come here", std::source_location::current());
   }
 }
 
-void service_core::start_judged(const call_event& call, time_point now, service_output& out) {
+// As in etcd, an invalid request is reported before a missing permission.
+void service_core::start_judged(const admission& attempt, time_point now, service_output& out) {
+  const auto& call = attempt.call;
   auto request = requests_.judge(call);
-  if (request.error == errc::none)
+  if (request.error == errc::none) {
+    const auto& sender = caller_of(attempt.sender);
+    auto verdict = check_guard(guard_of(call.method, request.reads), sender);
+    if (verdict == errc::none && auth_->enabled && !request.reads)
+      verdict = requests_.check_keys(call.method, *auth_, sender);
+    if (!admit(attempt, verdict, now, out))
+      return;
     request.error =
-      request.reads ? start_read(call, request, now) : propose(call, request, now, out);
+      request.reads ? start_read(attempt, request, now) : propose(attempt, request, now, out);
+  }
   if (request.error != errc::none)
     out.answers.push_back(refuse_with(call.call, request.error, std::move(request.detail)));
 }
 
-errc service_core::start_read(const call_event& call, const judged_request& request,
+errc service_core::start_read(const admission& attempt, const judged_request& request,
                               time_point now) {
+  const auto& call = attempt.call;
   if (reads_.waiting() >= limits_.max_waiting_reads
       || reads_.waiting_bytes() + call.body.size() > limits_.max_waiting_bytes)
     return errc::too_many_requests;
   // Once it runs, it takes as long as its client waits; a hash may wait so long here, too.
-  gated_read read{{call.call, call.method, call.body, call.deadline}, request.point};
+  gated_read read{{call.call, call.method, call.body, call.deadline, attempt.sender},
+                  request.point};
   read.cancellable = is_cancellable(call.method);
   if (!is_hash(call.method)) {
     read.patience = now + limits_.request_timeout;
@@ -380,8 +452,9 @@ errc service_core::start_read(const call_event& call, const judged_request& requ
   return errc::none;
 }
 
-errc service_core::propose(const call_event& call, const judged_request& request, time_point now,
+errc service_core::propose(const admission& attempt, const judged_request& request, time_point now,
                            service_output& out) {
+  const auto& call = attempt.call;
   if (!may_park(call.body.size()))
     return errc::too_many_requests;
   auto kind = command_of(call.method);
@@ -393,9 +466,14 @@ errc service_core::propose(const call_event& call, const judged_request& request
   auto body = request.completed.empty() ? call.body.view() : std::string_view{request.completed};
   const bool limited = kind == command_kind::txn && features_.level >= limited_txn_level
                        && (limits_.txn_reads.keys != 0 || limits_.txn_reads.bytes != 0);
+  blob with_limit;
+  if (limited) {
+    with_limit = encode_limited_txn(limits_.txn_reads, body);
+    kind = command_kind::limited_txn;
+    body = with_limit.view().substr(1);
+  }
   submit(call.call, entry_kind::command,
-         limited ? encode_limited_txn(limits_.txn_reads, body) : encode_command(kind, body), now,
-         out);
+         encode_for(attempt.sender, guard_of(call.method, false), kind, body), now, out);
   return errc::none;
 }
 

@@ -6,6 +6,10 @@
 #include "actors/api/service/parked_writes.hpp"
 #include "actors/api/service/read_gate.hpp"
 #include "actors/api/service/request_judge.hpp"
+#include "actors/api/service/rpc_table.hpp"
+#include "actors/auth/authenticator.hpp"
+#include "actors/auth/password_queue.hpp"
+#include "messages/command.hpp"
 #include "messages/feature_commands.hpp"
 #include "messages/features.hpp"
 #include "messages/service.hpp"
@@ -45,6 +49,8 @@ struct service_output {
   std::vector<call_event> watches;
   std::vector<call_event> leases;
   std::vector<call_event> recipes;
+  /// To the password workers, one to each idle worker.
+  std::vector<auth::password_job> password_jobs;
   /// To the edges.
   std::vector<rpc_answer> answers;
   /// For the log: the ReadIndex request that got no response in time and is sent again.
@@ -87,7 +93,13 @@ struct service_limits {
   /// Written into the log entry of each transaction, once the cluster feature level allows it.
   txn_read_limit txn_reads;
   /// Methods whose log entries older members do not understand, with the feature level they need.
+  /// Their calls wait `leader_wait` for that level, which a new cluster reaches as it starts.
   std::map<rpc_method, std::uint32_t> required_levels;
+  /// This member was added to a running cluster, so its state was empty at first.
+  bool joined = false;
+  auth::token_settings tokens;
+  std::uint32_t bcrypt_cost = 10;
+  std::size_t password_workers = 1;
 };
 
 /// Says what becomes of each call: refuses what must not be, turns writes into proposals and reads
@@ -111,7 +123,21 @@ public:
   void on(const feature_status& status) {
     features_ = status;
   }
+  void on(const auth_update& update, time_point now);
+  /// Takes a job back from a password worker.
+  void on(const auth::password_job& done, time_point now, service_output& out);
   void on_tick(time_point now, service_output& out);
+
+  /// Sets the wall-clock time by which JWTs are judged.
+  void set_unix_seconds(std::int64_t seconds) {
+    callers_.set_unix_seconds(seconds);
+  }
+
+  caller identify(const std::string& token, time_point now);
+
+  const auth::auth_state_ptr& auth_state() const {
+    return auth_;
+  }
 
   const raft_status& raft() const {
     return raft_;
@@ -143,7 +169,9 @@ public:
 
 private:
   void on(const call_event& event, time_point now, service_output& out);
-  void delegate(const call_event& event, time_point now, service_output& out);
+  /// Starts a call, or passes a later event on. @param confirmed see `admission`.
+  void dispatch(const call_event& event, bool confirmed, time_point now, service_output& out);
+  void delegate(const call_event& event, bool confirmed, time_point now, service_output& out);
   bool lacks_leader(const call_event& call) const;
   /// Queues an event of a require-leader call until a leader is known, or refuses the call.
   void hold(const call_event& event, time_point now, service_output& out);
@@ -155,15 +183,24 @@ private:
   void check_role(const call_event& event, bool begins, time_point now, service_output& out);
   /// Refuses a read that leaves the gate without a read index.
   void fail_read(call_id call, errc reason, service_output& out);
-  /// Refuses the call if it needs a higher cluster feature level. Returns whether it did.
-  bool refuse_below_level(const call_event& call, service_output& out) const;
-  void start(const call_event& call, time_point now, service_output& out);
-  /// What becomes a read or a command of the log.
-  void start_judged(const call_event& call, time_point now, service_output& out);
+  bool is_below_level(const call_event& call) const;
+  void refuse_below_level(call_id call, service_output& out) const;
+
+  /// A call that is about to start.
+  struct admission {
+    const call_event& call;
+    caller_ptr sender;
+    /// The call has waited for a read index, so a refusal is final.
+    bool confirmed = false;
+  };
+
+  void start(const admission& attempt, time_point now, service_output& out);
+  /// Starts a call that becomes a read or a command of the log.
+  void start_judged(const admission& attempt, time_point now, service_output& out);
   /// @returns errc::none, or why there is no room for it.
-  errc start_read(const call_event& call, const judged_request& request, time_point now);
+  errc start_read(const admission& attempt, const judged_request& request, time_point now);
   /// @returns errc::none, or why it is not proposed.
-  errc propose(const call_event& call, const judged_request& request, time_point now,
+  errc propose(const admission& attempt, const judged_request& request, time_point now,
                service_output& out);
   void start_local_read(const call_event& call, time_point now, service_output& out);
   void start_defragment(const call_event& call, service_output& out);
@@ -177,6 +214,28 @@ private:
   void submit(call_id call, entry_kind kind, blob payload, time_point now, service_output& out);
   /// A command for which no client waits.
   void submit(blob command, service_output& out);
+
+  // In service_auth.cpp.
+  errc check_guard(rpc_guard guard, const caller& sender) const;
+  /// Returns whether the call must wait for a read index before its caller is checked.
+  bool needs_current_state(const call_event& call) const;
+  /// Holds a call in `auth_checks_`. Returns false if there is no room, or no point in waiting.
+  bool await_current_state(const call_event& call, time_point now);
+  /// Dispatches the events of a call that has left `auth_checks_`.
+  void resume(const std::vector<call_event>& events, service_output& out);
+  /// Returns true if the call may start. Otherwise it is held to be checked again, or refused.
+  bool admit(const admission& attempt, errc verdict, time_point now, service_output& out);
+  /// Checks a read again as it leaves the gate. Returns false if it is refused.
+  bool admit_released(const read_call& read, service_output& out) const;
+  /// Returns the log entry payload of a client's command.
+  blob encode_for(const caller_ptr& sender, rpc_guard guard, command_kind kind,
+                  std::string_view body) const;
+  void start_auth(const call_event& call, const caller_ptr& sender, time_point now,
+                  service_output& out);
+  /// Fills a login job from the current state. @returns errc::none, or why the login fails.
+  errc prepare_login(auth::password_job& job) const;
+  void start_password_jobs(service_output& out);
+  void propose_auth(const auth::password_job& job, time_point now, service_output& out);
 
   service_limits limits_;
   raft_status raft_;
@@ -210,6 +269,20 @@ private:
   /// Of the latest input that had a time.
   time_point now_;
   feature_status features_;
+
+  /// Calls that wait for a higher cluster feature level. When it is full, a call is refused at
+  /// once.
+  early_calls level_waits_;
+  /// The level at which they were last tried.
+  std::uint32_t tried_level_ = 0;
+
+  /// As of the last applied entry.
+  auth::auth_state_ptr auth_ = std::make_shared<const auth::auth_state>();
+  auth::authenticator callers_;
+  /// Calls that wait for a read index before their callers are checked. When it is full, a call is
+  /// judged by the state as it is, or refused if `needs_current_state`.
+  early_calls auth_checks_;
+  auth::password_queue passwords_;
 
   request_judge requests_;
 };

@@ -1,6 +1,7 @@
 #include "actors/runtime/log/log.hpp"
 
 #include "actors/runtime/log/repeat_limiter.hpp"
+#include "actors/runtime/log/unlimited_log.hpp"
 
 #include <atomic>
 #include <boost/algorithm/string/predicate.hpp>
@@ -197,6 +198,14 @@ void configure(const settings& wanted) {
 
 bool enabled(level at) {
   return at >= current().load()->least.load();
+}
+
+void write_unlimited(level at, std::string_view message, const std::vector<field>& with,
+                     place from) {
+  const auto to = current().load();
+  if (at >= to->least)
+    for (const auto& group : to->groups)
+      group.write(at, message, with, from);
 }
 
 void write(level at, std::string_view message, std::vector<field> with, place from) {

@@ -1,0 +1,221 @@
+// The members of service_core that check callers and serve the Auth RPCs.
+
+#include "actors/api/service/auth_requests.hpp"
+#include "actors/api/service/rpc_table.hpp"
+#include "actors/api/service/service_core.hpp"
+#include "actors/auth/audit_log.hpp"
+#include "actors/runtime/log/log.hpp"
+#include "messages/feature_level.hpp"
+#include "storage/auth/auth_commands.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace troupe::service {
+
+namespace {
+
+/// A login may wait this long for a worker, so that a crowd of reconnecting clients is served.
+constexpr std::chrono::minutes longest_wait_for_worker{1};
+
+/// Returns the caller with its address, which an anonymous `sender` lacks.
+caller audited_caller(const call_event& call, const caller_ptr& sender) {
+  auto result = caller_of(sender);
+  if (call.metadata)
+    result.remote = call.metadata->remote;
+  return result;
+}
+
+} // namespace
+
+void service_core::on(const auth_update& update, time_point now) {
+  auth_ = update.state;
+  // A replayed login may be long past, so its token is not revived.
+  if (replay_.done())
+    for (const auto& token : update.tokens)
+      callers_.add(token, now);
+}
+
+caller service_core::identify(const std::string& token, time_point now) {
+  return caller_of(
+    callers_.identify(std::make_shared<const call_metadata>(call_metadata{.token = token}), now));
+}
+
+errc service_core::check_guard(rpc_guard guard, const caller& sender) const {
+  switch (guard) {
+  case rpc_guard::nothing:
+  case rpc_guard::per_message:
+    return errc::none;
+  case rpc_guard::valid_user:
+  case rpc_guard::key_permission:
+    return auth_->check_identity(sender);
+  case rpc_guard::root:
+    break;
+  }
+  return auth_->check_root(sender);
+}
+
+// The state of a member that has just started may predate AuthEnable. That is harmless where the
+// apply path or a reader checks again after the log is replayed.
+bool service_core::needs_current_state(const call_event& call) const {
+  if (call.method == rpc_method::auth_authenticate)
+    return true;
+  if (own_.is_announced() || (call.metadata && call.metadata->trusted))
+    return false;
+  const auto& rule = rule_of(call.method);
+  if (limits_.joined && !own_.was_ever_announced())
+    return rule.path != rpc_path::local_read;
+  if (rule.path == rpc_path::defragment)
+    return !replay_.done();
+  return rule.path != rpc_path::read
+         && (rule.guard == rpc_guard::root || call.method == rpc_method::maintenance_alarm);
+}
+
+bool service_core::await_current_state(const call_event& call, time_point now) {
+  const bool required = needs_current_state(call);
+  if ((!required && raft_.leader == member_id{}) || reads_.waiting() >= limits_.max_waiting_reads
+      || !auth_checks_.add(call, time_point::max()))
+    return false;
+  reads_.add_linearizable(
+    {.call = {call.call, call.method, {}, call.deadline},
+     .patience = now + (required ? limits_.request_timeout : limits_.leader_wait),
+     .checks_auth = true});
+  return true;
+}
+
+void service_core::resume(const std::vector<call_event>& events, service_output& out) {
+  for (const auto& event : events)
+    dispatch(event, true, now_, out);
+}
+
+bool service_core::admit(const admission& attempt, errc verdict, time_point now,
+                         service_output& out) {
+  const auto& [call, sender, confirmed] = attempt;
+  if (auth_->enabled && call.metadata && call.metadata->from_gateway
+      && !call.metadata->common_name.empty())
+    verdict = errc::gateway_common_name;
+  // This member may not have applied the login or the grant yet, or even AuthEnable.
+  const bool unknown_token =
+    sender && sender->proven_by == caller::proof::invalid_token
+    && (auth_->enabled
+        || auth::index_of_simple_token(call.metadata->token) > replay_.applied().value);
+  if (!confirmed && (verdict != errc::none || unknown_token) && await_current_state(call, now))
+    return false;
+  if (verdict == errc::none)
+    return true;
+  auth::audit_denial(shape_of(call.method).name, audited_caller(call, sender), verdict);
+  out.answers.push_back(refuse_with(call.call, verdict));
+  return false;
+}
+
+bool service_core::admit_released(const read_call& read, service_output& out) const {
+  const auto verdict = check_guard(rule_of(read.method).guard, caller_of(read.sender));
+  if (verdict == errc::none)
+    return true;
+  auth::audit_denial(shape_of(read.method).name, caller_of(read.sender), verdict);
+  out.answers.push_back(refuse_with(read.call, verdict));
+  return false;
+}
+
+// While auth is off, the caller is named only where AuthEnable could overtake the entry and the
+// name would make a difference.
+blob service_core::encode_for(const caller_ptr& sender, rpc_guard guard, command_kind kind,
+                              std::string_view body) const {
+  const bool names_caller =
+    auth_->enabled
+    || (features_.level >= auth_feature_level && (sender || guard == rpc_guard::root));
+  return names_caller ? auth::encode_with_caller(caller_of(sender), kind, body)
+                      : encode_command(kind, body);
+}
+
+void service_core::start_auth(const call_event& call, const caller_ptr& sender, time_point now,
+                              service_output& out) {
+  auto request = parse_auth_request(call, limits_.bcrypt_cost);
+  if (request.error == errc::none && call.body.size() > limits_.max_request_bytes)
+    request.error = errc::request_too_large;
+  if (request.error != errc::none) {
+    out.answers.push_back(refuse_with(call.call, request.error, std::move(request.detail)));
+    return;
+  }
+  auth::password_job job{.call = call.call,
+                         .sender = std::make_shared<const caller>(audited_caller(call, sender)),
+                         .deadline = std::min(call.deadline, now + longest_wait_for_worker),
+                         .command = std::move(request.command)};
+  if (!request.password) {
+    propose_auth(job, now, out);
+    return;
+  }
+  job.password = std::move(*request.password);
+  if (job.command.has_user_add() && job.password.empty())
+    log::warn("adding a user with an empty password",
+              {{"user-name", job.command.user_add().name()}});
+  auto error = job.command.has_login() ? prepare_login(job) : errc::none;
+  if (error == errc::none && !passwords_.add(std::move(job)))
+    error = errc::too_many_requests;
+  if (error != errc::none)
+    out.answers.push_back(refuse_with(call.call, error));
+  start_password_jobs(out);
+}
+
+errc service_core::prepare_login(auth::password_job& job) const {
+  if (!auth_->enabled)
+    return errc::auth_not_enabled;
+  auto& login = *job.command.mutable_login();
+  const auto* user = auth_->find_user(login.user());
+  if (user != nullptr && user->no_password) {
+    auth::audit_failed_login(login.user(), job.sender->remote,
+                             "a password was given for a user without a password");
+    return errc::no_password_user;
+  }
+  job.stored_hash = user != nullptr ? user->password_hash : std::string{};
+  job.applied_index = replay_.applied().value;
+  login.set_auth_revision(auth_->revision);
+  return errc::none;
+}
+
+void service_core::start_password_jobs(service_output& out) {
+  while (auto job = passwords_.take()) {
+    // A JWT must be of the newest revision, and the state may have changed while the job waited.
+    if (const auto error = job->command.has_login() ? prepare_login(*job) : errc::none;
+        error != errc::none) {
+      passwords_.finished();
+      out.answers.push_back(refuse_with(job->call, error));
+    } else {
+      out.password_jobs.push_back(std::move(*job));
+    }
+  }
+}
+
+void service_core::on(const auth::password_job& done, time_point now, service_output& out) {
+  passwords_.finished();
+  start_password_jobs(out);
+  if (done.error == errc::none) {
+    propose_auth(done, now, out);
+    return;
+  }
+  const auto& name = done.command.login().user();
+  const std::string reason = done.error != errc::auth_failed     ? to_string(done.error)
+                             : auth_->find_user(name) != nullptr ? "wrong password"
+                                                                 : "unknown user";
+  auth::audit_failed_login(name, done.sender->remote, reason);
+  out.answers.push_back(refuse_with(done.call, done.error));
+}
+
+void service_core::propose_auth(const auth::password_job& job, time_point now,
+                                service_output& out) {
+  const auto body = job.command.SerializeAsString();
+  if (!may_park(body.size())) {
+    out.answers.push_back(refuse_with(job.call, errc::too_many_requests));
+    return;
+  }
+  submit(job.call, entry_kind::command,
+         auth::encode_with_caller(*job.sender, command_kind::auth, body), now, out);
+  if (!job.token.empty()) {
+    etcdserverpb::AuthenticateResponse response;
+    response.set_token(job.token);
+    out.to_await.back().response_tail = blob{response.SerializeAsString()};
+  }
+}
+
+} // namespace troupe::service

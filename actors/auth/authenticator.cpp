@@ -1,0 +1,114 @@
+#include "actors/auth/authenticator.hpp"
+
+#include "messages/ensure.hpp"
+
+#include <charconv>
+#include <openssl/evp.h>
+#include <openssl/rand.h>
+#include <openssl/sha.h>
+#include <utility>
+
+namespace troupe::auth {
+
+namespace {
+
+constexpr std::size_t token_letters = 16;
+constexpr std::chrono::seconds sweep_interval{10};
+
+} // namespace
+
+std::string fingerprint_of(std::string_view token) {
+  // Fetching the algorithm costs more than hashing a token.
+  static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  ensure(EVP_Digest(token.data(), token.size(), reinterpret_cast<unsigned char*>(digest.data()),
+                    nullptr, sha256, nullptr)
+           == 1,
+         "SHA-256 is available");
+  return digest;
+}
+
+std::string make_simple_token(std::uint64_t index) {
+  constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+  std::string token;
+  while (token.size() < token_letters) {
+    unsigned char byte = 0;
+    ensure(RAND_priv_bytes(&byte, 1) == 1, "the system has a random generator");
+    // Rejection sampling keeps the letters uniform.
+    if (const auto letter = byte % 64U; letter < letters.size())
+      token.push_back(letters[letter]);
+  }
+  return token + '.' + std::to_string(index);
+}
+
+std::uint64_t index_of_simple_token(std::string_view token) {
+  std::uint64_t index = 0;
+  if (token.size() > token_letters && token[token_letters] == '.')
+    std::from_chars(token.data() + token_letters + 1, token.data() + token.size(), index);
+  return index;
+}
+
+caller_ptr authenticator::identify(const std::shared_ptr<const call_metadata>& metadata,
+                                   time_point now) {
+  if (!metadata || (metadata->token.empty() && metadata->common_name.empty() && !metadata->trusted))
+    return nullptr;
+  if (metadata == last_metadata_ && now == last_time_)
+    return last_caller_;
+  caller found;
+  if (metadata->trusted)
+    found.proven_by = caller::proof::trusted;
+  else if (!metadata->token.empty())
+    found = identify_token(metadata->token, now);
+  else if (!metadata->from_gateway)
+    found = {.proven_by = caller::proof::certificate, .user = metadata->common_name};
+  found.remote = metadata->remote;
+  last_metadata_ = metadata;
+  last_time_ = now;
+  last_caller_ = std::make_shared<const caller>(std::move(found));
+  return last_caller_;
+}
+
+caller authenticator::identify_token(std::string_view token, time_point now) {
+  auto fingerprint = fingerprint_of(token);
+  known_token* known = nullptr;
+  if (const auto found = tokens_.find(fingerprint); found != tokens_.end())
+    known = &found->second;
+  else if (auto claims = settings_.jwt ? settings_.jwt->verify(token) : std::nullopt)
+    known = &insert(std::move(fingerprint), {std::move(*claims), now});
+  if (known == nullptr
+      || (settings_.jwt ? !known->claims.valid_at(unix_seconds_) : is_idle(*known, now)))
+    return {.proven_by = caller::proof::invalid_token};
+  known->last_used = now;
+  return {.proven_by = settings_.jwt ? caller::proof::jwt : caller::proof::simple_token,
+          .user = known->claims.user,
+          .token_revision = known->claims.revision};
+}
+
+void authenticator::add(const issued_token& token, time_point now) {
+  // A member that uses JWTs would accept it for good.
+  if (settings_.jwt)
+    return;
+  insert(token.fingerprint, {{.user = token.user, .revision = token.auth_revision}, now});
+  last_metadata_.reset();
+}
+
+authenticator::known_token& authenticator::insert(std::string fingerprint, known_token token) {
+  if (tokens_.size() >= settings_.max_tokens && !tokens_.empty()) {
+    const auto next = tokens_.lower_bound(fingerprint);
+    tokens_.erase(next == tokens_.end() ? tokens_.begin() : next);
+  }
+  return tokens_.insert_or_assign(std::move(fingerprint), std::move(token)).first->second;
+}
+
+bool authenticator::is_idle(const known_token& token, time_point now) const {
+  return std::chrono::floor<std::chrono::seconds>(now - token.last_used) >= settings_.idle_lifetime;
+}
+
+void authenticator::on_tick(time_point now) {
+  if (now < next_sweep_)
+    return;
+  next_sweep_ = now + sweep_interval;
+  std::erase_if(tokens_, [&](const auto& entry) { return is_idle(entry.second, now); });
+}
+
+} // namespace troupe::auth

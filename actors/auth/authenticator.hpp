@@ -1,0 +1,84 @@
+#pragma once
+
+#include "actors/auth/jwt.hpp"
+#include "messages/auth.hpp"
+#include "messages/clock.hpp"
+#include "messages/rpc.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace troupe::auth {
+
+/// Returns the SHA-256 of a token, which is all of it that is stored or replicated.
+std::string fingerprint_of(std::string_view token);
+
+/// Returns a new simple token: 16 random letters, a dot and `index`, the form that etcd uses.
+std::string make_simple_token(std::uint64_t index);
+
+/// Returns the index in a simple token; 0 if it has none.
+std::uint64_t index_of_simple_token(std::string_view token);
+
+struct token_settings {
+  /// Null for simple tokens.
+  std::shared_ptr<const jwt_codec> jwt;
+  /// A simple token expires after it has not been used on this member for this long.
+  std::chrono::seconds idle_lifetime{300};
+  /// Tokens kept in memory. When the table is full, an arbitrary one is dropped: its client logs in
+  /// again, or its JWT is verified again.
+  std::size_t max_tokens = 200'000;
+};
+
+/// Establishes the caller of a request from its token or certificate. It keeps this member's simple
+/// tokens, and the JWTs that it has verified. Whether the caller's user may still use the token is
+/// for `auth_state` to say. Pure: no I/O, no clock.
+class authenticator {
+public:
+  explicit authenticator(token_settings settings) : settings_(std::move(settings)) {}
+
+  /// Returns null for an anonymous caller. A token takes precedence over a certificate, even if it
+  /// is invalid. Renews a simple token.
+  caller_ptr identify(const std::shared_ptr<const call_metadata>& metadata, time_point now);
+
+  void add(const issued_token& token, time_point now);
+
+  /// Sets the wall-clock time by which JWTs are judged.
+  void set_unix_seconds(std::int64_t seconds) {
+    unix_seconds_ = seconds;
+  }
+
+  /// Frees expired tokens, at most every few seconds.
+  void on_tick(time_point now);
+
+  std::size_t size() const {
+    return tokens_.size();
+  }
+
+private:
+  struct known_token {
+    jwt_claims claims;
+    time_point last_used;
+  };
+
+  caller identify_token(std::string_view token, time_point now);
+  bool is_idle(const known_token& token, time_point now) const;
+  known_token& insert(std::string fingerprint, known_token token);
+
+  token_settings settings_;
+  std::int64_t unix_seconds_ = 0;
+  /// By fingerprint.
+  std::map<std::string, known_token> tokens_;
+  time_point next_sweep_;
+
+  // The calls of one connection in one batch share their metadata, and are identified once.
+  std::shared_ptr<const call_metadata> last_metadata_;
+  time_point last_time_;
+  caller_ptr last_caller_;
+};
+
+} // namespace troupe::auth
