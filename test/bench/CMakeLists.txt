@@ -16,6 +16,8 @@ set(subscribers --program $<TARGET_FILE:subscribers_node> --load $<TARGET_FILE:t
 set(on_disk --directory ${CMAKE_CURRENT_BINARY_DIR})
 set(programs --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>)
 troupe_python_test(compare_etcd_short SCRIPT compare_etcd ARGUMENTS ${programs} --calls 2000 --rounds 1 LABELS long)
+troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${programs} --calls 2000 --rounds 1
+  LABELS long)
 troupe_python_test(large_keyspace_short SCRIPT large_keyspace ARGUMENTS ${programs} --keys 20000 --step 5000
   LABELS long)
 troupe_python_test(idle_short SCRIPT idle ARGUMENTS ${programs} --seconds 2 --connections 500 --calls 2000 LABELS long)

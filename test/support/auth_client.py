@@ -21,7 +21,7 @@ from google.protobuf import descriptor_pb2, json_format, symbol_database
 from pki import Identity, openssl
 from server_process import Server, ServerFailed
 
-import grpc  # isort: skip - etcd_api configures it first
+import grpc  # after etcd_api, which configures it
 
 API = EtcdApi()
 TIMEOUT_SECONDS = 60
