@@ -32,6 +32,7 @@ bool is_data_name(const std::string& name);
 ///   quarantine the state is wrong, or was; see quarantine.hpp
 ///   outgoing/  a checkpoint of the state, while another member gets it
 ///   replaced-state/  the last corrupt state that was replaced, kept for inspection
+///   fixtures/  self-signed certificates; see self_signed.hpp
 ///   restoring  empty: what is here is half of a restored backup
 ///   disowned   why the directory is not used any more, for people
 class data_directory {
@@ -39,6 +40,7 @@ public:
   static constexpr const char* identity_name = "identity";
   static constexpr const char* restoring_name = "restoring";
   static constexpr const char* disowned_name = "disowned";
+  static constexpr const char* fixtures_name = "fixtures";
 
   /// Makes the directory, 0700 and durably in its parent, if it is missing. The parent must exist.
   data_directory(storage::file_system& files, std::string path);

@@ -53,11 +53,16 @@ bool is_own(const node_config& config, const founding_member& listed) {
 std::vector<peer::inquiry> inquiries_of(const node_config& config,
                                         const std::shared_ptr<tls::tls_context>& tls,
                                         const std::shared_ptr<const clock>& time) {
+  const bool allows_plaintext = !std::ranges::all_of(config.listen_peer, &listen_address::tls);
+  const auto tls_for = [&](const std::string& url) {
+    const auto to = peer::parse_endpoint(url);
+    return allows_plaintext && to && !to->tls ? nullptr : tls;
+  };
   std::vector<peer::inquiry> result;
   for (const auto& listed : config.initial_cluster)
     if (!is_own(config, listed))
       for (const auto& url : listed.peer_urls)
-        result.emplace_back(url, tls, time, inquiry_timeout);
+        result.emplace_back(url, tls_for(url), time, inquiry_timeout);
   return result;
 }
 

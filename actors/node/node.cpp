@@ -1,10 +1,12 @@
 #include "actors/node/node.hpp"
 
 #include "actors/api/edge/descriptor_limit.hpp"
+#include "actors/node/config_check.hpp"
 #include "actors/node/etcd_files.hpp"
 #include "actors/node/log_directory.hpp"
 #include "actors/node/monotonic_clock.hpp"
 #include "actors/node/node_parts.hpp"
+#include "actors/node/self_signed.hpp"
 #include "actors/runtime/counters/measured_storage.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
@@ -20,7 +22,7 @@
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 #include <filesystem>
-#include <google/protobuf/wrappers.pb.h>
+#include <fmt/format.h>
 #include <mutex>
 #include <system_error>
 #include <thread>
@@ -29,25 +31,6 @@
 namespace troupe {
 
 namespace {
-
-/// Protobuf refuses other text only when it reads it, which is what every member does once it is in
-/// the log.
-void check_text(const std::string& text) {
-  google::protobuf::StringValue written;
-  written.set_value(text);
-  if (!google::protobuf::StringValue{}.ParseFromString(written.SerializeAsString()))
-    throw launch_error{"names and URLs must be UTF-8: " + text};
-}
-
-void check_texts(const node_config& config) {
-  check_text(config.name);
-  std::ranges::for_each(config.advertise_client_urls, check_text);
-  std::ranges::for_each(config.advertise_peer_urls, check_text);
-  for (const auto& member : config.initial_cluster) {
-    check_text(member.name);
-    std::ranges::for_each(member.peer_urls, check_text);
-  }
-}
 
 /// Keeps a node from serving an empty store, under etcd's ids, in place of etcd's data.
 void check_for_etcd(const std::filesystem::path& data_dir) {
@@ -67,10 +50,42 @@ void check_for_etcd(const std::filesystem::path& data_dir) {
       {{"etcd-data-dir", sibling}, {"data-dir", data_dir}, {"advice", etcd_migration_advice}});
 }
 
+void default_peer_listeners_to_tls(node_config& config) {
+  if (config.peer_tls && std::ranges::none_of(config.listen_peer, &listen_address::tls))
+    for (auto& address : config.listen_peer)
+      address.tls = true;
+}
+
+/// To be called before `file_system::make_directory` restricts the directory.
+void warn_of_open_directory(const std::filesystem::path& path) {
+  using std::filesystem::perms;
+  std::error_code missing;
+  const auto mode = std::filesystem::status(path, missing).permissions();
+  if (!missing && (mode & (perms::group_all | perms::others_all)) != perms::none)
+    log::warn(
+      "directory is accessible to other users; restricting it to mode 0700 if this user owns it",
+      {{"path", path}, {"mode", fmt::format("{:04o}", static_cast<unsigned>(mode))}});
+}
+
+void prepare_auto_tls(storage::file_system& files, const std::filesystem::path& data_dir,
+                      const char* port, std::optional<tls::tls_options>& options) {
+  if (!options || !options->self_signed)
+    return;
+  auto directory = absolute_path(data_dir);
+  files.make_directory(directory.string());
+  for (const auto* name : {data_directory::fixtures_name, port}) {
+    directory /= name;
+    warn_of_open_directory(directory);
+    files.make_directory(directory.string());
+  }
+  use_self_signed_certificate(files, directory, *options);
+}
+
 } // namespace
 
 std::unique_ptr<node> node::launch(node_config config) try {
-  check_texts(config);
+  check_config(config);
+  default_peer_listeners_to_tls(config);
   raise_descriptor_limit();
   auto parts = std::make_unique<node::parts>();
   parts->time = config.time ? config.time : std::make_shared<monotonic_clock>();
@@ -80,6 +95,9 @@ std::unique_ptr<node> node::launch(node_config config) try {
   parts->config = std::move(config);
   check_for_etcd(absolute_path(parts->config.data_dir));
   std::filesystem::create_directories(absolute_path(parts->config.data_dir).parent_path());
+  warn_of_open_directory(parts->config.data_dir);
+  prepare_auto_tls(*parts->files, parts->config.data_dir, "client", parts->config.client_tls);
+  prepare_auto_tls(*parts->files, parts->config.data_dir, "peer", parts->config.peer_tls);
   {
     // A restart may be asked for at once.
     const std::scoped_lock lock{parts->mutex};
@@ -119,6 +137,11 @@ cluster_id node::cluster() const {
 std::vector<listen_address> node::client_addresses() const {
   const std::scoped_lock lock{parts_->mutex};
   return parts_->config.listen_client;
+}
+
+std::vector<listen_address> node::http_addresses() const {
+  const std::scoped_lock lock{parts_->mutex};
+  return parts_->config.listen_client_http;
 }
 
 std::vector<listen_address> node::metrics_addresses() const {

@@ -45,6 +45,9 @@ public:
   /// port where 0 was asked.
   std::vector<listen_address> client_addresses() const;
 
+  /// The same of `node_config::listen_client_http`.
+  std::vector<listen_address> http_addresses() const;
+
   /// The same of `node_config::listen_metrics`.
   std::vector<listen_address> metrics_addresses() const;
 

@@ -76,10 +76,6 @@ metrics_of(const node_config& config, const opened_data& data,
   return result;
 }
 
-std::shared_ptr<tls::tls_context> tls_of(const node_config& config) {
-  return config.peer_tls ? std::make_shared<tls::tls_context>(*config.peer_tls) : nullptr;
-}
-
 void write_network(const peer::peer_network& network, member_id own, metrics::family_writer& to) {
   peer::write_peers(network.counters(), own, to);
   if (network.has_certificates())
@@ -89,7 +85,7 @@ void write_network(const peer::peer_network& network, member_id own, metrics::fa
 /// Where any free port was asked for, the ports that were chosen stay.
 void keep_ports(const peer::peer_network& network, node_config& config) {
   for (std::size_t i = 0; i < config.listen_peer.size(); ++i)
-    config.listen_peer[i].port = network.addresses().at(i).port;
+    config.listen_peer[i].port = network.addresses().at(i).where.port;
 }
 
 } // namespace
@@ -100,6 +96,8 @@ node::parts::~parts() {
 
 void node::parts::start() {
   clients.listen(config);
+  if (config.peer_tls && !peer_certificates)
+    peer_certificates = std::make_shared<tls::tls_context>(*config.peer_tls);
   // Only at launch, not when the node restarts within the process.
   if (identity == data_identity{})
     prepare_directory();
@@ -117,10 +115,11 @@ void node::parts::start() {
   }
   // It began to join, and its log does not reach so far yet.
   if (identity.joined && introduced.empty() && !in_force(data).contains(identity.member))
-    introduced = ask_to_join(config, identity, tls_of(config), time).others;
+    introduced = ask_to_join(config, identity, peer_certificates, time).others;
   // A member that is out for good keeps away from the others.
   if (!data.quarantine || !data.quarantine->is_for_good())
-    network = open_peer_network(config, data, time, peer_counters, introduced, failures);
+    network =
+      open_peer_network(config, data, peer_certificates, time, peer_counters, introduced, failures);
   core_surroundings around{
     .time = time,
     .metrics = metrics,
@@ -171,10 +170,10 @@ data_identity node::parts::new_identity() {
   if (!config.join_existing) {
     verify_advertised_urls(listed_peer_urls(config), config.advertise_peer_urls);
     const auto own = founding_identity(config);
-    refuse_second_founding(config, own, tls_of(config), time);
+    refuse_second_founding(config, own, peer_certificates, time);
     return own;
   }
-  auto invited = ask_to_join(config, std::nullopt, tls_of(config), time);
+  auto invited = ask_to_join(config, std::nullopt, peer_certificates, time);
   log::info("joining a cluster",
             {{"cluster-id", fmt::format("{:x}", invited.identity.cluster.value)},
              {"local-member-id", fmt::format("{:x}", invited.identity.member.value)}});

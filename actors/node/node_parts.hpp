@@ -93,6 +93,8 @@ struct node::parts {
   core_actors actors;
   /// Whom this member was told of when it joined.
   std::map<member_id, configured_member> introduced;
+  /// Null without peer TLS. Outlives restarts, which so keep the last good certificates.
+  std::shared_ptr<tls::tls_context> peer_certificates;
   std::unique_ptr<peer::peer_network> network;
   peer::peer_manager_actor peers;
   client_port clients;

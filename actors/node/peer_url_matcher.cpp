@@ -34,6 +34,8 @@ bool peer_url_matcher::same(const std::string& a, const std::string& b) {
   const auto second = peer::parse_endpoint(b);
   if (!first || !second || first->tls != second->tls || first->where.port != second->where.port)
     return false;
+  if (!first->unix_path.empty())
+    return first == second;
   const auto ours = addresses_of(first->where.host);
   const auto theirs = addresses_of(second->where.host);
   return std::ranges::find_first_of(ours, theirs) != ours.end();

@@ -102,7 +102,8 @@ std::string advice_on(hello_refusal reason, const std::string& data_dir) {
 
 std::unique_ptr<peer::peer_network>
 open_peer_network(const node_config& config, const opened_data& data,
-                  std::shared_ptr<const clock> time, std::shared_ptr<peer::peer_counters> counters,
+                  std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
+                  std::shared_ptr<peer::peer_counters> counters,
                   std::map<member_id, configured_member> introduced,
                   std::shared_ptr<failure_relay> ends) {
   peer::peer_config result;
@@ -111,8 +112,8 @@ open_peer_network(const node_config& config, const opened_data& data,
   result.introduced = std::move(introduced);
   result.known_runs = data.runs;
   for (const auto& address : config.listen_peer)
-    result.listen.push_back({address.host, address.port});
-  result.tls = config.peer_tls;
+    result.listen.push_back({{address.host, address.port}, address.tls, address.unix_path});
+  result.tls = std::move(certificates);
   // A leader that is silent for less than an election timeout is not lost yet: who loses its link
   // to the leader does not wait for that timeout.
   const std::chrono::milliseconds timeout{config.election_timeout_ms};

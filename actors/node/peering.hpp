@@ -24,10 +24,11 @@ std::string advice_on(hello_refusal reason, const std::string& data_dir);
 /// Binds the peer port. `introduced` are those that this member was told of when it joined. A
 /// refusal that ends the member is reported to `ends`, as its removal or as a failure; what to do
 /// about another is logged once for each peer and reason.
-/// @throws std::system_error, tls::tls_error, as `peer::peer_network` does.
+/// @throws std::system_error, as `peer::peer_network` does.
 std::unique_ptr<peer::peer_network>
 open_peer_network(const node_config& config, const opened_data& data,
-                  std::shared_ptr<const clock> time, std::shared_ptr<peer::peer_counters> counters,
+                  std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
+                  std::shared_ptr<peer::peer_counters> counters,
                   std::map<member_id, configured_member> introduced,
                   std::shared_ptr<failure_relay> ends);
 

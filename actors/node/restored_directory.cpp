@@ -45,11 +45,13 @@ struct target {
     return {root / "state", root / "log", log};
   }
 
-  /// The names in `root` that neither are nor lead to one of the volumes.
+  /// The names in `root` that neither are nor lead to one of the volumes. Self-signed certificates,
+  /// which a failed first start leaves behind, do not count.
   std::vector<std::string> other_names() const {
     auto names = names_in(root);
     std::erase_if(names, [&](const std::string& name) {
-      return name == "state" || name == "log" || is_within(log, root / name);
+      return name == "state" || name == "log" || name == data_directory::fixtures_name
+             || is_within(log, root / name);
     });
     return names;
   }

@@ -32,9 +32,15 @@ acceptor::acceptor(options options, std::shared_ptr<const clock> time,
     : options_(std::move(options)), time_(std::move(time)), tls_(std::move(tls)),
       room_(std::move(room)), origins_(options_.names),
       stop_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  for (auto& where : options_.listen) {
-    listeners_.push_back(listen_on(where));
-    where.port = local_end(listeners_.back().get()).port;
+  for (auto& at : options_.listen) {
+    if (at.unix_path.empty()) {
+      listeners_.push_back(listen_on(at.where));
+      at.where.port = local_end(listeners_.back().get()).port;
+    } else {
+      auto [socket, file] = listen_on_path(at.unix_path);
+      listeners_.push_back(std::move(socket));
+      socket_files_.push_back(std::move(file));
+    }
   }
 }
 
@@ -102,7 +108,7 @@ void acceptor::run() {
     advance(watched);
     for (auto at = listeners; at < watched.size(); ++at)
       if (watched[at].revents != 0)
-        take_in(watched[at].fd);
+        take_in(watched[at].fd, options_.listen[at - listeners]);
   }
 }
 
@@ -110,18 +116,14 @@ void acceptor::look_at_certificates() {
   if (!tls_ || time_->now() < looks_at_)
     return;
   looks_at_ = time_->now() + options_.reload;
-  auto before = tls_->reloads().loaded;
-  if (auto why = tls_->reload_if_changed())
-    log::warn("failed to reload peer certificates; keeping the old ones", {{"error", *why}});
-  else if (tls_->reloads().loaded != before)
-    log::info("reloaded peer certificates");
+  tls_->maintain();
 }
 
-void acceptor::take_in(int listener) {
+void acceptor::take_in(int listener, const endpoint& at) {
   for (int taken = 0; taken < batch && !room_->full(); ++taken) {
     unique_socket socket{accept4(listener, nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK)};
     if (socket) {
-      admit(std::move(socket));
+      admit(std::move(socket), at);
       continue;
     }
     if (out_of_resources(errno)) {
@@ -133,26 +135,29 @@ void acceptor::take_in(int listener) {
   }
 }
 
-void acceptor::admit(unique_socket socket) {
+void acceptor::admit(unique_socket socket, const endpoint& at) {
   said_out_of_descriptors_ = false;
-  auto from = other_end(socket.get());
+  const bool is_unix = !at.unix_path.empty();
+  auto from = is_unix ? host_and_port{"unix", 0} : other_end(socket.get());
   auto seat = room_->enter(from.host);
   if (!seat) {
     close_hard(std::move(socket));
     return;
   }
   set_connection_options(socket.get(), options_.deadline);
-  connection guest{std::move(socket), std::nullopt, std::move(from)};
+  connection guest{std::move(socket), std::nullopt, std::move(from), is_unix};
   try {
-    if (tls_)
+    if (at.tls)
       guest.tls = tls_->accept(guest.socket.get());
   } catch (const tls::tls_error& why) {
     log::warn("rejected connection on peer endpoint",
               {{"remote-addr", to_string(guest.other_end)}, {"error", why.what()}});
     return;
   }
+  // A Unix socket has no address to compare with the certificate.
+  const bool checks_origin = at.tls && !is_unix && tls_->wants_clients_at_home();
   newcomers_.emplace_back(std::move(guest), time_->now() + options_.deadline, std::move(seat),
-                          tls_ && tls_->wants_clients_at_home() ? &origins_ : nullptr);
+                          checks_origin ? &origins_ : nullptr);
 }
 
 /// @param watched what the newcomers' sockets have to say, from the second on.
@@ -201,6 +206,8 @@ bool acceptor::is_news(const std::string& why) {
 
 void acceptor::part_with(newcomer& guest) {
   auto why = guest.why().empty() ? std::string{"handshake timed out"} : guest.why();
+  if (guest.failed_to_prove())
+    tls_->count_failed_handshake();
   const auto level = guest.failed_to_prove() && is_news(why) ? log::level::warn : log::level::debug;
   if (log::enabled(level))
     log::write(level, "rejected connection on peer endpoint",

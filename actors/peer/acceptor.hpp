@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/peer/connection.hpp"
+#include "actors/peer/endpoint.hpp"
 #include "actors/peer/newcomer.hpp"
 #include "actors/peer/socket.hpp"
 #include "actors/peer/waiting_room.hpp"
@@ -32,7 +33,7 @@ struct arrival {
 class acceptor {
 public:
   struct options {
-    std::vector<host_and_port> listen;
+    std::vector<endpoint> listen;
     /// For everything up to the first header.
     std::chrono::milliseconds deadline{2000};
     /// After the process has run out of descriptors.
@@ -45,7 +46,7 @@ public:
 
   using on_arrival = std::function<void(arrival)>;
 
-  /// Binds; connections wait until `start`. @param tls null: plain TCP.
+  /// Binds; connections wait until `start`. @param tls null if no listener has TLS.
   /// @throws std::system_error naming the address that cannot be bound.
   acceptor(options options, std::shared_ptr<const clock> time,
            std::shared_ptr<tls::tls_context> tls, std::shared_ptr<waiting_room> room);
@@ -63,7 +64,7 @@ public:
   void stop();
 
   /// As bound: with the ports that were chosen.
-  const std::vector<host_and_port>& addresses() const {
+  const std::vector<endpoint>& addresses() const {
     return options_.listen;
   }
 
@@ -72,8 +73,8 @@ private:
   void watch(std::vector<pollfd>& watched) const;
   int patience() const;
   void look_at_certificates();
-  void take_in(int listener);
-  void admit(unique_socket socket);
+  void take_in(int listener, const endpoint& at);
+  void admit(unique_socket socket, const endpoint& at);
   void advance(const std::vector<pollfd>& watched);
   bool leaves(newcomer& guest, short news, time_point now);
   void part_with(newcomer& guest);
@@ -84,7 +85,9 @@ private:
   std::shared_ptr<tls::tls_context> tls_;
   std::shared_ptr<waiting_room> room_;
   origin_checks origins_;
+  /// In the order of `options_.listen`.
   std::vector<unique_socket> listeners_;
+  std::vector<socket_file> socket_files_;
   std::vector<newcomer> newcomers_;
   /// No connection is taken before.
   time_point rests_until_{};

@@ -13,6 +13,8 @@ struct connection {
   /// None: plain TCP.
   std::optional<tls::session> tls;
   host_and_port other_end;
+  /// Then `other_end` is not an address.
+  bool over_unix_socket = false;
 };
 
 } // namespace troupe::peer

@@ -27,6 +27,13 @@ int error_of(int descriptor) {
   return error;
 }
 
+socket_address address_of_socket(const std::string& path) {
+  socket_address result{.size = sizeof(sockaddr_un)};
+  const auto address = unix_address(path);
+  std::memcpy(&result.bytes, &address, sizeof address);
+  return result;
+}
+
 } // namespace
 
 dialer::dialer(std::vector<endpoint> endpoints, options options, std::shared_ptr<const clock> time,
@@ -52,13 +59,14 @@ std::optional<connection> dialer::dial(std::string& why) {
   if (!won)
     return std::nullopt;
   set_connection_options(won->socket.get(), options_.silence);
-  auto other = other_end(won->socket.get());
+  const bool is_unix = !won->of->unix_path.empty();
+  auto other = is_unix ? host_and_port{"unix", 0} : other_end(won->socket.get());
   // A port that nobody listens on may be the one the kernel chose for this end.
   if (local_end(won->socket.get()) == other) {
-    why = to_string(won->of->where) + ": connected to itself";
+    why = to_string(*won->of) + ": connected to itself";
     return std::nullopt;
   }
-  connection result{std::move(won->socket), std::nullopt, std::move(other)};
+  connection result{std::move(won->socket), std::nullopt, std::move(other), is_unix};
   if (won->of->tls && !secure(result, *won->of, why))
     return std::nullopt;
   return result;
@@ -73,10 +81,15 @@ std::vector<dialer::target> dialer::find_targets(std::string& why) {
   resolving_ = false;
   std::vector<target> result;
   for (std::size_t i = 0; i < endpoints_.size(); ++i) {
-    if (endpoints_[i].tls != (tls_ != nullptr)) {
-      why = to_string(endpoints_[i].where)
+    const auto& to = endpoints_[i];
+    if (to.tls ? !tls_ : (tls_ && !options_.allows_plaintext)) {
+      why = to_string(to)
             + (tls_ ? ": peer URL without TLS, but this member requires https"
-                    : ": peer URL with TLS, but this member has no --peer-cert-file");
+                    : ": peer URL with TLS, but this member has no https in --listen-peer-urls");
+      continue;
+    }
+    if (!to.unix_path.empty()) {
+      result.push_back({&to, address_of_socket(to.unix_path)});
       continue;
     }
     const auto found = resolvers_[i]->resolve(wait, why);
@@ -107,7 +120,7 @@ std::optional<dialer::attempt> dialer::connect_any(const std::vector<target>& ta
     if (attempts.empty() && turn + 1 >= targets.size())
       return std::nullopt;
   }
-  why = to_string(targets.front().of->where) + ": connection timed out";
+  why = to_string(*targets.front().of) + ": connection timed out";
   return std::nullopt;
 }
 
@@ -121,7 +134,7 @@ void dialer::begin(const target& next, std::vector<attempt>& attempts, std::stri
           || errno == EINPROGRESS))
     attempts.push_back({std::move(socket), next.of});
   else
-    why = to_string(next.of->where) + ": " + std::strerror(errno);
+    why = to_string(*next.of) + ": " + std::strerror(errno);
 }
 
 /// Takes those that fail out of `attempts`. @returns the first that stands, if there is one in
@@ -143,7 +156,7 @@ std::optional<dialer::attempt> dialer::wait_for(std::vector<attempt>& attempts, 
       auto error = error_of(attempts[at].socket.get());
       if (error == 0)
         return std::move(attempts[at]);
-      why = to_string(attempts[at].of->where) + ": " + std::strerror(error);
+      why = to_string(*attempts[at].of) + ": " + std::strerror(error);
       attempts.erase(attempts.begin() + static_cast<std::ptrdiff_t>(at));
     }
   }
@@ -158,12 +171,12 @@ bool dialer::secure(connection& opened, const endpoint& of, std::string& why) tr
     if (outcome == tls::outcome::done)
       return true;
     if (outcome == tls::outcome::closed || outcome == tls::outcome::failed) {
-      why = to_string(of.where) + ": " + opened.tls->why();
+      why = to_string(of) + ": " + opened.tls->why();
       return false;
     }
     if (!wait_on(opened.socket.get(), outcome == tls::outcome::wants_read ? POLLIN : POLLOUT,
                  until)) {
-      why = to_string(of.where) + ": TLS handshake timed out";
+      why = to_string(of) + ": TLS handshake timed out";
       return false;
     }
   }

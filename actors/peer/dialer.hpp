@@ -28,10 +28,12 @@ public:
     std::chrono::milliseconds patience{1000};
     /// After which a connection without an answer from the other machine ends.
     std::chrono::milliseconds silence{1000};
+    /// Also connects to endpoints without TLS, although there is a TLS context.
+    bool allows_plaintext = false;
   };
 
   /// @param endpoints where the peer is reached; all of them count alike. @param tls null: only
-  /// those without TLS are reached, else only those with it.
+  /// those without TLS are reached, else only those with it, unless `allows_plaintext`.
   dialer(std::vector<endpoint> endpoints, options options, std::shared_ptr<const clock> time,
          std::shared_ptr<tls::tls_context> tls, name_lookup lookup = look_up);
 

@@ -56,7 +56,7 @@ newcomer::phase newcomer::secure() {
     wants_ = outcome == tls::outcome::wants_read ? POLLIN : POLLOUT;
     return phase::securing;
   default:
-    failed_to_prove_ = connection_.tls->distrusts();
+    failed_to_prove_ = outcome == tls::outcome::failed;
     return refuse(connection_.tls->why());
   }
 }
@@ -89,6 +89,9 @@ newcomer::phase newcomer::read_header(bool over) {
     return judge(header);
   if (over || result == 0)
     return refuse("closed by the other end");
+  // poll ignores SO_RCVLOWAT on a Unix socket, where a peer's first write arrives whole.
+  if (result > 0 && connection_.over_unix_socket)
+    return refuse("not a peer: a short first write");
   if (result < 0 && errno != EAGAIN && errno != EINTR)
     return refuse(std::strerror(errno));
   return phase::announcing;

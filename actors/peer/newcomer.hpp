@@ -56,7 +56,7 @@ public:
     return why_;
   }
 
-  /// It was refused for its certificate.
+  /// Its TLS handshake failed, or its certificate is not for its address.
   bool failed_to_prove() const {
     return failed_to_prove_;
   }

@@ -56,8 +56,7 @@ std::vector<endpoint> endpoints_of(const std::vector<std::string>& urls) {
 
 struct peer_network::parts {
   explicit parts(peer_config wanted)
-      : config(std::move(wanted)),
-        tls(config.tls ? std::make_shared<tls::tls_context>(*config.tls) : nullptr),
+      : config(std::move(wanted)), tls(config.tls),
         room(std::make_shared<waiting_room>(config.newcomers)),
         door({.listen = config.listen, .deadline = config.newcomer_deadline}, config.time, tls,
              room) {}
@@ -121,7 +120,8 @@ peer_link_actor peer_network::parts::start_link(const peer_manager_actor& judge,
   auto endpoints = endpoints_of(urls);
   if (endpoints.empty())
     return {};
-  dialer::options options{config.dial_interval, config.dial_patience, config.timing.silence};
+  dialer::options options{config.dial_interval, config.dial_patience, config.timing.silence,
+                          !std::ranges::all_of(config.listen, &endpoint::tls)};
   auto host = std::make_shared<link_host>();
   host->network = network;
   host->network.manager = judge;
@@ -184,7 +184,7 @@ peer_network::~peer_network() {
   parts_->end();
 }
 
-const std::vector<host_and_port>& peer_network::addresses() const {
+const std::vector<endpoint>& peer_network::addresses() const {
   return parts_->door.addresses();
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/peer/endpoint.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/link_core.hpp"
 #include "actors/peer/peer_counters.hpp"
@@ -30,9 +31,10 @@ struct peer_config {
   /// configuration in force, until one that names this member is committed.
   std::map<member_id, configured_member> introduced;
   /// Without TLS: loopback or a network that is trusted as the machine itself.
-  std::vector<host_and_port> listen;
-  /// None: plain TCP. Then only peers with "http" URLs are reached, else only those with "https".
-  std::optional<tls::tls_options> tls;
+  std::vector<endpoint> listen;
+  /// Required if a listener has TLS. Without it, only plaintext peer URLs are reached. With it,
+  /// plaintext peer URLs are reached only if a listener is plaintext too.
+  std::shared_ptr<tls::tls_context> tls;
   /// What a peer may announce at once; a connection with more ends. Above what any member sends,
   /// whatever requests it takes (128 MiB at most): an append holds at least one entry, and one that
   /// can never arrive would stop the cluster.
@@ -65,7 +67,7 @@ struct peer_config {
 class peer_network {
 public:
   /// Binds; who connects waits until `start`. @throws std::system_error naming the address that
-  /// cannot be bound, tls::tls_error naming the file that cannot be used.
+  /// cannot be bound.
   explicit peer_network(peer_config config);
 
   /// Ends all connections and returns when none of its actors runs any more.
@@ -75,7 +77,7 @@ public:
   peer_network& operator=(const peer_network&) = delete;
 
   /// As bound: with the ports that were chosen.
-  const std::vector<host_and_port>& addresses() const;
+  const std::vector<endpoint>& addresses() const;
 
   /// Lets peers in, once. What they say goes to `member`. Links begin with the first
   /// `configuration_changed` that the manager gets from whoever knows it, and the listener is told

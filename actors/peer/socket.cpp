@@ -28,6 +28,10 @@ unique_socket listen_on(const host_and_port& where) {
   return listen_tcp(where, {.backlog = waiting_connections, .literal_only = true});
 }
 
+unix_listener listen_on_path(const std::string& path) {
+  return listen_unix(path, waiting_connections);
+}
+
 void set_connection_options(int descriptor, std::chrono::milliseconds silence) {
   using std::chrono::ceil, std::chrono::seconds;
   auto milliseconds = static_cast<int>(std::max<std::int64_t>(silence.count(), 1));

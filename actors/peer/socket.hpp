@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/runtime/port/tcp_socket.hpp"
+#include "actors/runtime/port/unix_socket.hpp"
 
 #include <chrono>
 
@@ -9,6 +10,9 @@ namespace troupe::peer {
 /// A non-blocking socket that takes connections on an IP literal or every interface.
 /// @throws std::system_error naming the address.
 unique_socket listen_on(const host_and_port& where);
+
+/// The same on a Unix domain socket.
+unix_listener listen_on_path(const std::string& path);
 
 /// Small messages go at once; a peer whose machine has vanished is noticed after about `silence`,
 /// whether or not something is on its way to it.

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <charconv>
 #include <iterator>
+#include <sys/un.h>
 #include <utility>
 
 namespace troupe::service {
@@ -40,6 +41,11 @@ errc take_urls(const google::protobuf::RepeatedPtrField<std::string>& given,
 } // namespace
 
 bool is_peer_url(std::string_view url) {
+  for (const std::string_view prefix : {"unix://", "unixs://", "unix:", "unixs:"})
+    if (url.starts_with(prefix))
+      return url.size() > prefix.size()
+             && url.size() - prefix.size() < sizeof(sockaddr_un::sun_path)
+             && url.find('\0') == url.npos;
   constexpr std::string_view secure = "https://";
   constexpr std::string_view plain = "http://";
   if (!url.starts_with(plain) && !url.starts_with(secure))

@@ -14,7 +14,7 @@
 namespace troupe::service {
 
 /// Whether other members can be told to reach a member there: http or https, a host and a port, and
-/// nothing else.
+/// nothing else; or unix or unixs and the path of a socket.
 bool is_peer_url(std::string_view url);
 
 /// What a call of the Cluster service wants to be changed: MemberAdd, MemberRemove, MemberUpdate or

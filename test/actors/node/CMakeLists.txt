@@ -3,6 +3,8 @@ troupe_test(node_parts_test
   ALONE installation_test.cpp joining_test.cpp quarantine_test.cpp
   LINKS node sim_disk)
 
+troupe_test(node_setup_test SOURCES config_check_test.cpp self_signed_test.cpp LINKS node_setup sim_disk)
+
 troupe_test(core_actors_test ACTORS SOURCES core_actors_test.cpp LINKS node sim_disk)
 
 troupe_test(client_port_test ACTORS SOURCES client_port_test.cpp LINKS node)

@@ -64,9 +64,10 @@ member_stand_in::member_stand_in(std::uint64_t id, const std::function<void(peer
   };
   adapt(config);
   counters_ = config.counters;
-  tls_ = config.tls.has_value();
+  tls_ = config.tls != nullptr;
+  config.listen.front().tls = tls_;
   network_ = std::make_unique<peer_network>(std::move(config));
-  port_ = network_->addresses().front().port;
+  port_ = network_->addresses().front().where.port;
   manager_ = network_->start(listener_, listener_);
 }
 

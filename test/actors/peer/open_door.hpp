@@ -20,10 +20,10 @@ public:
                      waiting_room::limits limits = {},
                      std::chrono::milliseconds deadline = std::chrono::seconds{120})
       : room(std::make_shared<waiting_room>(limits)),
-        door({.listen = {{"127.0.0.1", 0}},
+        door({.listen = {endpoint{{"127.0.0.1", 0}, tls != nullptr}},
               .deadline = deadline,
               .reload = std::chrono::milliseconds{20}},
-             std::make_shared<real_clock>(), std::move(tls), room) {
+             std::make_shared<real_clock>(), tls, room) {
     door.start([this](arrival guest) {
       std::scoped_lock lock{mutex};
       guests.push_back(std::move(guest));
@@ -47,7 +47,7 @@ public:
   }
 
   host_and_port address() const {
-    return door.addresses().front();
+    return door.addresses().front().where;
   }
 
   std::mutex mutex;

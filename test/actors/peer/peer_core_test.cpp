@@ -277,9 +277,16 @@ TEST(endpoint, reads_what_etcd_takes_as_a_peer_url) {
             (endpoint{{"node-1.example", 2380}, true}));
   EXPECT_EQ(parse_endpoint("http://[::1]:1"), (endpoint{{"::1", 1}, false}));
   for (const auto* bad :
-       {"", "http://", "10.0.0.1:2380", "unix://a:1", "http://a", "http://a:0", "http://a:65536",
+       {"", "http://", "10.0.0.1:2380", "unix://", "http://a", "http://a:0", "http://a:65536",
         "http://a:1x", "http://:1", "http://a/b:1", "http://::1:2380", "http://[]:1"})
     EXPECT_FALSE(parse_endpoint(bad)) << bad;
+}
+
+TEST(endpoint, reads_the_path_and_tls_host_of_a_unix_url) {
+  EXPECT_EQ(parse_endpoint("unix://n1:2380"), (endpoint{{"n1", 0}, false, "n1:2380"}));
+  EXPECT_EQ(parse_endpoint("unixs:///run/n1:2380"), (endpoint{{"n1", 0}, true, "/run/n1:2380"}));
+  EXPECT_EQ(parse_endpoint("unixs:/a:b/peer"), (endpoint{{"localhost", 0}, true, "/a:b/peer"}));
+  EXPECT_FALSE(parse_endpoint("unix:/" + std::string(107, 'x')));
 }
 
 } // namespace

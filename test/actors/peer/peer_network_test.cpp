@@ -350,8 +350,8 @@ class secured_network : public ::testing::Test {
 protected:
   auto with(const certificate_files& files, std::filesystem::path crl = {}) {
     return [=, this](peer_config& config) {
-      config.tls = tls::tls_options{
-        .certificate = files.certificate, .key = files.key, .ca = authority.file(), .crl = crl};
+      config.tls = std::make_shared<tls::tls_context>(tls::tls_options{
+        .certificate = files.certificate, .key = files.key, .ca = authority.file(), .crl = crl});
     };
   }
 
@@ -378,11 +378,11 @@ TEST_F(secured_network, failed_handshakes_do_not_harm_a_link) {
   ASSERT_TRUE(one.await_link({2}) && two.await_link({1}));
   certificate_authority other{directory.path / "other"};
   auto foreign = other.issue();
-  member_stand_in stranger{3, [&](peer_config& config) {
-                             config.tls = tls::tls_options{.certificate = foreign.certificate,
-                                                           .key = foreign.key,
-                                                           .ca = authority.file()};
-                           }};
+  member_stand_in stranger{
+    3, [&](peer_config& config) {
+      config.tls = std::make_shared<tls::tls_context>(tls::tls_options{
+        .certificate = foreign.certificate, .key = foreign.key, .ca = authority.file()});
+    }};
   stranger.configure({{{2}, {two.url()}}});
   for (int i = 0; i < 10; ++i) {
     auto client = connect_to(two.port());

@@ -60,10 +60,10 @@ TEST_F(service_members_test, a_change_says_which_members_have_run) {
 TEST_F(service_members_test, peer_urls_that_nobody_could_use_are_refused) {
   for (const char* url :
        {"", "a:1", "http://a", "http://a:1/", "http://a:1/x", "http://:1", "http://a:0",
-        "http://a:65536", "http://a:1x", "http://u@a:1", "http://::1:1", "unix://a:1"})
+        "http://a:65536", "http://a:1x", "http://u@a:1", "http://::1:1", "unix://", "unixs:"})
     EXPECT_FALSE(is_peer_url(url)) << url;
-  for (const char* url :
-       {"http://a:1", "https://a.b:65535", "http://[::1]:1", "http://10.0.0.1:2380"})
+  for (const char* url : {"http://a:1", "https://a.b:65535", "http://[::1]:1",
+                          "http://10.0.0.1:2380", "unix://a:1", "unixs:///run/peer"})
     EXPECT_TRUE(is_peer_url(url)) << url;
   etcdserverpb::MemberAddRequest add;
   EXPECT_EQ(call(rpc_method::cluster_member_add, add).answers.at(0).error, errc::member_bad_urls);
