@@ -5,15 +5,17 @@
 //   even  the bytes a client sends, in pieces cut by the bytes themselves
 //   odd   a script of HTTP/2 frames behind a correct preface, so that mutation gets past the first
 //   frame
+// A first byte from 0xd0 up also selects a quarantined member or a listener for one protocol.
 
 #include "actors/api/edge/connection.hpp"
 #include "messages/ensure.hpp"
 
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +32,7 @@ connection_limits small_limits() {
   result.max_http_body_bytes = 4'000;
   result.max_header_bytes = 4'000;
   result.max_concurrent_streams = 20;
+  result.max_page_requests = 2;
   result.max_assembly_bytes = 8'000;
   result.max_partial_bytes = 12'000;
   result.max_unread_bytes = 4'000;
@@ -39,16 +42,31 @@ connection_limits small_limits() {
   return result;
 }
 
+constexpr std::string_view http2_preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
+/// The state of one HTTP request as the gateway sees it.
+struct request_state {
+  bool is_open = true;
+  bool is_gone = false;
+  bool expects_body = false;
+};
+
 /// The state of one call as the services see it.
 enum class call_state { open, half_closed, requested, cancelled, answered };
 
 class fuzzed_connection {
 public:
-  fuzzed_connection() {
+  explicit fuzzed_connection(std::uint8_t mode) {
+    const auto listener = mode >> 4;
+    shared_.quarantined = listener == 0xd;
+    link_.set_transport({.serves_grpc = listener != 0xe, .serves_http = listener != 0xf});
+    shared_.http.gateway_prefixes = {"/v3/"};
     shared_.http.streamed_paths = {"/v3/watch"};
   }
 
   void receive(std::string_view bytes) {
+    if (first_bytes_.size() < http2_preface.size())
+      first_bytes_.append(bytes.substr(0, http2_preface.size()));
     link_.receive(bytes, now_, out_);
     settle();
   }
@@ -71,7 +89,8 @@ public:
     for (const auto& [call, state] : calls_)
       ensure(state == call_state::cancelled || state == call_state::answered,
              "whoever was told of a call is told of its end");
-    ensure(!http_open_, "nor does an HTTP request stay open");
+    for (const auto& [call, state] : requests_)
+      ensure(!state.is_open, "every HTTP request is answered or reported as gone");
   }
 
 private:
@@ -89,16 +108,16 @@ private:
     auto heard = std::exchange(out_, {});
     for (auto& event : heard.calls)
       on(event);
-    // Within one step the end of one request comes before the next.
-    bool next_first = !heard.requests.empty() && !http_open_;
-    if (next_first)
-      on(heard.requests.front());
+    for (auto& request : heard.requests)
+      on(request);
     for (auto& event : heard.http_events)
       on(event);
-    ensure(heard.requests.size() <= 1, "one request at a time");
-    if (!heard.requests.empty() && !next_first)
-      on(heard.requests.front());
-    return !heard.calls.empty() || !heard.requests.empty() || !heard.http_events.empty();
+    if (!first_bytes_.starts_with(http2_preface))
+      ensure(heard.requests.size() <= 1
+               && std::ranges::count_if(requests_, [](const auto& x) { return x.second.is_open; })
+                    <= 1,
+             "HTTP/1.1 has one request at a time");
+    return !heard.empty();
   }
 
   void write() {
@@ -164,33 +183,35 @@ private:
 
   void on(const http_request& request) {
     ensure(request.body.size() <= limits_.max_http_body_bytes, "bodies keep to the limit");
-    ensure(!http_open_, "the next request waits for the end of the last");
+    const auto [place, is_new] = requests_.try_emplace(request.call);
+    ensure(is_new && !calls_.contains(request.call), "a request begins once");
+    // The request chooses how it is answered.
+    if (request.query == "hang" && !request.body_goes_on)
+      return;
     http_response response{.call = request.call, .content_type = "text/plain"};
     response.body = request.path;
-    // The request chooses how it is answered.
     response.body_goes_on = request.path.size() % 2 == 1 || request.body_goes_on;
-    receives_ = request.body_goes_on;
-    if (response.body_goes_on)
-      http_open_ = request.call;
+    place->second = {.is_open = response.body_goes_on, .expects_body = request.body_goes_on};
     link_.answer(response, now_, 0);
-    if (response.body_goes_on && !receives_)
-      part(std::string(request.path.size() * 900, 'x'), request.path.size() % 4 == 1);
+    if (response.body_goes_on && !request.body_goes_on)
+      part(request.call, std::string(request.path.size() % 32 * 300, 'x'),
+           request.path.size() % 4 == 1);
   }
 
   void on(const http_event& event) {
-    ensure(http_open_ == event.call, "events belong to the open request");
+    const auto known = requests_.find(event.call);
+    ensure(known != requests_.end() && !known->second.is_gone, "events belong to a live request");
+    auto& state = known->second;
     if (event.kind == http_event::what::gone)
-      http_open_.reset();
+      state = {.is_open = false, .is_gone = true};
     if (event.kind != http_event::what::body)
       return;
-    ensure(std::exchange(receives_, !event.last), "a body ends once");
-    part(std::string{event.body.view()}, event.last);
+    ensure(std::exchange(state.expects_body, !event.last), "a body ends once");
+    part(event.call, std::string{event.body.view()}, event.last);
   }
 
-  void part(std::string bytes, bool last) {
-    auto call = *http_open_;
-    if (last)
-      http_open_.reset();
+  void part(call_id call, std::string bytes, bool last) {
+    requests_.at(call).is_open = !last;
     link_.answer(http_body_part{call, std::move(bytes), last}, now_, out_);
   }
 
@@ -200,10 +221,8 @@ private:
   edge_shared shared_;
   connection link_{limits_, shared_, {.edge = 0, .connection = 1}, "fuzz", now_};
   std::map<call_id, call_state> calls_;
-  /// An HTTP/1.1 request whose answer has not ended.
-  std::optional<call_id> http_open_;
-  /// Its body goes on.
-  bool receives_ = false;
+  std::map<call_id, request_state> requests_;
+  std::string first_bytes_;
   std::size_t written_ = 0;
 };
 
@@ -232,7 +251,25 @@ literal_fields(std::initializer_list<std::pair<std::string_view, std::string_vie
   return block;
 }
 
+std::string http_header_of(std::uint8_t which) {
+  static constexpr std::array paths{
+    "/v3/watch", "/v3/kv/put", "/v3/kv/put?hang", "/v3/maintenance/snapshots",
+    "/health",   "/metrics",   "/metrics?hang",   "x"};
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 4> fields{
+    {{"origin", "http://a"},
+     {"content-length", "10"},
+     {"content-length", "4001"},
+     {"expect", "100-continue"}}};
+  return literal_fields({{":method", (which & 0x20) != 0 ? "HEAD" : "POST"},
+                         {":scheme", "http"},
+                         {":path", paths[which % 8]},
+                         {":authority", "a"},
+                         fields[which >> 3 & 3]});
+}
+
 std::string header_of(std::uint8_t which) {
+  if ((which & 0x40) != 0)
+    return http_header_of(which);
   static const char* const paths[] = {"/etcdserverpb.KV/Put", "/etcdserverpb.Watch/Watch",
                                       "/etcdserverpb.Maintenance/Snapshot",
                                       "/etcdserverpb.Lease/LeaseKeepAlive", "/nothing"};
@@ -241,7 +278,7 @@ std::string header_of(std::uint8_t which) {
                          {":scheme", "http"},
                          {":path", paths[which % 5]},
                          {":authority", "a"},
-                         {"content-type", which & 0x40 ? "text/plain" : "application/grpc"},
+                         {"content-type", "application/grpc"},
                          {"grpc-timeout", timeouts[which >> 3 & 3]}});
 }
 
@@ -265,7 +302,7 @@ struct reader {
 };
 
 void play_script(fuzzed_connection& connection, reader script) {
-  connection.receive("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, ""));
+  connection.receive(std::string{http2_preface} + frame(4, 0, 0, ""));
   std::uint32_t newest = 1;
   while (!script.bytes.empty()) {
     auto step = script.byte();
@@ -323,7 +360,7 @@ void play_raw(fuzzed_connection& connection, std::string_view bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0)
     return 0;
-  fuzzed_connection connection;
+  fuzzed_connection connection{data[0]};
   std::string_view rest{reinterpret_cast<const char*>(data) + 1, size - 1};
   if (data[0] % 2 == 0)
     play_raw(connection, rest);

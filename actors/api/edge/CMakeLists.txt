@@ -2,7 +2,8 @@
 troupe_library(edge_connection
   SOURCES status_table.cpp grpc_wire.cpp gunzip.cpp call_header.cpp field_rules.cpp unsent_messages.cpp
     http2_callbacks.cpp http2_session.cpp http2_answers.cpp http2_timing.cpp byte_queue.cpp http_rules.cpp
-    http1_session.cpp connection.cpp http2_budget.cpp eviction.cpp client_log.cpp
+    http1_session.cpp connection.cpp http2_budget.cpp eviction.cpp client_log.cpp http2_flow_control.cpp
+    http2_plain_http.cpp http_message.cpp
   LINKS log messages port_output PkgConfig::isal PkgConfig::nghttp2)
 
 troupe_library(edge ACTORS

@@ -36,13 +36,38 @@ std::string quoted_behind(std::string text, std::string_view quoted) {
 
 } // namespace
 
+void call_header::keep(std::string_view name, std::string_view value) {
+  if (is_grpc_)
+    return;
+  fields_.append(name).push_back('\0');
+  fields_.append(value).push_back('\0');
+}
+
+std::vector<http_header> call_header::http_fields() const {
+  std::string_view rest = fields_;
+  const auto next = [&] {
+    const auto result = rest.substr(0, rest.find('\0'));
+    rest.remove_prefix(result.size() + 1);
+    return result;
+  };
+  std::vector<http_header> result;
+  while (!rest.empty()) {
+    const auto name = next();
+    result.emplace_back(name, next());
+  }
+  return result;
+}
+
 void call_header::set_path(std::string_view path, const rpc_shape* shape) {
+  keep(":path", path);
   shape_ = shape;
   if (shape == nullptr)
     path_.assign(path);
 }
 
 void call_header::add(std::string_view name, std::string_view value) {
+  is_grpc_ = is_grpc_ || (name == "content-type" && value.find("application/grpc") != value.npos);
+  keep(name, value);
   if (name == "content-type") {
     grpc_content_ = is_grpc_content_type(value);
     if (!grpc_content_)
@@ -125,13 +150,14 @@ void call_header::reset() {
   shape_ = nullptr;
   timeout_ = std::chrono::nanoseconds::max();
   require_leader_ = false;
+  is_grpc_ = false;
   grpc_content_ = false;
   proxied_ = false;
   forget_fields();
 }
 
 void call_header::forget_fields() {
-  for (auto* x : {&path_, &encoding_, &token_, &authorization_, &client_api_version_,
+  for (auto* x : {&fields_, &path_, &encoding_, &token_, &authorization_, &client_api_version_,
                   &bad_content_type_, &bad_field_, &bad_method_})
     forget(*x);
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/edge/grpc_wire.hpp"
+#include "messages/http.hpp"
 #include "messages/rpc.hpp"
 
 #include <chrono>
@@ -8,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe {
 
@@ -31,6 +33,14 @@ public:
   void add(std::string_view name, std::string_view value);
 
   void set_path(std::string_view path, const rpc_shape* shape);
+
+  /// As in etcd, a request is for gRPC if its content type contains "application/grpc".
+  bool is_grpc() const {
+    return is_grpc_;
+  }
+
+  /// All fields of a request that is not for gRPC, in the order sent.
+  std::vector<http_header> http_fields() const;
 
   /// Why this is no call; the first reason in grpc-go's order of checks.
   std::optional<refused> refusal() const;
@@ -64,15 +74,19 @@ public:
   void reset();
 
 private:
+  void keep(std::string_view name, std::string_view value);
   void add_timeout(std::string_view value);
   void add_binary(std::string_view name, std::string_view value);
 
   const rpc_shape* shape_ = nullptr;
   std::chrono::nanoseconds timeout_ = std::chrono::nanoseconds::max();
   bool require_leader_ = false;
+  bool is_grpc_ = false;
   bool grpc_content_ = false;
   /// The call comes from a grpc-gateway proxy, whose certificate does not identify the user.
   bool proxied_ = false;
+  /// Names and values, each ended by a zero byte. Collected only until `is_grpc_` is set.
+  std::string fields_;
   /// Kept only where it names no method.
   std::string path_;
   /// Empty for identity.

@@ -37,13 +37,7 @@ void connection::receive(std::string_view bytes, time_point now, heard& out) {
 void connection::choose(time_point now, heard& out) {
   auto& first = std::get<sniffing>(session_);
   auto bytes = std::move(first.bytes);
-  if (bytes.starts_with(http2_preface) && !shared_->http.takes_calls) {
-    reject("gRPC is not served on --listen-metrics-urls");
-  } else if (bytes.starts_with(http2_preface) && !transport_.serves_grpc) {
-    reject("gRPC is not served on --listen-client-http-urls");
-  } else if (bytes.starts_with(http2_preface) && shared_->quarantined) {
-    reject("this member is quarantined because its state is corrupt; use another member");
-  } else if (bytes.starts_with(http2_preface)) {
+  if (bytes.starts_with(http2_preface)) {
     session_ =
       std::make_unique<http2_session>(*limits_, *shared_, origin_, remote_, transport_, now);
     std::get<http2_ptr>(session_)->receive(bytes, now, out);
@@ -71,13 +65,17 @@ void connection::answer(rpc_answer answer, time_point now, heard& out) {
     (*http2)->answer(std::move(answer), now, out);
 }
 
-void connection::answer(http_response response, time_point, std::int64_t unix_seconds) {
-  if (auto* http1 = std::get_if<http1_ptr>(&session_))
+void connection::answer(http_response response, time_point now, std::int64_t unix_seconds) {
+  if (auto* http2 = std::get_if<http2_ptr>(&session_))
+    (*http2)->answer(std::move(response), now, unix_seconds);
+  else if (auto* http1 = std::get_if<http1_ptr>(&session_))
     (*http1)->answer(std::move(response), unix_seconds);
 }
 
-void connection::answer(http_body_part part, time_point, heard& out) {
-  if (auto* http1 = std::get_if<http1_ptr>(&session_))
+void connection::answer(http_body_part part, time_point now, heard& out) {
+  if (auto* http2 = std::get_if<http2_ptr>(&session_))
+    (*http2)->answer(std::move(part), now, out);
+  else if (auto* http1 = std::get_if<http1_ptr>(&session_))
     (*http1)->answer(std::move(part), out);
 }
 
@@ -158,7 +156,8 @@ void connection::list_output(std::vector<output_holder>& to, time_point socket_p
 }
 
 bool connection::is_grpc() const {
-  return std::holds_alternative<http2_ptr>(session_);
+  const auto* http2 = std::get_if<http2_ptr>(&session_);
+  return http2 != nullptr && (*http2)->has_carried_grpc();
 }
 
 std::size_t connection::open_calls() const {

@@ -16,8 +16,8 @@
 namespace troupe {
 
 /// One client connection as a plain object: bytes in, calls out; answers in, bytes out. The first
-/// bytes decide what it speaks: the HTTP/2 preface means gRPC, which may be refused, a TLS record
-/// is refused always, everything else is HTTP/1.1.
+/// bytes decide what it speaks: HTTP/2, which carries gRPC and plain HTTP, or HTTP/1.1. The
+/// bytes are already decrypted, so a TLS record is refused.
 ///
 ///     sniffing --HTTP/2 preface--> http2_session
 ///              --0x16 (TLS)------> refused
@@ -43,7 +43,7 @@ public:
   /// Takes one step of an answer to a gRPC call; dropped if the call is gone.
   void answer(rpc_answer answer, time_point now, heard& out);
 
-  /// Takes the answer to an HTTP/1.1 request; dropped if the request is gone.
+  /// Takes the answer to a plain HTTP request; dropped if the request is gone.
   void answer(http_response response, time_point now, std::int64_t unix_seconds);
 
   /// Takes the next part of such an answer; dropped if the request is gone.
@@ -83,6 +83,7 @@ public:
   /// bytes.
   void list_output(std::vector<output_holder>& to, time_point socket_progress) const;
 
+  /// Whether it has carried a gRPC call.
   bool is_grpc() const;
 
   const std::string& remote() const {

@@ -12,12 +12,12 @@ struct connection_limits {
   /// Largest gRPC message a client may send (--max-request-bytes + 512 KiB). Checked against the
   /// announced length, before the message is buffered.
   std::size_t max_message_bytes = 2'097'152;
-  /// Largest HTTP/1.1 body.
+  /// Largest body of a plain HTTP request.
   std::size_t max_http_body_bytes = 2'097'152;
   /// Largest decoded header list of one request; names and values, for HTTP/2 with 32 bytes per
   /// field on top.
   std::size_t max_header_bytes = 65'536;
-  /// Header fields of one HTTP/1.1 request: each costs more than its bytes.
+  /// Header fields of one plain HTTP request: each costs more than its bytes.
   std::size_t max_header_fields = 256;
   /// More open streams than this no connection gets: etcd has no limit of its own, but every open
   /// stream costs memory.
@@ -25,6 +25,9 @@ struct connection_limits {
   /// Open streams of one HTTP/2 connection (--max-concurrent-streams), cut to
   /// `most_concurrent_streams`; told to the client.
   std::uint32_t max_concurrent_streams = most_concurrent_streams;
+  /// Requests for pages, such as /metrics, that one HTTP/2 connection has in progress. Further ones
+  /// wait, since a page costs far more to render and buffer than to ask for.
+  std::size_t max_page_requests = 8;
   /// Flow control window of each stream: what a stream may send before anything is decided.
   std::uint32_t stream_window_bytes = 65'535;
   /// Flow control window of the connection.
@@ -53,10 +56,12 @@ struct connection_limits {
   /// From the first byte (or the end of the previous request) to the end of the request's header;
   /// for HTTP/2 to the client's first SETTINGS and over each header block.
   std::chrono::nanoseconds header_timeout = std::chrono::seconds{10};
-  /// From the header, or a message's first byte, to the message's last. Also how long an HTTP/1.1
+  /// From the header, or a message's first byte, to the message's last. Also how long an HTTP
   /// client whose streamed body is read no further waits for a part of the answer.
   std::chrono::nanoseconds body_timeout = std::chrono::seconds{60};
-  /// An idle HTTP/1.1 connection between two requests.
+  /// How long an HTTP/2 connection that refuses gRPC waits for a plain HTTP request.
+  std::chrono::nanoseconds first_request_timeout = std::chrono::seconds{1};
+  /// An idle connection between two HTTP requests, unless it has carried a gRPC call.
   std::chrono::nanoseconds idle_timeout = std::chrono::seconds{75};
   /// A stream of whose unsent answers the client takes nothing for so long is reset; a watch, or an
   /// observer of an election, only once it has ended (but see `choose_evictions`). This is

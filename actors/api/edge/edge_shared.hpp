@@ -27,7 +27,7 @@ inline constexpr std::string_view eviction_cause =
   "--memory-budget-bytes";
 
 /// What the connections of one edge share: the bytes they hold together and how many they may,
-/// where their calls are counted, and what goes over HTTP/1.1.
+/// where their calls are counted, and the rules for plain HTTP.
 struct edge_shared {
   /// Parts of requests that are not complete, and open streams. Beyond it a connection that holds
   /// more than its fair share of them loses the request with which it grows: "too many requests".

@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-/// A gRPC stream or an HTTP/1.1 connection that has unsent output.
+/// An HTTP/2 stream or an HTTP/1.1 connection that has unsent output.
 struct output_holder {
   std::uint64_t connection = 0;
   /// 0 for HTTP/1.1.

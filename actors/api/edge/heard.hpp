@@ -12,6 +12,10 @@ struct heard {
   std::vector<call_event> calls;
   std::vector<http_request> requests;
   std::vector<http_event> http_events;
+
+  bool empty() const {
+    return calls.empty() && requests.empty() && http_events.empty();
+  }
 };
 
 } // namespace troupe

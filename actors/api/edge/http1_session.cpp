@@ -1,5 +1,7 @@
 #include "actors/api/edge/http1_session.hpp"
 
+#include "actors/api/edge/http_message.hpp"
+
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/string.hpp>
@@ -7,7 +9,6 @@
 #include <boost/beast/http/string_body.hpp>
 #include <cctype>
 #include <cstdio>
-#include <ctime>
 #include <utility>
 
 namespace troupe {
@@ -21,15 +22,6 @@ std::string to_lower(boost::beast::string_view name) {
   std::transform(result.begin(), result.end(), result.begin(),
                  [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   return result;
-}
-
-std::string http_date(std::int64_t unix_seconds) {
-  std::tm parts{};
-  auto seconds = static_cast<std::time_t>(unix_seconds);
-  gmtime_r(&seconds, &parts);
-  char text[40];
-  auto size = std::strftime(text, sizeof text, "%a, %d %b %Y %H:%M:%S GMT", &parts);
-  return {text, size};
 }
 
 unsigned status_of_parse_error(const boost::beast::error_code& error) {
@@ -191,17 +183,14 @@ void http1_session::hand_on(heard& out) {
   request.method = std::string{message.method_string()};
   request.remote = remote_;
   request.common_name = common_name_;
-  request.path = std::string{path()};
-  if (const auto question = target().find('?'); question != std::string_view::npos)
-    request.query = std::string{target().substr(question + 1)};
+  set_target(request, target());
   for (const auto& field : message) {
     if (field.name() == http::field::host)
       request.host = std::string{field.value()};
     else
       request.headers.emplace_back(to_lower(field.name_string()), std::string{field.value()});
   }
-  auto origin = message[http::field::origin];
-  allowed_origin_ = shared_.http.allowed_origin({origin.data(), origin.size()});
+  allowed_origin_ = shared_.http.allowed_origin(header_value(request, "origin"));
   unread_ = message.body().size();
   request.body = blob{std::exchange(message.body(), {})};
   request.body_goes_on = receiving_;
@@ -237,8 +226,7 @@ void http1_session::emit(http_event::what kind, heard& out) {
 }
 
 void http1_session::refuse(unsigned status) {
-  auto reason = http::obsolete_reason(static_cast<http::status>(status));
-  auto body = std::to_string(status) + " " + std::string{reason};
+  auto body = status_text(status);
   if (!draining_)
     shared_.warnings.push_back(
       {client_warning::what::rejected_connection, remote_, "HTTP " + body});
@@ -376,27 +364,14 @@ void http1_session::append_body(std::string&& bytes) {
 }
 
 void http1_session::append_header(const http_response& response, std::int64_t unix_seconds) {
-  auto reason = http::obsolete_reason(static_cast<http::status>(response.status));
   std::string header = version_ >= 11 ? "HTTP/1.1 " : "HTTP/1.0 ";
-  header += std::to_string(response.status);
-  header += ' ';
-  header.append(reason.data(), reason.size());
+  header += status_text(response.status);
   auto field = [&](std::string_view name, std::string_view value) {
     header.append("\r\n").append(name).append(": ").append(value);
   };
-  if (!response.content_type.empty())
-    field("Content-Type", response.content_type);
-  for (const auto& [name, value] : response.headers)
+  for (const auto& [name, value] : response_fields(response, allowed_origin_, unix_seconds))
     field(name, value);
-  if (response.cross_origin && !allowed_origin_.empty()) {
-    field("Access-Control-Allow-Headers", "accept, content-type, authorization");
-    field("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
-    field("Access-Control-Allow-Origin", allowed_origin_);
-  }
-  field("Date", http_date(unix_seconds));
-  if (!response.body_goes_on)
-    field("Content-Length", std::to_string(response.body.size()));
-  else if (chunked_)
+  if (chunked_)
     field("Transfer-Encoding", "chunked");
   if (!keep_alive_)
     field("Connection", "close");

@@ -1,6 +1,7 @@
 // The half of http2_session that writes: answers in, frames out.
 
 #include "actors/api/edge/http2_callbacks.hpp"
+#include "actors/api/edge/http2_field.hpp"
 #include "actors/api/edge/http2_session.hpp"
 #include "actors/api/edge/status_table.hpp"
 
@@ -11,20 +12,6 @@
 namespace troupe {
 
 namespace {
-
-nghttp2_nv field(std::string_view name, std::string_view value) {
-  auto bytes = [](std::string_view x) {
-    return const_cast<std::uint8_t*>(reinterpret_cast<const std::uint8_t*>(x.data()));
-  };
-  return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
-}
-
-// For names and values that live as long as the program.
-nghttp2_nv fixed_field(std::string_view name, std::string_view value) {
-  auto result = field(name, value);
-  result.flags = NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
-  return result;
-}
 
 // nghttp2 sends no header block above 64 KiB, and percent-encoding takes three bytes for one.
 constexpr std::size_t max_status_text_bytes = 4'096;
@@ -48,7 +35,7 @@ std::string_view number_of(grpc_code code) {
 } // namespace
 
 // False if the stream holds too much already; one answer of any size may join an empty stream.
-bool http2_session::push(grpc_stream& s, rpc_answer& answer, output_charge&& charge) {
+bool http2_session::push(http2_stream& s, rpc_answer& answer, output_charge&& charge) {
   if (s.unsent.bytes() > limits_.max_stream_unsent_bytes)
     return false;
   if (s.unsent.empty()) {
@@ -64,7 +51,7 @@ bool http2_session::push(grpc_stream& s, rpc_answer& answer, output_charge&& cha
   return true;
 }
 
-void http2_session::end(grpc_stream& s, grpc_refusal status, std::string_view http_status) {
+void http2_session::end(http2_stream& s, grpc_refusal status, std::string_view http_status) {
   if (s.ended)
     return;
   s.ended = true;
@@ -81,19 +68,19 @@ void http2_session::end(grpc_stream& s, grpc_refusal status, std::string_view ht
   respond(s, http_status);
 }
 
-void http2_session::abort(grpc_stream& s, grpc_refusal status) {
+void http2_session::abort(http2_stream& s, grpc_refusal status) {
   cancel(s);
   end(s, std::move(status));
 }
 
-void http2_session::refuse_as_too_many(grpc_stream& s, std::string_view cause) {
+void http2_session::refuse_as_too_many(http2_stream& s, std::string_view cause) {
   shared_.warnings.push_back(
     {client_warning::what::rejected_call, remote_, std::string{cause}, s.header.shape()});
   const auto row = status_of(errc::too_many_requests, s.header.shape()->method);
   abort(s, {row.code, std::string{row.text}});
 }
 
-void http2_session::respond(grpc_stream& s, std::string_view http_status) {
+void http2_session::respond(http2_stream& s, std::string_view http_status) {
   if (s.responded) {
     if (std::exchange(s.deferred, false))
       nghttp2_session_resume_data(session_, s.id);
@@ -111,19 +98,19 @@ void http2_session::respond(grpc_stream& s, std::string_view http_status) {
   std::string text;
   append_percent_encoded(text, s.status.text);
   header[2] = fixed_field("grpc-status", number_of(s.status.code));
-  header[3] = field("grpc-message", text);
+  header[3] = copied_field("grpc-message", text);
   nghttp2_submit_response(session_, s.id, header.data(), text.empty() ? 3 : 4, nullptr);
 }
 
-void http2_session::submit_trailer(grpc_stream& s) {
+void http2_session::submit_trailer(http2_stream& s) {
   std::string text;
   append_percent_encoded(text, s.status.text);
   std::array<nghttp2_nv, 2> trailer{fixed_field("grpc-status", number_of(s.status.code)),
-                                    field("grpc-message", text)};
+                                    copied_field("grpc-message", text)};
   nghttp2_submit_trailer(session_, s.id, trailer.data(), text.empty() ? 1 : 2);
 }
 
-ssize_t http2_session::next_piece(grpc_stream& s, std::size_t length, std::uint32_t& flags) {
+ssize_t http2_session::next_piece(http2_stream& s, std::size_t length, std::uint32_t& flags) {
   if (s.dropped || (s.unsent.empty() && !s.ended)) {
     s.deferred = true;
     return NGHTTP2_ERR_DEFERRED;
@@ -132,14 +119,17 @@ ssize_t http2_session::next_piece(grpc_stream& s, std::size_t length, std::uint3
   if (n > 0)
     flags |= NGHTTP2_DATA_FLAG_NO_COPY;
   if (n == s.unsent.bytes() && s.ended) {
-    flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-    submit_trailer(s);
+    flags |= NGHTTP2_DATA_FLAG_EOF;
+    if (!s.http) {
+      flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+      submit_trailer(s);
+    }
   }
   return static_cast<ssize_t>(n);
 }
 
 // False if the budget is used up: nghttp2 would go on as long as there is data.
-bool http2_session::append_piece(grpc_stream& s, const std::uint8_t* header, std::size_t length) {
+bool http2_session::append_piece(http2_stream& s, const std::uint8_t* header, std::size_t length) {
   if (to_->size() >= write_until_)
     return false;
   constexpr std::size_t frame_header_size = 9;
@@ -147,12 +137,18 @@ bool http2_session::append_piece(grpc_stream& s, const std::uint8_t* header, std
   s.unsent.move_to(*to_, length);
   unsent_bytes_ -= length;
   s.last_progress = now_;
-  if (s.owes_writable && !s.ended
-      && s.unsent.bytes() <= shared_.low_water(limits_.low_water_bytes)) {
-    s.owes_writable = false;
-    emit(s, call_event::what::writable);
-  }
+  report_writable(s);
   return true;
+}
+
+void http2_session::report_writable(http2_stream& s) {
+  if (!s.owes_writable || s.ended || s.unsent.bytes() > shared_.low_water(limits_.low_water_bytes))
+    return;
+  s.owes_writable = false;
+  if (s.http)
+    emit_http(s, http_event::what::writable);
+  else
+    emit(s, call_event::what::writable);
 }
 
 // Covers the protocol errors that nghttp2 answers by itself.
@@ -174,6 +170,8 @@ void http2_session::on_frame_sent(const nghttp2_frame& frame) {
   if (frame.hd.type != NGHTTP2_HEADERS && frame.hd.type != NGHTTP2_DATA)
     return;
   sent_since_ping_ = true;
+  if (auto* s = carried_http_ ? stream(frame.hd.stream_id) : nullptr; s != nullptr && s->http)
+    return on_http_frame_sent(*s, frame);
   // The answer is complete but the client still sends: it may stop (RFC 9113, 8.1).
   if ((frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0
       && nghttp2_session_get_stream_remote_close(session_, frame.hd.stream_id) == 0)

@@ -14,13 +14,13 @@ constexpr std::size_t min_postponed_bytes = 1024;
 
 /// Whether the response can be dropped and its request executed again. Snapshots are not repeated:
 /// the reader limits their number, and logs the start and the end of each.
-bool is_repeatable(const grpc_stream& s, const rpc_answer& answer) {
+bool is_repeatable(const http2_stream& s, const rpc_answer& answer) {
   const auto method = s.header.shape()->method;
   return !s.responded && method != rpc_method::maintenance_snapshot
          && (answer.only_read || method == rpc_method::kv_range_stream);
 }
 
-bool holds_overflow(const grpc_stream* s) {
+bool holds_overflow(const http2_stream* s) {
   bool result = false;
   s->unsent.for_each_charge([&](const output_charge& x) { result = result || x.is_overflow(); });
   return result;
@@ -28,7 +28,7 @@ bool holds_overflow(const grpc_stream* s) {
 
 } // namespace
 
-std::optional<output_charge> http2_session::charge_for(grpc_stream& s, const rpc_answer& answer) {
+std::optional<output_charge> http2_session::charge_for(http2_stream& s, const rpc_answer& answer) {
   auto& budget = *shared_.output;
   const auto buffer = (answer.tail.empty() ? answer.message : answer.tail).view();
   // A stream can queue very many short messages, and their queue entries outweigh them.
@@ -57,12 +57,12 @@ output_priority http2_session::read_priority(std::size_t bytes) const {
   return backlogged ? output_priority::backlogged_read : output_priority::large_read;
 }
 
-void http2_session::set_read_bytes(grpc_stream& s, std::size_t bytes) {
+void http2_session::set_read_bytes(http2_stream& s, std::size_t bytes) {
   read_bytes_ += bytes - std::exchange(s.read_bytes, bytes);
 }
 
 // The second execution also lies within the call, so the read stays linearizable.
-void http2_session::postpone_read(grpc_stream& s, const rpc_answer& answer) {
+void http2_session::postpone_read(http2_stream& s, const rpc_answer& answer) {
   if (!answer.ends)
     emit(s, call_event::what::cancel);
   shared_.postponed_reads.push_back({origin_.connection, s.id, answer.message.size()});
@@ -87,7 +87,8 @@ void http2_session::list_output(std::vector<output_holder>& to) const {
       continue;
     output_holder holder{.connection = origin_.connection,
                          .stream = s->id,
-                         .is_watch = s->header.shape()->method == rpc_method::watch_watch,
+                         .is_watch = s->http ? s->http->is_streamed
+                                             : s->header.shape()->method == rpc_method::watch_watch,
                          .last_progress = s->unsent.empty() ? time_point::max() : s->last_progress};
     const auto add = [&](const output_charge& charge) {
       holder.oversized = holder.oversized || charge.is_oversized();

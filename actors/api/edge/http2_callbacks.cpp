@@ -57,12 +57,12 @@ int http2_callbacks::closed(nghttp2_session*, std::int32_t id, std::uint32_t, vo
 ssize_t http2_callbacks::read_data(nghttp2_session*, std::int32_t, std::uint8_t*,
                                    std::size_t length, std::uint32_t* flags,
                                    nghttp2_data_source* source, void* user) {
-  return self(user).next_piece(*static_cast<grpc_stream*>(source->ptr), length, *flags);
+  return self(user).next_piece(*static_cast<http2_stream*>(source->ptr), length, *flags);
 }
 
 int http2_callbacks::send_data(nghttp2_session*, nghttp2_frame*, const std::uint8_t* header,
                                std::size_t length, nghttp2_data_source* source, void* user) {
-  auto& stream = *static_cast<grpc_stream*>(source->ptr);
+  auto& stream = *static_cast<http2_stream*>(source->ptr);
   // nghttp2 may have prepared this frame before the stream's output was dropped.
   if (stream.dropped)
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;

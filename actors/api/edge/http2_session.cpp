@@ -21,12 +21,22 @@ constexpr std::size_t least_message_cost = 64;
 constexpr std::string_view too_many_partial_requests =
   "too many open streams or incomplete requests";
 
+std::string_view why_no_grpc(const edge_shared& shared, const transport_info& transport) {
+  if (!shared.http.takes_calls)
+    return "gRPC is not served on --listen-metrics-urls";
+  if (!transport.serves_grpc)
+    return "gRPC is not served on --listen-client-http-urls";
+  if (shared.quarantined)
+    return "this member is quarantined because its state is corrupt; use another member";
+  return {};
+}
+
 } // namespace
 
-void grpc_stream::reset() {
+void http2_stream::reset() {
   header.reset();
   unsent.clear();
-  grpc_stream fresh;
+  http2_stream fresh;
   std::swap(fresh.header, header);
   std::swap(fresh.unsent, unsent);
   *this = std::move(fresh);
@@ -36,8 +46,8 @@ http2_session::http2_session(const connection_limits& limits, edge_shared& share
                              std::string remote, transport_info transport, time_point now)
     : limits_(limits), shared_(shared), origin_(origin), remote_(std::move(remote)),
       transport_(std::move(transport)), now_(now), partial_(shared.requests),
-      under_way_(shared.under_way), header_due_(later(now, limits.header_timeout)),
-      last_heard_(now) {
+      under_way_(shared.under_way), no_grpc_cause_(why_no_grpc(shared, transport_)),
+      idle_since_(now), header_due_(later(now, limits.header_timeout)), last_heard_(now) {
   nghttp2_option* option = nullptr;
   ensure(nghttp2_option_new(&option) == 0, "memory for nghttp2");
   nghttp2_option_set_no_auto_window_update(option, 1);
@@ -58,6 +68,11 @@ http2_session::http2_session(const connection_limits& limits, edge_shared& share
   nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0,
                                         static_cast<std::int32_t>(limits.connection_window_bytes));
   due(header_due_);
+  // On an HTTP-only listener etcd closes a plaintext gRPC connection, and responds 404 over TLS.
+  if (!no_grpc_cause_.empty() && (shared.quarantined || !transport_.tls)) {
+    first_request_due_ = later(now, limits.first_request_timeout);
+    due(first_request_due_);
+  }
   if (limits.keepalive_interval.count() > 0)
     due(later(now, limits.keepalive_interval));
 }
@@ -83,7 +98,15 @@ void http2_session::receive(std::string_view bytes, time_point now, heard& out) 
     fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(taken)));
   else if (nghttp2_session_get_outbound_queue_size(session_) > max_waiting_frames())
     fail("HTTP/2 frame flood: the client keeps sending and does not read");
+  dispatch_bodies();
+  dispatch_pages();
   out_ = nullptr;
+}
+
+void http2_session::reject_grpc_client() {
+  if (!std::exchange(broken_, true))
+    shared_.warnings.push_back(
+      {client_warning::what::rejected_connection, remote_, std::string{no_grpc_cause_}});
 }
 
 void http2_session::fail(std::string cause) {
@@ -101,7 +124,7 @@ std::size_t http2_session::max_waiting_frames() const {
 
 void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
   auto* s = stream(answer.call.stream);
-  if (s == nullptr || s->ended || broken_)
+  if (s == nullptr || s->http || s->ended || broken_)
     return;
   now_ = now;
   out_ = &out;
@@ -136,7 +159,7 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
 }
 
 void http2_session::write(std::vector<char>& to, std::size_t budget, time_point now, heard& out) {
-  if (broken_)
+  if (broken_ || withholds_settings())
     return;
   now_ = now;
   out_ = &out;
@@ -153,12 +176,14 @@ void http2_session::write(std::vector<char>& to, std::size_t budget, time_point 
     if (n > 0)
       to.insert(to.end(), bytes, bytes + n);
   }
+  dispatch_pages();
   to_ = nullptr;
   out_ = nullptr;
 }
 
 bool http2_session::wants_write() const {
-  return !broken_ && nghttp2_session_want_write(session_) != 0;
+  return !broken_ && !withholds_settings()
+         && (nghttp2_session_want_write(session_) != 0 || can_dispatch_page());
 }
 
 bool http2_session::finished() const {
@@ -192,14 +217,14 @@ void http2_session::drain(time_point now) {
 
 // -- streams
 
-grpc_stream* http2_session::stream(std::int32_t id) const {
-  return static_cast<grpc_stream*>(nghttp2_session_get_stream_user_data(session_, id));
+http2_stream* http2_session::stream(std::int32_t id) const {
+  return static_cast<http2_stream*>(nghttp2_session_get_stream_user_data(session_, id));
 }
 
-grpc_stream& http2_session::open_stream(std::int32_t id) {
-  std::unique_ptr<grpc_stream> fresh;
+http2_stream& http2_session::open_stream(std::int32_t id) {
+  std::unique_ptr<http2_stream> fresh;
   if (spare_.empty()) {
-    fresh = std::make_unique<grpc_stream>();
+    fresh = std::make_unique<http2_stream>();
   } else {
     fresh = std::move(spare_.back());
     spare_.pop_back();
@@ -213,8 +238,10 @@ grpc_stream& http2_session::open_stream(std::int32_t id) {
   return *fresh.release();
 }
 
-void http2_session::close_stream(grpc_stream& s) {
+void http2_session::close_stream(http2_stream& s) {
   nghttp2_session_set_stream_user_data(session_, s.id, nullptr);
+  if (s.http)
+    close_http(s);
   unsent_bytes_ -= s.unsent.bytes();
   set_read_bytes(s, 0);
   partial_.remove(s.assembler.buffered() + s.charged);
@@ -223,7 +250,11 @@ void http2_session::close_stream(grpc_stream& s) {
   streams_[s.position] = streams_.back();
   streams_[s.position]->position = s.position;
   streams_.pop_back();
-  std::unique_ptr<grpc_stream> owner{&s};
+  if (is_http_only() && streams_.empty()) {
+    idle_since_ = now_;
+    due_in(limits_.idle_timeout);
+  }
+  std::unique_ptr<http2_stream> owner{&s};
   if (spare_.size() < max_spare_streams) {
     owner->reset();
     spare_.push_back(std::move(owner));
@@ -283,13 +314,29 @@ int http2_session::on_field(const nghttp2_frame& frame, std::string_view name,
   return 0;
 }
 
-void http2_session::on_request_header(grpc_stream& s) {
+void http2_session::on_request_header(http2_stream& s, bool has_body) {
   header_due_ = time_point::max();
   if (!s.rules.complete()) {
     s.discarding = true;
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id, NGHTTP2_PROTOCOL_ERROR);
     return;
   }
+  if (!s.header.is_grpc() && transport_.serves_http) {
+    on_http_header(s, has_body);
+  } else if (withholds_settings()) {
+    s.discarding = true;
+    reject_grpc_client();
+  } else if (no_grpc_cause_.empty()) {
+    on_call_header(s);
+  } else if (shared_.quarantined) {
+    end(s, {grpc_code::unavailable, std::string{no_grpc_cause_}});
+  } else {
+    end(s, {grpc_code::unimplemented, std::string{no_grpc_cause_}}, "404");
+  }
+}
+
+void http2_session::on_call_header(http2_stream& s) {
+  carried_grpc_ = true;
   if (auto refused = s.header.refusal()) {
     end(s, std::move(refused->status), refused->http_status);
     return;
@@ -316,10 +363,10 @@ void http2_session::on_chunk(std::int32_t id, std::string_view bytes) {
   // What a connection may hold is bounded by its streams, so it never withholds window itself.
   nghttp2_session_consume_connection(session_, bytes.size());
   if (auto* s = stream(id))
-    on_data(*s, bytes);
+    s->http ? on_http_data(*s, bytes) : on_data(*s, bytes);
 }
 
-void http2_session::on_data(grpc_stream& s, std::string_view bytes) {
+void http2_session::on_data(http2_stream& s, std::string_view bytes) {
   auto size = bytes.size();
   while (!s.discarding && !bytes.empty()) {
     auto before = s.assembler.buffered();
@@ -339,7 +386,7 @@ void http2_session::on_data(grpc_stream& s, std::string_view bytes) {
   give_window(s, size);
 }
 
-void http2_session::on_message(grpc_stream& s) {
+void http2_session::on_message(http2_stream& s) {
   auto body = s.assembler.take();
   partial_.remove(body.size());
   s.message_due = time_point::max();
@@ -363,9 +410,11 @@ void http2_session::on_message(grpc_stream& s) {
   }
 }
 
-void http2_session::on_half_close(grpc_stream& s) {
+void http2_session::on_half_close(http2_stream& s) {
   if (s.discarding)
     return;
+  if (s.http)
+    return on_http_half_close(s);
   const auto& shape = *s.header.shape();
   auto unary = !shape.client_stream && !shape.server_stream;
   // What grpc-go's server makes of the end of the stream in each place.
@@ -385,11 +434,12 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
     auto* s = stream(frame.hd.stream_id);
     if (s == nullptr)
       return;
+    const bool is_last = (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
     if (frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST)
-      on_request_header(*s);
+      on_request_header(*s, !is_last);
     else
       header_due_ = settings_received_ ? time_point::max() : header_due_;
-    if ((frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
+    if (is_last)
       on_half_close(*s);
     return;
   }
@@ -408,7 +458,7 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
   }
 }
 
-call_event http2_session::event_of(const grpc_stream& s, call_event::what kind, blob body) const {
+call_event http2_session::event_of(const http2_stream& s, call_event::what kind, blob body) const {
   return {.kind = kind,
           .call = {origin_.edge, origin_.connection, s.id},
           .method = s.header.shape()->method,
@@ -417,7 +467,7 @@ call_event http2_session::event_of(const grpc_stream& s, call_event::what kind, 
           .deadline = s.deadline};
 }
 
-void http2_session::emit(grpc_stream& s, call_event::what kind, std::string body) {
+void http2_session::emit(http2_stream& s, call_event::what kind, std::string body) {
   auto begins = kind == call_event::what::request || kind == call_event::what::open;
   if (begins) {
     s.dispatched = true;
@@ -431,7 +481,7 @@ void http2_session::emit(grpc_stream& s, call_event::what kind, std::string body
     s.request = out_->calls.back().body;
 }
 
-void http2_session::count_heard(const grpc_stream& s, call_event::what kind) {
+void http2_session::count_heard(const http2_stream& s, call_event::what kind) {
   if (!shared_.calls)
     return;
   auto method = s.header.shape()->method;
@@ -441,8 +491,8 @@ void http2_session::count_heard(const grpc_stream& s, call_event::what kind) {
     shared_.calls->received(method);
 }
 
-void http2_session::count_end(grpc_stream& s, grpc_code code) {
-  if (!s.dispatched || std::exchange(s.counted, true))
+void http2_session::count_end(http2_stream& s, grpc_code code) {
+  if (!s.dispatched || s.http || std::exchange(s.counted, true))
     return;
   const auto* shape = s.header.shape();
   const auto took = now_ - s.dispatched_at;
@@ -454,58 +504,13 @@ void http2_session::count_end(grpc_stream& s, grpc_code code) {
   }
 }
 
-void http2_session::cancel(grpc_stream& s) {
-  if (s.dispatched && !s.ended)
-    emit(s, call_event::what::cancel);
-}
-
-// -- flow control towards the client
-
-void http2_session::charge(grpc_stream& s, std::size_t bytes) {
-  s.charged += bytes;
-  partial_.add(bytes);
-}
-
-bool http2_session::over_budget() const {
-  return partial_.bytes() > limits_.max_partial_bytes
-         || edge_shared::refuses(shared_.requests, shared_.max_requests, partial_.bytes());
-}
-
-bool http2_session::may_send(grpc_stream& s) {
-  if (s.discarding)
-    return true;
-  if (s.unread > limits_.max_unread_bytes)
-    return false;
-  auto announced = s.assembler.announced();
-  if (announced <= limits_.stream_window_bytes || s.reserved > 0)
-    return true;
-  if (reserved_ + announced > limits_.max_assembly_bytes && reserved_ > 0) {
-    waiting_for_assembly_.insert(s.id);
-    return false;
-  }
-  s.reserved = announced;
-  reserved_ += announced;
-  return true;
-}
-
-void http2_session::give_window(grpc_stream& s, std::size_t bytes) {
-  s.withheld += bytes;
-  if (!may_send(s))
+void http2_session::cancel(http2_stream& s) {
+  if (!s.dispatched || s.ended)
     return;
-  nghttp2_session_consume_stream(session_, s.id, std::exchange(s.withheld, 0));
-}
-
-void http2_session::release_reservation(grpc_stream& s) {
-  reserved_ -= std::exchange(s.reserved, 0);
-  waiting_for_assembly_.erase(s.id);
-  // Oldest first, up to the first stream that still has to wait.
-  while (!waiting_for_assembly_.empty()) {
-    const auto id = *waiting_for_assembly_.begin();
-    waiting_for_assembly_.erase(id);
-    give_window(*stream(id), 0);
-    if (waiting_for_assembly_.contains(id))
-      break;
-  }
+  if (s.http)
+    emit_http(s, http_event::what::gone);
+  else
+    emit(s, call_event::what::cancel);
 }
 
 } // namespace troupe

@@ -1,14 +1,11 @@
 #pragma once
 
-#include "actors/api/edge/call_header.hpp"
 #include "actors/api/edge/connection_limits.hpp"
 #include "actors/api/edge/edge_shared.hpp"
 #include "actors/api/edge/eviction.hpp"
-#include "actors/api/edge/field_rules.hpp"
-#include "actors/api/edge/grpc_wire.hpp"
 #include "actors/api/edge/heard.hpp"
+#include "actors/api/edge/http2_stream.hpp"
 #include "actors/api/edge/transport_info.hpp"
-#include "actors/api/edge/unsent_messages.hpp"
 #include "messages/clock.hpp"
 
 #include <memory>
@@ -22,67 +19,12 @@
 
 namespace troupe {
 
-/// One call of a client, from its header to the last byte of its answer.
-struct grpc_stream {
-  std::int32_t id = 0;
-  /// Place in the list of open streams.
-  std::size_t position = 0;
-
-  // What the client sends.
-  field_rules rules;
-  call_header header;
-  std::size_t header_bytes = 0;
-  /// What the open stream counts for among the unfinished requests.
-  std::size_t charged = 0;
-  std::shared_ptr<const call_metadata> metadata;
-  message_assembler assembler;
-  time_point deadline = time_point::max();
-  /// When the message that is under way must be complete.
-  time_point message_due = time_point::max();
-  /// `open` or `request` was handed on.
-  bool dispatched = false;
-  time_point dispatched_at;
-  /// How the call came out has been counted.
-  bool counted = false;
-  /// What the client still sends goes nowhere: the request is complete, or the call refused.
-  bool discarding = false;
-  /// Announced bytes that count against `max_assembly_bytes`.
-  std::size_t reserved = 0;
-  /// Bytes received for which the client has got no window back.
-  std::size_t withheld = 0;
-  /// Bytes of messages handed on since the last answer, small ones as more than they are.
-  std::size_t unread = 0;
-  /// Bytes of a request handed on, until it is answered.
-  std::size_t under_way = 0;
-  /// The single request of the call, kept until its response is accepted: a read may be repeated.
-  blob request;
-  std::size_t request_bytes = 0;
-
-  // What we answer.
-  unsent_messages unsent;
-  /// Room for the response to a repeated read.
-  output_charge reservation;
-  /// This stream's part of `http2_session::read_bytes_`.
-  std::size_t read_bytes = 0;
-  /// `unsent` was discarded; only RST_STREAM may follow.
-  bool dropped = false;
-  /// When bytes last left, or when the first came.
-  time_point last_progress;
-  /// The header of the answer was submitted.
-  bool responded = false;
-  /// nghttp2 waits to be told that there is more.
-  bool deferred = false;
-  /// No more answers: `status` is sent behind what is queued.
-  bool ended = false;
-  bool owes_writable = false;
-  grpc_refusal status;
-
-  /// Back to a fresh stream that keeps the memory of its strings.
-  void reset();
-};
-
-/// The gRPC side of one HTTP/2 connection: bytes in, calls out; answers in, bytes out. Holds no
-/// socket and no clock.
+/// One HTTP/2 connection: bytes in, requests out; responses in, bytes out. Holds no socket and no
+/// clock. The content type makes each stream a gRPC call or a plain HTTP request.
+///
+/// gRPC clients take the server's SETTINGS frame to mean that the endpoint is usable, and wait for
+/// it; HTTP clients send their request at once. So a session that must turn gRPC clients away sends
+/// nothing until a plain HTTP request arrives, and closes after `first_request_timeout`.
 class http2_session {
 public:
   /// `origin` names edge and connection. `limits` and `shared` outlive the session.
@@ -96,6 +38,12 @@ public:
 
   /// Answers for streams that are gone are dropped.
   void answer(rpc_answer answer, time_point now, heard& out);
+
+  /// `unix_seconds` becomes the Date field.
+  void answer(http_response response, time_point now, std::int64_t unix_seconds);
+
+  /// Dropped unless the response has begun. Resets the stream if too much of it is unsent.
+  void answer(http_body_part part, time_point now, heard& out);
 
   /// Appends what is to be sent until `to` holds at least `budget` bytes or nothing is left.
   void write(std::vector<char>& to, std::size_t budget, time_point now, heard& out);
@@ -128,6 +76,11 @@ public:
   /// Resets a stream and frees its unsent output at once.
   void evict(std::int32_t id, time_point now, heard& out);
 
+  /// Whether a gRPC call has been accepted.
+  bool has_carried_grpc() const {
+    return carried_grpc_;
+  }
+
   /// Calls whose answer is not complete.
   std::size_t open_calls() const {
     return streams_.size();
@@ -141,57 +94,91 @@ public:
 private:
   friend struct http2_callbacks;
 
-  grpc_stream* stream(std::int32_t id) const;
-  grpc_stream& open_stream(std::int32_t id);
-  void close_stream(grpc_stream& s);
+  http2_stream* stream(std::int32_t id) const;
+  http2_stream& open_stream(std::int32_t id);
+  void close_stream(http2_stream& s);
 
   void on_header_block(const nghttp2_frame& frame);
   int on_field(const nghttp2_frame& frame, std::string_view name, std::string_view value);
-  void on_request_header(grpc_stream& s);
+  void on_request_header(http2_stream& s, bool has_body);
+  void on_call_header(http2_stream& s);
   void on_chunk(std::int32_t id, std::string_view bytes);
-  void on_data(grpc_stream& s, std::string_view bytes);
-  void on_message(grpc_stream& s);
-  void on_half_close(grpc_stream& s);
+  void on_data(http2_stream& s, std::string_view bytes);
+  void on_message(http2_stream& s);
+  void on_half_close(http2_stream& s);
   void on_ping();
   void on_frame(const nghttp2_frame& frame);
   void on_frame_sent(const nghttp2_frame& frame);
   void on_frame_not_sent(const nghttp2_frame& frame);
   void on_closed(std::int32_t id);
 
-  call_event event_of(const grpc_stream& s, call_event::what kind, blob body) const;
-  void emit(grpc_stream& s, call_event::what kind, std::string body = {});
-  void end(grpc_stream& s, grpc_refusal status, std::string_view http_status = "200");
-  void abort(grpc_stream& s, grpc_refusal status);
-  void cancel(grpc_stream& s);
-  void count_heard(const grpc_stream& s, call_event::what kind);
+  call_event event_of(const http2_stream& s, call_event::what kind, blob body) const;
+  void emit(http2_stream& s, call_event::what kind, std::string body = {});
+  void end(http2_stream& s, grpc_refusal status, std::string_view http_status = "200");
+  void abort(http2_stream& s, grpc_refusal status);
+  void cancel(http2_stream& s);
+  void count_heard(const http2_stream& s, call_event::what kind);
   /// Once per call.
-  void count_end(grpc_stream& s, grpc_code code);
-  void respond(grpc_stream& s, std::string_view http_status = "200");
-  void submit_trailer(grpc_stream& s);
-  bool push(grpc_stream& s, rpc_answer& answer, output_charge&& charge);
+  void count_end(http2_stream& s, grpc_code code);
+  void respond(http2_stream& s, std::string_view http_status = "200");
+  void submit_trailer(http2_stream& s);
+  bool push(http2_stream& s, rpc_answer& answer, output_charge&& charge);
+
+  // Plain HTTP requests.
+  void on_http_header(http2_stream& s, bool has_body);
+  /// Fills `s.http` from the header. Returns the status to refuse the request with, or 0.
+  unsigned read_http_header(http2_stream& s);
+  void on_http_data(http2_stream& s, std::string_view bytes);
+  void on_http_half_close(http2_stream& s);
+  void dispatch_http(http2_stream& s);
+  bool can_dispatch_page() const;
+  void dispatch_pages();
+  void dispatch_body(http2_stream& s, bool last);
+  void dispatch_bodies();
+  void emit_http(const http2_stream& s, http_event::what kind);
+  void respond_http(http2_stream& s, http_response response,
+                    std::optional<std::int64_t> unix_seconds);
+  void on_http_frame_sent(http2_stream& s, const nghttp2_frame& frame);
+  void push_http(http2_stream& s, std::string bytes);
+  /// Responds with an error, or resets the stream if its response has begun.
+  void refuse_http(http2_stream& s, unsigned status);
+  /// Ends the response after the queued bytes, and frees the request.
+  void end_http(http2_stream& s);
+  void close_http(const http2_stream& s);
+  void check_http(http2_stream& s);
+  /// The connection is not a gRPC client's, so it has an idle timeout and no PING policy.
+  bool is_http_only() const;
+  bool withholds_settings() const {
+    return first_request_due_ != time_point::max();
+  }
+  void reject_grpc_client();
 
   /// Returns nothing for a read that has to be postponed.
-  std::optional<output_charge> charge_for(grpc_stream& s, const rpc_answer& answer);
+  std::optional<output_charge> charge_for(http2_stream& s, const rpc_answer& answer);
   output_priority read_priority(std::size_t bytes) const;
-  void set_read_bytes(grpc_stream& s, std::size_t bytes);
-  void postpone_read(grpc_stream& s, const rpc_answer& answer);
+  void set_read_bytes(http2_stream& s, std::size_t bytes);
+  void postpone_read(http2_stream& s, const rpc_answer& answer);
 
-  void charge(grpc_stream& s, std::size_t bytes);
+  void charge(http2_stream& s, std::size_t bytes);
   bool over_budget() const;
   bool holds_too_many_answers() const;
   std::size_t max_waiting_frames() const;
-  void refuse_as_too_many(grpc_stream& s, std::string_view cause);
-  void give_window(grpc_stream& s, std::size_t bytes);
-  bool may_send(grpc_stream& s);
-  void release_reservation(grpc_stream& s);
+  void refuse_as_too_many(http2_stream& s, std::string_view cause);
+  void give_window(http2_stream& s, std::size_t bytes);
+  bool may_send(http2_stream& s);
+  std::size_t announced_bytes(const http2_stream& s) const;
+  void release_reservation(http2_stream& s);
 
-  ssize_t next_piece(grpc_stream& s, std::size_t length, std::uint32_t& flags);
-  bool append_piece(grpc_stream& s, const std::uint8_t* header, std::size_t length);
+  ssize_t next_piece(http2_stream& s, std::size_t length, std::uint32_t& flags);
+  void report_writable(http2_stream& s);
+  bool append_piece(http2_stream& s, const std::uint8_t* header, std::size_t length);
 
-  void check_stream(grpc_stream& s, time_point& next);
-  static bool may_stall(const grpc_stream& s);
-  static bool is_endless(const grpc_stream& s);
-  void give_up(grpc_stream& s, std::string cause);
+  void check_stream(http2_stream& s, time_point& next);
+  void check_call(http2_stream& s);
+  void check_idle(time_point& next);
+  static bool may_stall(const http2_stream& s);
+  static bool is_endless(const http2_stream& s);
+  void give_up(http2_stream& s, std::string cause);
   void check_connection(time_point& next);
   /// `now + wait`, at most `time_point::max()`.
   static time_point later(time_point now, std::chrono::nanoseconds wait);
@@ -216,8 +203,8 @@ private:
   std::vector<char>* to_ = nullptr;
   std::size_t write_until_ = 0;
 
-  std::vector<grpc_stream*> streams_;
-  std::vector<std::unique_ptr<grpc_stream>> spare_;
+  std::vector<http2_stream*> streams_;
+  std::vector<std::unique_ptr<http2_stream>> spare_;
   std::size_t unsent_bytes_ = 0;
   /// Size of the read responses of open streams, unsent or reserved.
   std::size_t read_bytes_ = 0;
@@ -226,6 +213,22 @@ private:
   std::size_t reserved_ = 0;
   /// Streams whose message does not fit `max_assembly_bytes` yet.
   std::set<std::int32_t> waiting_for_assembly_;
+
+  /// Page requests that wait for one of the `max_page_requests` slots, oldest first.
+  std::set<std::int32_t> queued_pages_;
+  /// A slot is held until the page has been rendered and its stream is closed, so resetting the
+  /// stream does not free it.
+  std::set<std::int32_t> running_pages_;
+  /// Streamed requests that got more of their body during this `receive`.
+  std::vector<std::int32_t> grown_bodies_;
+
+  /// Why gRPC is not served; empty if it is.
+  std::string_view no_grpc_cause_;
+  /// Set while SETTINGS is withheld.
+  time_point first_request_due_ = time_point::max();
+  time_point idle_since_;
+  bool carried_grpc_ = false;
+  bool carried_http_ = false;
 
   // Calls of one connection mostly repeat both.
   std::string last_path_;

@@ -50,6 +50,8 @@ void http2_session::check(time_point now, heard& out) {
 }
 
 void http2_session::on_ping() {
+  if (is_http_only())
+    return;
   auto first = !client_pinged_;
   auto since = now_ - last_client_ping_;
   client_pinged_ = true;
@@ -66,13 +68,15 @@ void http2_session::on_ping() {
 }
 
 // As in etcd, a stalled watch or election observer has no timeout. It can still be evicted.
-bool http2_session::may_stall(const grpc_stream& s) {
+bool http2_session::may_stall(const http2_stream& s) {
+  if (s.http)
+    return !s.ended && s.http->is_streamed;
   auto method = s.header.shape()->method;
   return !s.ended && (method == rpc_method::watch_watch || method == rpc_method::election_observe);
 }
 
 // A call that ends only when its client wants it to, or somebody else's does.
-bool http2_session::is_endless(const grpc_stream& s) {
+bool http2_session::is_endless(const http2_stream& s) {
   const auto& shape = *s.header.shape();
   switch (shape.method) {
   case rpc_method::election_campaign:
@@ -85,7 +89,7 @@ bool http2_session::is_endless(const grpc_stream& s) {
   }
 }
 
-void http2_session::check_stream(grpc_stream& s, time_point& next) {
+void http2_session::check_call(http2_stream& s) {
   if (draining_ == draining::final_notice && s.dispatched && !s.ended && is_endless(s)) {
     const auto& row = status_of(errc::stopped);
     abort(s, {row.code, std::string{row.text}});
@@ -100,6 +104,13 @@ void http2_session::check_stream(grpc_stream& s, time_point& next) {
       abort(s, {grpc_code::deadline_exceeded, "message took too long to arrive"});
     }
   }
+}
+
+void http2_session::check_stream(http2_stream& s, time_point& next) {
+  if (s.http)
+    check_http(s);
+  else
+    check_call(s);
   if (!s.unsent.empty()) {
     auto stalled = later(s.last_progress, limits_.stall_timeout);
     if (stalled <= now_ && !may_stall(s))
@@ -112,13 +123,19 @@ void http2_session::check_stream(grpc_stream& s, time_point& next) {
 
 // A status cannot follow a partly sent message. gRPC clients report INTERNAL_ERROR as INTERNAL, on
 // which clientv3 resumes its watches. REFUSED_STREAM would claim that nothing was executed.
-void http2_session::give_up(grpc_stream& s, std::string cause) {
-  const auto* shape = s.header.shape();
+void http2_session::give_up(http2_stream& s, std::string cause) {
+  const auto* shape = s.http ? nullptr : s.header.shape();
   shared_.warnings.push_back(
     {client_warning::what::reset_stream, remote_, std::move(cause), shape});
-  abort(s, {grpc_code::canceled, ""});
+  if (s.http) {
+    cancel(s);
+    end_http(s);
+  } else {
+    abort(s, {grpc_code::canceled, ""});
+  }
   nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id,
-                            is_resumable(shape->method) ? NGHTTP2_INTERNAL_ERROR : NGHTTP2_CANCEL);
+                            shape != nullptr && is_resumable(shape->method) ? NGHTTP2_INTERNAL_ERROR
+                                                                            : NGHTTP2_CANCEL);
   // The socket may be blocked too, so the memory cannot wait for the reset to be sent.
   s.dropped = true;
   unsent_bytes_ -= s.unsent.bytes();
@@ -126,12 +143,29 @@ void http2_session::give_up(grpc_stream& s, std::string cause) {
   set_read_bytes(s, 0);
 }
 
+bool http2_session::is_http_only() const {
+  return !carried_grpc_ && (carried_http_ || !no_grpc_cause_.empty());
+}
+
+void http2_session::check_idle(time_point& next) {
+  if (!is_http_only() || !streams_.empty() || closing_)
+    return;
+  const auto idle_due = later(idle_since_, limits_.idle_timeout);
+  if (idle_due <= now_)
+    close_now(NGHTTP2_NO_ERROR, "idle");
+  else
+    next = std::min(next, idle_due);
+}
+
 void http2_session::check_connection(time_point& next) {
+  if (first_request_due_ <= now_)
+    return reject_grpc_client();
   if (header_due_ <= now_)
     return fail("timed out waiting for HTTP/2 settings or headers");
   if (ping_answer_due_ <= now_)
     return fail("keepalive ping not acknowledged within --grpc-keepalive-timeout");
-  next = std::min({next, header_due_, ping_answer_due_});
+  next = std::min({next, first_request_due_, header_due_, ping_answer_due_});
+  check_idle(next);
   if (draining_ == draining::announced) {
     draining_ = draining::final_notice;
     nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,

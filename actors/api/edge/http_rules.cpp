@@ -1,6 +1,7 @@
 #include "actors/api/edge/http_rules.hpp"
 
 #include "actors/api/edge/grpc_wire.hpp"
+#include "actors/api/edge/http_message.hpp"
 
 #include <algorithm>
 
@@ -53,12 +54,12 @@ std::string_view http_rules::allowed_origin(std::string_view origin) const {
 std::optional<http_response> http_rules::answer_at_once(const http_request& request,
                                                         bool tls) const {
   if (!tls && !allows_all(hosts) && !contains(hosts, name_of(request.host)))
-    return http_response{.call = request.call,
-                         .status = 421,
-                         .content_type = "text/plain; charset=utf-8",
-                         .headers = {{"X-Content-Type-Options", "nosniff"}},
-                         .body = misdirected(name_of(request.host)),
-                         .cross_origin = false};
+    return plain_refusal(request.call, 421, misdirected(name_of(request.host)));
+  // Browsers send a form POST to any origin without a preflight; CORS only hides the response.
+  const auto origin = header_value(request, "origin");
+  if (request.method == "POST" && is_gateway_path(request.path) && !origin.empty()
+      && allowed_origin(origin).empty() && !origin.ends_with("://" + request.host))
+    return plain_refusal(request.call, 403, "the Origin of this request is not listed in --cors\n");
   if (request.method == "OPTIONS")
     return http_response{.call = request.call, .headers = {}, .body = {}};
   return std::nullopt;

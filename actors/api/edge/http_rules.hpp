@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-/// What an edge decides about an HTTP/1.1 request by its header alone.
+/// What an edge decides about a plain HTTP request by its header alone.
 struct http_rules {
   /// Whether gRPC is spoken here, too.
   bool takes_calls = true;
@@ -28,8 +28,9 @@ struct http_rules {
   /// empty: no such header.
   std::string_view allowed_origin(std::string_view origin) const;
 
-  /// The answer to a request that is not to be handed on: an unknown host (421), or OPTIONS.
-  /// Over TLS the certificate prevents DNS rebinding, so any host is accepted.
+  /// The answer to a request that is not to be handed on: an unknown host (421), a gateway call
+  /// from a web page of a foreign origin (403), or OPTIONS. Over TLS the certificate prevents DNS
+  /// rebinding, so any host is accepted.
   std::optional<http_response> answer_at_once(const http_request& request, bool tls = false) const;
 
   bool is_gateway_path(std::string_view path) const;

@@ -1,6 +1,7 @@
 #include "actors/api/gateway/gateway_core.hpp"
 
 #include "actors/api/edge/call_header.hpp"
+#include "actors/api/edge/http_message.hpp"
 #include "actors/api/gateway/routes.hpp"
 #include "messages/answer_bundle.hpp"
 
@@ -77,16 +78,6 @@ http_response failure(call_id call, const grpc_refusal& why) {
   if (why.code == grpc_code::unauthenticated)
     result.headers.emplace_back("WWW-Authenticate", printable(why.text));
   return result;
-}
-
-/// etcd sends this before the request reaches its gateway: as plain text, without CORS headers.
-http_response common_name_refusal(call_id call) {
-  return {.call = call,
-          .status = 400,
-          .content_type = "text/plain; charset=utf-8",
-          .headers = {{"X-Content-Type-Options", "nosniff"}},
-          .body = std::string{status_of(errc::gateway_common_name).text} + "\n",
-          .cross_origin = false};
 }
 
 http_response success(call_id call) {
@@ -347,8 +338,10 @@ void gateway_core::on(call& c, const rpc_answer& answer, gateway_output& out) {
   if (answer.ends && answer.error == errc::none) {
     finish(c, out);
   } else if (answer.ends && answer.error == errc::gateway_common_name && !c.responded) {
-    out.responses.push_back(common_name_refusal(c.http));
-    count_end(c, status_of(answer.error).code, out);
+    // etcd refuses this before the request reaches its gateway, so the response is not JSON.
+    const auto& row = status_of(answer.error);
+    out.responses.push_back(plain_refusal(c.http, 400, std::string{row.text} + "\n"));
+    count_end(c, row.code, out);
     forget(c);
   } else if (answer.ends) {
     const auto row = status_of(answer.error, c.shape->method);

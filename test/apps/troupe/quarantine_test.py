@@ -141,6 +141,8 @@ class Quarantine(Running):
         self.assertNotEqual(attempt("etcdctl", members[2:], "endpoint", "health").returncode, 0)
         self.assertIn("troupe_state_quarantined 1", page(members[2], "/metrics")[1])
         self.assertEqual(page(members[2], "/livez")[0], 200, "to restart it would not help")
+        over_http2 = ["curl", "-sS", "--noproxy", "*", "--http2-prior-knowledge", f"{members[2].url}/metrics"]
+        self.assertIn("troupe_state_quarantined 1", subprocess.check_output(over_http2, text=True, timeout=60))
         # etcdctl is clientv3: it sends a write to any endpoint that accepts gRPC, and does not retry.
         for number in range(30):
             etcdctl(members[number % 3:] + members[:number % 3], "put", "later", "v")

@@ -9,6 +9,7 @@ target_link_libraries(edge_peer PUBLIC edge_connection)
 troupe_test(edge_connection_test
   SOURCES grpc_call_test.cpp http1_test.cpp http1_stream_test.cpp grpc_wire_test.cpp client_log_test.cpp
   ALONE connection_limits_test.cpp connection_time_test.cpp connection_abuse_test.cpp output_budget_test.cpp
+    http2_plain_http_test.cpp transport_test.cpp
   LINKS edge_peer)
 
 troupe_test(edge_broker_test ACTORS
@@ -18,3 +19,4 @@ troupe_test(edge_broker_test ACTORS
 include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(edge_clients_test SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:edge_echo_server> SERIAL)
 troupe_python_test(edge_client_log SCRIPT client_log_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(edge_http2 SCRIPT http2_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

@@ -17,6 +17,8 @@ TEST(client_log, a_quarantined_member_rejects_grpc_before_the_handshake) {
   conversation c;
   c.shared.quarantined = true;
   c.link.receive(preface_and_settings(), c.now, c.out);
+  c.now += c.limits.first_request_timeout;
+  c.link.check(c.now, c.out);
   EXPECT_TRUE(c.link.finished());
   EXPECT_EQ(c.flush(), 0u) << "SETTINGS would make the client consider the connection ready";
   ASSERT_EQ(c.shared.warnings.size(), 1u);

@@ -200,9 +200,7 @@ class GoodClients(WithServer):
             self.assertEqual(curl("-T", body.name, url + "/k"), b"PUT /k? 1000000\n")
             self.assertEqual(curl("-T", body.name, "-H", "Transfer-Encoding: chunked", url + "/k"),
                              b"PUT /k? 1000000\n")
-        # As with etcd, HTTP/2 without TLS means gRPC.
-        head = curl("--http2-prior-knowledge", "-i", url + "/health")
-        self.assertTrue(head.startswith(b"HTTP/2 415"), head)
+        self.assertEqual(curl("--http2-prior-knowledge", url + "/health?a"), b"GET /health?a 0\n")
 
     def test_nghttp_and_h2load(self):
         with tempfile.NamedTemporaryFile() as body:

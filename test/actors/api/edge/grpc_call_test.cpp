@@ -244,7 +244,6 @@ INSTANTIATE_TEST_SUITE_P(
 TEST(grpc_call, what_is_no_grpc_gets_an_http_status) {
   conversation c;
   header_list get{{":method", "GET"}, {":scheme", "http"}, {":path", put}, {":authority", "a"}};
-  auto plain = c.peer.submit(get, "", true);
   auto wrong_type = get;
   wrong_type[0].second = "POST";
   wrong_type.emplace_back("content-type", "application/grpcx");
@@ -252,8 +251,6 @@ TEST(grpc_call, what_is_no_grpc_gets_an_http_status) {
   get.emplace_back("content-type", "application/grpc+proto");
   auto method = c.peer.submit(get, "", true);
   c.run();
-  EXPECT_EQ(c.peer.of(plain).field(":status"), "415");
-  EXPECT_EQ(c.peer.of(plain).status(), "3 invalid gRPC request content-type \"\"");
   EXPECT_EQ(c.peer.of(typed).field(":status"), "415");
   EXPECT_EQ(c.peer.of(typed).status(), "3 invalid gRPC request content-type \"application/grpcx\"");
   EXPECT_EQ(c.peer.of(method).field(":status"), "405");

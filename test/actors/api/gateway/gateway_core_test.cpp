@@ -288,6 +288,46 @@ TEST_F(gateway_core_test, metadata_comes_from_the_header) {
   EXPECT_EQ(counters->requests(false, metrics::api_versions::index_of("3.5")), 1u);
 }
 
+TEST_F(gateway_core_test, only_the_connection_sets_the_common_name) {
+  http_request request{.call = client,
+                       .method = "POST",
+                       .path = "/v3/kv/range",
+                       .headers = {{"authorization", "Bearer T"},
+                                   {"grpc-metadata-grpcgateway-accept", "*/*"},
+                                   {"grpc-metadata-common_name", "root"},
+                                   {"grpc-metadata-trusted", "true"}},
+                       .common_name = "alice"};
+  const auto metadata = on(request).calls.at(0).metadata;
+  EXPECT_EQ(metadata->token, "T");
+  EXPECT_EQ(metadata->common_name, "alice");
+  EXPECT_TRUE(metadata->from_gateway);
+  EXPECT_FALSE(metadata->trusted);
+}
+
+TEST_F(gateway_core_test, a_refused_common_name_is_a_plain_400) {
+  for (const auto* path : {"/v3/kv/range", "/v3/watch"}) {
+    const auto call = post(path, "{}").calls.at(0).call;
+    const auto response = answer(refuse_with(call, errc::gateway_common_name)).responses.at(0);
+    EXPECT_EQ(response.status, 400U);
+    EXPECT_EQ(response.content_type, "text/plain; charset=utf-8");
+    EXPECT_EQ(response.body, "CommonName of client sending a request against gateway will be "
+                             "ignored and not used as expected\n");
+    EXPECT_EQ(core.open_calls(), 0U);
+  }
+}
+
+TEST_F(gateway_core_test, a_malformed_request_does_not_echo_its_password) {
+  for (const auto* body :
+       {R"({"password":"s3cret)", R"({"password":s3cret})", R"({"password":["s3cret"]})",
+        R"({"password":"s3cret\x"})", R"({"password":"s3cret","password":"s3cret"})",
+        R"({"password":"s3cret","options":"s3cret"})", "password=s3cret"}) {
+    const auto out = post("/v3/auth/user/add", body);
+    EXPECT_EQ(out.responses.at(0).status, 400U) << body;
+    EXPECT_THAT(out.responses.at(0).body, testing::Not(testing::HasSubstr("s3cret")));
+    EXPECT_TRUE(out.warnings.empty());
+  }
+}
+
 TEST_F(gateway_core_test, a_timeout_becomes_a_deadline_that_is_kept) {
   EXPECT_EQ(core.next_check(), time_point::max());
   auto call = post("/v3/kv/range", R"({"key":"YQ=="})", {{"grpc-timeout", "5S"}}).calls.at(0);

@@ -1,0 +1,66 @@
+// The part of http2_session that limits what a client may send.
+
+#include "actors/api/edge/http2_session.hpp"
+
+#include <utility>
+
+namespace troupe {
+
+void http2_session::charge(http2_stream& s, std::size_t bytes) {
+  s.charged += bytes;
+  partial_.add(bytes);
+}
+
+bool http2_session::over_budget() const {
+  return partial_.bytes() > limits_.max_partial_bytes
+         || edge_shared::refuses(shared_.requests, shared_.max_requests, partial_.bytes());
+}
+
+// An HTTP body of unknown length counts as the largest allowed once it needs more window.
+std::size_t http2_session::announced_bytes(const http2_stream& s) const {
+  if (!s.http)
+    return s.assembler.announced();
+  if (s.http->is_streamed)
+    return 0;
+  const bool needs_window = s.http->body.size() >= limits_.stream_window_bytes / 2;
+  return s.http->content_length.value_or(needs_window ? limits_.max_http_body_bytes : 0);
+}
+
+bool http2_session::may_send(http2_stream& s) {
+  if (s.discarding)
+    return true;
+  if (s.unread > limits_.max_unread_bytes)
+    return false;
+  auto announced = announced_bytes(s);
+  if (announced <= limits_.stream_window_bytes || s.reserved > 0)
+    return true;
+  if (reserved_ + announced > limits_.max_assembly_bytes && reserved_ > 0) {
+    waiting_for_assembly_.insert(s.id);
+    return false;
+  }
+  s.reserved = announced;
+  reserved_ += announced;
+  return true;
+}
+
+void http2_session::give_window(http2_stream& s, std::size_t bytes) {
+  s.withheld += bytes;
+  if (!may_send(s))
+    return;
+  nghttp2_session_consume_stream(session_, s.id, std::exchange(s.withheld, 0));
+}
+
+void http2_session::release_reservation(http2_stream& s) {
+  reserved_ -= std::exchange(s.reserved, 0);
+  waiting_for_assembly_.erase(s.id);
+  // Oldest first, up to the first stream that still has to wait.
+  while (!waiting_for_assembly_.empty()) {
+    const auto id = *waiting_for_assembly_.begin();
+    waiting_for_assembly_.erase(id);
+    give_window(*stream(id), 0);
+    if (waiting_for_assembly_.contains(id))
+      break;
+  }
+}
+
+} // namespace troupe
