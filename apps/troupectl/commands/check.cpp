@@ -16,7 +16,7 @@ const std::vector<flag> check_perf_flags{
    "The performance check's workload model. Accepted workloads: s(small), m(medium), l(large), "
    "xl(xLarge). Different workload models use different configurations in terms of number of "
    "clients and expected throughput.",
-   0, "small medium large xLarge"},
+   0, "s m l xl small medium large xLarge"},
   {"prefix", flag_kind::text, "/etcdctl-check-perf/",
    "The prefix for writing the performance check's keys."},
   {"auto-compact", flag_kind::boolean, "false",
@@ -28,7 +28,7 @@ const std::vector<flag> check_datascale_flags{
   {"load", flag_kind::text, "s",
    "The datascale check's workload model. Accepted workloads: s(small), m(medium), l(large), "
    "xl(xLarge)",
-   0, "small medium large xLarge"},
+   0, "s m l xl small medium large xLarge"},
   {"prefix", flag_kind::text, "/etcdctl-check-datascale/",
    "The prefix for writing the datascale check's keys."},
   {"auto-compact", flag_kind::boolean, "false",
