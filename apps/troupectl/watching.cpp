@@ -132,7 +132,7 @@ std::string cancel_reason(const pb::WatchResponse& response) {
     return "etcdserver: mvcc: required revision has been compacted";
   if (response.cancel_reason().empty())
     return "etcdserver: mvcc: required revision is a future revision";
-  if (response.cancel_reason().starts_with("rpc error: "))
+  if (response.created() || response.cancel_reason().starts_with("rpc error: "))
     return response.cancel_reason();
   constexpr int failed_precondition = 9;
   return call_failed(failed_precondition, response.cancel_reason()).what();

@@ -81,6 +81,13 @@ void run_for_each(const pb::WatchResponse& response, const std::vector<std::stri
   }
 }
 
+/// The response that Go's client makes up for a failed stream or a refused watch.
+pb::WatchResponse end_of_watch() {
+  pb::WatchResponse result;
+  result.set_canceled(true);
+  return result;
+}
+
 /// Prints one watch to its end; `printing` keeps several apart.
 void print_watch(context& it, watching& watch, const std::vector<std::string>& program,
                  std::mutex& printing) {
@@ -92,10 +99,7 @@ void print_watch(context& it, watching& watch, const std::vector<std::string>& p
     } catch (const call_failed& error) {
       std::lock_guard lock(printing);
       it.err << "watch was canceled (" << it.for_err(error.what()) << ")\n";
-      // Go's client makes an answer of its own for the end.
-      pb::WatchResponse end;
-      end.set_canceled(true);
-      it.display().watch(end);
+      it.display().watch(end_of_watch());
       it.out.flush();
       return;
     }
@@ -104,7 +108,7 @@ void print_watch(context& it, watching& watch, const std::vector<std::string>& p
       it.err << "watch was canceled (" << it.for_err(cancel_reason(response)) << ")\n";
     else if (response.events().empty())
       it.out << "progress notify: " << response.header().revision() << '\n';
-    it.display().watch(response);
+    it.display().watch(response.created() ? end_of_watch() : response);
     it.out.flush();
     if (!program.empty())
       run_for_each(response, program, it);
