@@ -73,6 +73,8 @@ tls_credentials::tls_credentials(tls_flags flags)
   SSL_CTX_set_min_proto_version(context_.get(), TLS1_2_VERSION);
   SSL_CTX_set_verify(context_.get(), flags_.skip_verify ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
                      nullptr);
+  // As in Go and gRPC, an intermediate CA in the bundle is a trust anchor too.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context_.get()), X509_V_FLAG_PARTIAL_CHAIN);
   load_identity();
   load_ca();
 }
