@@ -49,3 +49,5 @@ troupe_python_test(corrupt_table_full_size SCRIPT corrupt_table_test.py ARGUMENT
 troupe_python_test(maintenance_log SCRIPT maintenance_log_test.py ARGUMENTS ${programs} WAITS)
 troupe_python_test(full_disk SCRIPT full_disk_test.py ARGUMENTS ${programs} COST 15)
 set_tests_properties(full_disk PROPERTIES SKIP_RETURN_CODE 77)
+
+add_subdirectory(auth)

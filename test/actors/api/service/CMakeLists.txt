@@ -1,7 +1,7 @@
 troupe_test(service_test
   SOURCES read_gate_test.cpp require_leader_test.cpp service_core_test.cpp service_features_test.cpp service_members_test.cpp service_reads_test.cpp
-    service_replay_test.cpp service_writes_test.cpp
-  LINKS service)
+    service_auth_test.cpp service_replay_test.cpp service_writes_test.cpp
+  LINKS service storage_engine)
 
 troupe_test(service_actor_test ACTORS SOURCES service_actor_test.cpp LINKS service)
 

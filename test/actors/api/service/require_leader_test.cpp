@@ -46,7 +46,7 @@ struct require_leader_test : testing::Test {
     return out.to_propose.size() + out.to_transfer.size() + (out.to_confirm ? 1 : 0)
            + out.points.size() + out.lists.size() + out.stream_events.size()
            + out.to_defragment.size() + out.watches.size() + out.leases.size() + out.recipes.size()
-           + out.answers.size();
+           + out.answers.size() + out.password_jobs.size();
   }
 
   /// The calls that were refused with "no leader".
@@ -78,7 +78,7 @@ TEST_F(require_leader_test, holds_every_method_that_needs_a_leader_until_one_is_
     if (rule.path == rpc_path::edge)
       continue;
     SCOPED_TRACE(shape_of(rule.method).name);
-    const bool held = rule.leader_matters && rule.path != rpc_path::unimplemented;
+    const bool held = rule.leader_matters;
     set_leader(0);
     const auto kind = shape_of(rule.method).client_stream ? what::open : what::request;
     const auto before = send(kind, ++stream, rule.method);

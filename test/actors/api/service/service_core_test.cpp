@@ -107,7 +107,6 @@ TEST_F(service_core_test, bytes_of_waiting_requests_are_bounded) {
   EXPECT_EQ(out.answers[1].error, errc::too_many_requests);
 }
 
-/// No method can be forgotten: each one is either carried out or says that it is not there yet.
 TEST_F(service_core_test, every_method_has_a_rule_and_an_outcome) {
   ASSERT_EQ(rpc_table().size(), rpc_shapes().size());
   for (const auto& rule : rpc_table()) {
@@ -118,12 +117,8 @@ TEST_F(service_core_test, every_method_has_a_rule_and_an_outcome) {
     auto outcomes = out.to_propose.size() + out.points.size() + out.lists.size()
                     + (out.to_confirm ? 1 : 0) + out.answers.size() + out.watches.size()
                     + out.leases.size() + out.recipes.size() + out.to_defragment.size()
-                    + out.to_transfer.size();
+                    + out.to_transfer.size() + out.password_jobs.size();
     EXPECT_EQ(outcomes, 1u);
-    if (rule.path == rpc_path::unimplemented) {
-      ASSERT_EQ(out.answers.size(), 1u);
-      EXPECT_EQ(out.answers[0].error, errc::unimplemented);
-    }
     if (out.to_confirm) {
       service_output done;
       core.on(read_index_reply{.round = out.to_confirm->round, .index = {5}}, start, done);

@@ -32,11 +32,19 @@ TEST_F(service_features_test, a_txn_carries_the_read_limit_only_from_feature_lev
 TEST_F(service_features_test, a_call_that_needs_the_level_names_the_member_it_waits_for) {
   service_core gated{{.required_levels = {{rpc_method::kv_put, 1}}}, {{{2}, {5}}, {{2}, {5}}}};
   gated.on(feature_status{.waiting_for = {0xabc}});
-  const auto out = call_of(gated, rpc_method::kv_put, put("a"));
+  auto out = call_of(gated, rpc_method::kv_put, put("a"));
+  gated.on_tick(start + 1s, out);
   EXPECT_TRUE(out.to_propose.empty());
   EXPECT_THAT(out.answers.at(0).detail, testing::HasSubstr("waits for member abc"));
+}
+
+TEST_F(service_features_test, a_call_waits_briefly_for_the_level) {
+  service_core gated{{.required_levels = {{rpc_method::kv_put, 1}}}, {{{2}, {5}}, {{2}, {5}}}};
+  auto out = call_of(gated, rpc_method::kv_put, put("a"));
+  EXPECT_TRUE(out.to_propose.empty());
   gated.on(feature_status{.level = 1});
-  EXPECT_EQ(call_of(gated, rpc_method::kv_put, put("a")).to_propose.size(), 1U);
+  gated.on_tick(start + 100ms, out);
+  EXPECT_EQ(out.to_propose.size(), 1U);
 }
 
 /// Member 8 is a learner as of index 5, and has received a put.

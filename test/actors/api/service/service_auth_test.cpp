@@ -1,0 +1,211 @@
+#include "actors/auth/password.hpp"
+#include "storage/auth/auth_commands.hpp"
+#include "test/actors/api/service/service_fixture.hpp"
+#include "test/support/auth_fixture.hpp"
+
+#include <gmock/gmock.h>
+
+namespace troupe::service {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::HasSubstr;
+using testing::Not;
+
+struct service_auth_test : service_fixture, test::memory_auth {
+  service_auth_test() {
+    enable();
+    apply("user_change_password { name: 'alice' hashedPassword: '"
+          + auth::hash_password("secret", 4) + "' }");
+    publish();
+  }
+
+  void publish() {
+    core.on(users.take_update().value(), start);
+  }
+
+  /// Answers the read index request of an earlier step.
+  service_output confirm(const service_output& earlier) {
+    service_output out;
+    core.on(read_index_reply{earlier.to_confirm.value().round, errc::none, {5}}, start, out);
+    return out;
+  }
+
+  service_output log_in(const std::string& user, const std::string& password) {
+    etcdserverpb::AuthenticateRequest request;
+    request.set_name(user);
+    request.set_password(password);
+    return confirm(call(rpc_method::auth_authenticate, request));
+  }
+
+  service_output work(auth::password_job job) {
+    auth::run(job, {.bcrypt_cost = 4}, 0);
+    service_output out;
+    core.on(job, start, out);
+    return out;
+  }
+
+  /// Logs alice in, and applies the entry on the auth store without publishing it.
+  std::string issue_token() {
+    const auto out = work(log_in("alice", "secret").password_jobs.at(0));
+    etcdserverpb::AuthenticateResponse response;
+    EXPECT_TRUE(response.ParseFromString(std::string{out.to_await.at(0).response_tail.view()}));
+    auto entry = decode_command(out.to_propose.at(0).payload).value();
+    EXPECT_THAT(std::string{entry.body.view()}, Not(HasSubstr("secret")));
+    EXPECT_THAT(std::string{entry.body.view()}, Not(HasSubstr(response.token().substr(0, 16))));
+    caller sender;
+    auth::unwrap_with_caller(entry, sender);
+    record::AuthCommand login;
+    EXPECT_TRUE(login.ParseFromString(std::string{entry.body.view()}));
+    EXPECT_EQ(users.apply(login), errc::none);
+    return response.token();
+  }
+
+  const call_metadata alice{.common_name = "alice"};
+};
+
+TEST_F(service_auth_test, refuses_every_guarded_method_without_credentials) {
+  for (const auto& rule : rpc_table()) {
+    if (rule.guard == rpc_guard::nothing || rule.guard == rpc_guard::per_message)
+      continue;
+    SCOPED_TRACE(shape_of(rule.method).name);
+    const bool has_key = rule.method <= rpc_method::kv_delete_range;
+    const auto body = has_key ? range("b").SerializeAsString() : std::string{};
+    auto out =
+      call(rule.method,
+           rule.method == rpc_method::maintenance_downgrade
+             ? test::parse<etcdserverpb::DowngradeRequest>("action: CANCEL").SerializeAsString()
+             : body);
+    EXPECT_EQ(confirm(out).answers.at(0).error, errc::user_empty);
+  }
+}
+
+TEST_F(service_auth_test, a_permitted_write_is_proposed_at_once_with_its_caller) {
+  EXPECT_EQ(call(rpc_method::kv_put, put("b"), alice).to_propose.at(0).payload,
+            auth::encode_with_caller(test::certificate_of("alice"), command_kind::put,
+                                     put("b").SerializeAsString()));
+}
+
+TEST_F(service_auth_test, a_forbidden_write_costs_no_log_entry) {
+  const auto first = call(rpc_method::kv_put, put("z"), alice);
+  const auto second = confirm(first);
+  EXPECT_TRUE(first.to_propose.empty() && second.to_propose.empty());
+  EXPECT_EQ(second.answers.at(0).error, errc::permission_denied);
+}
+
+TEST_F(service_auth_test, a_grant_that_this_member_applies_late_still_counts) {
+  const auto held = call(rpc_method::kv_put, put("z"), alice);
+  apply("role_grant_permission { name: 'app' perm { permType: WRITE key: 'z' } }");
+  publish();
+  EXPECT_EQ(confirm(held).to_propose.size(), 1U);
+}
+
+TEST_F(service_auth_test, a_refusal_does_not_wait_for_a_leader_that_does_not_answer) {
+  call(rpc_method::kv_put, put("z"), alice);
+  service_output out;
+  core.on_tick(start + 1s, out);
+  EXPECT_EQ(out.answers.at(0).error, errc::permission_denied);
+}
+
+TEST_F(service_auth_test, a_token_works_before_this_member_has_applied_its_login) {
+  auto serializable = range("a");
+  serializable.set_serializable(true);
+  const auto held = call(rpc_method::kv_range, serializable, {.token = issue_token()});
+  publish();
+  EXPECT_EQ(confirm(held).points.at(0).sender->user, "alice");
+}
+
+TEST_F(service_auth_test, a_simple_token_expires_only_when_it_is_idle) {
+  const auto token = issue_token();
+  publish();
+  EXPECT_EQ(core.identify(token, start + 299s).user, "alice");
+  EXPECT_EQ(core.identify(token, start + 598s).user, "alice");
+  EXPECT_EQ(core.identify(token, start + 898s).proven_by, caller::proof::invalid_token);
+}
+
+TEST_F(service_auth_test, a_bad_token_does_not_fall_back_to_the_certificate) {
+  const auto held = call(rpc_method::kv_put, put("b"), {.token = "bad", .common_name = "root"});
+  EXPECT_EQ(confirm(held).answers.at(0).error, errc::invalid_auth_token);
+}
+
+TEST_F(service_auth_test, an_unknown_user_costs_a_hash_like_a_wrong_password) {
+  for (const auto* user : {"alice", "nobody"})
+    EXPECT_EQ(work(log_in(user, "wrong").password_jobs.at(0)).answers.at(0).error,
+              errc::auth_failed);
+}
+
+TEST_F(service_auth_test, bounds_waiting_logins_and_puts_a_new_password_first) {
+  const auto running = log_in("alice", "wrong").password_jobs.at(0);
+  for (std::size_t i = 0; i < auth::password_queue::max_jobs; ++i)
+    ASSERT_TRUE(log_in("alice", "wrong").answers.empty());
+  EXPECT_EQ(log_in("alice", "wrong").answers.at(0).error, errc::too_many_requests);
+  call(rpc_method::auth_user_change_password,
+       test::parse<etcdserverpb::AuthUserChangePasswordRequest>("name: 'alice' password: 'new'"),
+       {.common_name = "root"});
+  EXPECT_TRUE(work(running).password_jobs.at(0).command.has_user_change_password());
+}
+
+TEST_F(service_auth_test, refuses_a_password_or_hash_that_it_cannot_store) {
+  for (const auto& field :
+       {"password: '" + std::string(73, 'x') + "'", std::string{"password: 'a\\0b'"},
+        std::string{"hashedPassword: 'YWJj'"}})
+    EXPECT_EQ(call(rpc_method::auth_user_change_password,
+                   test::parse<etcdserverpb::AuthUserChangePasswordRequest>(field),
+                   {.common_name = "root"})
+                .answers.at(0)
+                .error,
+              errc::invalid_password);
+}
+
+/// A member that has just started, on a state from before AuthEnable.
+struct stale_auth_test : service_auth_test {
+  stale_auth_test() {
+    core.on(auth_update{std::make_shared<const auth::auth_state>(), {}}, start);
+    core.announce({.member = {7}});
+  }
+
+  void catch_up() {
+    core.on(auth_update{users.published(), {}}, start);
+  }
+};
+
+TEST_F(stale_auth_test, a_membership_change_is_checked_against_the_current_state) {
+  const auto held = call(rpc_method::cluster_member_remove,
+                         test::parse<etcdserverpb::MemberRemoveRequest>("ID: 8"));
+  EXPECT_TRUE(held.to_propose.empty());
+  catch_up();
+  EXPECT_EQ(confirm(held).answers.at(0).error, errc::user_empty);
+}
+
+TEST_F(stale_auth_test, a_membership_change_fails_if_the_state_cannot_be_confirmed) {
+  call(rpc_method::cluster_member_remove, test::parse<etcdserverpb::MemberRemoveRequest>("ID: 8"));
+  service_output out;
+  core.on_tick(start + 7s, out);
+  EXPECT_TRUE(out.to_await.empty());
+  EXPECT_EQ(out.answers.at(0).error, errc::timeout);
+}
+
+TEST_F(stale_auth_test, a_read_is_checked_again_after_its_read_index) {
+  const auto held = call(rpc_method::maintenance_alarm, etcdserverpb::AlarmRequest{});
+  catch_up();
+  EXPECT_EQ(confirm(held).answers.at(0).error, errc::user_empty);
+  core.on(auth_update{std::make_shared<const auth::auth_state>(), {}}, start);
+  const auto read = call(rpc_method::kv_range, range("a"));
+  catch_up();
+  EXPECT_EQ(confirm(read).answers.at(0).error, errc::user_empty);
+}
+
+TEST(joining_member, serves_no_serializable_read_from_the_history_that_it_replays) {
+  service_core core{{.joined = true}, {{}, {}}};
+  core.announce({.member = {7}});
+  auto request = range("a");
+  request.set_serializable(true);
+  service_output out;
+  core.on({{{.method = rpc_method::kv_range, .body = blob{request.SerializeAsString()}}}}, start,
+          out);
+  EXPECT_TRUE(out.points.empty());
+  EXPECT_TRUE(out.to_confirm);
+}
+
+} // namespace
+} // namespace troupe::service

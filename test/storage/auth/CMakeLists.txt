@@ -1,0 +1,1 @@
+troupe_test(auth_store_test SOURCES auth_store_test.cpp permission_model_test.cpp LINKS storage_auth storage_engine)

@@ -1,0 +1,140 @@
+#include "storage/auth/auth_queries.hpp"
+#include "storage/auth/request_access.hpp"
+#include "test/support/auth_fixture.hpp"
+
+namespace troupe::auth {
+namespace {
+
+using test::certificate_of;
+
+struct auth_store_test : testing::Test, test::memory_auth {
+  const auth_state& state() const {
+    return users.state();
+  }
+
+  caller token_of(const std::string& name, caller::proof kind) const {
+    return {.proven_by = kind, .user = name, .token_revision = state().revision};
+  }
+
+  errc check_txn(const std::string& text) const {
+    return check_request(state(), certificate_of("alice"),
+                         test::parse<etcdserverpb::TxnRequest>(text));
+  }
+};
+
+TEST_F(auth_store_test, enabling_needs_the_user_root_with_the_role_root) {
+  EXPECT_EQ(apply("enable {}"), errc::root_user_missing);
+  apply("user_add { name: 'root' }");
+  EXPECT_EQ(apply("enable {}"), errc::root_role_missing);
+  apply("user_grant_role { user: 'root' role: 'root' }");
+  EXPECT_EQ(apply("enable {}"), errc::none);
+  EXPECT_EQ(state().revision, 3U) << "enabling does not count";
+}
+
+TEST_F(auth_store_test, a_refused_command_changes_nothing) {
+  enable();
+  const auto before = store.digest();
+  const std::vector<std::pair<std::string, errc>> refused = {
+    {"user_delete { name: 'root' }", errc::invalid_auth_management},
+    {"role_delete { role: 'root' }", errc::invalid_auth_management},
+    {"user_revoke_role { name: 'root' role: 'root' }", errc::invalid_auth_management},
+    {"user_add { name: 'alice' }", errc::user_exists},
+    {"user_add {}", errc::user_empty},
+    {"role_add {}", errc::role_empty},
+    {"role_add { name: 'app' }", errc::role_exists},
+    {"user_change_password { name: 'bob' }", errc::user_not_found},
+    {"user_grant_role { user: 'alice' role: 'other' }", errc::role_not_found},
+    {"user_revoke_role { name: 'alice' role: 'root' }", errc::role_not_granted},
+    {"role_grant_permission { name: 'app' }", errc::permission_not_given},
+    {"role_grant_permission { name: 'app' perm {} }", errc::invalid_auth_management},
+    {"role_grant_permission { name: 'app' perm { key: 'b' range_end: 'b' } }",
+     errc::invalid_auth_management},
+    {"role_revoke_permission { role: 'app' key: 'a' }", errc::permission_not_granted},
+    {"user_grant_role { user: 'alice' role: 'app' }", errc::none}};
+  for (const auto& [command, error] : refused)
+    EXPECT_EQ(apply(command), error) << command;
+  EXPECT_EQ(store.digest(), before);
+}
+
+TEST_F(auth_store_test, a_published_state_does_not_change) {
+  enable();
+  const auto before = users.take_update().value().state;
+  EXPECT_FALSE(users.take_update());
+  apply("role_delete { role: 'app' }");
+  EXPECT_TRUE(before->permissions_of(certificate_of("alice")).allow(access::read, "a"));
+  const auto after = users.take_update().value().state;
+  EXPECT_FALSE(after->permissions_of(certificate_of("alice")).allow(access::read, "a"));
+  EXPECT_TRUE(after->find_user("alice")->roles.empty());
+}
+
+TEST_F(auth_store_test, tokens_die_with_the_password_the_user_and_auth_itself) {
+  enable();
+  const std::vector<std::vector<std::string>> changes = {
+    {"user_change_password { name: 'alice' }"},
+    {"disable {}", "enable {}"},
+    {"user_delete { name: 'alice' }", "user_add { name: 'alice' }"}};
+  for (const auto& commands : changes) {
+    const auto simple = token_of("alice", caller::proof::simple_token);
+    const auto jwt = token_of("alice", caller::proof::jwt);
+    EXPECT_EQ(state().check_identity(simple), errc::none);
+    for (const auto& command : commands)
+      apply(command);
+    EXPECT_EQ(state().check_identity(simple), errc::invalid_auth_token) << commands[0];
+    EXPECT_EQ(state().check_identity(jwt), errc::auth_old_revision) << commands[0];
+  }
+}
+
+TEST_F(auth_store_test, an_unrelated_change_outdates_a_jwt_only_for_keys) {
+  enable();
+  const auto simple = token_of("root", caller::proof::simple_token);
+  const auto jwt = token_of("root", caller::proof::jwt);
+  apply("role_add { name: 'other' }");
+  EXPECT_EQ(state().check_key_caller(simple), errc::none);
+  EXPECT_EQ(state().check_key_caller(jwt), errc::auth_old_revision);
+  EXPECT_EQ(state().check_root(jwt), errc::none);
+  apply("user_change_password { name: 'root' }");
+  EXPECT_EQ(state().check_root(jwt), errc::auth_old_revision);
+}
+
+TEST_F(auth_store_test, a_login_fails_if_the_password_changed_after_it_was_verified) {
+  enable();
+  const auto login = "login { user: 'alice' token_fingerprint: 'f' auth_revision: "
+                     + std::to_string(state().revision) + " }";
+  EXPECT_EQ(apply(login), errc::none);
+  apply("user_change_password { name: 'alice' }");
+  EXPECT_EQ(apply(login), errc::auth_failed);
+  EXPECT_EQ(users.take_update().value().tokens.size(), 1U);
+}
+
+TEST_F(auth_store_test, checks_every_part_of_a_nested_transaction) {
+  enable();
+  const auto nested = [](const std::string& inner) {
+    return "failure { request_txn { success { request_txn { " + inner + " } } } }";
+  };
+  EXPECT_EQ(check_txn(nested("compare { key: 'a' } failure { request_put { key: 'c' } }")),
+            errc::none);
+  for (const auto* forbidden :
+       {"compare { key: 'c' }", "compare { key: 'a' range_end: '\\0' }",
+        "failure { request_put { key: 'a' } }", "success { request_range { key: 'c' } }",
+        "success { request_put { key: 'c' prev_kv: true } }",
+        "success { request_delete_range { key: 'b' range_end: 'e' } }",
+        "success { request_delete_range { key: 'b' range_end: 'd' prev_kv: true } }"})
+    EXPECT_EQ(check_txn(nested(forbidden)), errc::permission_denied) << forbidden;
+}
+
+TEST_F(auth_store_test, a_user_may_look_up_only_itself_and_its_roles) {
+  enable();
+  const auto alice = certificate_of("alice");
+  using user_get = etcdserverpb::AuthUserGetRequest;
+  using role_get = etcdserverpb::AuthRoleGetRequest;
+  EXPECT_EQ(check_query(state(), alice, test::parse<user_get>("name: 'alice'")), errc::none);
+  EXPECT_EQ(check_query(state(), alice, test::parse<user_get>("name: 'root'")),
+            errc::permission_denied);
+  EXPECT_EQ(check_query(state(), alice, test::parse<role_get>("role: 'app'")), errc::none);
+  EXPECT_EQ(check_query(state(), alice, test::parse<role_get>("role: 'root'")),
+            errc::permission_denied);
+  EXPECT_EQ(check_query(state(), {}, user_get{}), errc::user_empty);
+}
+
+} // namespace
+} // namespace troupe::auth
