@@ -33,7 +33,10 @@ const char* session_core::authorize(const caller_ptr& sender, const mvcc::key_ra
     auth::audit_denial("Watch", caller_of(sender), error);
     return cancel_reason_of(error);
   }
-  user_ = sender;
+  // While auth is off a token is not checked, so it must not keep a watch open once auth is on.
+  const bool has_token = caller_of(sender).proven_by == caller::proof::simple_token
+                         || caller_of(sender).proven_by == caller::proof::jwt;
+  user_ = has_token && !current->enabled ? nullptr : sender;
   // `checked_` must refer to the state that permits the new watch.
   cancel_forbidden(*current, out);
   return nullptr;

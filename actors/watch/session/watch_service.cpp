@@ -84,9 +84,9 @@ void forget(watch_service_host& host, call_id call) {
 void note_sender(watch_service_host::stream& stream, const call_event& event) {
   if (event.kind != call_event::what::message)
     return;
-  if (!event.sender)
+  if (caller_of(event.sender).user.empty())
     stream.anonymous = true;
-  else if (!event.sender->user.empty())
+  else
     stream.user = event.sender;
 }
 

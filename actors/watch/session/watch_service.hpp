@@ -65,7 +65,7 @@ struct watch_service_host {
     bool require_leader = false;
     /// The last sender of a message that was known by name; null if there was none.
     caller_ptr user = {};
-    /// A message has come from an anonymous sender.
+    /// A message has come without credentials, or with an invalid token.
     bool anonymous = false;
   };
 

@@ -24,3 +24,4 @@ troupe_test(watch_workers_test ACTORS SOURCES watch_workers_test.cpp LINKS watch
 
 include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(unsent_output SCRIPT unsent_output_test.py ARGUMENTS $<TARGET_FILE:troupe> TIMEOUT 240)
+troupe_python_test(watch_auth SCRIPT watch_auth_test.py ARGUMENTS $<TARGET_FILE:troupe>)

@@ -130,6 +130,14 @@ TEST_F(session_permissions_test, enabling_auth_cancels_anonymous_watches) {
   EXPECT_EQ(canceled(), (reasons{{lost.watch, no_user}}));
 }
 
+TEST_F(session_permissions_test, a_token_shown_while_auth_was_off_does_not_keep_a_watch_open) {
+  set_enabled(false);
+  act_as(alice(caller::proof::jwt));
+  const auto lost = open(watch_of("b"));
+  set_enabled(true);
+  EXPECT_EQ(canceled(), (reasons{{lost.watch, no_user}}));
+}
+
 TEST_F(session_permissions_test, enabling_auth_checks_watches_made_while_it_was_off) {
   act_as(alice(caller::proof::certificate));
   open(watch_of("b"));
