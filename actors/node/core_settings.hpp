@@ -31,6 +31,9 @@ inline constexpr std::uint32_t gateway_edge = probe_edge - 1;
 /// The recipes are the edge of the calls within their calls.
 inline constexpr std::uint32_t recipe_edge = probe_edge - 2;
 
+/// The edge number of the subscription port's logins.
+inline constexpr std::uint32_t subscription_edge = probe_edge - 3;
+
 /// Between two ticks of member.
 std::chrono::milliseconds raft_tick(const node_config& config);
 

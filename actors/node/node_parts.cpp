@@ -2,6 +2,7 @@
 
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/peer_families.hpp"
+#include "actors/node/core_settings.hpp"
 #include "actors/node/identity.hpp"
 #include "actors/node/joining.hpp"
 #include "actors/node/log_directory.hpp"
@@ -190,7 +191,11 @@ void node::parts::take_subscriptions() {
   context.hub = actors.hub;
   context.history = actors.history;
   context.use_budget(actors.output);
-  subscriptions = std::make_unique<watch::remote_port>(*core, std::move(context));
+  context.auth = actors.auth;
+  subscriptions = std::make_unique<watch::remote_port>(
+    *core, std::move(context), watch::authenticator_config{actors.service, subscription_edge});
+  actors.introduce({subscription_edge, subscriptions->authenticator()});
+  caf::anon_send(actors.applier, apply::follow_auth{subscriptions->authenticator()});
   for (auto& address : addresses)
     address.port = subscriptions->listen(address.host, address.port);
 }

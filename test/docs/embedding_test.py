@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from auth_client import CHEAP_HASHES, Caller, password_of, prefix
 from server_process import DIE_WITH_PARENT, Server, free_port
 
 
@@ -40,6 +41,39 @@ class Examples(unittest.TestCase):
         port = free_port()
         with Server(TROUPE, self.directory, ["--listen-subscription-urls", f"http://127.0.0.1:{port}"]) as server:
             self.check_example(REMOTE_SUBSCRIBER, [port], server.address)
+
+    def test_remote_subscriber_needs_credentials_and_permission_while_auth_is_on(self):
+        unauthenticated, permission_denied = "lost: 6\n", "lost: 7\n"
+        port = free_port()
+        flags = [CHEAP_HASHES, "--listen-subscription-urls", f"http://127.0.0.1:{port}"]
+        server = self.enterContext(Server(TROUPE, self.directory, flags))
+
+        def subscribe(*user, password=None):
+            command = [*DIE_WITH_PARENT, REMOTE_SUBSCRIBER, str(port), *user]
+            example = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            self.enterContext(example)
+            if user:
+                print(password or password_of(*user), file=example.stdin, flush=True)
+            return example.stdout.readline
+
+        early = [subscribe(), subscribe("alice")]
+        self.assertEqual([read() for read in early], ["ready\n"] * 2)
+        root = self.enterContext(Caller(server)).enable_auth()
+        self.assertEqual([read() for read in early], [unauthenticated] * 2)
+
+        root.add_user("alice", prefix("READ", b"services/"))
+        root.add_user("bob", prefix("READ", b"services/web"))
+        self.assertEqual(subscribe()(), unauthenticated)
+        self.assertEqual(subscribe("alice", password="wrong")(), unauthenticated)
+        self.assertEqual(subscribe("bob")(), permission_denied)
+
+        read = subscribe("alice")
+        self.assertEqual(read(), "ready\n")
+        root.call("KV/Put", key=b"services/web", value=b"before")
+        self.assertEqual(read(), "services/web = before\n")
+        root.call("Auth/UserRevokeRole", name="alice", role="alice")
+        root.call("KV/Put", key=b"services/web", value=b"after")
+        self.assertEqual(read(), permission_denied)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -21,6 +22,8 @@ struct authenticator_state {
 
   authenticator_config config;
   identity_listener listener;
+  /// Tokens that wait for the member to catch up, by subscription.
+  std::map<std::uint64_t, std::string> unknown_tokens;
   /// From the last `auth_update`.
   std::shared_ptr<const auth::auth_state> latest;
 };
@@ -31,13 +34,33 @@ void report_failure(authenticator_pointer self, std::uint64_t number, errc error
   caf::anon_send(self->state.listener, subscriber_identified{.number = number, .error = error});
 }
 
-void identify(authenticator_pointer self, std::uint64_t number, std::string token,
-              bool from_password) {
-  self->request(self->state.config.service, caf::infinite, identify_token{std::move(token)})
+void call_service(authenticator_pointer self, std::uint64_t number, rpc_method method,
+                  std::string body, const std::string& token = {}) {
+  call_event call{.call = {.edge = self->state.config.edge, .connection = number},
+                  .method = method,
+                  .body = blob{std::move(body)},
+                  .metadata = std::make_shared<call_metadata>(
+                    call_metadata{.token = token, .remote = "subscription port"})};
+  caf::anon_send(self->state.config.service, call_batch{{std::move(call)}});
+}
+
+enum class token_source : std::uint8_t { subscriber, subscriber_again, login };
+
+void identify(authenticator_pointer self, std::uint64_t number, const std::string& token,
+              token_source source) {
+  self->request(self->state.config.service, caf::infinite, identify_token{token})
     .then(
       [=](caller sender) {
+        if (source == token_source::subscriber
+            && sender.proven_by == caller::proof::invalid_token) {
+          // Another member may have issued it just now. The service answers a call with an unknown
+          // token only after a read barrier.
+          self->state.unknown_tokens[number] = token;
+          call_service(self, number, rpc_method::cluster_member_list, {}, token);
+          return;
+        }
         // Any auth change outdates a JWT, and this subscriber has no token to renew.
-        if (from_password && sender.proven_by == caller::proof::jwt)
+        if (source == token_source::login && sender.proven_by == caller::proof::jwt)
           sender.proven_by = caller::proof::simple_token;
         caf::anon_send(self->state.listener,
                        subscriber_identified{.number = number, .sender = std::move(sender)});
@@ -49,23 +72,20 @@ void log_in(authenticator_pointer self, const identify_subscriber& wanted) {
   etcdserverpb::AuthenticateRequest request;
   request.set_name(wanted.credentials.user);
   request.set_password(wanted.credentials.password);
-  call_event call{.call = {.edge = self->state.config.edge, .connection = wanted.number},
-                  .method = rpc_method::auth_authenticate,
-                  .body = blob{request.SerializeAsString()},
-                  .metadata =
-                    std::make_shared<call_metadata>(call_metadata{.remote = "subscription port"})};
-  caf::anon_send(self->state.config.service, call_batch{{std::move(call)}});
+  call_service(self, wanted.number, rpc_method::auth_authenticate, request.SerializeAsString());
 }
 
-void on_login(authenticator_pointer self, const rpc_answer& answer) {
+void on_response(authenticator_pointer self, const rpc_answer& answer) {
   const auto number = answer.call.connection;
   etcdserverpb::AuthenticateResponse response;
-  if (answer.error != errc::none)
+  if (const auto waited = self->state.unknown_tokens.extract(number))
+    identify(self, number, waited.mapped(), token_source::subscriber_again);
+  else if (answer.error != errc::none)
     report_failure(self, number, answer.error);
   else if (!response.ParseFromString(std::string{answer.message.view()}.append(answer.tail.view())))
     report_failure(self, number, errc::internal);
   else
-    identify(self, number, response.token(), true);
+    identify(self, number, response.token(), token_source::login);
 }
 
 authenticator_actor::behavior_type authenticator_behavior(authenticator_pointer self,
@@ -81,11 +101,11 @@ authenticator_actor::behavior_type authenticator_behavior(authenticator_pointer 
       if (wanted.credentials.token.empty())
         log_in(self, wanted);
       else
-        identify(self, wanted.number, wanted.credentials.token, false);
+        identify(self, wanted.number, wanted.credentials.token, token_source::subscriber);
     },
     [=](const rpc_answers& batch) {
       for (const auto& answer : batch.answers)
-        on_login(self, answer);
+        on_response(self, answer);
     },
     [=](const auth_update& update) {
       if (std::exchange(self->state.latest, update.state) != update.state)

@@ -39,19 +39,19 @@ using login_service =
   caf::typed_actor<caf::reacts_to<call_batch>, caf::replies_to<identify_token>::with<caller>>;
 
 /// Checks the credentials of subscribers as a client of the service. It runs in the core system, so
-/// that the service and the applier hold no handle of the subscription port's system. It keeps no
-/// state per login; the service bounds those. It ends with its listener.
+/// that the service and the applier hold no handle of the subscription port's system. The service
+/// bounds the number of pending logins. It ends with its listener.
 using authenticator_actor = caf::typed_actor<
   // From the subscription server.
   caf::reacts_to<identify_subscriber>,
-  // Responses to its Authenticate calls.
+  // Responses to its calls.
   caf::reacts_to<rpc_answers>,
   // From the applier.
   caf::reacts_to<auth_update>>;
 
 struct authenticator_config {
   login_service service;
-  /// `call_id::edge` of the Authenticate calls.
+  /// `call_id::edge` of its calls.
   std::uint32_t edge = 0;
 };
 

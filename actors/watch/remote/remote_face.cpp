@@ -179,8 +179,10 @@ loss loss_of_login(errc error) {
 void on_identified(face_pointer self, const subscriber_identified& result) {
   if (!self->state.subscriptions.contains(result.number))
     return;
-  // While auth is off, credentials are ignored.
-  if (result.error == errc::none || !self->state.config.context->auth->get()->enabled)
+  // While auth is off, credentials are not checked and so prove nothing.
+  if (!self->state.config.context->auth->get()->enabled)
+    begin(self, result.number, {});
+  else if (result.error == errc::none)
     begin(self, result.number, result.sender);
   else
     end_with(self, result.number, loss_of_login(result.error));

@@ -95,13 +95,21 @@ protected:
 TEST_F(remote_auth_test, refuses_missing_and_invalid_credentials) {
   say(subscribe_v1{.key = "k"});
   EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated});
-  for (const auto* token : {"unknown", "old jwt"}) {
-    subscribe_as({.token = token});
-    EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated}) << token;
-  }
+  subscribe_as({.token = "old jwt"});
+  EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated});
+  subscribe_as({.token = "unknown"});
+  answer_login(errc::invalid_auth_token);
+  EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated});
   subscribe_as({.user = "alice", .password = std::string(70'000, 'p')});
   EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::malformed});
   EXPECT_FALSE(confirm());
+}
+
+TEST_F(remote_auth_test, accepts_a_token_that_the_member_learns_by_catching_up) {
+  subscribe_as({.token = "new"});
+  tokens["new"] = alice();
+  answer_login(errc::none);
+  EXPECT_TRUE(confirm());
 }
 
 TEST_F(remote_auth_test, refuses_a_range_outside_the_roles) {
