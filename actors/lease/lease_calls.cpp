@@ -1,5 +1,6 @@
 #include "actors/lease/lease_calls.hpp"
 
+#include "messages/ensure.hpp"
 #include "storage/requests/request_parser.hpp"
 
 #include <algorithm>
@@ -13,6 +14,7 @@ lease_calls::lease_calls(lease_core& core, const lease_identity& identity,
 
 void lease_calls::on(const call_batch& batch, std::int64_t revision, time_point now,
                      call_output& out) {
+  auth_ = shared_auth_->get();
   for (const auto& event : batch.events)
     on(event, revision, now, out);
 }
@@ -53,12 +55,13 @@ void lease_calls::on_keep_alive(const call_event& event, std::int64_t revision, 
     return; // it has ended here, which its client does not know yet
   switch (event.kind) {
   case call_event::what::message:
-    renew(which, event, revision, now, out);
+    if (!which->second.ending)
+      renew(which, event, revision, now, out);
     break;
   case call_event::what::half_close:
-    which->second.half_closed = true;
-    if (which->second.unanswered.empty())
-      end(which, errc::none, out);
+    if (!which->second.ending)
+      which->second.ending = errc::none;
+    settle(which, out);
     break;
   case call_event::what::cancel:
     forget(which);
@@ -70,7 +73,7 @@ void lease_calls::on_keep_alive(const call_event& event, std::int64_t revision, 
 
 void lease_calls::open(const call_event& event) {
   stream opened;
-  opened.require_leader = event.metadata && event.metadata->require_leader;
+  opened.metadata = event.metadata;
   streams_.emplace(event.call, std::move(opened));
 }
 
@@ -82,21 +85,64 @@ void lease_calls::renew(stream_table::iterator which, const call_event& event,
     return;
   }
   auto& [call, renewing] = *which;
-  auto& unanswered = renewing.unanswered;
-  if (waiting_ >= limits_.max_waiting || unanswered.size() >= limits_.max_waiting_per_stream) {
+  if (waiting_ >= limits_.max_waiting || renewing.pending() >= limits_.max_waiting_per_stream) {
     end(which, errc::too_many_requests, out);
     return;
   }
-  lease_id lease{renewal_.id()};
-  auto number = desk_.ask(lease_question::what::renew, lease, now);
-  renewals_.emplace(number, call);
-  unanswered.push_back({number, lease, {}});
+  const lease_id lease{renewal_.id()};
+  if (renewing.unchecked == 0
+      && may_access_all_leases(*auth_, caller_of(event.sender), auth::access::write)) {
+    ask(which, lease, now);
+  } else {
+    checks_.add(call, {lease, event.sender});
+    ++renewing.unchecked;
+  }
   ++waiting_;
-  if (unanswered.size() > 1)
+  if (renewing.pending() > 1)
     return;
   busy_.insert(call);
   renewing.since = now;
   renewing.revision = revision;
+}
+
+void lease_calls::ask(stream_table::iterator which, lease_id lease, time_point now) {
+  const auto number = desk_.ask(lease_question::what::renew, lease, now);
+  renewals_.emplace(number, which->first);
+  which->second.unanswered.push_back({number, lease, {}});
+}
+
+void lease_calls::on(const renewal_check_reply& reply, time_point now, call_output& out) {
+  for (const auto& checked : checks_.on(reply)) {
+    const auto which = streams_.find(checked.stream);
+    ensure(which != streams_.end(), "the checks of a stream end with it");
+    if (checked.verdict == errc::none) {
+      --which->second.unchecked;
+      ask(which, checked.renewal.lease, now);
+    } else {
+      deny(which, checked, out);
+    }
+  }
+}
+
+void lease_calls::deny(stream_table::iterator which, const renewal_checks::result& denied,
+                       call_output& out) {
+  auto& refused = which->second;
+  auto sender = caller_of(denied.renewal.sender);
+  if (refused.metadata)
+    sender.remote = refused.metadata->remote;
+  out.denials.emplace_back(std::move(sender), denied.verdict);
+  waiting_ -= std::exchange(refused.unchecked, 0);
+  refused.ending = denied.verdict;
+  settle(which, out);
+}
+
+void lease_calls::settle(stream_table::iterator which, call_output& out) {
+  const auto& [call, settled] = *which;
+  if (settled.pending() > 0)
+    return;
+  busy_.erase(call);
+  if (settled.ending)
+    end(which, *settled.ending, out);
 }
 
 /// What is answered goes to the client as far as nothing unanswered is in front of it.
@@ -111,11 +157,7 @@ void lease_calls::answer_in_order(stream_table::iterator which, std::int64_t rev
     resumed.revision = revision;
     resumed.since = now;
   }
-  if (!unanswered.empty())
-    return;
-  busy_.erase(call);
-  if (resumed.half_closed)
-    end(which, errc::none, out);
+  settle(which, out);
 }
 
 rpc_answer lease_calls::answer_of(call_id call, const renewal& renewed, std::int64_t revision) {
@@ -137,7 +179,8 @@ void lease_calls::forget(stream_table::iterator which) {
     desk_.forget(each.number);
     renewals_.erase(each.number);
   }
-  waiting_ -= gone.unanswered.size();
+  checks_.forget(call);
+  waiting_ -= gone.pending();
   busy_.erase(call);
   streams_.erase(which);
 }
@@ -153,8 +196,8 @@ void lease_calls::time_to_live(const call_event& event, time_point now, call_out
   }
   auto number = desk_.ask(lease_question::what::time_to_live, {request.id()}, now);
   const auto deadline = std::min(event.deadline, now + limits_.request_timeout);
-  positions_[event.call] =
-    unary_.emplace(number, read_call{event.call, event.method, event.body, deadline}).first;
+  read_call call{event.call, event.method, event.body, deadline, event.sender};
+  positions_[event.call] = unary_.emplace(number, std::move(call)).first;
   ++waiting_;
 }
 
@@ -167,7 +210,7 @@ void lease_calls::list(const call_event& event, time_point now, call_output& out
   }
   const auto deadline = std::min(event.deadline, now + limits_.request_timeout);
   positions_[event.call] =
-    lists_.emplace(desk_.barrier().enter(), waiting_list{event.call, deadline}).first;
+    lists_.emplace(desk_.barrier().enter(), waiting_list{event.call, deadline, event.sender}).first;
   ++waiting_;
 }
 
@@ -183,11 +226,15 @@ void lease_calls::answer_lists(std::int64_t revision, call_output& out) {
         all.add_leases()->set_id(lease.value);
       response.emplace(all.SerializeAsString());
     }
-    const auto call = lists_.begin()->second.call;
+    const auto& [call, deadline, sender] = lists_.begin()->second;
     positions_.erase(call);
-    out.answers.push_back(reply_with(call, *response));
-    out.answers.back().only_read = true;
     --waiting_;
+    if (may_access_all_leases(*shared_auth_->get(), caller_of(sender), auth::access::read)) {
+      out.answers.push_back(reply_with(call, *response));
+      out.answers.back().only_read = true;
+    } else {
+      out.to_read.push_back({call, rpc_method::lease_leases, *response, deadline, sender});
+    }
   }
 }
 
@@ -216,6 +263,8 @@ void lease_calls::finish(std::int64_t revision, time_point now, call_output& out
     take(answer, revision, now, out);
   answer_decided(revision, out);
   answer_lists(revision, out);
+  if (auto request = checks_.next_request())
+    out.to_check = std::move(request);
   std::ranges::move(desk.letters, std::back_inserter(out.letters));
   if (desk.to_confirm)
     out.to_confirm = desk.to_confirm;
@@ -336,7 +385,7 @@ void lease_calls::end_late_streams(time_point now, call_output& out) {
       over.emplace_back(call, late());
   if (leaderless_since_ && now - *leaderless_since_ >= limits_.leader_loss)
     for (const auto& [call, each] : streams_)
-      if (each.require_leader)
+      if (each.metadata && each.metadata->require_leader)
         over.emplace_back(call, errc::no_leader);
   for (const auto& [call, why] : over)
     if (auto which = streams_.find(call); which != streams_.end())

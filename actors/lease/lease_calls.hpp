@@ -2,14 +2,17 @@
 
 #include "actors/lease/lease_core.hpp"
 #include "actors/lease/lease_desk.hpp"
+#include "actors/lease/renewal_checks.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "messages/service.hpp"
+#include "storage/auth/shared_auth_state.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -36,8 +39,13 @@ struct call_limits {
 struct call_output {
   /// To the edges.
   std::vector<rpc_answer> answers;
-  /// To a reader: the body is a TimeToLive response that lacks the attached keys and the header.
+  /// To a reader, which checks the caller's permissions. The body is a TimeToLive response that
+  /// lacks the attached keys and the header, or a complete Leases response.
   std::vector<read_call> to_read;
+  /// To a reader.
+  std::optional<renewal_check_request> to_check;
+  /// Refused renewals, for the audit log.
+  std::vector<std::pair<caller, errc>> denials;
   /// To member.
   std::optional<read_index_request> to_confirm;
   std::vector<lease_letter> letters;
@@ -52,10 +60,18 @@ struct call_output {
 /// Leases is answered from the own state, which knows what is left of each on the leader alone; the
 /// state is one that holds every lease granted before the call, unless no leader is known: then, as
 /// in etcd, it is what this member has.
+///
+/// Unless its sender may write all keys, a renewal waits for a permission check before it has any
+/// effect. A denial ends the stream after the responses to its earlier renewals.
 class lease_calls {
 public:
   /// @param core outlives it.
   lease_calls(lease_core& core, const lease_identity& identity, const call_limits& limits);
+
+  /// Checks callers against this state. Without it, auth is off.
+  void check_callers(std::shared_ptr<const auth::shared_auth_state> shared) {
+    shared_auth_ = std::move(shared);
+  }
 
   /// @param revision the current one, for headers: taken before the renewals.
   void on(const call_batch& batch, std::int64_t revision, time_point now, call_output& out);
@@ -71,6 +87,8 @@ public:
   void on(const read_index_reply& reply) {
     desk_.barrier().on(reply);
   }
+
+  void on(const renewal_check_reply& reply, time_point now, call_output& out);
 
   /// After the core has heard of it, as of what is next.
   void on(const raft_status& status, time_point now);
@@ -108,11 +126,19 @@ private:
   struct stream {
     /// Not answered to the client yet.
     std::deque<renewal> unanswered;
+    /// The number of later renewals, which are in `checks_`.
+    std::size_t unchecked = 0;
     /// When the first of them came to its turn, and the revision then.
     time_point since;
     std::int64_t revision = 0;
-    bool half_closed = false;
-    bool require_leader = false;
+    /// Set by a half-close or a denial: the stream's status once no renewal is pending.
+    std::optional<errc> ending;
+    /// May be null.
+    std::shared_ptr<const call_metadata> metadata;
+
+    std::size_t pending() const {
+      return unanswered.size() + unchecked;
+    }
   };
 
   using stream_table = std::map<call_id, stream>;
@@ -126,6 +152,7 @@ private:
   struct waiting_list {
     call_id call;
     time_point deadline;
+    caller_ptr sender;
   };
 
   using asked_table = std::map<std::uint64_t, read_call>;
@@ -142,6 +169,11 @@ private:
   void open(const call_event& event);
   void renew(stream_table::iterator which, const call_event& event, std::int64_t revision,
              time_point now, call_output& out);
+  /// Passes a permitted renewal to the desk.
+  void ask(stream_table::iterator which, lease_id lease, time_point now);
+  void deny(stream_table::iterator which, const renewal_checks::result& denied, call_output& out);
+  /// If no renewal is pending, stops the stream's timeout and ends it if it is `ending`.
+  void settle(stream_table::iterator which, call_output& out);
   void answer_in_order(stream_table::iterator which, std::int64_t revision, time_point now,
                        call_output& out);
   rpc_answer answer_of(call_id call, const renewal& renewed, std::int64_t revision);
@@ -171,6 +203,11 @@ private:
   const lease_identity identity_;
   const call_limits limits_;
   lease_desk desk_;
+  renewal_checks checks_{desk_.barrier()};
+  std::shared_ptr<const auth::shared_auth_state> shared_auth_ =
+    std::make_shared<const auth::shared_auth_state>();
+  /// As of the current batch of calls.
+  auth::auth_state_ptr auth_;
   raft_status raft_;
   log_index applied_;
   /// No leader since then, if there is none.

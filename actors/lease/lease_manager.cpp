@@ -1,5 +1,6 @@
 #include "actors/lease/lease_manager.hpp"
 
+#include "actors/auth/audit_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -97,6 +98,13 @@ void lease_manager_host::on(const read_index_reply& reply) {
   finish({}, {}, time->now());
 }
 
+void lease_manager_host::on(const renewal_check_reply& reply) {
+  const auto now = time->now();
+  call_output out;
+  calls.on(reply, now, out);
+  finish({}, std::move(out), now);
+}
+
 void lease_manager_host::on_tick() {
   auto now = time->now();
   call_output out;
@@ -161,6 +169,10 @@ void lease_manager_host::finish(lease_output&& decided, call_output&& out, time_
   }
   if (!out.to_read.empty())
     caf::anon_send(peers.reader, read_batch{std::move(out.to_read), raft, applied});
+  if (out.to_check)
+    to_check = std::move(out.to_check);
+  for (const auto& [sender, reason] : out.denials)
+    auth::audit_denial(shape_of(rpc_method::lease_keep_alive).name, sender, reason);
   log_failed_calls(out.answers);
   edges.send(std::move(out.answers));
 }
@@ -174,6 +186,8 @@ template <class Step>
 void take(manager_pointer self, const Step& step) {
   auto& host = *self->state.host;
   step(host);
+  if (auto request = std::exchange(host.to_check, std::nullopt))
+    self->send(host.peers.checker, std::move(*request));
   if (host.due && !std::exchange(host.timer_runs, true)) {
     auto left = *host.due - host.time->now();
     self->delayed_send(self, std::max(left, std::chrono::nanoseconds{0}), expiries_due{});
@@ -196,6 +210,7 @@ lease_manager_behavior(manager_pointer self, const std::shared_ptr<lease_manager
     [=](const forward_lease& letter) { take(self, [&](auto& host) { host.on(letter); }); },
     [=](const forward_lease_reply& letter) { take(self, [&](auto& host) { host.on(letter); }); },
     [=](const read_index_reply& reply) { take(self, [&](auto& host) { host.on(reply); }); },
+    [=](const renewal_check_reply& reply) { take(self, [&](auto& host) { host.on(reply); }); },
     [=](const tick&) { take(self, [](auto& host) { host.on_tick(); }); },
     [=](const service::edge_joined& edge) { self->state.host->edges.add(edge); },
     [=](expiries_due) { take(self, [](auto& host) { host.on_expiries_due(); }); },

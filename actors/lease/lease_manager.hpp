@@ -3,6 +3,7 @@
 #include "actors/lease/handles.hpp"
 #include "actors/lease/lease_calls.hpp"
 #include "actors/lease/lease_core.hpp"
+#include "actors/lease/renewal_checker.hpp"
 #include "actors/runtime/routing/answer_router.hpp"
 #include "messages/clock.hpp"
 #include "messages/type_ids.hpp"
@@ -29,6 +30,8 @@ using lease_manager_actor = caf::typed_actor<
   // From other members, and from the leader role (raft/handles.hpp).
   caf::reacts_to<forward_lease>, caf::reacts_to<forward_lease_reply>,
   caf::reacts_to<read_index_reply>,
+  // From `manager_peers::checker`.
+  caf::reacts_to<renewal_check_reply>,
   // Looks after expiry and deadlines; ten times a second or so.
   caf::reacts_to<tick>,
   // Introduces an edge.
@@ -38,9 +41,11 @@ struct manager_peers {
   caf::typed_actor<caf::reacts_to<propose>, caf::reacts_to<read_index_request>,
                    caf::reacts_to<lease_letter>>
     member;
-  /// Adds the keys of leases to answers.
+  /// Adds the keys of leases to responses, and checks permissions to read them.
   caf::typed_actor<caf::reacts_to<read_batch>> reader;
   caf::typed_actor<caf::reacts_to<await_index>> applier;
+  /// Checks permissions of renewals. A reader of single keys, so that they never wait for a list.
+  renewal_checker checker;
 };
 
 struct lease_manager_host {
@@ -59,6 +64,7 @@ struct lease_manager_host {
   void on(const forward_lease& letter);
   void on(const forward_lease_reply& letter);
   void on(const read_index_reply& reply);
+  void on(const renewal_check_reply& reply);
   void on_tick();
   void on_expiries_due();
 
@@ -76,6 +82,8 @@ struct lease_manager_host {
   std::optional<time_point> due;
   /// An `expiries_due` is on its way.
   bool timer_runs = false;
+  /// The actor sends this after the step, so that it receives the reply.
+  std::optional<renewal_check_request> to_check;
 
 private:
   /// Logs leadership changes and failed revocations, and counts expired leases for `log_expired`.

@@ -69,15 +69,15 @@ lease::lease_manager_actor spawn_leases(caf::actor_system& system, const node_co
                                         std::shared_ptr<const clock> time) {
   auto leases = lease::load_leases(*data.store, lease_config_of(config, data));
   leases.count_in(meter);
-  lease::manager_peers peers{core.member, core.readers.back(), core.applier};
+  lease::manager_peers peers{core.member, core.readers.back(), core.applier, core.readers.front()};
   if (seams.around_leases)
     seams.around_leases(core, peers);
-  return system.spawn(
-    lease::lease_manager_behavior,
-    std::make_shared<lease::lease_manager_host>(
-      std::move(leases),
-      lease::lease_identity{data.identity.cluster, data.identity.member, data.hard.boot},
-      lease_limits_of(config), std::move(peers), *data.store, std::move(time)));
+  const auto host = std::make_shared<lease::lease_manager_host>(
+    std::move(leases),
+    lease::lease_identity{data.identity.cluster, data.identity.member, data.hard.boot},
+    lease_limits_of(config), std::move(peers), *data.store, std::move(time));
+  host->calls.check_callers(core.auth);
+  return system.spawn(lease::lease_manager_behavior, host);
 }
 
 watch::watch_service_actor spawn_watches(caf::actor_system& system, const node_config& config,

@@ -6,7 +6,6 @@
 #include "messages/proto/record.pb.h"
 #include "messages/version.hpp"
 #include "storage/auth/request_access.hpp"
-#include "storage/mvcc/lease_key.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/requests/downgrade.hpp"
 #include "storage/requests/kv_apply.hpp"
@@ -159,6 +158,8 @@ rpc_answer read_core::answer(const read_call& call,
     return downgrade(call, *source);
   case rpc_method::lease_time_to_live:
     return attached_keys(call, *source);
+  case rpc_method::lease_leases:
+    return lease_list(call);
   case rpc_method::auth_auth_status:
   case rpc_method::auth_user_get:
   case rpc_method::auth_user_list:
@@ -369,23 +370,6 @@ std::vector<rpc_answer> read_core::on_tick(time_point now) {
     return true;
   });
   return given_up;
-}
-
-rpc_answer read_core::attached_keys(const read_call& call, const mvcc::snapshot& source) {
-  etcdserverpb::LeaseTimeToLiveResponse response;
-  parse(response, call.body);
-  auto attached = mvcc::attachments_of({response.id()});
-  answer_room room{limits_.response_bytes};
-  engine_.latest().visit(storage::family::lease, attached.begin, attached.end,
-                         [&](std::string_view attachment, std::string_view) {
-                           const auto key = mvcc::attached_key(attachment);
-                           response.add_keys(std::string{key});
-                           return room.take(key.size());
-                         });
-  fill(*response.mutable_header());
-  response.mutable_header()->set_revision(source.revision());
-  return reply_within_limit(call.call, room.empty() ? errc::message_too_large : errc::none,
-                            response);
 }
 
 rpc_answer read_core::member_list(const read_call& call) {

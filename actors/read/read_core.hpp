@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/lease/lease_permissions.hpp"
 #include "actors/read/hash_queue.hpp"
 #include "actors/runtime/counters/meter.hpp"
 #include "messages/ids.hpp"
@@ -84,6 +85,8 @@ public:
   /// The next part of a stream, if it still exists.
   std::vector<rpc_answer> on(const read_stream_event& event, time_point now);
 
+  lease::renewal_check_reply on(const lease::renewal_check_request& request) const;
+
   /// Whether hashes are under way: then `hash_on` is due, after what else has come.
   bool hashing() const {
     return !hashes_.empty();
@@ -127,6 +130,12 @@ private:
                      std::chrono::nanoseconds took) const;
   rpc_answer member_list(const read_call& call);
 
+  // In read_leases.cpp.
+  /// The body is a TimeToLive response of the lease manager that lacks the keys.
+  rpc_answer attached_keys(const read_call& call, const mvcc::snapshot& source);
+  /// The body is a Leases response, which is sent if the caller may read the keys of every lease.
+  rpc_answer lease_list(const read_call& call);
+
   // In read_auth.cpp.
   /// Takes a snapshot, and then the auth state, which is therefore at least as new.
   std::shared_ptr<const mvcc::snapshot> take_snapshot();
@@ -139,8 +148,6 @@ private:
   rpc_answer alarm_list(const read_call& call, const mvcc::snapshot& source);
   rpc_answer downgrade(const read_call& call, const mvcc::snapshot& source);
   rpc_answer status(const read_call& call, const mvcc::snapshot& source);
-  /// The body is an answer of the lease manager's that lacks the keys.
-  rpc_answer attached_keys(const read_call& call, const mvcc::snapshot& source);
   rpc_answer open_stream(const read_call& call, std::shared_ptr<const mvcc::snapshot> source);
   rpc_answer next_part(call_id call, range_stream& stream);
   rpc_answer start_backup(const read_call& call, const clock& time);

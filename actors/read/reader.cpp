@@ -31,6 +31,7 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
       host.edges.send(host.core.on(event, host.time->now()));
       report_damage();
     },
+    [=](const lease::renewal_check_request& request) { return self->state.host->core.on(request); },
     [=](const tick&) {
       auto& host = *self->state.host;
       host.edges.send(host.core.on_tick(host.time->now()));

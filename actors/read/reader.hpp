@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/lease/renewal_checker.hpp"
 #include "actors/read/read_core.hpp"
 #include "actors/runtime/routing/answer_router.hpp"
 #include "messages/type_ids.hpp"
@@ -34,6 +35,8 @@ using reader_actor = caf::typed_actor<
   caf::reacts_to<read_batch>,
   // From the service: the client of a stream wants more, or has gone.
   caf::reacts_to<read_stream_event>,
+  // From the lease manager: checks the permissions of renewals.
+  caf::replies_to<lease::renewal_check_request>::with<lease::renewal_check_reply>,
   // Time passes; every second or so.
   caf::reacts_to<tick>,
   // Introduces an edge.

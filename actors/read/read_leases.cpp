@@ -1,0 +1,68 @@
+// The members of read_core that read the keys of leases for the lease manager.
+//
+// Each takes a view of the engine and then the auth state, which is therefore at least as new.
+
+#include "actors/read/read_core.hpp"
+#include "messages/ensure.hpp"
+#include "storage/mvcc/lease_key.hpp"
+#include "storage/requests/answer_room.hpp"
+#include "storage/requests/request_parser.hpp"
+
+namespace troupe::read {
+
+namespace {
+
+/// Checking a lease seeks, which costs about as much as scanning this many keys.
+constexpr std::size_t keys_per_lease_check = 10;
+
+} // namespace
+
+lease::renewal_check_reply read_core::on(const lease::renewal_check_request& request) const {
+  const auto view = engine_.snapshot();
+  const auto state = shared_auth_->get();
+  lease::renewal_check_reply result;
+  result.verdicts.reserve(request.renewals.size());
+  for (const auto& renewal : request.renewals)
+    result.verdicts.push_back(lease::check_lease(*state, caller_of(renewal.sender),
+                                                 auth::access::write, *view, renewal.lease));
+  return result;
+}
+
+rpc_answer read_core::attached_keys(const read_call& call, const mvcc::snapshot& source) {
+  etcdserverpb::LeaseTimeToLiveResponse response;
+  ensure(service::parse_accepted(response, call.body.view()), "the lease manager wrote the body");
+  const auto view = engine_.snapshot();
+  if (const auto denial = lease::check_lease(*shared_auth_->get(), caller_of(call.sender),
+                                             auth::access::read, *view, {response.id()});
+      denial != errc::none)
+    return deny(call, denial);
+  const auto attached = mvcc::attachments_of({response.id()});
+  answer_room room{limits_.response_bytes};
+  view->visit(storage::family::lease, attached.begin, attached.end,
+              [&](std::string_view attachment, std::string_view) {
+                const auto key = mvcc::attached_key(attachment);
+                response.add_keys(std::string{key});
+                return room.take(key.size());
+              });
+  fill(*response.mutable_header());
+  response.mutable_header()->set_revision(source.revision());
+  return reply_within_limit(call.call, room.empty() ? errc::message_too_large : errc::none,
+                            response);
+}
+
+rpc_answer read_core::lease_list(const read_call& call) {
+  etcdserverpb::LeaseLeasesResponse response;
+  ensure(service::parse_accepted(response, call.body.view()), "the lease manager wrote the body");
+  if (static_cast<std::size_t>(response.leases_size()) > longest_.keys / keys_per_lease_check)
+    return leave(call);
+  const auto view = engine_.snapshot();
+  const auto state = shared_auth_->get();
+  for (const auto& listed : response.leases())
+    if (const auto denial = lease::check_lease(*state, caller_of(call.sender), auth::access::read,
+                                               *view, {listed.id()});
+        denial != errc::none)
+      return deny(call, denial);
+  return reply_with(call.call, call.body);
+}
+
+} // namespace troupe::read
