@@ -4,9 +4,11 @@
 #include "actors/api/gateway/routes.hpp"
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/node_metrics.hpp"
+#include "actors/api/metrics/tls_families.hpp"
 #include "actors/node/core_actors.hpp"
 #include "actors/node/node_config.hpp"
 #include "actors/runtime/port/port_system_config.hpp"
+#include "actors/runtime/tls/tls_context.hpp"
 
 #include <algorithm>
 #include <caf/actor_system.hpp>
@@ -35,6 +37,7 @@ edge_config edge_config_of(const node_config& config, std::uint32_t number) {
   result.limits.keepalive_interval = config.keepalive.interval;
   result.limits.keepalive_timeout = config.keepalive.timeout;
   result.limits.slow_call_duration = config.warning_unary_request_duration;
+  result.client_cert_auth = config.client_cert_auth;
   auto prefixes = gateway::path_prefixes();
   result.http = {.origins = config.cors,
                  .hosts = config.host_whitelist,
@@ -51,7 +54,21 @@ edge_config metrics_edge_of(const node_config& config, std::uint32_t number) {
   result.http.gateway_prefixes.clear();
   // Beside those of the clients: from the descriptors that are kept for everything else.
   result.max_connections = 100;
+  // As in etcd, where only the peer and metrics listeners check this.
+  result.checks_client_address = true;
   return result;
+}
+
+bool uses_tls(const node_config& config) {
+  const auto any = [](const auto& all) { return std::ranges::any_of(all, &listen_address::tls); };
+  return any(config.listen_client) || any(config.listen_client_http) || any(config.listen_metrics);
+}
+
+/// Whether two addresses name one socket. Each port 0 stands for a port of its own.
+bool is_same_socket(const listen_address& a, const listen_address& b) {
+  if (!a.unix_path.empty() || !b.unix_path.empty())
+    return a.unix_path == b.unix_path;
+  return a.port != 0 && a.port == b.port && a.host == b.host;
 }
 
 void write_output_budget(const output_budget& budget, metrics::family_writer& to) {
@@ -81,34 +98,67 @@ client_port::client_port() = default;
 client_port::~client_port() = default;
 
 void client_port::listen(node_config& config) {
-  const auto edges = std::max(config.threads.edge_systems, 1U);
-  std::vector<std::vector<listener>> result(edges);
-  for (auto& address : config.listen_client) {
-    // A port that is shared would be shared with another program of this user, too.
-    if (edges > 1 && address.port != 0)
-      listener::tcp(address.host, address.port, false);
-    for (auto& listeners : result) {
-      listeners.push_back(listener::tcp(address.host, address.port, edges > 1));
+  // A self-signed certificate is in the data directory, which may not exist yet.
+  if (!config.client_tls || !config.client_tls->self_signed)
+    load_certificates(config);
+  listeners_of_edge_.resize(std::max(config.threads.edge_systems, 1U));
+  bind(config.listen_client, {.serves_http = config.listen_client_http.empty()},
+       listeners_of_edge_);
+  bind(config.listen_client_http, {.serves_grpc = false}, listeners_of_edge_);
+  bind(config.listen_metrics, {}, {&listeners_for_metrics_, 1});
+}
+
+void client_port::bind(std::vector<listen_address>& addresses, listener_mode mode,
+                       std::span<std::vector<listener>> edges) {
+  const bool shared = edges.size() > 1;
+  for (auto address = addresses.begin(); address != addresses.end(); ++address) {
+    const auto is_same = [&](const auto& other) { return is_same_socket(*address, other); };
+    if (std::any_of(addresses.begin(), address, is_same))
+      continue;
+    const bool has_both_schemes = std::ranges::any_of(
+      addresses, [&](const auto& other) { return is_same(other) && other.tls != address->tls; });
+    mode.tls = address->tls || has_both_schemes;
+    mode.plaintext = !address->tls || has_both_schemes;
+    unix_listener local;
+    if (!address->unix_path.empty()) {
+      local = listen_unix(address->unix_path, listener::backlog);
+      socket_files_.push_back(std::move(local.file));
+    } else if (shared && address->port != 0) {
+      // A port that is shared would be shared with another program of this user, too.
+      listener::tcp(address->host, address->port, false);
+    }
+    for (auto& listeners : edges) {
+      listeners.push_back(local.socket ? listener::unix_socket(local)
+                                       : listener::tcp(address->host, address->port, shared));
+      listeners.back().mode = mode;
       // Where any free port was asked for, the first edge chooses and the others follow.
-      address.port = listeners.back().port();
+      if (!local.socket)
+        address->port = listeners.back().port();
     }
   }
-  std::vector<listener> for_metrics;
-  for (auto& address : config.listen_metrics) {
-    for_metrics.push_back(listener::tcp(address.host, address.port, false));
-    address.port = for_metrics.back().port();
-  }
-  listeners_of_edge_ = std::move(result);
-  listeners_for_metrics_ = std::move(for_metrics);
+}
+
+void client_port::load_certificates(const node_config& config) {
+  if (certificates_ || !uses_tls(config))
+    return;
+  if (!config.client_tls)
+    throw tls::tls_error{"a client or metrics listener with TLS needs a certificate and a key"};
+  certificates_ = std::make_shared<tls::tls_context>(*config.client_tls, tls::port::client);
 }
 
 void client_port::serve(const node_config& config, const core_actors& actors,
                         metrics::node_metrics& metrics, const std::shared_ptr<const clock>& time,
                         bool in_service) {
+  load_certificates(config);
+  if (certificates_)
+    metrics.add_families([from = certificates_](metrics::family_writer& to) {
+      metrics::write_tls(*from, tls::port::client, to);
+    });
   metrics.add_families(
     [budget = actors.output](metrics::family_writer& to) { write_output_budget(*budget, to); });
   const auto begin = [&](edge_config settings, std::vector<listener>&& listeners) {
     settings.output = actors.output;
+    settings.certificates = certificates_;
     auto begun = std::make_unique<edge_system>();
     auto counters = std::make_shared<edge_counters>();
     begun->edge =
@@ -153,6 +203,7 @@ void client_port::end(std::chrono::milliseconds drain) {
     caf::scoped_actor self{each->system};
     self->wait_for(each->edge);
   }
+  socket_files_.clear();
 }
 
 void client_port::release() {

@@ -1,16 +1,23 @@
 #pragma once
 
 #include "actors/api/edge/listener.hpp"
+#include "actors/runtime/port/unix_socket.hpp"
 #include "messages/clock.hpp"
 
 #include <chrono>
 #include <memory>
+#include <span>
 #include <vector>
 
 namespace troupe {
 
 struct core_actors;
+struct listen_address;
 struct node_config;
+
+namespace tls {
+class tls_context;
+}
 
 namespace metrics {
 class node_metrics;
@@ -26,10 +33,11 @@ public:
   ~client_port();
 
   /// Connections wait until `serve`. Ports that were left open in `config` are filled in.
-  /// @throws std::system_error where an address cannot be had.
+  /// @throws std::system_error where an address cannot be had; tls::tls_error.
   void listen(node_config& config);
 
   /// @param in_service Otherwise the member is quarantined and refuses gRPC connections.
+  /// @throws tls::tls_error if a self-signed certificate cannot be used.
   void serve(const node_config& config, const core_actors& actors, metrics::node_metrics& metrics,
              const std::shared_ptr<const clock>& time, bool in_service);
 
@@ -44,6 +52,14 @@ public:
 private:
   struct edge_system;
 
+  /// Gives each element of `edges` a listener for each of `addresses`.
+  void bind(std::vector<listen_address>& addresses, listener_mode mode,
+            std::span<std::vector<listener>> edges);
+  void load_certificates(const node_config& config);
+
+  /// Null without TLS listeners. Outlives a restart within the process, with its last good files.
+  std::shared_ptr<tls::tls_context> certificates_;
+  std::vector<socket_file> socket_files_;
   std::vector<std::vector<listener>> listeners_of_edge_;
   std::vector<listener> listeners_for_metrics_;
   std::vector<std::unique_ptr<edge_system>> edges_;

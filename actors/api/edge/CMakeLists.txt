@@ -6,7 +6,9 @@ troupe_library(edge_connection
     http2_plain_http.cpp http_message.cpp
   LINKS log messages port_output PkgConfig::isal PkgConfig::nghttp2)
 
+troupe_library(edge_tls SOURCES tls_handshakes.cpp LINKS peer_door port_output tls)
+
 troupe_library(edge ACTORS
   SOURCES descriptor_limit.cpp hang_up.cpp listener.cpp client_table.cpp client_sockets.cpp edge_rounds.cpp entrance.cpp
-    edge_broker.cpp health.cpp
-  LINKS edge_connection failure messages_caf messages_proto port_socket CAF::io)
+    edge_broker.cpp health.cpp tls_worker.cpp
+  LINKS edge_connection edge_tls failure messages_caf messages_proto port_socket CAF::io)

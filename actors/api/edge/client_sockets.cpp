@@ -1,7 +1,6 @@
 #include "actors/api/edge/client_sockets.hpp"
 
 #include "actors/api/edge/hang_up.hpp"
-#include "actors/api/edge/listener.hpp"
 
 #include <algorithm>
 #include <caf/actor.hpp>
@@ -20,17 +19,43 @@ namespace troupe {
 client_sockets::client_sockets(caf::io::abstract_broker& broker, edge_rounds& rounds,
                                const edge_config& config, edge_counters& counters)
     : broker_(broker), rounds_(rounds), config_(config), counters_(counters),
-      real_(dynamic_cast<caf::io::network::default_multiplexer*>(&broker.backend()) != nullptr) {}
+      real_(dynamic_cast<caf::io::network::default_multiplexer*>(&broker.backend()) != nullptr),
+      handshakes_(config) {}
 
-void client_sockets::add(caf::io::connection_handle handle, time_point now) {
+/// Calls `append` with the socket's write buffer, and sends what it adds.
+template <class Append>
+void client_sockets::send(client& c, time_point now, Append append) {
+  auto& buffer = broker_.wr_buf(c.handle);
+  const auto before = buffer.size();
+  append(buffer);
+  if (buffer.size() == before)
+    return;
+  if (c.unsent == 0)
+    c.last_progress = now;
+  c.unsent += buffer.size() - before;
+  broker_.flush(c.handle);
+}
+
+void client_sockets::add(caf::io::connection_handle handle, const listener_mode& mode,
+                         time_point now) {
   auto remote = real_ ? peer_address(static_cast<int>(handle.id())) : "test";
   auto& c = clients_.add(handle, config_, std::move(remote), now);
+  c.link.set_transport({.serves_grpc = mode.serves_grpc, .serves_http = mode.serves_http});
+  c.handshaking = mode.tls;
+  if (mode.tls && !draining_)
+    handshakes_.add(c.number,
+                    {.remote = c.link.remote(),
+                     .ip = real_ ? other_end(static_cast<int>(handle.id())).host : "",
+                     .allows_plaintext = mode.plaintext},
+                    now);
   broker_.ack_writes(handle, true);
   broker_.configure_read(handle, caf::io::receive_policy::at_most(c.read_bytes));
   counters_.connections_accepted.add(1);
   counters_.connections_open.set(clients_.size());
-  if (draining_)
+  if (draining_) {
     c.link.drain(now);
+    touch(c);
+  }
   schedule(c, now);
 }
 
@@ -38,21 +63,93 @@ void client_sockets::on(const caf::io::new_data_msg& msg, time_point now, heard&
   auto* c = clients_.find(msg.handle);
   if (c == nullptr)
     return;
-  if (c->closing) {
+  if (c->closing || c->tls_ended) {
     c->ignored_bytes += msg.buf.size();
     if (c->ignored_bytes > config_.linger_bytes)
       cut(*c);
     return;
   }
-  c->link.receive({msg.buf.data(), msg.buf.size()}, now, out);
-  if (c->link.is_grpc())
-    counters_.bytes_received.add(msg.buf.size());
-  if (msg.buf.size() == c->read_bytes && c->read_bytes < config_.max_read_bytes) {
+  const std::string_view bytes{msg.buf.data(), msg.buf.size()};
+  if (c->handshaking) {
+    handshakes_.receive(c->number, bytes, now);
+    advance_handshakes(now, out);
+  } else if (c->encryption) {
+    decrypt(*c, bytes, now, out);
+  } else {
+    receive(*c, bytes, now, out);
+  }
+  if (bytes.size() == c->read_bytes && c->read_bytes < config_.max_read_bytes && !c->handshaking) {
     c->read_bytes = std::min(c->read_bytes * 4, config_.max_read_bytes);
     broker_.configure_read(msg.handle, caf::io::receive_policy::at_most(c->read_bytes));
   }
   touch(*c);
   rounds_.end_later();
+}
+
+void client_sockets::receive(client& c, std::string_view bytes, time_point now, heard& out) {
+  c.link.receive(bytes, now, out);
+  if (c.link.is_grpc())
+    counters_.bytes_received.add(bytes.size());
+}
+
+void client_sockets::decrypt(client& c, std::string_view bytes, time_point now, heard& out) {
+  const auto unsent = c.unsent;
+  tls::stream::decrypted result;
+  send(c, now, [&](auto& buffer) { result = c.encryption->decrypt(bytes, decrypted_, buffer); });
+  if (!result.plaintext.empty())
+    receive(c, result.plaintext, now, out);
+  c.tls_ended = result.state != tls::outcome::done;
+  if (result.state == tls::outcome::failed)
+    shared().warnings.push_back({client_warning::what::closed_connection, c.link.remote(),
+                                 "tls: " + c.encryption->state().why()});
+  // TLS answers some records itself, without regard to backpressure.
+  else if (c.unsent > unsent && c.unsent > config_.small_stall_bytes)
+    cut(c, "the client sends TLS control messages and does not read the replies");
+}
+
+void client_sockets::on(handshake_step&& step, time_point now, heard& out) {
+  handshakes_.finish(std::move(step), now);
+  advance_handshakes(now, out);
+  rounds_.end_later();
+}
+
+void client_sockets::advance_handshakes(time_point now, heard& out) {
+  using enum handshake_event::kind;
+  for (auto& event : handshakes_.take_events()) {
+    if (event.what == failed) {
+      config_.certificates->count_failed_handshake();
+      shared().warnings.push_back({client_warning::what::rejected_connection,
+                                   std::move(event.remote), std::move(event.error)});
+    }
+    auto* c = clients_.find(event.connection);
+    if (c == nullptr || c->closing)
+      continue;
+    send(*c, now, [&](auto& to) { to.insert(to.end(), event.output.begin(), event.output.end()); });
+    c->handshaking = event.what == progress;
+    c->tls_ended = event.what == failed;
+    if (event.what == plaintext) {
+      receive(*c, event.input, now, out);
+    } else if (event.what == established) {
+      establish(*c, std::move(event.stream), now);
+      decrypt(*c, event.input, now, out);
+    }
+    touch(*c);
+  }
+}
+
+void client_sockets::establish(client& c, std::shared_ptr<tls::stream> stream, time_point now) {
+  auto transport = c.link.transport();
+  transport.tls = true;
+  if (config_.client_cert_auth)
+    transport.common_name = stream->state().verified_common_name();
+  // A new connection object, so that the timeout for the first request starts now.
+  c.link = connection{config_.limits,
+                      shared(),
+                      {.edge = config_.number, .connection = c.number},
+                      c.link.remote(),
+                      now};
+  c.link.set_transport(std::move(transport));
+  c.encryption = std::move(stream);
 }
 
 void client_sockets::on(const caf::io::data_transferred_msg& msg, time_point now) {
@@ -65,18 +162,20 @@ void client_sockets::on(const caf::io::data_transferred_msg& msg, time_point now
   c->last_progress = now;
   if (c->unsent > config_.write_chunk_bytes / 2)
     return;
-  if (c->link.wants_write() || c->link.finished()) {
+  if (c->link.wants_write() || is_finished(*c)) {
     touch(*c);
     rounds_.end_later();
   }
 }
 
-void client_sockets::on(const caf::io::connection_closed_msg& msg, heard& out) {
+void client_sockets::on(const caf::io::connection_closed_msg& msg, time_point now, heard& out) {
   auto* c = clients_.find(msg.handle);
   if (c == nullptr)
     return;
   c->link.lost(out);
+  handshakes_.lost(c->number);
   clients_.remove(*c);
+  advance_handshakes(now, out);
   counters_.connections_open.set(clients_.size());
   rounds_.end_later();
 }
@@ -103,18 +202,22 @@ void client_sockets::pump_touched(time_point now, heard& out) {
 void client_sockets::pump(client& c, time_point now, heard& out) {
   if (c.closing)
     return;
-  if (c.unsent < config_.write_chunk_bytes && c.link.wants_write()) {
-    auto& buffer = broker_.wr_buf(c.handle);
-    auto before = buffer.size();
-    c.link.write(buffer, before + config_.write_chunk_bytes - c.unsent, now, out);
-    if (buffer.size() > before) {
-      if (c.unsent == 0)
-        c.last_progress = now;
-      c.unsent += buffer.size() - before;
-      broker_.flush(c.handle);
-    }
+  if (c.unsent < config_.write_chunk_bytes && !c.tls_ended && c.link.wants_write()) {
+    const auto room = config_.write_chunk_bytes - c.unsent;
+    send(c, now, [&](auto& buffer) {
+      if (!c.encryption)
+        return c.link.write(buffer, buffer.size() + room, now, out);
+      // The whole chunk at once, so that many small responses share one TLS record.
+      to_encrypt_.clear();
+      c.link.write(to_encrypt_, room, now, out);
+      c.tls_ended = !c.encryption->encrypt({to_encrypt_.data(), to_encrypt_.size()}, buffer);
+    });
   }
-  if (c.link.finished() && c.unsent == 0)
+  if (c.unsent > 0 || !is_finished(c))
+    return;
+  if (c.encryption)
+    send(c, now, [&](auto& buffer) { c.encryption->close(buffer); });
+  if (c.unsent == 0)
     close(c, now);
 }
 
@@ -124,9 +227,16 @@ void client_sockets::close(client& c, time_point now) {
   shut(c, SHUT_WR);
 }
 
+bool client_sockets::is_finished(const client& c) {
+  return c.tls_ended || c.link.finished();
+}
+
 // A connection that is not read never ends.
-bool client_sockets::wants_reading(const client& c) {
-  return c.closing || (!c.link.wants_pause() && !c.link.finished());
+bool client_sockets::wants_reading(const client& c) const {
+  if (c.closing || c.tls_ended)
+    return true;
+  return c.handshaking ? !handshakes_.wants_pause(c.number)
+                       : !c.link.wants_pause() && !c.link.finished();
 }
 
 // There is one place that asks CAF for it, once per round: see `edge_rounds`.
@@ -222,6 +332,8 @@ void client_sockets::schedule(client& c, time_point now) {
 void client_sockets::tick(time_point now, heard& out) {
   if (next_hang_up_check_ <= now)
     cut_hung_up(now);
+  handshakes_.tick(now);
+  advance_handshakes(now, out);
   while (auto* c = clients_.next_due(now)) {
     check(*c, now, out);
     touch(*c);
@@ -262,7 +374,8 @@ void client_sockets::check(client& c, time_point now, heard& out) {
     cut(c, "write timed out: the client is not reading from its socket");
     return;
   }
-  c.link.check(now, out);
+  if (!c.handshaking && !c.tls_ended)
+    c.link.check(now, out);
   if (c.unsent == 0)
     shrink(c);
 }
@@ -276,6 +389,7 @@ void client_sockets::shrink(client& c) {
 
 void client_sockets::drain(time_point now) {
   draining_ = true;
+  handshakes_.clear();
   clients_.for_each([&](client& c) {
     c.link.drain(now);
     touch(c);

@@ -5,6 +5,8 @@
 #include "actors/api/edge/edge_rounds.hpp"
 #include "actors/api/edge/edge_shared.hpp"
 #include "actors/api/edge/heard.hpp"
+#include "actors/api/edge/listener.hpp"
+#include "actors/api/edge/tls_handshakes.hpp"
 #include "actors/runtime/counters/edge_counters.hpp"
 #include "messages/clock.hpp"
 
@@ -40,11 +42,18 @@ public:
   }
 
   /// A connection was accepted.
-  void add(caf::io::connection_handle handle, time_point now);
+  void add(caf::io::connection_handle handle, const listener_mode& mode, time_point now);
 
   void on(const caf::io::new_data_msg& msg, time_point now, heard& out);
   void on(const caf::io::data_transferred_msg& msg, time_point now);
-  void on(const caf::io::connection_closed_msg& msg, heard& out);
+  void on(const caf::io::connection_closed_msg& msg, time_point now, heard& out);
+
+  /// The caller has these run on another thread, and passes each back to `on`.
+  std::vector<handshake_step> take_handshake_steps() {
+    return handshakes_.take_steps();
+  }
+
+  void on(handshake_step&& step, time_point now, heard& out);
 
   /// By `call_id::connection`; null if it is closed. Whoever tells its connection something touches
   /// it then.
@@ -74,11 +83,18 @@ public:
   void cut_all();
 
 private:
+  void receive(client& c, std::string_view bytes, time_point now, heard& out);
+  void decrypt(client& c, std::string_view bytes, time_point now, heard& out);
+  void advance_handshakes(time_point now, heard& out);
+  void establish(client& c, std::shared_ptr<tls::stream> stream, time_point now);
   void pump(client& c, time_point now, heard& out);
+  template <class Append>
+  void send(client& c, time_point now, Append append);
   void schedule(client& c, time_point now);
   void check(client& c, time_point now, heard& out);
   void close(client& c, time_point now);
-  static bool wants_reading(const client& c);
+  static bool is_finished(const client& c);
+  bool wants_reading(const client& c) const;
   void switch_reading_later(client& c);
   void cut(client& c);
   void cut(client& c, std::string_view cause);
@@ -97,6 +113,10 @@ private:
   bool draining_ = false;
 
   client_table clients_;
+  tls_handshakes handshakes_;
+  /// Plaintext of the TLS connection that is being read or written, shared by all of them.
+  std::vector<char> decrypted_;
+  std::vector<char> to_encrypt_;
   std::vector<std::uint64_t> touched_;
   /// Those that are to be read from the end of this round on, or no more.
   std::vector<std::uint64_t> switching_;

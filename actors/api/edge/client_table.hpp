@@ -12,6 +12,10 @@
 
 namespace troupe {
 
+namespace tls {
+class stream;
+}
+
 /// One accepted connection and what the broker keeps beside it.
 struct client {
   client(const connection_limits& limits, edge_shared& shared, call_id origin,
@@ -22,6 +26,13 @@ struct client {
   connection link;
   caf::io::connection_handle handle;
   std::uint64_t number;
+  /// Set once a TLS handshake has succeeded. All bytes of `link` then pass through it.
+  std::shared_ptr<tls::stream> encryption;
+  /// Its bytes go to `tls_handshakes`, and `link` is not in use yet.
+  bool handshaking = false;
+  /// TLS has failed or the client has ended it: `link` is not used any more, and the connection
+  /// closes once `unsent` is 0.
+  bool tls_ended = false;
   /// Size of the read buffer.
   std::size_t read_bytes = 0;
   /// Bytes given to the socket's buffers and not yet taken by the kernel.

@@ -24,7 +24,7 @@ using call_sink = caf::typed_actor<
   // All that clients said in one round of the multiplexer.
   caf::reacts_to<call_batch>>;
 
-/// Who takes the HTTP/1.1 requests of an edge and answers each with an `http_response`.
+/// Who takes the plain HTTP requests of an edge and answers each with an `http_response`.
 using http_sink = caf::typed_actor<
   // One complete request.
   caf::reacts_to<http_request>>;
@@ -40,7 +40,7 @@ using gateway_sink = caf::typed_actor<
 using edge_actor = caf::typed_actor<
   // Answers to calls of many connections, written with one flush each.
   caf::reacts_to<rpc_answers>,
-  // The answer to one HTTP/1.1 request, or its beginning.
+  // The answer to one plain HTTP request, or its beginning.
   caf::reacts_to<http_response>,
   // More of such answers.
   caf::reacts_to<http_body_parts>,

@@ -6,6 +6,7 @@
 #include "actors/api/edge/entrance.hpp"
 #include "actors/api/edge/health.hpp"
 #include "actors/api/edge/heard.hpp"
+#include "actors/api/edge/tls_worker.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -42,7 +43,8 @@ using broker_face = caf::io::typed_broker<
   caf::reacts_to<caf::io::new_data_msg>, caf::reacts_to<caf::io::connection_closed_msg>,
   caf::reacts_to<caf::io::data_transferred_msg>, caf::reacts_to<rpc_answers>,
   caf::reacts_to<http_response>, caf::reacts_to<http_body_parts>, caf::reacts_to<serve_clients>,
-  caf::reacts_to<drain_clients>, caf::reacts_to<edge_tick>, caf::reacts_to<end_of_round>>;
+  caf::reacts_to<drain_clients>, caf::reacts_to<edge_tick>, caf::reacts_to<end_of_round>,
+  caf::reacts_to<handshake_step>>;
 
 struct edge_state;
 
@@ -69,6 +71,7 @@ public:
   void on(rpc_answers& msg);
   void on(http_response& msg);
   void on(http_body_parts& msg);
+  void on(handshake_step& step);
 
 private:
   void note_lag(time_point now);
@@ -83,6 +86,9 @@ private:
   edge_rounds rounds_;
   client_sockets sockets_;
   entrance entrance_;
+  /// Null without TLS.
+  tls_worker tls_worker_;
+  time_point next_certificate_check_;
   heard heard_;
   time_point next_tick_;
   time_point drain_deadline_ = time_point::max();
@@ -113,6 +119,10 @@ edge_host::edge_host(broker_pointer self, const edge_config& config, const edge_
     limited_by_descriptors_ = fitting / config_.edges < config_.max_connections;
     config_.max_connections = std::min(config_.max_connections, fitting / config_.edges);
   }
+  if (config_.certificates) {
+    tls_worker_ = spawn_tls_worker(self_->system(), config_.certificates);
+    self_->link_to(tls_worker_);
+  }
   next_tick_ = parts_.clock->now() + config_.tick;
   self_->delayed_send(self_, config_.tick, edge_tick{});
 }
@@ -138,7 +148,7 @@ void edge_host::grant_accepts() {
 }
 
 void edge_host::on(const caf::io::new_connection_msg& msg) {
-  sockets_.add(msg.handle, parts_.clock->now());
+  sockets_.add(msg.handle, entrance_.mode_of(msg.source), parts_.clock->now());
   entrance_.count_in();
 }
 
@@ -151,7 +161,11 @@ void edge_host::on(const caf::io::data_transferred_msg& msg) {
 }
 
 void edge_host::on(const caf::io::connection_closed_msg& msg) {
-  sockets_.on(msg, heard_);
+  sockets_.on(msg, parts_.clock->now(), heard_);
+}
+
+void edge_host::on(handshake_step& step) {
+  sockets_.on(std::move(step), parts_.clock->now(), heard_);
 }
 
 void edge_host::on(rpc_answers& msg) {
@@ -165,7 +179,7 @@ void edge_host::on(rpc_answers& msg) {
     sockets_.touch(*c);
   }
   sockets_.pump_touched(now, heard_);
-  if (!heard_.calls.empty())
+  if (!heard_.empty())
     rounds_.end_later();
 }
 
@@ -210,6 +224,8 @@ void edge_host::write_logs() {
 
 void edge_host::hand_on() {
   write_logs();
+  for (auto& step : sockets_.take_handshake_steps())
+    self_->send(tls_worker_, std::move(step));
   // Health calls are seldom: their answers go round by the mailbox like all others.
   if (auto healthy = answer_health_calls(heard_.calls); !healthy.empty())
     self_->send(self_, rpc_answers{std::move(healthy)});
@@ -253,6 +269,10 @@ void edge_host::tick() {
   grant_accepts();
   sockets_.tick(now, heard_);
   hand_on();
+  if (tls_worker_ && now >= next_certificate_check_) {
+    next_certificate_check_ = now + std::chrono::seconds{1};
+    self_->send(tls_worker_, check_certificates{});
+  }
   if (now >= drain_deadline_)
     sockets_.cut_all();
   if (sockets_.is_draining() && !entrance_.close() && sockets_.size() == 0) {
@@ -286,6 +306,7 @@ broker_face::behavior_type run_edge(broker_pointer self, const edge_config& conf
     [&host](rpc_answers& msg) { host.on(msg); },
     [&host](http_response& msg) { host.on(msg); },
     [&host](http_body_parts& msg) { host.on(msg); },
+    [&host](handshake_step& step) { host.on(step); },
     [&host](serve_clients) { host.serve(); },
     [&host](drain_clients msg) { host.drain(msg.patience); },
     [&host](edge_tick) { host.tick(); },
@@ -300,7 +321,7 @@ edge_actor spawn_edge(caf::actor_system& system, const edge_config& config, edge
   std::vector<door> doors;
   for (auto& one : listeners) {
     auto port = one.port();
-    doors.push_back({one.release(), port});
+    doors.push_back({one.release(), port, one.mode});
   }
   return system.middleman().spawn_broker(run_edge, config, std::move(parts), std::move(doors));
 }

@@ -21,7 +21,7 @@ namespace troupe {
 /// What an edge works with.
 struct edge_parts {
   call_sink calls;
-  /// Null: HTTP/1.1 requests get 404.
+  /// Null: plain HTTP requests get 404.
   http_sink pages;
   /// Outlives the edge.
   std::shared_ptr<const troupe::clock> clock;

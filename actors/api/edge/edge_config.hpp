@@ -11,13 +11,16 @@
 
 namespace troupe {
 
+namespace tls {
+class tls_context;
+}
+
 /// How one edge serves its clients.
 struct edge_config {
   connection_limits limits;
   http_rules http;
 
-  /// Closes gRPC connections before the HTTP/2 handshake, so that clients use other members.
-  /// HTTP/1.1 is still served.
+  /// Refuses gRPC clients, so that they use other members. Plain HTTP is still served.
   bool quarantined = false;
 
   /// Distinguishes the edges of a node; `call_id::edge` of everything this edge hands on.
@@ -62,6 +65,19 @@ struct edge_config {
   std::chrono::nanoseconds linger_timeout = std::chrono::seconds{2};
   /// What such a client may still send before it is cut off.
   std::size_t linger_bytes = 262'144;
+
+  /// Required if a listener accepts TLS.
+  std::shared_ptr<tls::tls_context> certificates;
+  /// Passes the common name of a verified client certificate on with each call.
+  bool client_cert_auth = false;
+  /// A client certificate with alternative names must match the address that it comes from.
+  bool checks_client_address = false;
+  /// From accepting a connection to the end of its TLS handshake.
+  std::chrono::nanoseconds handshake_timeout = std::chrono::seconds{10};
+  /// Handshakes in progress. Further ones wait; see `tls_handshakes`.
+  std::size_t max_handshakes = 512;
+  /// While handshakes wait, one that has spent this long waiting for its client is ended.
+  std::chrono::nanoseconds handshake_stall_timeout = std::chrono::seconds{2};
 };
 
 } // namespace troupe

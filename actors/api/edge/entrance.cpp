@@ -14,6 +14,9 @@ void entrance::open() {
       acceptors_.push_back(broker_.add_doorman(door.descriptor));
     else if (auto opened = broker_.add_tcp_doorman(door.port))
       acceptors_.push_back(opened->first);
+    else
+      continue;
+    modes_.emplace(acceptors_.back(), door.mode);
   }
 }
 

@@ -1,11 +1,13 @@
 #pragma once
 
 #include "actors/api/edge/edge_rounds.hpp"
+#include "actors/api/edge/listener.hpp"
 
 #include <caf/io/accept_handle.hpp>
 #include <caf/io/fwd.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -15,6 +17,7 @@ namespace troupe {
 struct door {
   int descriptor;
   std::uint16_t port;
+  listener_mode mode;
 };
 
 /// Where clients come in: the listeners of an edge, which let in only so many at a time.
@@ -34,6 +37,11 @@ public:
   /// So many may come in from now on, whatever was said before.
   void admit(std::size_t clients);
 
+  /// The mode of the listener that accepted a connection.
+  const listener_mode& mode_of(caf::io::accept_handle acceptor) const {
+    return modes_.at(acceptor);
+  }
+
   /// One has come in.
   void count_in();
 
@@ -52,6 +60,7 @@ private:
   edge_rounds& rounds_;
   std::vector<door> doors_;
   std::vector<caf::io::accept_handle> acceptors_;
+  std::map<caf::io::accept_handle, listener_mode> modes_;
   /// Who may still come in.
   std::size_t places_ = 0;
   /// The acceptors are in the multiplexer's loop, as new ones are.

@@ -1,12 +1,21 @@
 #pragma once
 
 #include "actors/runtime/port/tcp_socket.hpp"
+#include "actors/runtime/port/unix_socket.hpp"
 
 #include <cstdint>
 #include <string>
 #include <utility>
 
 namespace troupe {
+
+/// What a listener accepts. With both `plaintext` and `tls`, a connection's first byte decides.
+struct listener_mode {
+  bool plaintext = true;
+  bool tls = false;
+  bool serves_grpc = true;
+  bool serves_http = true;
+};
 
 /// A listening socket; closes it unless it is released.
 class listener {
@@ -17,9 +26,13 @@ public:
   /// @throws std::system_error naming host and port.
   static listener tcp(const std::string& host, std::uint16_t port, bool shared = false);
 
-  /// Listens on a socket file; one that nobody listens on any more is replaced.
-  /// @throws std::system_error naming the path.
-  static listener unix_socket(const std::string& path);
+  /// Listens on a Unix domain socket, which several edges can share: each connection goes to the
+  /// edge that accepts it first. The caller keeps the socket file.
+  /// @throws std::system_error
+  static listener unix_socket(const unix_listener& shared);
+
+  /// Connections that may wait to be accepted.
+  static constexpr int backlog = 4096;
 
   /// A port without a socket of ours: CAF opens it. For CAF's test multiplexer, which has no
   /// sockets at all.
@@ -36,6 +49,8 @@ public:
   int release() {
     return socket_.release();
   }
+
+  listener_mode mode;
 
 private:
   listener(unique_socket socket, std::uint16_t port) : socket_(std::move(socket)), port_(port) {}

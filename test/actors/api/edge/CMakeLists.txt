@@ -16,7 +16,12 @@ troupe_test(edge_broker_test ACTORS
   SOURCES descriptor_limit_test.cpp edge_broker_test.cpp edge_http_test.cpp
   LINKS edge edge_peer)
 
+troupe_test(edge_tls_test SOURCES tls_handshakes_test.cpp LINKS edge_tls peer_stand_in)
+
 include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(edge_clients_test SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:edge_echo_server> SERIAL)
 troupe_python_test(edge_client_log SCRIPT client_log_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(edge_http2 SCRIPT http2_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+foreach(topic listeners tls_advisories tls_certificates tls_clients)
+  troupe_python_test(edge_${topic} SCRIPT ${topic}_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+endforeach()

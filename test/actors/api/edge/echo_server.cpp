@@ -190,6 +190,7 @@ struct server {
   echo_actor echoes;
   page_actor page;
   std::uint16_t port = 0;
+  socket_file file;
   std::deque<edge_system_config> edge_cfgs;
   std::vector<std::unique_ptr<caf::actor_system>> systems;
   std::vector<std::shared_ptr<edge_counters>> counters;
@@ -201,12 +202,14 @@ server::server(const std::string& host, std::uint16_t wanted, std::size_t edge_c
   echoes = core.spawn<caf::detached>(echo, blob{std::string(65'536, 'x')});
   page = core.spawn(pages, std::string{"text/plain"});
   auto clock = std::make_shared<system_clock>();
+  auto local = host.starts_with("/") ? listen_unix(host, listener::backlog) : unix_listener{};
+  file = std::move(local.file);
   for (std::size_t i = 0; i < edge_count; ++i) {
     systems.push_back(std::make_unique<caf::actor_system>(edge_cfgs[i]));
     counters.push_back(std::make_shared<edge_counters>());
     std::vector<listener> listeners;
-    listeners.push_back(host.starts_with("/") ? listener::unix_socket(host)
-                                              : listener::tcp(host, port, edge_count > 1));
+    listeners.push_back(local.socket ? listener::unix_socket(local)
+                                     : listener::tcp(host, port, edge_count > 1));
     port = listeners.front().port();
     edge_config config;
     config.number = static_cast<std::uint32_t>(i);
