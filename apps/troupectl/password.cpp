@@ -79,10 +79,11 @@ std::string ask_password(context& it, std::string_view prompt) {
 
 std::shared_ptr<auth_session> session_of(context& it, std::string user, std::string password,
                                          std::string_view prompt) {
-  if (!user.empty() && password.empty()) {
-    const auto colon = user.find(':');
-    password = colon == user.npos ? ask_password(it, prompt) : user.substr(colon + 1);
-    user = user.substr(0, colon);
+  if (needs_prompt(user, password)) {
+    password = ask_password(it, prompt);
+  } else if (const auto colon = user.find(':'); password.empty() && colon != user.npos) {
+    password = user.substr(colon + 1);
+    user.resize(colon);
   }
   if (user.empty() || password.empty())
     return nullptr;

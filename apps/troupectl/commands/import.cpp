@@ -3,6 +3,7 @@
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/json_line.hpp"
+#include "apps/troupectl/password.hpp"
 #include "apps/troupectl/progress.hpp"
 #include "apps/troupectl/put_batch.hpp"
 
@@ -200,6 +201,12 @@ int import_keys(context& it) {
     auto size = std::filesystem::file_size(name, problem);
     bytes = problem ? 0 : static_cast<std::int64_t>(size);
   }
+  it.display(); // applies the environment
+  if (!from_file && !it.in_is_terminal
+      && needs_prompt(it.flags().text("user"), it.flags().text("password")))
+    throw command_failed(exit_bad_arguments, "cannot read both the keys and the password from "
+                                             "standard input; name a file or set ETCDCTL_PASSWORD");
+  it.connection(); // prompts before the first key is read
   importer importing(it, from_file ? file : it.in, bytes);
   interrupt stopping([&] {
     it.err << "\nError: interrupted\n" << importing.report() << '\n' << std::flush;

@@ -86,19 +86,20 @@ int lease_keep_alive(context& it) {
   auto id = lease_id(only_argument(it, "lease keep-alive command needs lease ID as argument"));
   it.try_display([](printer& to) { to.keep_alive({}); });
   auto& display = it.display();
+  auto& cluster = it.client(); // may wait for a password, so it precedes the deadline below
   auto print = [&](const pb::LeaseKeepAliveResponse& response) {
     display.keep_alive(response);
     it.out.flush();
   };
   try {
     if (it.flags().boolean("once")) {
-      print(keep_alive_once(it.client(), id));
+      print(keep_alive_once(cluster, id));
       return exit_success;
     }
     // Unknown until the first renewal; Go's client gives it this long.
     auto valid_until = lease_clock::now() + std::chrono::seconds{5};
     keep_alive(
-      it.client(), id, valid_until, [&](const auto& response, auto) { print(response); },
+      cluster, id, valid_until, [&](const auto& response, auto) { print(response); },
       [] { return false; });
   } catch (const call_failed& error) {
     throw command_failed(exit_bad_connection, error.what());
