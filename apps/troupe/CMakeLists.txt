@@ -1,9 +1,9 @@
 # Flags, environment and configuration file: plain values, no CAF, so that tests need no node.
 troupe_library(troupe_options COLD
-  SOURCES command_line.cpp config_file.cpp environment.cpp flag_table.cpp help.cpp memory_budget.cpp nearest.cpp
-    peer_security.cpp server_options.cpp settings.cpp value.cpp
-  ALONE checks.cpp
-  LINKS log messages)
+  SOURCES command_line.cpp config_file.cpp deprecated_flags.cpp environment.cpp flag_table.cpp help.cpp memory_budget.cpp
+    nearest.cpp server_options.cpp settings.cpp value.cpp
+  ALONE checks.cpp transport_security.cpp
+  LINKS log messages peer_door)
 target_link_libraries(troupe_options PRIVATE Boost::program_options yaml-cpp)
 
 # The commit is looked up at each build; the first pass only puts the versions in.

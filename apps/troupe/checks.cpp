@@ -22,28 +22,11 @@ std::string in_quotes(std::string_view text) {
   return '"' + std::string{text} + '"';
 }
 
-constexpr std::string_view url_flags[] = {
-  "listen-peer-urls",      "listen-client-urls",       "initial-advertise-peer-urls",
-  "advertise-client-urls", "listen-subscription-urls", "listen-metrics-urls"};
-
 /// Another text could never be what a browser sends.
 void check_origins(const settings& given) {
   for (const auto& origin : given.list("cors"))
     if (origin != "*" && !origin.starts_with("http://") && !origin.starts_with("https://"))
       refuse("--cors " + origin + ": an origin is \"*\" or has the form http://host:port");
-}
-
-bool is_for_peers(std::string_view flag_name) {
-  return flag_name != "listen-client-urls" && flag_name != "advertise-client-urls"
-         && flag_name != "listen-subscription-urls" && flag_name != "listen-metrics-urls";
-}
-
-void check_scheme(std::string_view flag_name, const url& one) {
-  if (one.scheme == "http" || (one.scheme == "https" && is_for_peers(flag_name)))
-    return;
-  auto missing = one.scheme == "https" ? "TLS on the client port is not available yet"
-                                       : "unix domain sockets are not available yet";
-  refuse("--" + std::string{flag_name} + " " + one.to_string() + ": " + missing);
 }
 
 bool is_ip(const std::string& host) {
@@ -53,19 +36,30 @@ bool is_ip(const std::string& host) {
 }
 
 void check_bindable(const url& one) {
-  if (one.host != "localhost" && !is_ip(one.host))
+  if (!one.is_unix() && one.host != "localhost" && !is_ip(one.host))
     refuse("expected IP in URL for binding (" + one.to_string() + ")");
 }
 
-/// What reaches this port is trusted, so only this machine may, while there is no mutual TLS.
+/// This port has no TLS, so it is for this machine only.
 void check_subscription_urls(const settings& given) {
   for (const auto& one : given.urls("listen-subscription-urls")) {
+    if (one.scheme != "http")
+      refuse("--listen-subscription-urls " + one.to_string() + ": the scheme must be http");
     boost::system::error_code no_ip;
     auto address = boost::asio::ip::make_address(one.host, no_ip);
     if (one.host != "localhost" && (no_ip || !address.is_loopback()))
       refuse("--listen-subscription-urls " + one.to_string()
              + ": only loopback addresses are allowed, because this port has no TLS");
   }
+}
+
+void check_http_urls(const settings& given) {
+  for (const auto& http : given.urls("listen-client-http-urls"))
+    for (const auto& grpc : given.urls("listen-client-urls"))
+      if (http.host == grpc.host && http.port == grpc.port && (http.port != 0 || http.is_unix()))
+        refuse(
+          "cannot bind both --listen-client-urls and --listen-client-http-urls on the same url "
+          + http.to_string());
 }
 
 std::vector<std::string> texts(const std::vector<url>& urls) {
@@ -193,13 +187,11 @@ void check_nothing_missing(const settings& given) {
 }
 
 void check_urls(const settings& given) {
-  for (auto flag_name : url_flags)
-    for (const auto& one : given.urls(flag_name))
-      check_scheme(flag_name, one);
   for (std::string_view flag_name :
-       {"listen-peer-urls", "listen-client-urls", "listen-metrics-urls"})
+       {"listen-peer-urls", "listen-client-urls", "listen-client-http-urls", "listen-metrics-urls"})
     for (const auto& one : given.urls(flag_name))
       check_bindable(one);
+  check_http_urls(given);
   check_subscription_urls(given);
   check_advertised(given, "initial-advertise-peer-urls", "\"host:port\"");
   check_advertised(given, "advertise-client-urls",
@@ -237,7 +229,6 @@ std::vector<founding_member> founding_cluster(const settings& given) {
       auto urls = parse_urls(part.substr(equals + 1));
       if (!urls.problem.empty())
         refuse(urls.problem);
-      check_scheme("initial-cluster", urls.urls.front());
       urls_of[name].push_back(urls.urls.front().to_string());
     }
   std::vector<founding_member> result;
@@ -258,17 +249,12 @@ void check_founding(const settings& given) {
   std::set<std::string> seen;
   const founding_member* self = nullptr;
   auto members = founding_cluster(given);
-  const bool tls = advertised.front().starts_with("https://");
   for (const auto& member : members) {
     if (member.name == name)
       self = &member;
-    for (const auto& one : member.peer_urls) {
+    for (const auto& one : member.peer_urls)
       if (!seen.insert(one).second)
         refuse("initial cluster " + given.text("initial-cluster") + " has duplicate url " + one);
-      if (one.starts_with("https://") != tls)
-        refuse("--initial-cluster " + one + ": all peer URLs must use the same scheme as "
-               + advertised.front());
-    }
   }
   if (!self)
     refuse("couldn't find local name " + in_quotes(name) + " in the initial cluster configuration");
@@ -303,7 +289,7 @@ void check_values(const settings& given) {
   check_range(given, "compaction-batch-limit", 1, most);
   check_range(given, "client-io-threads", 1, 64);
   check_range(given, "max-learners", 1, most);
-  check_range(given, "bcrypt-cost", 4, 31);
+  check_range(given, "auth-token-ttl", 0, most);
   if (given.bytes("memory-budget-bytes") < min_memory_budget_bytes)
     refuse("--memory-budget-bytes must be at least 64M (set to " + given.text("memory-budget-bytes")
            + ")");

@@ -8,11 +8,10 @@
 /// Rules between settings. Each throws option_error (1), in etcd's words where etcd has them.
 namespace troupe::options {
 
-/// Nothing that promises what we do not have: TLS for clients, authentication, discovery and so on.
+/// Refuses the flags of features that Troupe lacks, such as discovery and the v2 API.
 void check_nothing_missing(const settings& given);
 
-/// Plain http only, for peers also https; listeners on an IP or localhost; what is advertised names
-/// a host.
+/// Listen URLs name an IP address, localhost or a Unix socket; advertised URLs have a host.
 void check_urls(const settings& given);
 
 /// heartbeat > 0, election timeout at least five of them and at most 50 s.
@@ -22,7 +21,7 @@ void check_timing(const settings& given);
 void check_cluster(const settings& given);
 
 /// Checks --initial-cluster as far as possible without DNS: it lists this member with the ports
-/// that it advertises, and all URLs have one scheme. As in etcd, only for a new member.
+/// that it advertises, and no URL appears twice. As in etcd, only for a new member.
 void check_founding(const settings& given);
 
 /// Names of log levels, formats, feature gates and so on; ranges of numbers.

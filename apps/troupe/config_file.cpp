@@ -24,7 +24,7 @@ constexpr auto section_keys = std::to_array<section_key>({
   {"client-transport-security", "client-cert-auth", "client-cert-auth"},
   {"client-transport-security", "trusted-ca-file", "trusted-ca-file"},
   {"client-transport-security", "auto-tls", "auto-tls"},
-  {"client-transport-security", "allowed-cn", "client-cert-allowed-hostname"},
+  {"client-transport-security", "allowed-cn", "client-cert-allowed-cn"},
   {"client-transport-security", "allowed-hostname", "client-cert-allowed-hostname"},
   {"client-transport-security", "skip-client-san-verification", ""},
   {"peer-transport-security", "cert-file", "peer-cert-file"},

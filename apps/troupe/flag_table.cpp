@@ -1,21 +1,17 @@
 #include "apps/troupe/flag_table.hpp"
 
+#include "apps/troupe/deprecated_flags.hpp"
+
 #include <unordered_map>
 
 namespace troupe::options {
 
 namespace {
 
-// `ignored` is a name of both and is written out.
 using flag_kind::boolean, flag_kind::integer, flag_kind::count, flag_kind::duration,
   flag_kind::bytes, flag_kind::text, flag_kind::list, flag_kind::urls;
-using treatment::honoured, treatment::no_effect, treatment::refused, treatment::old;
+using treatment::honoured, treatment::no_effect, treatment::refused;
 
-constexpr std::string_view no_tls = "TLS on the client port is not available yet";
-constexpr std::string_view no_choice =
-  "choosing TLS versions and cipher suites is not available yet; TLS 1.2 and 1.3 are enabled";
-constexpr std::string_view both_ways =
-  "a separate peer client certificate is not available yet; use --peer-cert-file for both roles";
 constexpr std::string_view no_discovery = "discovery is not available yet";
 
 constexpr flag member[] = {
@@ -39,13 +35,13 @@ constexpr flag member[] = {
    "Shorten the first election timeout after startup."},
   {"listen-peer-urls", urls, "http://localhost:2380", honoured,
    "Comma-separated URLs to listen on for traffic from other members. The host must be an IP "
-   "address or localhost."},
+   "address or localhost. The scheme is http, https, unix or unixs."},
   {"listen-client-urls", urls, "http://localhost:2379", honoured,
    "Comma-separated URLs to listen on for gRPC and HTTP clients. The host must be an IP address or "
-   "localhost. Requires --advertise-client-urls."},
-  {"listen-client-http-urls", urls, "", refused,
-   "Comma-separated URLs to listen on for HTTP clients only.",
-   "a separate HTTP listener is not available yet"},
+   "localhost. The scheme is http, https, unix or unixs. Requires --advertise-client-urls."},
+  {"listen-client-http-urls", urls, "", honoured,
+   "Comma-separated URLs to listen on for HTTP clients only. If set, --listen-client-urls serve "
+   "only gRPC."},
   {"max-snapshots", count, "5", no_effect, "Maximum number of snapshot files to keep."},
   {"max-wals", count, "5", no_effect, "Maximum number of WAL files to keep."},
   {"memory-mlock", boolean, "false", no_effect, "Lock the process's memory in RAM."},
@@ -140,40 +136,45 @@ constexpr flag clustering[] = {
 };
 
 constexpr flag security[] = {
-  {"cert-file", text, "", refused, "Path to the TLS certificate of the client port.", no_tls},
-  {"key-file", text, "", refused, "Path to the private key for --cert-file.", no_tls},
-  {"client-cert-auth", boolean, "false", refused,
-   "Require clients to present a certificate signed by --trusted-ca-file.", no_tls},
-  {"trusted-ca-file", text, "", refused,
-   "Path to the CA certificates that verify client certificates.", no_tls},
-  {"auto-tls", boolean, "false", refused,
-   "Use a generated, self-signed certificate on the client port.", no_tls},
-  {"client-cert-file", text, "", refused,
-   "Path to the TLS certificate that this member presents when it connects to a client port.",
-   no_tls},
-  {"client-key-file", text, "", refused, "Path to the private key for --client-cert-file.", no_tls},
-  {"client-crl-file", text, "", refused, "Path to the revocation list for client certificates.",
-   no_tls},
-  {"client-cert-allowed-hostname", list, "", refused,
-   "Comma-separated host names; a client's certificate must be valid for one of them.", no_tls},
+  {"cert-file", text, "", honoured,
+   "Path to the TLS certificate for https and unixs client and metrics URLs."},
+  {"key-file", text, "", honoured, "Path to the private key for --cert-file."},
+  {"client-cert-auth", boolean, "false", honoured,
+   "Use the common name of a client's certificate as its user name. Requires --trusted-ca-file."},
+  {"trusted-ca-file", text, "", honoured,
+   "Path to the CA certificates that verify client certificates. If set, every TLS client must "
+   "present a certificate."},
+  {"auto-tls", boolean, "false", honoured,
+   "Use a generated, self-signed certificate on the client port, unless --cert-file is set."},
+  {"client-cert-file", text, "", no_effect,
+   "Path to the TLS certificate with which etcd's gateway connects to its own client port."},
+  {"client-key-file", text, "", no_effect, "Path to the private key for --client-cert-file."},
+  {"client-crl-file", text, "", honoured,
+   "Path to the revocation list for client certificates, in DER or PEM."},
+  {"client-cert-allowed-cn", list, "", honoured,
+   "Comma-separated common names; a client's certificate must have one of them. If empty, any "
+   "name is allowed."},
+  {"client-cert-allowed-hostname", list, "", honoured,
+   "Comma-separated host names or IP addresses; a client's certificate must be valid for one of "
+   "them. If empty, any name is allowed."},
   {"peer-cert-file", text, "", honoured,
-   "Path to the TLS certificate for incoming and outgoing peer connections. Requires https peer "
-   "URLs, --peer-key-file and --peer-trusted-ca-file."},
+   "Path to the TLS certificate for https and unixs peer URLs."},
   {"peer-key-file", text, "", honoured, "Path to the private key for --peer-cert-file."},
   {"peer-client-cert-auth", boolean, "false", honoured,
-   "Require connecting peers to present a certificate. With peer TLS they always must, even if "
-   "this flag is false."},
+   "Require connecting peers to present a certificate. Requires --peer-trusted-ca-file, which has "
+   "this effect by itself."},
   {"peer-trusted-ca-file", text, "", honoured,
-   "Path to the CA certificates that verify peer certificates. Required for peer TLS: the system's "
-   "CA certificates are not used."},
-  {"peer-auto-tls", boolean, "false", refused,
-   "Use a generated, self-signed certificate on the peer port.",
-   "self-signed certificates are not available yet"},
-  {"peer-client-cert-file", text, "", refused,
-   "Path to a separate TLS certificate for outgoing peer connections.", both_ways},
-  {"peer-client-key-file", text, "", refused,
-   "Path to the private key for --peer-client-cert-file.", both_ways},
-  {"peer-crl-file", text, "", honoured, "Path to the revocation list for peer certificates."},
+   "Path to the CA certificates that verify peer certificates. If empty, connecting peers are not "
+   "authenticated, and the system's CA certificates verify outgoing connections."},
+  {"peer-auto-tls", boolean, "false", honoured,
+   "Use a generated, self-signed certificate on the peer port, unless --peer-cert-file is set. "
+   "Peers are then not authenticated."},
+  {"peer-client-cert-file", text, "", honoured,
+   "Path to the TLS certificate for outgoing peer connections. If empty, --peer-cert-file."},
+  {"peer-client-key-file", text, "", honoured,
+   "Path to the private key for --peer-client-cert-file."},
+  {"peer-crl-file", text, "", honoured,
+   "Path to the revocation list for peer certificates, in DER or PEM."},
   {"peer-cert-allowed-cn", list, "", honoured,
    "Comma-separated common names; a peer's certificate must have one of them. If empty, any name "
    "is allowed."},
@@ -182,25 +183,32 @@ constexpr flag security[] = {
    "them. If empty, any name is allowed."},
   {"peer-skip-client-san-verification", boolean, "false", honoured,
    "Do not check that a connecting peer's certificate is valid for the address it connects from."},
-  {"self-signed-cert-validity", count, "1", no_effect,
+  {"self-signed-cert-validity", count, "1", honoured,
    "Validity of generated, self-signed certificates in years."},
-  {"cipher-suites", list, "", refused, "Comma-separated TLS cipher suites to allow.", no_choice},
-  {"tls-min-version", text, "TLS1.2", refused, "Minimum TLS version to allow.", no_choice},
-  {"tls-max-version", text, "", refused, "Maximum TLS version to allow.", no_choice},
+  {"cipher-suites", list, "", honoured,
+   "Comma-separated IANA names of the TLS 1.2 cipher suites to allow on both ports. If empty, "
+   "ECDHE with AES-GCM or ChaCha20."},
+  {"tls-min-version", text, "TLS1.2", honoured,
+   "Minimum TLS version on both ports: TLS1.2 or TLS1.3."},
+  {"tls-max-version", text, "", honoured,
+   "Maximum TLS version on both ports: TLS1.2 or TLS1.3. If empty, TLS1.3."},
   {"cors", list, "*", honoured,
    "Comma-separated origins allowed to make cross-origin (CORS) requests, each as "
    "http://host:port. '*' allows any origin."},
   {"host-whitelist", list, "*", honoured,
-   "Comma-separated host names accepted in the Host header of HTTP/1.1 requests. '*' accepts any "
+   "Comma-separated host names accepted in the Host header of plaintext HTTP requests. '*' accepts "
+   "any "
    "name."},
 };
 
 constexpr flag auth[] = {
-  {"auth-token", text, "simple", refused, "Type of authentication token: 'simple' or 'jwt'.",
-   "authentication is not available yet"},
-  {"auth-token-ttl", count, "300", no_effect,
-   "Time in seconds after which an unused simple authentication token expires."},
-  {"bcrypt-cost", count, "10", no_effect, "Cost factor of bcrypt password hashes, from 4 to 31."},
+  {"auth-token", text, "simple", honoured,
+   "Type of authentication token: 'simple', or 'jwt' with options, as in "
+   "jwt,sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m."},
+  {"auth-token-ttl", count, "300", honoured,
+   "Time in seconds after which an unused simple authentication token expires. 0 means 300."},
+  {"bcrypt-cost", count, "10", honoured,
+   "Cost factor of new bcrypt password hashes, from 4 to 31. Any other value means 10."},
 };
 
 constexpr flag monitoring[] = {
@@ -296,223 +304,29 @@ constexpr flag own[] = {
   {"help", boolean, "false", honoured, "Print this help and exit. Same as -h."},
 };
 
-constexpr flag old_flags[] = {
-  {"discovery", text, "", refused, "URL of the v2 discovery service.", no_discovery},
-  {"discovery-proxy", text, "", refused, "HTTP proxy for requests to the v2 discovery service.",
-   no_discovery},
-  {"discovery-fallback", text, "exit", refused,
-   "Action when v2 discovery fails: 'exit' or 'proxy'.", "the v2 proxy is not supported"},
-  {"v2-deprecation", text, "write-only", old, "Deprecation stage of etcd's v2 store. Ignored."},
-  {"enable-v2", boolean, "false", refused, "Serve etcd's v2 API under /v2/.",
-   "the v2 API is not available yet"},
-  {"proxy", text, "off", refused, "Run as a proxy for etcd's v2 API.",
-   "the v2 proxy is not supported"},
-  {"proxy-failure-wait", count, "5000", old,
-   "Time in milliseconds that the v2 proxy avoids a failed endpoint. Ignored."},
-  {"proxy-refresh-interval", count, "30000", old,
-   "Time in milliseconds between the v2 proxy's endpoint refreshes. Ignored."},
-  {"proxy-dial-timeout", count, "1000", old,
-   "Dial timeout of the v2 proxy in milliseconds. Ignored."},
-  {"proxy-write-timeout", count, "5000", old,
-   "Write timeout of the v2 proxy in milliseconds. Ignored."},
-  {"proxy-read-timeout", count, "0", old, "Read timeout of the v2 proxy in milliseconds. Ignored."},
-  {"debug", boolean, "false", old, "Ignored; use --log-level debug."},
-  {"log-package-levels", text, "", old, "Ignored; use --log-level."},
-  {"log-output", list, "default", old, "Deprecated name of --log-outputs.", {}, "log-outputs"},
-  {"experimental-backend-bbolt-freelist-type",
-   text,
-   "array",
-   old,
-   "Deprecated name of --backend-bbolt-freelist-type.",
-   {},
-   "backend-bbolt-freelist-type"},
-  {"experimental-bootstrap-defrag-threshold-megabytes",
-   count,
-   "0",
-   old,
-   "Deprecated name of --bootstrap-defrag-threshold-megabytes.",
-   {},
-   "bootstrap-defrag-threshold-megabytes"},
-  {"experimental-compact-hash-check-enabled", boolean, "false", old,
-   "Deprecated form of --feature-gates CompactHashCheck=true."},
-  {"experimental-compact-hash-check-time",
-   duration,
-   "1m",
-   old,
-   "Deprecated name of --compact-hash-check-time.",
-   {},
-   "compact-hash-check-time"},
-  {"experimental-compaction-batch-limit",
-   count,
-   "1000",
-   old,
-   "Deprecated name of --compaction-batch-limit.",
-   {},
-   "compaction-batch-limit"},
-  {"experimental-compaction-sleep-interval",
-   duration,
-   "10ms",
-   old,
-   "Deprecated name of --compaction-sleep-interval.",
-   {},
-   "compaction-sleep-interval"},
-  {"experimental-corrupt-check-time",
-   duration,
-   "0s",
-   old,
-   "Deprecated name of --corrupt-check-time.",
-   {},
-   "corrupt-check-time"},
-  {"experimental-distributed-tracing-address",
-   text,
-   "localhost:4317",
-   old,
-   "Deprecated name of --distributed-tracing-address.",
-   {},
-   "distributed-tracing-address"},
-  {"experimental-distributed-tracing-instance-id",
-   text,
-   "",
-   old,
-   "Deprecated name of --distributed-tracing-instance-id.",
-   {},
-   "distributed-tracing-instance-id"},
-  {"experimental-distributed-tracing-sampling-rate",
-   count,
-   "0",
-   old,
-   "Deprecated name of --distributed-tracing-sampling-rate.",
-   {},
-   "distributed-tracing-sampling-rate"},
-  {"experimental-distributed-tracing-service-name",
-   text,
-   "etcd",
-   old,
-   "Deprecated name of --distributed-tracing-service-name.",
-   {},
-   "distributed-tracing-service-name"},
-  {"experimental-downgrade-check-time",
-   duration,
-   "5s",
-   old,
-   "Deprecated name of --downgrade-check-time.",
-   {},
-   "downgrade-check-time"},
-  {"experimental-enable-distributed-tracing",
-   boolean,
-   "false",
-   old,
-   "Deprecated name of --enable-distributed-tracing.",
-   {},
-   "enable-distributed-tracing"},
-  {"experimental-enable-lease-checkpoint", boolean, "false", old,
-   "Deprecated form of --feature-gates LeaseCheckpoint=true."},
-  {"experimental-enable-lease-checkpoint-persist", boolean, "false", old,
-   "Deprecated form of --feature-gates LeaseCheckpointPersist=true."},
-  {"experimental-enable-v2v3", text, "", refused,
-   "Key prefix under which etcd's v2 API is emulated on the v3 store.",
-   "the v2 API is not available yet"},
-  {"experimental-initial-corrupt-check", boolean, "false", old,
-   "Deprecated form of --feature-gates InitialCorruptCheck=true."},
-  {"experimental-max-learners",
-   count,
-   "1",
-   old,
-   "Deprecated name of --max-learners.",
-   {},
-   "max-learners"},
-  {"experimental-memory-mlock",
-   boolean,
-   "false",
-   old,
-   "Deprecated name of --memory-mlock.",
-   {},
-   "memory-mlock"},
-  {"experimental-peer-skip-client-san-verification",
-   boolean,
-   "false",
-   old,
-   "Deprecated name of --peer-skip-client-san-verification.",
-   {},
-   "peer-skip-client-san-verification"},
-  {"experimental-snapshot-catchup-entries",
-   count,
-   "5000",
-   old,
-   "Deprecated name of --snapshot-catchup-entries.",
-   {},
-   "snapshot-catchup-entries"},
-  {"experimental-stop-grpc-service-on-defrag", boolean, "false", old,
-   "Deprecated form of --feature-gates StopGRPCServiceOnDefrag=true."},
-  {"experimental-txn-mode-write-with-shared-buffer", boolean, "true", old,
-   "Deprecated form of --feature-gates TxnModeWriteWithSharedBuffer=true."},
-  {"experimental-warning-apply-duration",
-   duration,
-   "100ms",
-   old,
-   "Deprecated name of --warning-apply-duration.",
-   {},
-   "warning-apply-duration"},
-  {"experimental-warning-unary-request-duration",
-   duration,
-   "300ms",
-   old,
-   "Deprecated name of --warning-unary-request-duration.",
-   {},
-   "warning-unary-request-duration"},
-  {"experimental-watch-progress-notify-interval",
-   duration,
-   "10m",
-   old,
-   "Deprecated name of --watch-progress-notify-interval.",
-   {},
-   "watch-progress-notify-interval"},
-  {"cluster-active-size", flag_kind::ignored, "", treatment::ignored,
-   "Obsolete. Ignored, as in etcd."},
-  {"cluster-remove-delay", flag_kind::ignored, "", treatment::ignored,
-   "Obsolete. Ignored, as in etcd."},
-  {"cluster-sync-interval", flag_kind::ignored, "", treatment::ignored,
-   "Obsolete. Ignored, as in etcd."},
-  {"config", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
-  {"force", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
-  {"max-result-buffer", flag_kind::ignored, "", treatment::ignored,
-   "Obsolete. Ignored, as in etcd."},
-  {"max-retry-attempts", flag_kind::ignored, "", treatment::ignored,
-   "Obsolete. Ignored, as in etcd."},
-  {"peer-heartbeat-interval", flag_kind::ignored, "", treatment::ignored,
-   "Obsolete. Ignored, as in etcd."},
-  {"peer-election-timeout", flag_kind::ignored, "", treatment::ignored,
-   "Obsolete. Ignored, as in etcd."},
-  {"retry-interval", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
-  {"snapshot", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
-  {"v", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
-  {"vv", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
-};
-
-constexpr flag_section sections[] = {
-  {flag_group::member, "Member", member},
-  {flag_group::clustering, "Clustering", clustering},
-  {flag_group::security, "Security", security},
-  {flag_group::auth, "Auth", auth},
-  {flag_group::monitoring, "Profiling and Monitoring", monitoring},
-  {flag_group::logging, "Logging", logging},
-  {flag_group::tracing, "Distributed tracing", tracing},
-  {flag_group::features, "Features", features},
-  {flag_group::unsafe, "Unsafe feature", unsafe},
-  {flag_group::troupe, "Troupe", own},
-  {flag_group::old, "Deprecated etcd flags", old_flags},
-};
-
 } // namespace
 
 std::span<const flag_section> flag_sections() {
+  static const flag_section sections[] = {
+    {flag_group::member, "Member", member},
+    {flag_group::clustering, "Clustering", clustering},
+    {flag_group::security, "Security", security},
+    {flag_group::auth, "Auth", auth},
+    {flag_group::monitoring, "Profiling and Monitoring", monitoring},
+    {flag_group::logging, "Logging", logging},
+    {flag_group::tracing, "Distributed tracing", tracing},
+    {flag_group::features, "Features", features},
+    {flag_group::unsafe, "Unsafe feature", unsafe},
+    {flag_group::troupe, "Troupe", own},
+    {flag_group::old, "Deprecated etcd flags", deprecated_flags()},
+  };
   return sections;
 }
 
 const flag* find_flag(std::string_view name) {
   static const auto by_name = [] {
     std::unordered_map<std::string_view, const flag*> result;
-    for (const auto& section : sections)
+    for (const auto& section : flag_sections())
       for (const auto& one : section.flags)
         result.emplace(one.name, &one);
     return result;

@@ -26,6 +26,10 @@ Examples:
     --listen-peer-urls http://10.0.0.1:2380 --initial-advertise-peer-urls http://10.0.0.1:2380 \
     --initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,n3=http://10.0.0.3:2380
 
+  # Serve clients over TLS, and require their certificates
+  troupe --listen-client-urls https://0.0.0.0:2379 --advertise-client-urls https://10.0.0.1:2379 \
+    --cert-file n1.crt --key-file n1.key --trusted-ca-file ca.crt --client-cert-auth
+
   # Keep one hour of history, and allow 8 GiB of data
   troupe --auto-compaction-retention 1h --quota-backend-bytes 8589934592
 )";

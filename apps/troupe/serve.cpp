@@ -91,28 +91,28 @@ private:
 };
 
 std::string text_of(const listen_address& one) {
+  if (!one.unix_path.empty())
+    return one.unix_path;
   bool is_ipv6 = one.host.find(':') != one.host.npos;
   return (is_ipv6 ? "[" + one.host + "]" : one.host) + ":" + std::to_string(one.port);
 }
 
-std::vector<std::string> texts_of(const std::vector<listen_address>& addresses,
-                                  const std::string& scheme = "http://") {
+std::vector<std::string> texts_of(const std::vector<listen_address>& addresses) {
   std::vector<std::string> result;
   for (const auto& one : addresses)
-    result.push_back(scheme + text_of(one));
+    result.push_back(fmt::format("{}{}://{}", one.unix_path.empty() ? "http" : "unix",
+                                 one.tls ? "s" : "", text_of(one)));
   return result;
 }
 
 void log_first_line(const node_config& node) {
-  log::info(
-    "starting Troupe",
-    {{"troupe-version", troupe_version()},
-     {"troupe-commit", git_commit()},
-     {"name", node.name},
-     {"listen-client-urls", texts_of(node.listen_client)},
-     {"listen-peer-urls", texts_of(node.listen_peer, node.peer_tls ? "https://" : "http://")},
-     {"advertise-client-urls", node.advertise_client_urls},
-     {"initial-advertise-peer-urls", node.advertise_peer_urls}});
+  log::info("starting Troupe", {{"troupe-version", troupe_version()},
+                                {"troupe-commit", git_commit()},
+                                {"name", node.name},
+                                {"listen-client-urls", texts_of(node.listen_client)},
+                                {"listen-peer-urls", texts_of(node.listen_peer)},
+                                {"advertise-client-urls", node.advertise_client_urls},
+                                {"initial-advertise-peer-urls", node.advertise_peer_urls}});
 }
 
 /// Lowers the default budget to fit a cgroup memory limit. An explicit budget stays.
@@ -136,31 +136,38 @@ std::uint64_t choose_memory_budget(const options::server_options& wanted) {
 void log_start(const options::server_options& wanted, const node_config& node) {
   for (const auto& one : wanted.notices)
     log::write(one.at, one.message, one.with);
-  log::info(
-    "starting an etcd server",
-    {{"etcd-version", etcd_version},
-     {"troupe-commit", git_commit()},
-     {"name", node.name},
-     {"data-dir", node.data_dir},
-     {"wal-dir", node.wal_dir},
-     {"heartbeat-interval", std::chrono::milliseconds{node.heartbeat_interval_ms}},
-     {"election-timeout", std::chrono::milliseconds{node.election_timeout_ms}},
-     {"listen-peer-urls", texts_of(node.listen_peer, node.peer_tls ? "https://" : "http://")},
-     {"listen-client-urls", texts_of(node.listen_client)},
-     {"initial-advertise-peer-urls", node.advertise_peer_urls},
-     {"advertise-client-urls", node.advertise_client_urls},
-     {"initial-cluster", wanted.initial_cluster},
-     {"initial-cluster-state", node.join_existing ? "existing" : "new"},
-     {"initial-cluster-token", node.cluster_token},
-     {"quota-backend-bytes", node.quota_bytes},
-     {"max-txn-ops", node.max_txn_ops},
-     {"max-request-bytes", node.max_request_bytes},
-     {"max-response-bytes", node.max_response_bytes},
-     {"max-txn-read-keys", node.max_txn_read_keys},
-     {"max-txn-read-bytes", node.max_txn_read_bytes},
-     {"memory-budget-bytes", node.memory_budget_bytes},
-     {"auto-compaction-period", node.auto_compaction.period},
-     {"auto-compaction-revisions", node.auto_compaction.revisions}});
+  log::info("starting an etcd server",
+            {{"etcd-version", etcd_version},
+             {"troupe-commit", git_commit()},
+             {"name", node.name},
+             {"data-dir", node.data_dir},
+             {"wal-dir", node.wal_dir},
+             {"heartbeat-interval", std::chrono::milliseconds{node.heartbeat_interval_ms}},
+             {"election-timeout", std::chrono::milliseconds{node.election_timeout_ms}},
+             {"listen-peer-urls", texts_of(node.listen_peer)},
+             {"listen-client-urls", texts_of(node.listen_client)},
+             {"listen-client-http-urls", texts_of(node.listen_client_http)},
+             {"initial-advertise-peer-urls", node.advertise_peer_urls},
+             {"advertise-client-urls", node.advertise_client_urls},
+             {"initial-cluster", wanted.initial_cluster},
+             {"initial-cluster-state", node.join_existing ? "existing" : "new"},
+             {"initial-cluster-token", node.cluster_token},
+             {"quota-backend-bytes", node.quota_bytes},
+             {"max-txn-ops", node.max_txn_ops},
+             {"max-request-bytes", node.max_request_bytes},
+             {"max-response-bytes", node.max_response_bytes},
+             {"max-txn-read-keys", node.max_txn_read_keys},
+             {"max-txn-read-bytes", node.max_txn_read_bytes},
+             {"memory-budget-bytes", node.memory_budget_bytes},
+             {"auto-compaction-period", node.auto_compaction.period},
+             {"auto-compaction-revisions", node.auto_compaction.revisions}});
+}
+
+void log_client_listeners(const std::vector<listen_address>& addresses, const char* traffic) {
+  for (const auto& address : addresses)
+    log::info(address.tls ? "serving client traffic securely"
+                          : "serving client traffic insecurely; this is strongly discouraged!",
+              {{"traffic", traffic}, {"address", text_of(address)}});
 }
 
 void log_serving(const node& running, const node_config& config) {
@@ -170,9 +177,9 @@ void log_serving(const node& running, const node_config& config) {
              {"initial-advertise-peer-urls", config.advertise_peer_urls},
              {"listen-client-urls", texts_of(running.client_addresses())}});
   log::info("ready to serve client requests");
-  for (const auto& address : running.client_addresses())
-    log::info("serving client traffic insecurely; this is strongly discouraged!",
-              {{"traffic", "grpc+http"}, {"address", text_of(address)}});
+  log_client_listeners(running.client_addresses(),
+                       config.listen_client_http.empty() ? "grpc+http" : "grpc");
+  log_client_listeners(running.http_addresses(), "http");
   for (const auto& address : running.metrics_addresses())
     log::info("serving metrics", {{"address", text_of(address)}});
   if (auto addresses = texts_of(running.subscription_addresses()); !addresses.empty())

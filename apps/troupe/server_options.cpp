@@ -3,7 +3,7 @@
 #include "actors/node/data_directory.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/config_file.hpp"
-#include "apps/troupe/peer_security.hpp"
+#include "apps/troupe/transport_security.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -18,7 +18,11 @@ namespace {
 std::vector<listen_address> addresses(const std::vector<url>& urls) {
   std::vector<listen_address> result;
   for (const auto& one : urls)
-    result.push_back({one.host == "localhost" ? "127.0.0.1" : one.host, one.port});
+    if (one.is_unix())
+      result.push_back({.host = {}, .port = 0, .tls = one.uses_tls(), .unix_path = one.host});
+    else
+      result.push_back(
+        {one.host == "localhost" ? "127.0.0.1" : one.host, one.port, one.uses_tls()});
   return result;
 }
 
@@ -74,15 +78,37 @@ bool has_member(const std::filesystem::path& data_dir) {
   return std::filesystem::exists(data_dir / data_directory::identity_name, ignored);
 }
 
+/// As in etcd, a cost that bcrypt does not have selects the default.
+std::uint32_t bcrypt_cost_of(const settings& given, std::vector<notice>& notices) {
+  const auto cost = given.count("bcrypt-cost");
+  if (cost >= 4 && cost <= 31)
+    return static_cast<std::uint32_t>(cost);
+  const auto preset = node_config{}.bcrypt_cost;
+  notices.push_back({log::level::warn,
+                     "use default bcrypt cost instead of the invalid given cost",
+                     {{"default-cost", preset}, {"given-cost", cost}}});
+  return preset;
+}
+
+void add_security(const settings& given, node_config& node, std::vector<notice>& notices) {
+  node.client_tls = client_tls_of(given, notices);
+  node.client_cert_auth = node.client_tls && given.boolean("client-cert-auth");
+  node.peer_tls = peer_tls_of(given, notices);
+  node.auth_token = given.text("auth-token");
+  if (const auto seconds = given.count("auth-token-ttl"); seconds > 0)
+    node.auth_token_ttl = std::chrono::seconds{static_cast<std::int64_t>(seconds)};
+  node.bcrypt_cost = bcrypt_cost_of(given, notices);
+}
+
 node_config node_of(const settings& given) {
   node_config node;
   node.name = given.text("name");
   node.data_dir = data_dir_of(given);
   node.wal_dir = given.text("wal-dir");
   node.listen_client = addresses(given.urls("listen-client-urls"));
+  node.listen_client_http = addresses(given.urls("listen-client-http-urls"));
   node.listen_metrics = addresses(given.urls("listen-metrics-urls"));
   node.listen_peer = addresses(given.urls("listen-peer-urls"));
-  node.peer_tls = peer_tls_of(given);
   node.listen_subscription = addresses(given.urls("listen-subscription-urls"));
   node.advertise_client_urls = texts(given.urls("advertise-client-urls"));
   node.advertise_peer_urls = texts(given.urls("initial-advertise-peer-urls"));
@@ -169,10 +195,6 @@ std::vector<notice> notices_of(const settings& given, const node_config& node) {
     warn("it isn't recommended to use default name, please set a value for --name. Note that etcd "
          "might run into issue when multiple members have the same default name",
          {{"name", node.name}});
-  if (node.initial_cluster.size() > 1 && peers_come_unproven(given))
-    warn("peer traffic is not authenticated: any host that reaches the peer port can act as a "
-         "member; use https peer URLs with --peer-cert-file, or a trusted network",
-         {{"listen-peer-urls", texts(given.urls("listen-peer-urls"))}});
   return result;
 }
 
@@ -222,9 +244,11 @@ server_options check(const settings& as_given) {
   check_nothing_missing(given);
   check_urls(given);
   check_cluster(given);
-  if (!has_member(data_dir_of(given)))
+  if (!has_member(data_dir_of(given))) {
     check_founding(given);
-  check_peer_security(given);
+    check_peer_schemes(given);
+  }
+  check_tls_protocol(given);
   check_timing(given);
   check_values(given);
   server_options result;
@@ -235,6 +259,7 @@ server_options check(const settings& as_given) {
     for (const auto& one : urls)
       result.initial_cluster += (result.initial_cluster.empty() ? "" : ",") + name + "=" + one;
   result.notices = notices_of(as_given, result.node);
+  add_security(given, result.node, result.notices);
   return result;
 }
 

@@ -44,17 +44,18 @@ bool parse_host_port(std::string_view text, url& result) {
 }
 
 std::string parse_url(const std::string& text, url& result) {
-  auto mark = text.find("://");
-  result.scheme = text_before(text, "://");
-  if (mark == text.npos
-      || (result.scheme != "http" && result.scheme != "https" && result.scheme != "unix"
-          && result.scheme != "unixs"))
-    return "URL scheme must be http, https, unix, or unixs: " + text;
-  auto rest = text.substr(mark + 3);
-  if (result.scheme.starts_with("unix")) {
+  result.scheme = text_before(text, ":");
+  auto rest = text.substr(std::min(result.scheme.size() + 1, text.size()));
+  const bool has_slashes = rest.starts_with("//");
+  if (has_slashes)
+    rest.erase(0, 2);
+  if (result.is_unix()) {
     result.host = rest;
-    return {};
+    result.omits_slashes = !has_slashes;
+    return rest.empty() ? "URL must name a socket: " + text : "";
   }
+  if (!has_slashes || (result.scheme != "http" && result.scheme != "https"))
+    return "URL scheme must be http, https, unix, or unixs: " + text;
   if (!parse_host_port(text_before(rest, "/"), result))
     return "URL address does not have the form \"host:port\": " + text;
   if (rest.find_first_of("/?#") != rest.npos)
@@ -114,8 +115,8 @@ std::vector<std::string> split_list(std::string_view text) {
 }
 
 std::string url::to_string() const {
-  if (scheme.starts_with("unix"))
-    return scheme + "://" + host;
+  if (is_unix())
+    return scheme + (omits_slashes ? ":" : "://") + host;
   bool bracketed = host.find(':') != host.npos;
   return scheme + "://" + (bracketed ? "[" + host + "]" : host) + ":" + std::to_string(port);
 }

@@ -30,6 +30,16 @@ struct url {
   std::string scheme; // http, https, unix or unixs
   std::string host;   // an IPv6 literal has no brackets here; for unix(s): the whole path
   std::uint16_t port = 0;
+  /// Written as unix:PATH. The spelling is kept because member ids derive from it.
+  bool omits_slashes = false;
+
+  bool is_unix() const {
+    return scheme == "unix" || scheme == "unixs";
+  }
+
+  bool uses_tls() const {
+    return scheme == "https" || scheme == "unixs";
+  }
 
   std::string to_string() const;
 
@@ -42,7 +52,7 @@ struct url_list {
   std::string problem;   // empty if all of them could be read
 };
 
-/// At least one URL of the form scheme://host:port, no path.
+/// At least one URL of the form scheme://host:port without a path, or unix(s)://PATH.
 url_list parse_urls(std::string_view text);
 
 /// What is wrong with `text` as a value of this kind, in Go's words; empty if nothing is.

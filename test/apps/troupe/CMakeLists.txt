@@ -1,6 +1,7 @@
 troupe_test(troupe_options_test
   SOURCES command_line_test.cpp config_file_test.cpp environment_test.cpp flag_table_test.cpp memory_budget_test.cpp
     server_options_test.cpp value_test.cpp
+  ALONE transport_security_test.cpp
   LINKS troupe_options)
 target_compile_definitions(troupe_options_test PRIVATE
   ETCD_FLAGS="${CMAKE_CURRENT_SOURCE_DIR}/etcd_flags.tsv"
@@ -17,6 +18,9 @@ troupe_python_test(troupe_cluster_maintenance SCRIPT cluster_maintenance_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 15)
 troupe_python_test(troupe_snapshot SCRIPT snapshot_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 35)
 troupe_python_test(troupe_peers SCRIPT peers_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 25)
+troupe_python_test(troupe_tls_cluster SCRIPT tls_cluster_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
+troupe_python_test(troupe_kubeadm SCRIPT kubeadm_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(troupe_rotation SCRIPT rotation_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 10)
 troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 
 add_executable(spoil_state spoil_state.cpp)

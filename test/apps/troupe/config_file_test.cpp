@@ -102,13 +102,31 @@ TEST_F(config_file, refuses_an_unknown_key_with_a_suggestion) {
                        "\"cert-file\"?");
 }
 
-TEST_F(config_file, refuses_protection_in_a_section) {
-  EXPECT_EQ(read_file("client-transport-security:\n  cert-file: /c\n").error,
-            "--cert-file: TLS on the client port is not available yet");
-  EXPECT_EQ(read_file("peer-transport-security:\n  client-cert-auth: true\n").error,
-            "--peer-client-cert-auth requires https in --listen-peer-urls");
-  EXPECT_EQ(read_file("peer-transport-security:\n  allowed-cn: [a, b]\n").error,
-            "--peer-cert-allowed-cn requires https in --listen-peer-urls");
+TEST_F(config_file, configures_tls_in_a_section_for_each_port) {
+  const auto end = read_file(R"(
+listen-client-urls: https://127.0.0.1:1
+listen-peer-urls: https://127.0.0.1:2
+cipher-suites: [TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256]
+client-transport-security:
+  cert-file: c
+  key-file: k
+  trusted-ca-file: a
+  client-cert-auth: true
+  allowed-cn: [x, y]
+peer-transport-security:
+  auto-tls: true
+)");
+  ASSERT_EQ(end.exit_code, 0) << end.error;
+  const auto& node = end.result.server.node;
+  EXPECT_TRUE(node.client_cert_auth);
+  EXPECT_EQ(node.client_tls->ca, "a");
+  EXPECT_THAT(node.client_tls->allowed_common_names, testing::ElementsAre("x", "y"));
+  EXPECT_TRUE(node.client_tls->allowed_hosts.empty());
+  EXPECT_TRUE(node.peer_tls->self_signed);
+  EXPECT_EQ(node.peer_tls->cipher_suites.size(), 1U);
+}
+
+TEST_F(config_file, refuses_a_missing_feature_in_a_section) {
   EXPECT_EQ(read_file("discovery-config:\n  token: t\n").error,
             "--discovery-token: discovery is not available yet");
   EXPECT_EQ(read_file("client-transport-security:\n  cert-file: ''\n  auto-tls: false\n").exit_code,

@@ -51,9 +51,13 @@ TEST(environment, an_unknown_variable_is_only_named) {
             (std::vector<std::string>{"ETCD_NMAE", "ETCD_VERSION", "TROUPE_X"}));
 }
 
-TEST(environment, protection_asked_for_by_a_variable_is_refused_too) {
-  EXPECT_EQ(read({}, {{"ETCD_CERT_FILE", "/c"}}).error,
-            "--cert-file: TLS on the client port is not available yet");
+TEST(environment, configures_tls) {
+  const auto node = accept({}, {{"ETCD_LISTEN_METRICS_URLS", "https://127.0.0.1:1"},
+                                {"ETCD_CERT_FILE", "/c"},
+                                {"ETCD_KEY_FILE", "/k"}})
+                      .node;
+  ASSERT_TRUE(node.client_tls);
+  EXPECT_EQ(node.client_tls->certificate, "/c");
 }
 
 } // namespace

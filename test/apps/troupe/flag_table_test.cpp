@@ -74,14 +74,6 @@ TEST(flag_table, a_successor_is_a_present_flag_of_the_same_kind) {
   }
 }
 
-TEST(flag_table, whatever_promises_protection_that_is_not_there_is_refused) {
-  for (std::string_view name :
-       {"cert-file", "key-file", "client-cert-auth", "trusted-ca-file", "auto-tls",
-        "client-crl-file", "peer-auto-tls", "peer-client-cert-file", "client-cert-allowed-hostname",
-        "tls-min-version", "cipher-suites", "auth-token"})
-    EXPECT_EQ(find_flag(name)->treated, treatment::refused) << name;
-}
-
 TEST(help, names_every_flag) {
   auto text = help_text();
   for (const auto& section : flag_sections())

@@ -51,7 +51,7 @@ class Refusals(unittest.TestCase):
     def test_wrong_settings_end_with_1_and_one_line_of_json(self):
         for arguments, text in [(["foo"], "'foo' is not a valid flag"),
                                 (["--listen-client-urls", "https://127.0.0.1:0", "--advertise-client-urls",
-                                  "https://127.0.0.1:1"], "TLS on the client port is not available yet"),
+                                  "https://127.0.0.1:1"], "TLS key/cert (--cert-file, --key-file) must be"),
                                 (["--election-timeout", "300"], "should be at least as 5 times")]:
             result = run(*arguments)
             self.assertEqual(result.returncode, 1, arguments)

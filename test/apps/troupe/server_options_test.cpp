@@ -156,68 +156,9 @@ TEST(server_options, subscriptions_stay_on_this_machine) {
     EXPECT_EQ(refusal({"--listen-subscription-urls=http://" + host + ":1"}),
               "--listen-subscription-urls http://" + host
                 + ":1: only loopback addresses are allowed, because this port has no TLS");
-  EXPECT_EQ(
-    refusal({"--listen-subscription-urls=https://127.0.0.1:1"}),
-    "--listen-subscription-urls https://127.0.0.1:1: TLS on the client port is not available yet");
+  EXPECT_EQ(refusal({"--listen-subscription-urls=https://127.0.0.1:1"}),
+            "--listen-subscription-urls https://127.0.0.1:1: the scheme must be http");
   EXPECT_TRUE(accept({"--listen-subscription-urls="}).node.listen_subscription.empty());
-}
-
-TEST(server_options, clients_are_served_plain_http) {
-  EXPECT_EQ(
-    refusal({"--listen-client-urls=https://127.0.0.1:1", "--advertise-client-urls=http://a:1"}),
-    "--listen-client-urls https://127.0.0.1:1: TLS on the client port is not available yet");
-  EXPECT_EQ(refusal({"--advertise-client-urls=https://a:1"}),
-            "--advertise-client-urls https://a:1: TLS on the client port is not available yet");
-  EXPECT_EQ(refusal({"--listen-peer-urls=unix://localhost:1"}),
-            "--listen-peer-urls unix://localhost:1: unix domain sockets are not available yet");
-}
-
-const std::vector<std::string> secure_peers = {
-  "--listen-peer-urls=https://10.0.0.1:1",
-  "--initial-advertise-peer-urls=https://10.0.0.1:1",
-  "--initial-cluster=default=https://10.0.0.1:1,b=https://10.0.0.2:1",
-  "--peer-cert-file=c",
-  "--peer-key-file=k",
-  "--peer-trusted-ca-file=a"};
-
-std::vector<std::string> secure_peers_and(std::vector<std::string> more) {
-  more.insert(more.begin(), secure_peers.begin(), secure_peers.end());
-  return more;
-}
-
-TEST(server_options, peers_may_be_secured_by_certificates) {
-  auto plain = accept(secure_peers).node.peer_tls;
-  ASSERT_TRUE(plain);
-  EXPECT_EQ(plain->certificate, "c");
-  EXPECT_EQ(plain->key, "k");
-  EXPECT_EQ(plain->ca, "a");
-  EXPECT_TRUE(plain->client_certificates);
-  EXPECT_TRUE(plain->clients_at_home);
-  EXPECT_TRUE(plain->crl.empty());
-  EXPECT_TRUE(plain->allowed_common_names.empty());
-  auto all = accept(secure_peers_and(
-                      {"--peer-client-cert-auth", "--peer-crl-file=r", "--peer-cert-allowed-cn=x,y",
-                       "--peer-cert-allowed-hostname=h", "--peer-skip-client-san-verification"}))
-               .node.peer_tls;
-  EXPECT_EQ(all->crl, "r");
-  EXPECT_EQ(all->allowed_common_names, (std::vector<std::string>{"x", "y"}));
-  EXPECT_EQ(all->allowed_hosts, std::vector<std::string>{"h"});
-  EXPECT_FALSE(all->clients_at_home);
-  EXPECT_FALSE(accept({}).node.peer_tls);
-}
-
-TEST(server_options, half_secured_peers_are_refused) {
-  for (std::string flag : {"--peer-cert-file=c", "--peer-crl-file=r", "--peer-client-cert-auth"})
-    EXPECT_THAT(refusal({flag}), HasSubstr("requires https")) << flag;
-  EXPECT_THAT(refusal(secure_peers_and({"--peer-key-file="})),
-              HasSubstr("KeyFile and CertFile must both be present[key: , cert: c]"));
-  EXPECT_THAT(refusal(secure_peers_and({"--peer-trusted-ca-file="})),
-              HasSubstr("--peer-trusted-ca-file is needed"));
-  EXPECT_THAT(
-    refusal(secure_peers_and({"--initial-cluster=default=https://10.0.0.1:1,b=http://b:1"})),
-    HasSubstr("--initial-cluster http://b:1: all peer URLs must use the same scheme"));
-  EXPECT_THAT(refusal({"--initial-cluster=default=http://localhost:2380,b=https://b:1"}),
-              HasSubstr("--initial-cluster https://b:1: all peer URLs must use the same scheme"));
 }
 
 // It may have moved since, or got another name.
@@ -232,27 +173,10 @@ TEST(server_options, what_founds_a_cluster_does_not_concern_a_member_that_is_the
   std::filesystem::remove_all(data_dir);
 }
 
-TEST(server_options, peers_without_proof_are_warned_of_beyond_loopback) {
-  auto warned = [](const std::vector<std::string>& flags) {
-    return std::ranges::any_of(accept(flags).notices, [](const notice& one) {
-      return one.message.starts_with("peer traffic is not authenticated");
-    });
-  };
-  EXPECT_TRUE(warned({"--listen-peer-urls=http://10.0.0.1:1",
-                      "--initial-advertise-peer-urls=http://10.0.0.1:1",
-                      "--initial-cluster=default=http://10.0.0.1:1,b=http://b:1"}));
-  EXPECT_FALSE(warned({"--initial-cluster=default=http://localhost:2380,b=http://localhost:1"}));
-  EXPECT_FALSE(warned(secure_peers));
-}
-
 TEST(server_options, what_is_missing_is_refused_unless_it_is_turned_off) {
   for (std::string text :
-       {"--cert-file=c", "--client-cert-auth", "--auto-tls", "--peer-auto-tls",
-        "--auth-token=jwt,x", "--enable-v2", "--discovery=http://d", "--discovery-srv=d",
-        "--discovery-endpoints=e", "--tls-min-version=TLS1.3", "--cipher-suites=X",
-        "--listen-metrics-urls=https://127.0.0.1:1", "--proxy=on",
-        "--listen-client-http-urls=http://127.0.0.1:1", "--experimental-enable-v2v3=/p",
-        "--peer-client-cert-file=c"})
+       {"--enable-v2", "--discovery=http://d", "--discovery-srv=d", "--discovery-endpoints=e",
+        "--proxy=on", "--experimental-enable-v2v3=/p"})
     EXPECT_THAT(refusal({text}),
                 testing::AnyOf(HasSubstr("not available yet"), HasSubstr("not supported")))
       << text;
@@ -261,6 +185,28 @@ TEST(server_options, what_is_missing_is_refused_unless_it_is_turned_off) {
                      "--proxy=off", "--discovery-fallback=exit"});
   EXPECT_TRUE(off.notices.empty());
   EXPECT_THAT(refusal({"--discovery-fallback=proxy"}), HasSubstr("v2 proxy is deprecated"));
+}
+
+// GHSA-9gp7-6833-wv89: no cluster size comes from a discovery service.
+TEST(server_options, every_discovery_service_is_refused) {
+  for (const std::string flag :
+       {"--discovery", "--discovery-srv", "--discovery-token", "--discovery-endpoints"})
+    EXPECT_EQ(refusal({flag + "=x"}), flag + ": discovery is not available yet");
+}
+
+// GHSA-pm3m-32r3-7mfh
+TEST(server_options, negative_retention_is_refused) {
+  for (const std::string mode : {"periodic", "revision"})
+    EXPECT_EQ(refusal({"--auto-compaction-mode=" + mode, "--auto-compaction-retention=-1"}),
+              "--auto-compaction-retention must not be negative (set to -1)");
+}
+
+// CVE-2022-34038
+TEST(server_options, buffer_sizes_of_zero_are_refused) {
+  for (const std::string flag :
+       {"--max-request-bytes", "--max-response-bytes", "--memory-budget-bytes",
+        "--max-concurrent-streams", "--compaction-batch-limit"})
+    EXPECT_THAT(refusal({flag + "=0"}), HasSubstr(flag + " must be"));
 }
 
 TEST(server_options, an_origin_is_a_url_or_all) {
@@ -338,7 +284,6 @@ TEST(server_options, limits_must_make_sense) {
   refusal({"--max-request-bytes=0"});
   refusal({"--client-io-threads=0"});
   refusal({"--memory-budget-bytes=63M"});
-  refusal({"--bcrypt-cost=3"});
   refusal({"--grpc-keepalive-timeout=-1s"});
   refusal({"--name="});
   EXPECT_EQ(refusal({"--compact-hash-check-time=0"}),
