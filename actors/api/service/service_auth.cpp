@@ -100,7 +100,9 @@ bool service_core::admit(const admission& attempt, errc verdict, time_point now,
     sender && sender->proven_by == caller::proof::invalid_token
     && (auth_->enabled
         || auth::index_of_simple_token(call.metadata->token) > replay_.applied().value);
-  if (!confirmed && (verdict != errc::none || unknown_token) && await_current_state(call, now))
+  const bool newer_token = sender && sender->token_revision > auth_->revision;
+  if (!confirmed && (verdict != errc::none || unknown_token || newer_token)
+      && await_current_state(call, now))
     return false;
   if (verdict == errc::none)
     return true;
