@@ -52,6 +52,10 @@ void check_config(const node_config& config) {
   check_sizes(config);
   if (config.auto_compaction.period.count() < 0 || config.auto_compaction.revisions < 0)
     throw launch_error{"node_config::auto_compaction must not be negative"};
+  if (config.bcrypt_cost < 4 || config.bcrypt_cost > 31)
+    throw launch_error{"node_config::bcrypt_cost must be from 4 to 31"};
+  if (config.auth_token_ttl.count() <= 0)
+    throw launch_error{"node_config::auth_token_ttl must be positive"};
   if (!config.peer_tls && std::ranges::any_of(config.listen_peer, &listen_address::tls))
     throw launch_error{"a peer listener with TLS needs node_config::peer_tls"};
 }

@@ -257,7 +257,7 @@ private:
 
 core_actors spawn_core(caf::actor_system& system, const node_config& config, opened_data& data,
                        core_surroundings around) {
-  auto& [time, metrics, join, seams, transfer] = around;
+  auto& [time, metrics, join, seams, transfer, jwt] = around;
   core_actors core;
   launch_guard guard{core};
   const output_shares shares{config};
@@ -320,8 +320,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                             recipe::recipe_host{recipe_core_of(config), time});
   core.leases = spawn_leases(system, config, data, meter, core, seams, time);
 
-  const auth::password_settings passwords{config.bcrypt_cost,
-                                          auth::make_jwt_codec(config.auth_token)};
+  const auth::password_settings passwords{config.bcrypt_cost, jwt};
   for (unsigned i = 0; i < std::max(threads.password_workers, 1U); ++i)
     core.password_workers.push_back(
       threads.password_workers > 0
@@ -339,8 +338,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                                .password_workers = core.password_workers};
   if (seams.around_service)
     seams.around_service(core, peers);
-  service::service_host service{service_core_of(config, data, passwords.jwt), std::move(peers),
-                                time};
+  service::service_host service{service_core_of(config, data, jwt), std::move(peers), time};
   // Both need the stored auth state before their first call.
   const auth_update stored_auth{core.auth->get(), {}};
   service.core.on(stored_auth, time->now());

@@ -118,6 +118,8 @@ struct core_surroundings {
   core_seams seams;
   /// Absent: they do not, and a member that lags too far behind stays there.
   std::optional<state_transfer> transfer;
+  /// Null for simple tokens.
+  std::shared_ptr<const auth::jwt_codec> jwt;
 };
 
 /// Starts the core of a node on what it found on its disk. `data` outlives the actors.

@@ -50,6 +50,12 @@ void check_for_etcd(const std::filesystem::path& data_dir) {
       {{"etcd-data-dir", sibling}, {"data-dir", data_dir}, {"advice", etcd_migration_advice}});
 }
 
+std::shared_ptr<const auth::jwt_codec> load_jwt_codec(const std::string& auth_token) try {
+  return auth::make_jwt_codec(auth_token);
+} catch (const std::invalid_argument& failure) {
+  throw launch_error{std::string{"--auth-token: "} + failure.what()};
+}
+
 void default_peer_listeners_to_tls(node_config& config) {
   if (config.peer_tls && std::ranges::none_of(config.listen_peer, &listen_address::tls))
     for (auto& address : config.listen_peer)
@@ -92,6 +98,7 @@ std::unique_ptr<node> node::launch(node_config config) try {
   parts->files = config.files ? config.files : std::make_shared<storage::posix_file_system>();
   parts->files = metrics::measure(parts->files, {parts->time, parts->counters});
   parts->states = std::make_shared<storage::directory_state_files>(*parts->files);
+  parts->jwt = load_jwt_codec(config.auth_token);
   parts->config = std::move(config);
   check_for_etcd(absolute_path(parts->config.data_dir));
   std::filesystem::create_directories(absolute_path(parts->config.data_dir).parent_path());

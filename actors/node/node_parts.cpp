@@ -139,6 +139,7 @@ void node::parts::start() {
       return caf::actor_cast<raft::peer_manager_handle>(peers);
     };
   }
+  around.jwt = jwt;
   actors = spawn_core(*core, config, data, std::move(around));
   if (network) {
     caf::anon_send(actors.applier, apply::follow_members{peers});

@@ -95,6 +95,8 @@ struct node::parts {
   std::map<member_id, configured_member> introduced;
   /// Null without peer TLS. Outlives restarts, which so keep the last good certificates.
   std::shared_ptr<tls::tls_context> peer_certificates;
+  /// Null for simple tokens. Its keys are read once, at launch.
+  std::shared_ptr<const auth::jwt_codec> jwt;
   std::unique_ptr<peer::peer_network> network;
   peer::peer_manager_actor peers;
   client_port clients;
