@@ -3,11 +3,13 @@
 #include "actors/auth/audit_log.hpp"
 #include "actors/runtime/log/slow_request_log.hpp"
 #include "actors/storage/auth_change_log.hpp"
+#include "actors/storage/command_labels.hpp"
 #include "messages/ensure.hpp"
 #include "messages/feature_level.hpp"
 #include "storage/auth/auth_commands.hpp"
 #include "storage/auth/lease_access.hpp"
 #include "storage/auth/request_access.hpp"
+#include "storage/requests/command_parser.hpp"
 #include "storage/requests/downgrade.hpp"
 #include "storage/requests/kv_apply.hpp"
 #include "storage/requests/kv_checks.hpp"
@@ -33,94 +35,6 @@ constexpr std::size_t max_batch_changes = 100'000;
   throw storage::storage_error{
     errc::data_newer, std::string{"the Raft log holds "} + what + " " + std::to_string(number)
                         + ", which this version does not know; start a newer version on this data"};
-}
-
-template <class Request>
-Request parse(const command& what) {
-  Request request;
-  ensure(service::parse_accepted(request, what.body.view()),
-         "a request in the log was validated before it was proposed");
-  return request;
-}
-
-/// Returns the operation label of etcd's metrics, if they have one for this command.
-std::optional<metrics::apply_op> op_of(command_kind kind) {
-  switch (kind) {
-  case command_kind::put:
-    return metrics::apply_op::put;
-  case command_kind::delete_range:
-    return metrics::apply_op::delete_range;
-  case command_kind::limited_txn:
-  case command_kind::txn:
-    return metrics::apply_op::txn;
-  case command_kind::compact:
-    return metrics::apply_op::compaction;
-  case command_kind::alarm:
-  case command_kind::quota_alarm:
-    return metrics::apply_op::alarm;
-  case command_kind::downgrade:
-    return metrics::apply_op::downgrade_info;
-  case command_kind::publish_member:
-    return metrics::apply_op::member_attributes;
-  case command_kind::lease_grant:
-    return metrics::apply_op::lease_grant;
-  case command_kind::lease_revoke:
-  case command_kind::lease_expiry:
-    return metrics::apply_op::lease_revoke;
-  case command_kind::lease_checkpoints:
-    return metrics::apply_op::lease_checkpoint;
-  case command_kind::raise_feature_level:
-  case command_kind::with_caller:
-  case command_kind::auth:
-    break;
-  }
-  return std::nullopt;
-}
-
-std::string summary_of(const command& what) {
-  switch (what.kind) {
-  case command_kind::put:
-    return read::summary_of(parse<etcdserverpb::PutRequest>(what));
-  case command_kind::delete_range:
-    return read::summary_of(parse<etcdserverpb::DeleteRangeRequest>(what));
-  case command_kind::txn:
-    return read::summary_of(parse<etcdserverpb::TxnRequest>(what));
-  case command_kind::compact:
-    return "compaction";
-  case command_kind::lease_grant:
-    return "lease_grant";
-  case command_kind::lease_revoke:
-  case command_kind::lease_expiry:
-    return "lease_revoke";
-  case command_kind::lease_checkpoints:
-    return "lease_checkpoint";
-  default:
-    return "cluster state change";
-  }
-}
-
-/// Returns the RPC that proposes this command, for the audit log.
-std::string_view name_of(command_kind kind) {
-  switch (kind) {
-  case command_kind::put:
-    return "Put";
-  case command_kind::delete_range:
-    return "DeleteRange";
-  case command_kind::txn:
-    return "Txn";
-  case command_kind::compact:
-    return "Compact";
-  case command_kind::lease_grant:
-    return "LeaseGrant";
-  case command_kind::lease_revoke:
-    return "LeaseRevoke";
-  case command_kind::alarm:
-    return "Alarm";
-  case command_kind::downgrade:
-    return "Downgrade";
-  default:
-    return "Auth";
-  }
 }
 
 bool is_physical_compaction(const command& what) {

@@ -1,6 +1,6 @@
 troupe_library(service ACTORS
   SOURCES auth_requests.cpp cluster_calls.cpp early_calls.cpp own_member.cpp parked_writes.cpp read_gate.cpp
-    request_judge.cpp rpc_table.cpp service_actor.cpp service_auth.cpp service_core.cpp
+    request_judge.cpp rpc_table.cpp service_actor.cpp service_auth.cpp service_core.cpp service_requests.cpp
   LINKS answer_router auth_audit auth_tokens failure kv_checks log messages_caf messages_membership messages_proto
     storage_auth Boost::headers)
 

@@ -1,70 +1,22 @@
 #include "actors/api/service/service_core.hpp"
 
 #include "actors/api/service/rpc_table.hpp"
-#include "messages/command.hpp"
-#include "messages/ensure.hpp"
 #include "messages/peer.hpp"
 #include "messages/proto/rpc.pb.h"
-#include "storage/requests/kv_checks.hpp"
 #include "storage/requests/request_parser.hpp"
 
 #include <algorithm>
 #include <iterator>
-#include <source_location>
-#include <string_view>
 #include <utility>
 
 namespace troupe::service {
 
 namespace {
 
-command_kind command_of(rpc_method method) {
-  switch (method) {
-  case rpc_method::kv_put:
-    return command_kind::put;
-  case rpc_method::kv_delete_range:
-    return command_kind::delete_range;
-  case rpc_method::kv_txn:
-    return command_kind::txn;
-  case rpc_method::kv_compact:
-    return command_kind::compact;
-  case rpc_method::lease_grant:
-    return command_kind::lease_grant;
-  case rpc_method::lease_revoke:
-    return command_kind::lease_revoke;
-  case rpc_method::maintenance_alarm:
-    return command_kind::alarm;
-  case rpc_method::maintenance_downgrade:
-    return command_kind::downgrade;
-  default:
-    fail_invariant("only writes become commands", std::source_location::current());
-  }
-}
-
-rpc_guard guard_of(rpc_method method, bool reads) {
-  return method == rpc_method::maintenance_alarm && !reads ? rpc_guard::root
-                                                           : rule_of(method).guard;
-}
-
 /// Whether another service takes the calls of this method, whole.
 bool is_delegated(rpc_method method) {
   auto path = rule_of(method).path;
   return path == rpc_path::watch || path == rpc_path::lease || path == rpc_path::recipe;
-}
-
-/// Whether a reader holds something for the call between the parts of its answer.
-bool is_read_stream(rpc_method method) {
-  return rule_of(method).path == rpc_path::read && shape_of(method).server_stream;
-}
-
-/// Reads whose one answer takes long.
-bool is_hash(rpc_method method) {
-  return method == rpc_method::maintenance_hash || method == rpc_method::maintenance_hash_kv;
-}
-
-/// Reads that stop when their client cancels. All others run to their end or their deadline.
-bool is_cancellable(rpc_method method) {
-  return is_read_stream(method) || is_hash(method);
 }
 
 /// A watch that can do without a leader waits for the log to be replayed as long as that takes; all
@@ -155,11 +107,7 @@ void service_core::dispatch(const call_event& event, bool confirmed, time_point 
     out.stream_events.push_back({.call = event.call});
     break;
   case call_event::what::cancel:
-    // A write goes on, and so does a read that waits for its reader: that has a deadline.
-    if (is_cancellable(event.method) && !reads_.forget(event.call))
-      out.stream_events.push_back({.call = event.call, .cancelled = true});
-    if (rule_of(event.method).path == rpc_path::auth)
-      passwords_.cancel(event.call);
+    cancel(event, out);
     break;
   case call_event::what::message:
   case call_event::what::half_close:
@@ -373,181 +321,6 @@ bool service_core::is_beyond_a_learner(const call_event& call) const {
   etcdserverpb::RangeRequest range;
   return call.method != rpc_method::kv_range || !parse_accepted(range, call.body.view())
          || !range.serializable();
-}
-
-void service_core::start(const admission& attempt, time_point now, service_output& out) {
-  const auto& call = attempt.call;
-  const auto& rule = rule_of(call.method);
-  const bool judged =
-    rule.path == rpc_path::proposal || rule.path == rpc_path::either || rule.path == rpc_path::read;
-  if (!judged && !admit(attempt, check_guard(rule.guard, caller_of(attempt.sender)), now, out))
-    return;
-  switch (rule.path) {
-  case rpc_path::proposal:
-  case rpc_path::either:
-  case rpc_path::read:
-    start_judged(attempt, now, out);
-    break;
-  case rpc_path::auth:
-    start_auth(call, attempt.sender, now, out);
-    break;
-  case rpc_path::membership:
-    change_members(call, now, out);
-    break;
-  case rpc_path::transfer:
-    start_transfer(call, now, out);
-    break;
-  case rpc_path::local_read:
-    start_local_read(call, now, out);
-    break;
-  case rpc_path::defragment:
-    start_defragment(call, out);
-    break;
-  case rpc_path::watch:
-  case rpc_path::lease:
-  case rpc_path::recipe:
-  case rpc_path::edge:
-    fail_invariant("what others serve does not come here", std::source_location::current());
-  }
-}
-
-// As in etcd, an invalid request is reported before a missing permission.
-void service_core::start_judged(const admission& attempt, time_point now, service_output& out) {
-  const auto& call = attempt.call;
-  auto request = requests_.judge(call);
-  if (request.error == errc::none) {
-    const auto& sender = caller_of(attempt.sender);
-    auto verdict = check_guard(guard_of(call.method, request.reads), sender);
-    if (verdict == errc::none && auth_->enabled && !request.reads)
-      verdict = requests_.check_keys(call.method, *auth_, sender);
-    if (!admit(attempt, verdict, now, out))
-      return;
-    request.error =
-      request.reads ? start_read(attempt, request, now) : propose(attempt, request, now, out);
-  }
-  if (request.error != errc::none)
-    out.answers.push_back(refuse_with(call.call, request.error, std::move(request.detail)));
-}
-
-errc service_core::start_read(const admission& attempt, const judged_request& request,
-                              time_point now) {
-  const auto& call = attempt.call;
-  if (reads_.waiting() >= limits_.max_waiting_reads
-      || reads_.waiting_bytes() + call.body.size() > limits_.max_waiting_bytes)
-    return errc::too_many_requests;
-  // Once it runs, it takes as long as its client waits; a hash may wait so long here, too.
-  gated_read read{{call.call, call.method, call.body, call.deadline, attempt.sender},
-                  request.point};
-  read.cancellable = is_cancellable(call.method);
-  if (!is_hash(call.method)) {
-    read.patience = now + limits_.request_timeout;
-    // Who does not say how long may have gone long ago.
-    if (call.deadline == time_point::max())
-      read.call.deadline = now + limits_.longest_wait_for_reader;
-  }
-  if (request.serializable)
-    reads_.add_serializable(std::move(read));
-  else
-    reads_.add_linearizable(std::move(read));
-  return errc::none;
-}
-
-errc service_core::propose(const admission& attempt, const judged_request& request, time_point now,
-                           service_output& out) {
-  const auto& call = attempt.call;
-  if (!may_park(call.body.size()))
-    return errc::too_many_requests;
-  auto kind = command_of(call.method);
-  auto verdict = check_proposal_size(kind, call.body.size(), limits_.max_request_bytes);
-  if (verdict == errc::none)
-    verdict = check_alarms(alarms_, kind, request.puts);
-  if (verdict != errc::none)
-    return verdict;
-  auto body = request.completed.empty() ? call.body.view() : std::string_view{request.completed};
-  const bool limited = kind == command_kind::txn && features_.level >= limited_txn_level
-                       && (limits_.txn_reads.keys != 0 || limits_.txn_reads.bytes != 0);
-  blob with_limit;
-  if (limited) {
-    with_limit = encode_limited_txn(limits_.txn_reads, body);
-    kind = command_kind::limited_txn;
-    body = with_limit.view().substr(1);
-  }
-  submit(call.call, entry_kind::command,
-         encode_for(attempt.sender, guard_of(call.method, false), kind, body), now, out);
-  return errc::none;
-}
-
-bool service_core::may_park(std::size_t bytes) const {
-  return raft_.leader != member_id{} || parked_.has_room(bytes);
-}
-
-void service_core::submit(call_id call, entry_kind kind, blob payload, time_point now,
-                          service_output& out) {
-  ++counter_;
-  auto deadline = now + limits_.request_timeout;
-  out.to_await.push_back({counter_, call, deadline});
-  proposal write{counter_, kind, std::move(payload)};
-  if (raft_.leader == member_id{})
-    parked_.add(std::move(write), deadline);
-  else
-    out.to_propose.push_back(std::move(write));
-}
-
-void service_core::submit(blob command, service_output& out) {
-  out.to_propose.push_back({++counter_, entry_kind::command, std::move(command)});
-}
-
-void service_core::change_members(const call_event& call, time_point now, service_output& out) {
-  // Drawn from so many that none comes twice.
-  auto wanted = change_of(call.method, call.body, {chance_() | 1});
-  if (wanted.error == errc::none && !may_park(call.body.size()))
-    wanted.error = errc::too_many_requests;
-  wanted.change.started = started_;
-  if (wanted.error != errc::none)
-    out.answers.push_back(refuse_with(call.call, wanted.error, std::move(wanted.detail)));
-  else
-    submit(call.call, entry_kind::configuration, encode(wanted.change), now, out);
-}
-
-void service_core::start_transfer(const call_event& call, time_point now, service_output& out) {
-  etcdserverpb::MoveLeaderRequest request;
-  auto [verdict, detail] = parse(request, call.body.view());
-  if (verdict == errc::none && raft_.role != raft_role::leader)
-    verdict = errc::not_leader;
-  // To nobody is not to whoever comes first.
-  if (verdict == errc::none && request.targetid() == 0)
-    verdict = errc::bad_leader_transferee;
-  if (verdict == errc::none) {
-    auto deadline = read_deadline(call, now);
-    if (auto asked = moves_.begin(call.call, {request.targetid()}, deadline))
-      out.to_transfer.push_back(*asked);
-    else
-      verdict = errc::too_many_requests;
-  }
-  if (verdict != errc::none)
-    out.answers.push_back(refuse_with(call.call, verdict, std::move(detail)));
-}
-
-void service_core::start_local_read(const call_event& call, time_point now, service_output& out) {
-  etcdserverpb::StatusRequest status;
-  auto [verdict, detail] = parse(status, call.body.view());
-  if (verdict != errc::none)
-    out.answers.push_back(refuse_with(call.call, verdict, std::move(detail)));
-  else
-    out.points.push_back({call.call, call.method, call.body, read_deadline(call, now)});
-}
-
-void service_core::start_defragment(const call_event& call, service_output& out) {
-  etcdserverpb::DefragmentRequest request;
-  auto [verdict, detail] = parse(request, call.body.view());
-  if (verdict != errc::none)
-    out.answers.push_back(refuse_with(call.call, verdict, std::move(detail)));
-  else
-    out.to_defragment.push_back(call.call);
-}
-
-time_point service_core::read_deadline(const call_event& call, time_point now) const {
-  return std::min(call.deadline, now + limits_.request_timeout);
 }
 
 } // namespace troupe::service

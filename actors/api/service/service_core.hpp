@@ -194,6 +194,8 @@ private:
     bool confirmed = false;
   };
 
+  // In service_requests.cpp.
+  void cancel(const call_event& event, service_output& out);
   void start(const admission& attempt, time_point now, service_output& out);
   /// Starts a call that becomes a read or a command of the log.
   void start_judged(const admission& attempt, time_point now, service_output& out);
