@@ -2,6 +2,7 @@
 
 #include "actors/api/edge/http2_session.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe {
@@ -9,6 +10,14 @@ namespace troupe {
 void http2_session::charge(http2_stream& s, std::size_t bytes) {
   s.charged += bytes;
   partial_.add(bytes);
+}
+
+// What answers the client's frames: a few for each stream that it may open. nghttp2 bounds only
+// some kinds.
+std::size_t http2_session::max_waiting_frames() const {
+  return 1'000
+         + std::size_t{4}
+             * std::min(limits_.max_concurrent_streams, connection_limits::most_concurrent_streams);
 }
 
 bool http2_session::over_budget() const {

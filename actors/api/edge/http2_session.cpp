@@ -33,15 +33,6 @@ std::string_view why_no_grpc(const edge_shared& shared, const transport_info& tr
 
 } // namespace
 
-void http2_stream::reset() {
-  header.reset();
-  unsent.clear();
-  http2_stream fresh;
-  std::swap(fresh.header, header);
-  std::swap(fresh.unsent, unsent);
-  *this = std::move(fresh);
-}
-
 http2_session::http2_session(const connection_limits& limits, edge_shared& shared, call_id origin,
                              std::string remote, transport_info transport, time_point now)
     : limits_(limits), shared_(shared), origin_(origin), remote_(std::move(remote)),
@@ -112,14 +103,6 @@ void http2_session::reject_grpc_client() {
 void http2_session::fail(std::string cause) {
   broken_ = true;
   shared_.warnings.push_back({client_warning::what::closed_connection, remote_, std::move(cause)});
-}
-
-// What answers the client's frames: a few for each stream that it may open. nghttp2 bounds only
-// some kinds.
-std::size_t http2_session::max_waiting_frames() const {
-  return 1'000
-         + std::size_t{4}
-             * std::min(limits_.max_concurrent_streams, connection_limits::most_concurrent_streams);
 }
 
 void http2_session::answer(rpc_answer answer, time_point now, heard& out) {

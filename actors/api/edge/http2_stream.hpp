@@ -28,8 +28,8 @@ struct http_stream_state {
   bool is_streamed = false;
 };
 
-/// One gRPC call or plain HTTP request, from its header to the last byte of its response.
-struct http2_stream {
+/// The members of `http2_stream` that start anew with each request.
+struct http2_stream_fields {
   std::int32_t id = 0;
   /// Place in the list of open streams.
   std::size_t position = 0;
@@ -38,7 +38,6 @@ struct http2_stream {
 
   // What the client sends.
   field_rules rules;
-  call_header header;
   std::size_t header_bytes = 0;
   /// What the open stream counts for among the unfinished requests.
   std::size_t charged = 0;
@@ -67,7 +66,6 @@ struct http2_stream {
   std::size_t request_bytes = 0;
 
   // What we answer.
-  unsent_messages unsent;
   /// Room for the response to a repeated read.
   output_charge reservation;
   /// This stream's part of `http2_session::read_bytes_`.
@@ -84,9 +82,19 @@ struct http2_stream {
   bool ended = false;
   bool owes_writable = false;
   grpc_refusal status;
+};
 
-  /// Back to a fresh stream that keeps the memory of its strings.
-  void reset();
+/// One gRPC call or plain HTTP request, from its header to the last byte of its response.
+struct http2_stream : http2_stream_fields {
+  call_header header;
+  unsent_messages unsent;
+
+  /// Prepares the object for another stream. `header` and `unsent` keep their buffers.
+  void reset() {
+    header.reset();
+    unsent.clear();
+    static_cast<http2_stream_fields&>(*this) = {};
+  }
 };
 
 } // namespace troupe
