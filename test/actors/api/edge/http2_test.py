@@ -165,5 +165,11 @@ class Plaintext(unittest.TestCase):
         self.assertNotIn("s3cret", self.server.log_path.read_text())
 
 
+class OverTls(Plaintext):
+    scheme = "https"
+    foreign_host_status = 200
+    grpc_refusal = "UNIMPLEMENTED"
+
+
 if __name__ == "__main__":
     unittest.main()
