@@ -283,13 +283,14 @@ TEST_F(certificates_test, new_files_count_at_once_and_bad_ones_leave_the_old_in_
   EXPECT_TRUE(gets_through(context, context_for(ours.issue())));
   EXPECT_FALSE(context->reload_if_changed()) << "it has been looked at";
   EXPECT_EQ(context->reloads().refused, 1u);
+  const auto loaded = context->reloads().loaded;
   use(ours.issue({.alternative_names = "DNS:other.example"}));
   EXPECT_FALSE(context->reload_if_changed());
-  EXPECT_EQ(context->reloads().loaded, 1u);
+  EXPECT_EQ(context->reloads().loaded, loaded + 1);
   EXPECT_FALSE(gets_through(context, context_for(good))) << "the new one is for another host";
   std::filesystem::permissions(options.key, std::filesystem::perms::owner_read);
   EXPECT_FALSE(context->reload_if_changed());
-  EXPECT_EQ(context->reloads().loaded, 2u) << "it may be readable only now";
+  EXPECT_EQ(context->reloads().loaded, loaded + 2) << "it may be readable only now";
 }
 
 TEST_F(certificates_test, files_that_cannot_be_used_are_named) {

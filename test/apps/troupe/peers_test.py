@@ -6,14 +6,15 @@ import os
 import pathlib
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import unittest
 import urllib.request
+from datetime import timedelta
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from etcd_api import Client, EtcdApi  # noqa: E402
+from pki import Authority, Identity  # noqa: E402
 from running_cluster import until  # noqa: E402
 from server_process import Server, founding  # noqa: E402
 
@@ -22,36 +23,8 @@ API = EtcdApi()
 FAST = ["--heartbeat-interval=50", "--election-timeout=500"]
 
 
-def openssl(*arguments):
-    subprocess.run(["openssl", *arguments], check=True, capture_output=True)
-
-
-class Authority:
-    """Signs certificates for 127.0.0.1."""
-
-    def __init__(self, directory):
-        self._directory = directory
-        directory.mkdir()
-        self.certificate, self._key = directory / "ca.pem", directory / "ca.key"
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                "-days", "2", "-subj", "/CN=ca", "-keyout", self._key, "-out", self.certificate)
-
-    def issue(self, name, days=2, names="IP:127.0.0.1"):
-        """(certificate, key); of 0 days it has expired."""
-        key, request = self._directory / f"{name}.key", self._directory / f"{name}.csr"
-        certificate, extensions = self._directory / f"{name}.pem", self._directory / "extensions"
-        extensions.write_text(f"subjectAltName={names}\n")
-        openssl("req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                "-subj", f"/CN={name}", "-keyout", key, "-out", request)
-        openssl("x509", "-req", "-in", request, "-CA", self.certificate, "-CAkey", self._key,
-                "-CAcreateserial", "-days", str(days), "-extfile", extensions, "-out", certificate)
-        return certificate, key
-
-
 def certificate_flags(signed, authority):
-    certificate, key = signed
-    return [*FAST, f"--peer-cert-file={certificate}", f"--peer-key-file={key}",
-            f"--peer-trusted-ca-file={authority.certificate}", "--peer-client-cert-auth"]
+    return [*FAST, *Identity(authority.root, signed.certificate, signed.key).peer_flags()]
 
 
 class Peers(unittest.TestCase):
@@ -114,7 +87,7 @@ class Peers(unittest.TestCase):
         self.assertFalse(self.put(third, 1.0), "who proves nothing takes no writes")
         self.assertEqual(third.metric("etcd_network_active_peers"), 0)
         for member in (first, second):
-            until(lambda m=member: "certificate verify failed" in self.log_of(m), member.log_tail)
+            until(lambda m=member: "unknown authority" in self.log_of(m), member.log_tail)
 
         third.kill()
         third.arguments = good
@@ -158,9 +131,9 @@ class Peers(unittest.TestCase):
             return result
 
         refused = {
-            joiner("foreign", theirs.issue("foreign")): "certificate verify failed: unable to get local issuer certificate",
-            joiner("expired", ours.issue("expired", days=0)): "certificate has expired",
-            joiner("elsewhere", ours.issue("elsewhere", names="IP:10.9.9.9")): "is not for 127.0.0.1",
+            joiner("foreign", theirs.issue("foreign")): "certificate signed by unknown authority",
+            joiner("expired", ours.issue("expired", lifetime=timedelta(hours=-1))): "certificate has expired",
+            joiner("elsewhere", ours.issue("elsewhere", hosts=["10.9.9.9"])): "is not for 127.0.0.1",
         }
         for member in refused:
             member.start()

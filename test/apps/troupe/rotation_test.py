@@ -62,9 +62,9 @@ class Rotation(Running):
             member.arguments += files.server_flags() + files.peer_flags()
 
     def let_requests_pass(self):
-        """Returns once each writer has started and completed several requests."""
+        """Returns once each writer has completed a request that it started after this call."""
         for writer, before in [(each, each.requests) for each in self.writers]:
-            until(lambda writer=writer, before=before: writer.requests > before + 3, "requests")
+            until(lambda writer=writer, before=before: writer.requests > before + 1, "requests")
 
     def use_client(self, identity):
         for member in self.members:
