@@ -1,0 +1,159 @@
+"""Runs kube-apiserver on three members with mutual TLS, and kills their leader.
+
+Usage: kube_apiserver_test.py TROUPE. Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
+"""
+
+import http.client
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from etcd_api import Client, EtcdApi
+from pki import CLIENT, SERVER, Authority
+from server_process import DIE_WITH_PARENT, founding, free_port, wait_until
+
+PROGRAM = os.path.abspath(sys.argv.pop(1))
+APISERVER = os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver")
+CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
+SKIPPED = 77
+
+
+class ApiServer:
+    """kube-apiserver on a loopback port, with its data in `members`."""
+
+    def __init__(self, directory, ca, members):
+        self._port, self._log = free_port(), directory / "kube-apiserver.log"
+        self._admin = ca.issue("admin", hosts=(), usage=CLIENT).context()
+        storage = ca.issue("kube-apiserver-etcd-client", hosts=(), usage=CLIENT)
+        serving, accounts = ca.issue("kube-apiserver", usage=SERVER), ca.issue("accounts", key_type="rsa")
+        with self._log.open("wb") as log:
+            self._process = subprocess.Popen([
+                *DIE_WITH_PARENT, APISERVER,
+                f"--etcd-servers={','.join(member.url for member in members)}",
+                f"--etcd-cafile={ca.root}", f"--etcd-certfile={storage.certificate}", f"--etcd-keyfile={storage.key}",
+                "--bind-address=127.0.0.1", f"--secure-port={self._port}",
+                "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
+                f"--tls-cert-file={serving.certificate}", f"--tls-private-key-file={serving.key}",
+                f"--client-ca-file={ca.root}", "--authorization-mode=AlwaysAllow", "--anonymous-auth=false",
+                f"--service-account-key-file={accounts.key}", f"--service-account-signing-key-file={accounts.key}",
+                "--service-account-issuer=test", "--service-cluster-ip-range=10.96.0.0/24",
+            ], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=directory)
+
+    def kill(self):
+        self._process.kill()
+        self._process.wait()
+
+    def log_tail(self):
+        return "\n".join(self._log.read_text().splitlines()[-20:])
+
+    def connect(self):
+        return http.client.HTTPSConnection("127.0.0.1", self._port, timeout=120, context=self._admin)
+
+    def request(self, method, path, body=None):
+        """Returns the HTTP status, 0 without a response, and the body."""
+        if self._process.poll() is not None:
+            raise AssertionError(f"kube-apiserver ended with {self._process.returncode}\n{self.log_tail()}")
+        connection = self.connect()
+        try:
+            connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
+            response = connection.getresponse()
+            return response.status, response.read()
+        except OSError:
+            return 0, b""
+        finally:
+            connection.close()
+
+
+def config_map(name, value="v", **metadata):
+    return {"metadata": {"name": name, "labels": {"test": "yes"}, **metadata}, "data": {"k": value}}
+
+
+class Kubernetes(unittest.TestCase):
+    def setUp(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        ca = Authority(directory / "pki")
+        self.members = founding(3, PROGRAM, directory, ["--watch-progress-notify-interval=5s"], authority=ca)
+        for member in self.members:
+            self.addCleanup(member.kill)
+            member.start()
+        for member in self.members:
+            member.wait_ready()
+        self.server = ApiServer(directory, ca, self.members)
+        self.addCleanup(self.server.kill)
+        self.wait_for("GET", "/readyz")
+        self.wait_for("GET", "/api/v1/namespaces/default")
+
+    def wait_for(self, method, path, body=None, statuses=(200,)):
+        wait_until(lambda: self.server.request(method, path, body)[0] in statuses, self.server.log_tail, 300)
+
+    def create(self, names):
+        for name in names:
+            # 409: an earlier attempt was applied, but its response was lost.
+            self.wait_for("POST", CONFIG_MAPS, config_map(name), (201, 409))
+
+    def get(self, path):
+        status, body = self.server.request("GET", path)
+        self.assertEqual(status, 200, body)
+        return json.loads(body)
+
+    def listed(self):
+        """The names of the test's objects, read in pages."""
+        names, token = [], ""
+        while token is not None:
+            page = self.get(f"{CONFIG_MAPS}?labelSelector=test&limit=7&continue={token}")
+            names += [item["metadata"]["name"] for item in page["items"]]
+            token = page["metadata"].get("continue")
+        return names
+
+    def leader(self):
+        wait_until(lambda: any(each.metric("etcd_server_is_leader") for each in self.members), "a leader")
+        return max(self.members, key=lambda each: each.metric("etcd_server_is_leader"))
+
+    def test_serves_writes_lists_and_a_watch_across_a_leader_kill(self):
+        before, after = ([f"{prefix}-{n:02}" for n in range(30)] for prefix in ("a", "b"))
+        version = self.get(CONFIG_MAPS)["metadata"]["resourceVersion"]
+        connection = self.server.connect()
+        self.addCleanup(connection.close)
+        connection.request("GET", f"{CONFIG_MAPS}?watch=1&labelSelector=test&resourceVersion={version}")
+        watch = connection.getresponse()
+
+        self.create(before)
+        self.assertEqual(self.listed(), before)
+        leader = self.leader()
+        leader.kill()
+        self.create(after)
+        self.assertEqual(self.listed(), before + after)
+
+        path = f"{CONFIG_MAPS}/{before[0]}"
+        read_at = self.get(path)["metadata"]["resourceVersion"]
+        for value, status in (("new", 200), ("stale", 409)):
+            update = config_map(before[0], value, resourceVersion=read_at)
+            self.assertEqual(self.server.request("PUT", path, update)[0], status)
+        self.assertEqual(self.server.request("DELETE", path)[0], 200)
+
+        expected = [*(("ADDED", name) for name in before + after), ("MODIFIED", before[0]), ("DELETED", before[0])]
+        events = [json.loads(watch.readline()) for _ in expected]
+        self.assertEqual([(each["type"], each["object"]["metadata"].get("name")) for each in events], expected)
+
+        leader.start()
+        leader.wait_ready()
+        self.wait_for("GET", "/readyz")
+        api, client = EtcdApi(), Client(leader.address, tls=leader.tls)
+        self.addCleanup(client.close)
+        stored = api.RangeRequest(key=b"/registry/configmaps/default/a", range_end=b"/registry/configmaps/default/c")
+        answer = client.call("KV/Range", stored.SerializeToString())
+        self.assertEqual(api.RangeResponse.FromString(answer.payload).count, len(before + after) - 1, answer)
+
+
+if __name__ == "__main__":
+    if not APISERVER:
+        print("skipped: needs kube-apiserver in PATH or in KUBE_APISERVER. To get it, run: "
+              "micromamba create -y -p build/kubernetes -c conda-forge kubernetes-server")
+        sys.exit(SKIPPED)
+    unittest.main()
