@@ -79,9 +79,9 @@ std::shared_ptr<grpc::Channel> make_channel(const dial::address& to,
 }
 
 std::string diagnose_tls(const dial::address& to, const client_options& options) {
-  const auto expects_tls = to.name() + " expects TLS; use "
-                           + (to.unix_path.empty() ? "an https://" : "a unixs://")
-                           + " endpoint and " + options.tls.prefix + "cacert";
+  auto expects_tls = to.name() + " expects TLS; use "
+                     + (to.unix_path.empty() ? "an https://" : "a unixs://") + " endpoint and "
+                     + options.tls.prefix + "cacert";
   try {
     if (to.tls) {
       probe_tls(to, *options.credentials);

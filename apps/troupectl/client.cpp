@@ -239,11 +239,12 @@ std::string connection_problem(grpc::Channel& channel) {
     .error_message();
 }
 
-/// Whether a connection_problem() says that the endpoint is silent, so that a probe would only
-/// wait.
-bool is_timeout(const std::string& problem) {
-  return problem.find("timed out") != problem.npos || problem.find("Timeout") != problem.npos
-         || problem.find("Deadline") != problem.npos;
+/// Whether the endpoint does not respond, so that a probe would only wait. `problem` is the
+/// channel's connection_problem().
+bool is_silent(grpc::Channel& channel, const std::string& problem) {
+  if (problem == "Deadline Exceeded")
+    return channel.GetState(false) != GRPC_CHANNEL_TRANSIENT_FAILURE;
+  return problem.find("timed out") != problem.npos || problem.find("Timeout") != problem.npos;
 }
 
 call_failed no_connection(const endpoint_choice& endpoints, const client_options& options) {
@@ -253,7 +254,8 @@ call_failed no_connection(const endpoint_choice& endpoints, const client_options
     const auto problem = connection_problem(*endpoints.at(i));
     if (i == 0)
       first_problem = problem;
-    const auto tls_problem = is_timeout(problem) ? "" : diagnose_tls(addresses[i], options);
+    const auto tls_problem =
+      is_silent(*endpoints.at(i), problem) ? "" : diagnose_tls(addresses[i], options);
     if (!tls_problem.empty())
       tls_problems += (tls_problems.empty() ? "" : "; ") + tls_problem;
   }

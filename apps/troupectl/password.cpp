@@ -71,7 +71,7 @@ std::string ask_password(context& it, std::string_view prompt) {
   std::string line;
   std::getline(it.in, line);
   hidden.reset();
-  out << std::endl;
+  out << '\n' << std::flush;
   if (line.ends_with('\r'))
     line.pop_back();
   return line;
