@@ -1,6 +1,6 @@
 troupe_test(troupectl_test
   SOURCES added_test.cpp dialog_test.cpp flags_test.cpp go_text_test.cpp key_tree_test.cpp printer_test.cpp
-  ALONE dispatch_test.cpp
+  ALONE auth_test.cpp dispatch_test.cpp
   LINKS troupectl_commands)
 
 include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
@@ -21,3 +21,9 @@ troupe_python_test(troupectl_added_beside_etcd SCRIPT added_test.py ARGUMENTS $<
   LABELS long)
 troupe_python_test(troupectl_snapshot SCRIPT snapshot_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> ${ETCD_PROGRAM} WAITS COST 20)
+foreach(topic auth auth_tour tls)
+  troupe_python_test(troupectl_${topic} SCRIPT ${topic}_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>
+    WAITS COST 20)
+  troupe_python_test(troupectl_${topic}_beside_etcd SCRIPT ${topic}_test.py
+    ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM} LABELS long)
+endforeach()
