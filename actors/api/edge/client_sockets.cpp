@@ -11,6 +11,8 @@
 #include <caf/io/scribe.hpp>
 #include <caf/io/system_messages.hpp>
 #include <caf/send.hpp>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <utility>
 
@@ -150,6 +152,10 @@ void client_sockets::establish(client& c, std::shared_ptr<tls::stream> stream, t
                       now};
   c.link.set_transport(std::move(transport));
   c.encryption = std::move(stream);
+  // In TLS 1.3 the client sends the last handshake message. With Nagle's algorithm its first
+  // request would wait 40 ms for our delayed ACK.
+  if (const int on = 1; real_)
+    ::setsockopt(static_cast<int>(c.handle.id()), IPPROTO_TCP, TCP_QUICKACK, &on, sizeof on);
 }
 
 void client_sockets::on(const caf::io::data_transferred_msg& msg, time_point now) {
