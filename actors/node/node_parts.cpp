@@ -2,6 +2,7 @@
 
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/peer_families.hpp"
+#include "actors/api/metrics/tls_families.hpp"
 #include "actors/node/core_settings.hpp"
 #include "actors/node/identity.hpp"
 #include "actors/node/joining.hpp"
@@ -77,12 +78,6 @@ metrics_of(const node_config& config, const opened_data& data,
   return result;
 }
 
-void write_network(const peer::peer_network& network, member_id own, metrics::family_writer& to) {
-  peer::write_peers(network.counters(), own, to);
-  if (network.has_certificates())
-    peer::write_certificates(network.certificate_reloads(), to);
-}
-
 /// Where any free port was asked for, the ports that were chosen stay.
 void keep_ports(const peer::peer_network& network, node_config& config) {
   for (std::size_t i = 0; i < config.listen_peer.size(); ++i)
@@ -131,8 +126,12 @@ void node::parts::start() {
     keep_ports(*network, config);
     // The pages, which ask for these, end before the network.
     metrics->add_families([own = identity.member, &of = *network](metrics::family_writer& to) {
-      write_network(of, own, to);
+      peer::write_peers(of.counters(), own, to);
     });
+    if (peer_certificates)
+      metrics->add_families([from = peer_certificates](metrics::family_writer& to) {
+        metrics::write_tls(*from, tls::port::peer, to);
+      });
     around.join = [&](const raft::member_actor& member) {
       peers = network->start(caf::actor_cast<raft::peer_handle>(member),
                              caf::actor_cast<peer::network_listener>(member));

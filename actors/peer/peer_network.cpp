@@ -203,16 +203,8 @@ const peer_counters& peer_network::counters() const {
   return *parts_->config.counters;
 }
 
-bool peer_network::has_certificates() const {
-  return parts_->tls != nullptr;
-}
-
 std::optional<std::string> peer_network::reload_certificates() {
   return parts_->tls ? parts_->tls->reload() : std::nullopt;
-}
-
-tls::tls_context::reload_counts peer_network::certificate_reloads() const {
-  return parts_->tls ? parts_->tls->reloads() : tls::tls_context::reload_counts{};
 }
 
 } // namespace troupe::peer

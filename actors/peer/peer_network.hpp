@@ -90,15 +90,9 @@ public:
 
   const peer_counters& counters() const;
 
-  /// False: plain TCP.
-  bool has_certificates() const;
-
   /// Reads the certificates anew at once instead of within a second of their change.
   /// @returns why they cannot be used; then the old ones stay.
   std::optional<std::string> reload_certificates();
-
-  /// For who lost and refused certificates are a metric; zeros without TLS.
-  tls::tls_context::reload_counts certificate_reloads() const;
 
 private:
   struct parts;

@@ -7,4 +7,4 @@ troupe_library(metrics COLD
 
 troupe_library(peer_metrics COLD
   SOURCES peer_families.cpp
-  LINKS metrics tls)
+  LINKS metrics)

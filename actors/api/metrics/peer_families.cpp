@@ -99,13 +99,4 @@ void write_peers(const peer_counters& from, member_id own, family_writer& to) {
     [](const auto& x) -> const auto& { return x.snapshot_receive_duration; }, to);
 }
 
-void write_certificates(const tls::tls_context::reload_counts& from, family_writer& to) {
-  to.begin(
-    "troupe_peer_certificate_reloads_total",
-    "How often changed certificates of the peer port were read, by whether they could be used.",
-    MetricType::Counter);
-  to.sample({{"result", "loaded"}}, static_cast<double>(from.loaded));
-  to.sample({{"result", "refused"}}, static_cast<double>(from.refused));
-}
-
 } // namespace troupe::peer
