@@ -9,6 +9,7 @@
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
+#include <optional>
 #include <utility>
 
 namespace troupe::watch {
@@ -22,6 +23,8 @@ struct client_state {
 
   subscription_face node;
   remote_calls calls;
+  /// To send if the node does not know `subscribe_v2`.
+  std::optional<subscribe_v1> fallback;
 };
 
 using client_pointer = remote_subscriber::stateful_pointer<client_state>;
@@ -30,6 +33,19 @@ void end(client_pointer self, const lost_v1& why) {
   if (self->state.calls.on_lost)
     self->state.calls.on_lost(why);
   self->quit();
+}
+
+void send_with_credentials(client_pointer self, const subscribe_v2& wanted) {
+  // A release without authentication responds to `subscribe_v2` with an error.
+  self->state.fallback = wanted.request;
+  self->set_error_handler([self](const caf::error&) {
+    if (const auto request = std::exchange(self->state.fallback, std::nullopt))
+      self->send(self->state.node, *request);
+    else
+      end(self, lost_v1{loss::failed});
+  });
+  self->send(caf::actor_cast<caf::typed_actor<caf::reacts_to<subscribe_v2>>>(self->state.node),
+             wanted);
 }
 
 remote_subscriber::behavior_type client(client_pointer self, const subscription_face& node,
@@ -44,11 +60,10 @@ remote_subscriber::behavior_type client(client_pointer self, const subscription_
   });
   self->set_down_handler([self](const caf::down_msg&) { end(self, lost_v1{loss::disconnected}); });
   self->monitor(node);
-  // A node without authentication silently drops `subscribe_v2`, so `subscribe_v1` follows it.
-  if (credentials != credentials_v1{})
-    self->send(caf::actor_cast<caf::typed_actor<caf::reacts_to<subscribe_v2>>>(node),
-               subscribe_v2{wanted, credentials});
-  self->send(node, wanted);
+  if (credentials == credentials_v1{})
+    self->send(node, wanted);
+  else
+    send_with_credentials(self, {wanted, credentials});
   return {
     [=](const started_v1& started) {
       if (self->state.calls.on_started)

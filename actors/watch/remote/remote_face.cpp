@@ -143,19 +143,13 @@ std::optional<std::uint64_t> admit(face_pointer self, const subscribe_v1& wanted
 }
 
 void on_subscribe(face_pointer self, const subscribe_v1& wanted) {
-  if (const auto known = number_of_sender(self);
-      known && std::exchange(self->state.subscriptions.at(*known).expects_fallback, false))
-    return;
   if (const auto number = admit(self, wanted, {}))
     begin(self, *number, {});
 }
 
 void on_subscribe(face_pointer self, const subscribe_v2& wanted) {
-  const auto number = admit(self, wanted.request, wanted.credentials);
-  if (!number)
-    return;
-  self->state.subscriptions.at(*number).expects_fallback = true;
-  caf::anon_send(self->state.authenticator, identify_subscriber{*number, wanted.credentials});
+  if (const auto number = admit(self, wanted.request, wanted.credentials))
+    caf::anon_send(self->state.authenticator, identify_subscriber{*number, wanted.credentials});
 }
 
 loss loss_of_login(errc error) {

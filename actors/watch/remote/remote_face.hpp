@@ -49,8 +49,6 @@ struct face_state {
     /// Null while the credentials are being checked.
     remote_watcher_actor watcher = {};
     caller sender = {};
-    /// A `subscribe_v2` is followed by a `subscribe_v1` for older nodes, which has not come yet.
-    bool expects_fallback = false;
   };
 
   face_config config;

@@ -1,4 +1,5 @@
 #include "actors/watch/remote/remote_face.hpp"
+#include "actors/watch/remote_subscription.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "test/actors/watch/auth_states.hpp"
 #include "test/support/actor_fixture.hpp"
@@ -120,7 +121,6 @@ TEST_F(remote_auth_test, refuses_a_range_outside_the_roles) {
 
 TEST_F(remote_auth_test, starts_after_the_login_even_if_its_jwt_is_outdated_by_then) {
   subscribe_as({.user = "alice", .password = "secret"});
-  say(subscribe_v1{.key = "k"});
   EXPECT_FALSE(confirm());
   ASSERT_EQ(logins.size(), 1U);
   etcdserverpb::AuthenticateRequest request;
@@ -157,6 +157,20 @@ TEST_F(remote_auth_test, ignores_credentials_until_auth_is_enabled) {
   set_enabled(true);
   announce_change();
   EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated});
+}
+
+TEST_F(remote_auth_test, a_client_omits_its_credentials_for_a_node_without_authentication) {
+  const auto older_node = [](subscription_face::pointer self,
+                             std::string* key) -> subscription_face::behavior_type {
+    self->set_default_handler(caf::drop);
+    return {[=](const subscribe_v1& wanted) { *key = wanted.key; }, [](const credit_v1&) {},
+            [](const unsubscribe_v1&) {}};
+  };
+  std::string subscribed_key;
+  const auto subscribed = subscribe(system, own(system.spawn(older_node, &subscribed_key)),
+                                    {.key = "k"}, {}, {.user = "alice"});
+  run();
+  EXPECT_EQ(subscribed_key, "k");
 }
 
 TEST_F(remote_auth_test, ends_when_the_permission_is_revoked) {
