@@ -4,7 +4,6 @@
 #include "messages/errc.hpp"
 #include "messages/ids.hpp"
 #include "storage/auth/auth_state.hpp"
-#include "storage/engine/engine.hpp"
 
 #include <vector>
 
@@ -12,13 +11,9 @@
 /// identity, and access to every key that is attached to the lease.
 namespace troupe::lease {
 
-/// Returns whether `check_lease` passes for every lease, which needs no read of the store.
+/// Returns whether `auth::check_lease` passes for every lease, which needs no read of the store.
 bool may_access_all_leases(const auth::auth_state& state, const caller& sender,
                            auth::access wanted);
-
-/// Returns none, or why the caller is refused. Blocks on the store.
-errc check_lease(const auth::auth_state& state, const caller& sender, auth::access wanted,
-                 const storage::read_view& view, lease_id lease);
 
 struct renewal_check {
   lease_id lease;
@@ -30,7 +25,7 @@ struct renewal_check_request {
   std::vector<renewal_check> renewals;
 };
 
-/// The result of `check_lease` for each renewal, in the order of the request.
+/// The result of `auth::check_lease` for each renewal, in the order of the request.
 struct renewal_check_reply {
   std::vector<errc> verdicts;
 };

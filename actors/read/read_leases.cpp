@@ -4,6 +4,7 @@
 
 #include "actors/read/read_core.hpp"
 #include "messages/ensure.hpp"
+#include "storage/auth/lease_access.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/requests/answer_room.hpp"
 #include "storage/requests/request_parser.hpp"
@@ -23,8 +24,8 @@ lease::renewal_check_reply read_core::on(const lease::renewal_check_request& req
   lease::renewal_check_reply result;
   result.verdicts.reserve(request.renewals.size());
   for (const auto& renewal : request.renewals)
-    result.verdicts.push_back(lease::check_lease(*state, caller_of(renewal.sender),
-                                                 auth::access::write, *view, renewal.lease));
+    result.verdicts.push_back(auth::check_lease(*state, caller_of(renewal.sender),
+                                                auth::access::write, *view, renewal.lease));
   return result;
 }
 
@@ -32,8 +33,8 @@ rpc_answer read_core::attached_keys(const read_call& call, const mvcc::snapshot&
   etcdserverpb::LeaseTimeToLiveResponse response;
   ensure(service::parse_accepted(response, call.body.view()), "the lease manager wrote the body");
   const auto view = engine_.snapshot();
-  if (const auto denial = lease::check_lease(*shared_auth_->get(), caller_of(call.sender),
-                                             auth::access::read, *view, {response.id()});
+  if (const auto denial = auth::check_lease(*shared_auth_->get(), caller_of(call.sender),
+                                            auth::access::read, *view, {response.id()});
       denial != errc::none)
     return deny(call, denial);
   const auto attached = mvcc::attachments_of({response.id()});
@@ -58,8 +59,8 @@ rpc_answer read_core::lease_list(const read_call& call) {
   const auto view = engine_.snapshot();
   const auto state = shared_auth_->get();
   for (const auto& listed : response.leases())
-    if (const auto denial = lease::check_lease(*state, caller_of(call.sender), auth::access::read,
-                                               *view, {listed.id()});
+    if (const auto denial = auth::check_lease(*state, caller_of(call.sender), auth::access::read,
+                                              *view, {listed.id()});
         denial != errc::none)
       return deny(call, denial);
   return reply_with(call.call, call.body);

@@ -206,11 +206,8 @@ errc store_core::check_caller(const command& what) const {
   case command_kind::lease_grant:
     return has_sender_ ? state.check_identity(sender_) : errc::none;
   case command_kind::lease_revoke:
-    if (const auto error = state.check_identity(sender_); error != errc::none)
-      return error;
-    return may_write_lease({parse<etcdserverpb::LeaseRevokeRequest>(what).id()})
-             ? errc::none
-             : errc::permission_denied;
+    return auth::check_lease(state, sender_, auth::access::write, store_,
+                             {parse<etcdserverpb::LeaseRevokeRequest>(what).id()});
   default:
     return errc::none;
   }

@@ -37,4 +37,20 @@ bool allows_lease(const permissions& granted, access wanted, const View& view, l
   }
 }
 
+/// Returns none, or why the caller may not access the keys of `lease`. As in etcd, a JWT of an
+/// older auth revision fails only where a key is checked: not for root, and not for a lease without
+/// keys.
+template <class View>
+errc check_lease(const auth_state& state, const caller& sender, access wanted, const View& view,
+                 lease_id lease) {
+  const auto& granted = state.permissions_of(sender);
+  if (const auto error = state.check_identity(sender); error != errc::none || granted.unrestricted)
+    return error;
+  if (const auto error = state.check_key_caller(sender); error != errc::none) {
+    const bool has_keys = !allows_lease(permissions{}, wanted, view, lease);
+    return has_keys ? error : errc::none;
+  }
+  return allows_lease(granted, wanted, view, lease) ? errc::none : errc::permission_denied;
+}
+
 } // namespace troupe::auth
