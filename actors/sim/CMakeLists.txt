@@ -6,7 +6,8 @@ troupe_library(sim ACTORS
   SOURCES administrator.cpp bug_engines.cpp bug_seams.cpp bug_ways.cpp clients.cpp cluster.cpp cluster_checks.cpp
     cluster_faults.cpp cluster_letters.cpp doors.cpp fault_script.cpp handover.cpp kv_wire.cpp letters.cpp network.cpp
     planted_bugs.cpp raft_oracle.cpp sim_node.cpp simulation.cpp stage.cpp timeline.cpp trace.cpp watch_clients.cpp
-  LINKS fmt::fmt history_check messages_proto node sim_disk watch_validator)
+    auth_administrator.cpp permission_oracle.cpp
+  LINKS fmt::fmt history_check messages_proto node sim_disk storage_auth watch_validator)
 
 # What watch clients were promised, judged from the outside.
 troupe_library(watch_validator SOURCES watch_validator.cpp LINKS messages messages_proto storage_mvcc)

@@ -3,7 +3,6 @@
 #include "messages/proto/rpc.pb.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 namespace troupe::sim {
@@ -154,7 +153,7 @@ void administrator::call(rpc_method method, std::string body) {
                          {0, connection, ++calls_},
                          method,
                          blob{std::move(body)},
-                         std::make_shared<const call_metadata>()}}});
+                         cluster_.metadata_of("root")}}});
 }
 
 } // namespace troupe::sim

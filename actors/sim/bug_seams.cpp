@@ -1,6 +1,7 @@
 #include "actors/sim/bug_seams.hpp"
 
 #include "messages/command.hpp"
+#include "storage/auth/auth_commands.hpp"
 
 #include <algorithm>
 #include <caf/send.hpp>
@@ -84,6 +85,45 @@ raft::applier_handle::behavior_type lazy_applier(raft::applier_handle::pointer s
       caf::anon_send(real, std::move(news));
     },
     [=, real = core.applier](const propose_refused& refused) { caf::anon_send(real, refused); },
+  };
+}
+
+blob as_trusted(const blob& payload) {
+  auto what = decode_command(payload);
+  if (!what || what->kind != command_kind::with_caller)
+    return payload;
+  caller sender;
+  auth::unwrap_with_caller(*what, sender);
+  sender.proven_by = caller::proof::trusted;
+  return auth::encode_with_caller(sender, what->kind, what->body.view());
+}
+
+/// Commands are applied as if the node itself had sent them.
+raft::applier_handle::behavior_type trusting_applier(raft::applier_handle::pointer self,
+                                                     const core_actors& core) {
+  self->link_to(core.member);
+  return {
+    [=, real = core.applier](committed& news) {
+      for (auto& each : news.entries)
+        if (each.kind == entry_kind::command)
+          each.payload = as_trusted(each.payload);
+      caf::anon_send(real, std::move(news));
+    },
+    [=, real = core.applier](const propose_refused& refused) { caf::anon_send(real, refused); },
+  };
+}
+
+/// Reads run as if the node itself had sent them.
+service::read_sink::behavior_type trusting_reader(service::read_sink::pointer self,
+                                                  const service::read_sink& real) {
+  self->link_to(real);
+  return {
+    [=](read_batch& batch) {
+      for (auto& each : batch.calls)
+        each.sender = std::make_shared<caller>(caller{caller::proof::trusted});
+      caf::anon_send(real, std::move(batch));
+    },
+    [=](const read_stream_event& event) { caf::anon_send(real, event); },
   };
 }
 
@@ -266,6 +306,18 @@ core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t se
   case planted_bug::skip_apply:
     seams.around_member = [=, &system](const core_actors& core, raft::handles& known) {
       known.applier = system.spawn(lazy_applier, core, seed);
+    };
+    break;
+  case planted_bug::skip_apply_check:
+    seams.around_member = [&system](const core_actors& core, raft::handles& known) {
+      known.applier = system.spawn(trusting_applier, core);
+    };
+    break;
+  case planted_bug::skip_read_check:
+    seams.around_service = [&system](const core_actors&, service::service_peers& known) {
+      for (auto& reader : known.point_readers)
+        reader = system.spawn(trusting_reader, reader);
+      known.list_reader = system.spawn(trusting_reader, known.list_reader);
     };
     break;
   case planted_bug::read_before_apply:

@@ -18,7 +18,7 @@ using kind = kv_request::type;
 constexpr sim_time way = 100us;
 
 bool is_unknown(errc error) {
-  return error >= errc::timeout;
+  return error >= errc::timeout && error < errc::user_empty;
 }
 
 bool is_read(const kv_call& call) {
@@ -95,7 +95,19 @@ void clients::act(client& who) {
     request.set_revision(revision_ - 40);
     return send(who, rpc_method::kv_compact, request.SerializeAsString());
   }
-  call(who, {.client = name_of(who), .call = random_call(who)});
+  const auto user = plan_.permissions != nullptr ? random_user() : "root";
+  call(who, {.client = name_of(who), .call = random_call(who)}, user);
+}
+
+std::string clients::random_user() {
+  if (chance(25))
+    return chance(80) ? "root" : "";
+  return chance(50) ? "u1" : "u2";
+}
+
+log_index clients::applied_on(node_number node) {
+  const auto& data = cluster_.node(node).data();
+  return data.quarantine ? log_index{} : data.store->applied().index;
 }
 
 kv_request clients::put_of(client& who, std::string to) {
@@ -195,12 +207,16 @@ void clients::put_once(node_number to, std::function<void(bool)> done) {
   call(who, {.client = name_of(who), .call = {.success = {put_of(who, "last")}}});
 }
 
-void clients::call(client& who, operation what) {
+void clients::call(client& who, operation what, const std::string& user) {
   what.member = cluster_.node(who.node).name();
   what.invoked = cluster_.now().count();
   auto [method, body] = to_wire(what.call);
+  if (plan_.permissions != nullptr) {
+    const auto oldest = what.call.serializable ? applied_on(who.node) : cluster_.oracle().commit();
+    body += plan_.permissions->invoked(what, user, oldest);
+  }
   who.call = std::move(what);
-  send(who, method, std::move(body));
+  send(who, method, std::move(body), user);
 }
 
 void clients::call(client& who, lease_operation what, rpc_method method, std::string body) {
@@ -209,13 +225,12 @@ void clients::call(client& who, lease_operation what, rpc_method method, std::st
   send(who, method, std::move(body));
 }
 
-void clients::send(client& who, rpc_method method, std::string body) {
+void clients::send(client& who, rpc_method method, std::string body, const std::string& user) {
   who.waits = true;
   call_id id{0, who.number, ++who.stream};
   call_batch calls;
   auto add = [&](call_event::what kind, blob bytes) {
-    calls.events.push_back(
-      {kind, id, method, std::move(bytes), std::make_shared<const call_metadata>()});
+    calls.events.push_back({kind, id, method, std::move(bytes), cluster_.metadata_of(user)});
   };
   if (method == rpc_method::lease_keep_alive) {
     add(call_event::what::open, {});
@@ -248,6 +263,9 @@ void clients::answered(node_number, const rpc_answers& answers) {
 }
 
 void clients::finish(client& who, const rpc_answer& answer) {
+  if (plan_.permissions != nullptr && who.call)
+    plan_.permissions->returned(*who.call, answer.error,
+                                std::max(cluster_.oracle().commit(), applied_on(who.node)));
   if (answer.error != errc::none)
     return give_up(who, is_unknown(answer.error));
   if (who.lease_call)

@@ -2,6 +2,7 @@
 
 #include "actors/sim/cluster.hpp"
 #include "actors/sim/history.hpp"
+#include "actors/sim/permission_oracle.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -22,6 +23,9 @@ struct client_plan {
   sim_time patience = std::chrono::milliseconds{1500};
   bool leases = true;
   bool compactions = true;
+  /// If set, most key-value calls are made by limited users, and this oracle sees them all. It
+  /// outlives the clients. Other calls are made by root.
+  permission_oracle* permissions = nullptr;
 };
 
 /// They grant nothing for longer.
@@ -108,9 +112,12 @@ private:
   kv_call random_txn(client& who);
   kv_request put_of(client& who, std::string to);
   bool act_on_lease(client& who);
-  void call(client& who, operation what);
+  void call(client& who, operation what, const std::string& user = "root");
   void call(client& who, lease_operation what, rpc_method method, std::string body);
-  void send(client& who, rpc_method method, std::string body);
+  void send(client& who, rpc_method method, std::string body, const std::string& user = "root");
+  std::string random_user();
+  /// The index of the last entry in the state of a node that runs.
+  log_index applied_on(node_number node);
   void finish(client& who, const rpc_answer& answer);
   void finish_lease(client& who, const rpc_answer& answer);
   /// The call is over: what became of it is not known, or known not to have been.

@@ -202,6 +202,11 @@ void cluster::call(node_number to, call_batch calls) {
   caf::anon_send(node(to).core().service, std::move(calls));
 }
 
+std::shared_ptr<const call_metadata> cluster::metadata_of(const std::string& user) const {
+  return std::make_shared<const call_metadata>(
+    call_metadata{.common_name = config_.client_certificates ? user : ""});
+}
+
 node_number cluster::leader() {
   node_number result = 0;
   term_t newest;

@@ -41,6 +41,8 @@ struct cluster_config {
   std::uint64_t catch_up_log_bytes = std::uint64_t{1} << 30;
   /// As in `node_config`.
   bool leader_lease_reads = false;
+  /// Clients identify themselves by the common names of certificates.
+  bool client_certificates = false;
 };
 
 /// Who lives on a cluster: simulated clients. Called between steps, never from within an actor.
@@ -158,6 +160,9 @@ public:
 
   /// Hands the calls to the service of a node that runs.
   void call(node_number to, call_batch calls);
+
+  /// Returns the metadata for a call by `user`, which is anonymous without `client_certificates`.
+  std::shared_ptr<const call_metadata> metadata_of(const std::string& user) const;
 
   sim::stage& stage() {
     return stage_;

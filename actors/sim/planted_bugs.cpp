@@ -100,6 +100,10 @@ constexpr std::array bugs{
             "one proposal in twenty is submitted twice"},
   bug_entry{planted_bug::forward_twice, "forward_twice", 'H',
             "a peer link resends proposals that it has already forwarded"},
+  bug_entry{planted_bug::skip_apply_check, "skip_apply_check", 'I',
+            "the permissions of writes are checked at admission but not at apply"},
+  bug_entry{planted_bug::skip_read_check, "skip_read_check", 'I',
+            "readers do not check permissions"},
 };
 
 } // namespace

@@ -60,13 +60,15 @@ enum class planted_bug : std::uint8_t {
   lose_history,
   drop_tombstone,
   half_txn,
+  skip_apply_check,
+  skip_read_check,
 };
 
 struct bug_entry {
   planted_bug bug = planted_bug::none;
   std::string_view name;
   /// Of the checklist: A Raft, B reads, C membership, D snapshots, E durability, F leases, G
-  /// watches, H transactions.
+  /// watches, H transactions, I authorization.
   char section = 'A';
   std::string_view what;
   /// Members it needs to show.

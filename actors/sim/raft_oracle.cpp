@@ -150,6 +150,8 @@ void raft_oracle::take_commits(const raft::log_view& log, log_index after, log_i
 
 void raft_oracle::note_commit(const entry& what) {
   ++seen_.committed;
+  if (on_commit)
+    on_commit(what);
   const auto& origin = what.origin;
   if (origin.counter != 0)
     demand(origins_.insert({{origin.member, origin.boot}, origin.counter}).second,

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -75,6 +76,9 @@ public:
   const counts& seen() const {
     return seen_;
   }
+
+  /// Called once for each committed entry, not always in the order of the log. May be empty.
+  std::function<void(const entry&)> on_commit;
 
 private:
   /// An entry, by what it holds.

@@ -1,6 +1,7 @@
 #include "actors/sim/simulation.hpp"
 
 #include "actors/sim/administrator.hpp"
+#include "actors/sim/auth_administrator.hpp"
 #include "actors/sim/clients.hpp"
 #include "actors/sim/cluster.hpp"
 #include "actors/sim/lease_check.hpp"
@@ -25,6 +26,14 @@ std::uint64_t log_tail_of(const simulation_plan& plan) {
   return plan.log_tail_bytes.value_or(tails[(plan.seed * 0x9e3779b97f4a7c15 >> 32) % tails.size()]);
 }
 
+bool uses_auth(const simulation_plan& plan) {
+  if (plan.auth)
+    return *plan.auth;
+  if (plan.bug != planted_bug::none)
+    return plan.bug == planted_bug::skip_apply_check || plan.bug == planted_bug::skip_read_check;
+  return (plan.seed * 0xd1b54a32d192ed03 >> 32) % 4 == 0;
+}
+
 fault_script faults_of(const simulation_plan& plan) {
   return plan.faults
            ? *plan.faults
@@ -43,7 +52,8 @@ cluster_config config_of(const simulation_plan& plan, const fault_script& faults
           .log_tail_bytes = tail,
           .log_segment_bytes = is_short ? std::uint64_t{16} << 10 : std::uint64_t{16} << 20,
           .catch_up_log_bytes = is_short ? std::uint64_t{256} << 10 : std::uint64_t{1} << 30,
-          .leader_lease_reads = plan.leader_lease_reads};
+          .leader_lease_reads = plan.leader_lease_reads,
+          .client_certificates = uses_auth(plan)};
 }
 
 /// Sees many things that differ between runs of a seed's plan, so that few faults meet all kinds.
@@ -52,7 +62,9 @@ public:
   run(const simulation_plan& plan, sim::trace trace)
       : plan_(plan), trace_(std::move(trace)), report_{.faults = faults_of(plan)},
         cluster_(config_of(plan, report_.faults), trace_), administrator_(cluster_),
-        clients_(cluster_, client_plan{}, plan.seed ^ 0x636c69656e7473),
+        auth_administrator_(cluster_, permissions_, plan.seed ^ 0x61757468),
+        clients_(cluster_, client_plan{.permissions = uses_auth(plan) ? &permissions_ : nullptr},
+                 plan.seed ^ 0x636c69656e7473),
         watchers_(cluster_, 2, plan.seed ^ 0x7761746368657273), random_(plan.seed ^ 0x666c757368) {}
 
   simulation_report take() {
@@ -74,6 +86,8 @@ private:
           return changes_members(x.kind) || x.kind == fault_kind::bit_rot;
         }))
       administrator_.begin();
+    if (uses_auth(plan_))
+      auth_administrator_.begin();
     flush_sometimes();
     watchers_.begin();
     clients_.begin();
@@ -95,6 +109,7 @@ private:
   bool go_on() {
     watchers_.calm();
     administrator_.tidy_up();
+    auth_administrator_.end();
     cluster_.heal();
     if (cluster_.can_decide() && recover())
       return settle();
@@ -181,6 +196,12 @@ private:
 
   void judge() {
     auto recorded = clients_.recorded();
+    const auto access = permissions_.judge(recorded.operations);
+    report_.auth_changes = access.changes;
+    report_.denials = access.denials;
+    report_.forbidden_entries = access.forbidden_entries;
+    if (!access.violation.empty())
+      return cluster_.report(access.violation);
     auto verdict = check_linearizability(recorded.operations);
     if (verdict.found == linearizability_verdict::outcome::violated)
       cluster_.report("not linearizable: " + verdict.explanation);
@@ -224,8 +245,10 @@ private:
   const simulation_plan& plan_;
   sim::trace trace_;
   simulation_report report_;
+  permission_oracle permissions_;
   cluster cluster_;
   administrator administrator_;
+  auth_administrator auth_administrator_;
   clients clients_;
   watch_clients watchers_;
   std::mt19937_64 random_;

@@ -31,6 +31,9 @@ struct simulation_plan {
   std::optional<std::uint64_t> log_tail_bytes;
   /// As in `node_config`.
   bool leader_lease_reads = false;
+  /// Auth is enabled, clients act as limited users, and their permissions change. Absent: in one of
+  /// four runs without a planted bug, drawn from the seed, and in all runs with a bug in auth.
+  std::optional<bool> auth = {};
   /// Gets the trace; may be null.
   std::ostream* trace = nullptr;
 };
@@ -72,13 +75,19 @@ struct simulation_report {
   std::uint64_t reads = 0;
   std::uint64_t unknown = 0;
   std::uint64_t watch_events = 0;
+  /// Committed changes of users, roles and permissions.
+  std::uint64_t auth_changes = 0;
+  /// Calls that failed with "permission denied".
+  std::uint64_t denials = 0;
+  /// Writes that were admitted and had lost their permission by their place in the log.
+  std::uint64_t forbidden_entries = 0;
   /// Virtual time from healing to the first acknowledged write.
   sim_time recovered_in{0};
 };
 
 /// The same report for the same plan. While faults come the oracle judges each step; then
 /// everything heals, a write must be acknowledged within a bounded time and all members must come
-/// to the same state; last the histories of clients, leases and watches are judged.
+/// to the same state; last the histories of clients, permissions, leases and watches are judged.
 simulation_report simulate(const simulation_plan& plan);
 
 /// For programs that take many runs: memory that one gives back stays with the process for the

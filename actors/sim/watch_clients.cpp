@@ -101,7 +101,7 @@ void watch_clients::say(stream& on, call_event::what kind, std::string body) {
                    {0, first_connection + on.number, on.id},
                    rpc_method::watch_watch,
                    blob{std::move(body)},
-                   std::make_shared<const call_metadata>()};
+                   cluster_.metadata_of("root")};
   // One way for all of a stream: what is said first comes first.
   cluster_.stage().after(
     way, [this, to = on.node, life = cluster_.node(on.node).life(), event = std::move(event)] {

@@ -43,17 +43,17 @@ std::uint64_t known_seed(planted_bug bug) {
   case planted_bug::read_without_round:
     return 49;
   case planted_bug::lease_without_round:
-    return 1010;
+    return 1016;
   case planted_bug::reuse_read_id:
-    return 244;
+    return 341;
   case planted_bug::count_removed:
-    return 355;
+    return 471;
   case planted_bug::half_of_joint:
     return 247;
   case planted_bug::late_configuration:
     return 83;
   case planted_bug::old_snapshot:
-    return 68;
+    return 84;
   case planted_bug::swallow_sync_error:
     return 45;
   default:
@@ -88,7 +88,7 @@ TEST(planted_bugs, stand_for_every_section) {
   std::set<char> sections;
   for (const auto& each : planted_bugs())
     sections.insert(each.section);
-  EXPECT_EQ(sections, (std::set<char>{'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H'}));
+  EXPECT_EQ(sections, (std::set<char>{'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'I'}));
 }
 
 TEST(planted_bugs, are_found_by_their_names) {

@@ -69,6 +69,9 @@ protected:
       writes += report.writes;
       reads += report.reads;
       watch_events += report.watch_events;
+      auth_changes += report.auth_changes;
+      denials += report.denials;
+      forbidden_entries += report.forbidden_entries;
     }
   }
 
@@ -88,6 +91,9 @@ protected:
   std::uint64_t writes = 0;
   std::uint64_t reads = 0;
   std::uint64_t watch_events = 0;
+  std::uint64_t auth_changes = 0;
+  std::uint64_t denials = 0;
+  std::uint64_t forbidden_entries = 0;
 };
 
 class many_seeds : public simulation, public ::testing::WithParamInterface<range_of_seeds> {};
@@ -108,6 +114,9 @@ TEST_P(many_seeds, keep_every_promise) {
   EXPECT_GT(writes, 2'000u);
   EXPECT_GT(reads, 1'000u);
   EXPECT_GT(watch_events, 5'000u);
+  EXPECT_GT(auth_changes, 500u);
+  EXPECT_GT(denials, 100u);
+  EXPECT_GT(forbidden_entries, 5u);
 }
 
 std::vector<range_of_seeds> ranges() {
@@ -255,7 +264,7 @@ TEST_F(simulation, a_cluster_without_faults_answers_everybody) {
 TEST_F(simulation, the_same_seed_gives_the_same_bytes) {
   auto trace_of = [](std::uint64_t seed) {
     std::ostringstream trace;
-    simulate({.nodes = 3, .seed = seed, .span = 5s, .trace = &trace});
+    simulate({.nodes = 3, .seed = seed, .span = 5s, .auth = seed == 3, .trace = &trace});
     return trace.str();
   };
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
