@@ -299,7 +299,7 @@ void write_edges(const std::vector<edge_source>& from, family_writer& to) {
   per_edge("troupe_edge_events_total", "Client events handed on.", Counter, &edge_counters::events);
   per_edge("troupe_edge_answers_total", "Steps of answers taken.", Counter,
            &edge_counters::answers);
-  per_edge("troupe_edge_http_requests_total", "HTTP/1.1 requests handed on.", Counter,
+  per_edge("troupe_edge_http_requests_total", "Plain HTTP requests received.", Counter,
            &edge_counters::http_requests);
   per_edge("troupe_edge_loop_lag_seconds", "How late the last tick of the multiplexer came.", Gauge,
            &edge_counters::loop_lag_microseconds, 1e-6);
