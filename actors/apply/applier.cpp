@@ -37,11 +37,12 @@ void applier_host::tell_marks() {
 void applier_host::carry_out(apply_output&& out) {
   if (out.alarms_changed)
     log_alarms();
+  // The service trusts its auth state from the moment it sees this member's own attributes.
+  if (out.auth)
+    publish_auth(*out.auth);
   if (out.members_changed)
     publish_members();
   update_features(out);
-  if (out.auth)
-    publish_auth(*out.auth);
   publish(std::move(out.events));
   tell_leases(std::move(out.leases));
   report();

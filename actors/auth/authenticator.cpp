@@ -73,7 +73,7 @@ caller authenticator::identify_token(std::string_view token, time_point now) {
   known_token* known = nullptr;
   if (const auto found = tokens_.find(fingerprint); found != tokens_.end())
     known = &found->second;
-  else if (auto claims = settings_.jwt ? settings_.jwt->verify(token) : std::nullopt)
+  else if (auto claims = verify(token, fingerprint))
     known = &insert(std::move(fingerprint), {std::move(*claims), now});
   if (known == nullptr
       || (settings_.jwt ? !known->claims.valid_at(unix_seconds_) : is_idle(*known, now)))
@@ -82,6 +82,19 @@ caller authenticator::identify_token(std::string_view token, time_point now) {
   return {.proven_by = settings_.jwt ? caller::proof::jwt : caller::proof::simple_token,
           .user = known->claims.user,
           .token_revision = known->claims.revision};
+}
+
+std::optional<jwt_claims> authenticator::verify(std::string_view token,
+                                                const std::string& fingerprint) {
+  if (!settings_.jwt || failures_in_tick_ >= settings_.max_failures_per_tick
+      || forged_.contains(fingerprint))
+    return std::nullopt;
+  auto claims = settings_.jwt->verify(token);
+  if (!claims) {
+    ++failures_in_tick_;
+    forged_.insert(fingerprint);
+  }
+  return claims;
 }
 
 void authenticator::add(const issued_token& token, time_point now) {
@@ -105,8 +118,10 @@ bool authenticator::is_idle(const known_token& token, time_point now) const {
 }
 
 void authenticator::on_tick(time_point now) {
+  failures_in_tick_ = 0;
   if (now < next_sweep_)
     return;
+  forged_.clear();
   next_sweep_ = now + sweep_interval;
   std::erase_if(tokens_, [&](const auto& entry) { return is_idle(entry.second, now); });
 }

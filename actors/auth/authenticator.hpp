@@ -10,6 +10,8 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -32,6 +34,9 @@ struct token_settings {
   /// Tokens kept in memory. When the table is full, an arbitrary one is dropped: its client logs in
   /// again, or its JWT is verified again.
   std::size_t max_tokens = 200'000;
+  /// JWTs that may fail verification between two ticks. A verification can take over a millisecond
+  /// of the service's time, so beyond this a JWT that is not in memory is invalid unread.
+  std::size_t max_failures_per_tick = 10;
 };
 
 /// Establishes the caller of a request from its token or certificate. It keeps this member's simple
@@ -52,12 +57,12 @@ public:
     unix_seconds_ = seconds;
   }
 
-  /// Frees expired tokens, at most every few seconds.
-  void on_tick(time_point now);
-
-  std::size_t size() const {
-    return tokens_.size();
+  std::int64_t unix_seconds() const {
+    return unix_seconds_;
   }
+
+  /// Renews the budget for failed verifications, and frees expired tokens every few seconds.
+  void on_tick(time_point now);
 
 private:
   struct known_token {
@@ -66,6 +71,7 @@ private:
   };
 
   caller identify_token(std::string_view token, time_point now);
+  std::optional<jwt_claims> verify(std::string_view token, const std::string& fingerprint);
   bool is_idle(const known_token& token, time_point now) const;
   known_token& insert(std::string fingerprint, known_token token);
 
@@ -73,6 +79,9 @@ private:
   std::int64_t unix_seconds_ = 0;
   /// By fingerprint.
   std::map<std::string, known_token> tokens_;
+  /// Fingerprints of the JWTs that failed verification since the last sweep.
+  std::set<std::string> forged_;
+  std::size_t failures_in_tick_ = 0;
   time_point next_sweep_;
 
   // The calls of one connection in one batch share their metadata, and are identified once.

@@ -31,8 +31,8 @@ caller audited_caller(const call_event& call, const caller_ptr& sender) {
 
 void service_core::on(const auth_update& update, time_point now) {
   auth_ = update.state;
-  // A replayed login may be long past, so its token is not revived.
-  if (replay_.done())
+  // A login that is applied while this member catches up after a start may be long past.
+  if (replay_.done() && (own_.is_announced() || passed_read_index_))
     for (const auto& token : update.tokens)
       callers_.add(token, now);
 }
@@ -68,6 +68,8 @@ bool service_core::needs_current_state(const call_event& call) const {
     return rule.path != rpc_path::local_read;
   if (rule.path == rpc_path::defragment)
     return !replay_.done();
+  if (rule.path == rpc_path::lease || call.method == rpc_method::lease_grant)
+    return true;
   return rule.path != rpc_path::read
          && (rule.guard == rpc_guard::root || call.method == rpc_method::maintenance_alarm);
 }
@@ -126,7 +128,7 @@ blob service_core::encode_for(const caller_ptr& sender, rpc_guard guard, command
                               std::string_view body) const {
   const bool names_caller =
     auth_->enabled
-    || (features_.level >= auth_feature_level && (sender || guard == rpc_guard::root));
+    || (features_.level >= auth_feature_level && (sender || guard != rpc_guard::key_permission));
   return names_caller ? auth::encode_with_caller(caller_of(sender), kind, body)
                       : encode_command(kind, body);
 }
@@ -189,10 +191,15 @@ void service_core::start_password_jobs(service_output& out) {
   }
 }
 
-void service_core::on(const auth::password_job& done, time_point now, service_output& out) {
+void service_core::on(auth::password_job done, time_point now, service_output& out) {
   passwords_.finished();
   start_password_jobs(out);
   if (done.error == errc::none) {
+    // A JWT is useless once the auth revision has moved. The entry keeps the revision at which the
+    // password was verified, so the login still fails if that password has changed.
+    if (const auto& login = done.command.login();
+        limits_.tokens.jwt && !done.token.empty() && login.auth_revision() != auth_->revision)
+      done.token = limits_.tokens.jwt->sign(login.user(), auth_->revision, callers_.unix_seconds());
     propose_auth(done, now, out);
     return;
   }

@@ -154,9 +154,12 @@ void service_core::check_role(const call_event& event, bool begins, time_point n
 }
 
 void service_core::fail_read(call_id call, errc reason, service_output& out) {
-  if (const auto events = auth_checks_.take(call);
-      !events.empty() && !needs_current_state(events.front())) {
-    resume(events, out);
+  if (const auto events = auth_checks_.take(call); !events.empty()) {
+    if (!needs_current_state(events.front()))
+      resume(events, out);
+    else
+      out.answers.push_back(
+        refuse_with(call, raft_.leader == member_id{} ? errc::no_leader : reason));
     return;
   }
   const bool checks_role = !role_checks_.take(call).empty();
@@ -278,6 +281,7 @@ void service_core::release(service_output& out) {
   for (auto& read : reads_.take_ready()) {
     if (read.checks_auth) {
       resumed = true;
+      passed_read_index_ = true;
       resume(auth_checks_.take(read.call.call), out);
     } else if (!read.checks_role) {
       if (!auth_->enabled || admit_released(read.call, out))

@@ -125,7 +125,7 @@ public:
   }
   void on(const auth_update& update, time_point now);
   /// Takes a job back from a password worker.
-  void on(const auth::password_job& done, time_point now, service_output& out);
+  void on(auth::password_job done, time_point now, service_output& out);
   void on_tick(time_point now, service_output& out);
 
   /// Sets the wall-clock time by which JWTs are judged.
@@ -284,6 +284,8 @@ private:
   /// Calls that wait for a read index before their callers are checked. When it is full, a call is
   /// judged by the state as it is, or refused if `needs_current_state`.
   early_calls auth_checks_;
+  /// One of them has passed, so this member has caught up with the leader since it started.
+  bool passed_read_index_ = false;
   auth::password_queue passwords_;
 
   request_judge requests_;

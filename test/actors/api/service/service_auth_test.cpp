@@ -3,7 +3,10 @@
 #include "test/actors/api/service/service_fixture.hpp"
 #include "test/support/auth_fixture.hpp"
 
+#include <filesystem>
+#include <fstream>
 #include <gmock/gmock.h>
+#include <unistd.h>
 
 namespace troupe::service {
 namespace {
@@ -185,6 +188,24 @@ TEST_F(stale_auth_test, a_membership_change_fails_if_the_state_cannot_be_confirm
   EXPECT_EQ(out.answers.at(0).error, errc::timeout);
 }
 
+TEST_F(stale_auth_test, lease_calls_are_checked_against_the_current_state) {
+  for (const auto method : {rpc_method::lease_grant, rpc_method::lease_time_to_live}) {
+    core.on(auth_update{std::make_shared<const auth::auth_state>(), {}}, start);
+    const auto held = call(method, std::string{});
+    catch_up();
+    EXPECT_EQ(confirm(held).answers.at(0).error, errc::user_empty);
+  }
+}
+
+TEST_F(stale_auth_test, a_login_from_before_the_start_yields_no_token) {
+  const auth_update login{users.published(), {{auth::fingerprint_of("old"), "alice", 100}}};
+  core.on(login, start);
+  EXPECT_EQ(core.identify("old", start).proven_by, caller::proof::invalid_token);
+  const auto token = issue_token();
+  publish();
+  EXPECT_EQ(core.identify(token, start).user, "alice") << "its own login has caught it up";
+}
+
 TEST_F(stale_auth_test, a_read_is_checked_again_after_its_read_index) {
   const auto held = call(rpc_method::maintenance_alarm, etcdserverpb::AlarmRequest{});
   catch_up();
@@ -193,6 +214,46 @@ TEST_F(stale_auth_test, a_read_is_checked_again_after_its_read_index) {
   const auto read = call(rpc_method::kv_range, range("a"));
   catch_up();
   EXPECT_EQ(confirm(read).answers.at(0).error, errc::user_empty);
+}
+
+struct service_jwt_test : service_auth_test {
+  static std::shared_ptr<const auth::jwt_codec> make_codec() {
+    const auto path = testing::TempDir() + "jwt_secret_" + std::to_string(getpid());
+    std::ofstream{path} << "a secret";
+    auto codec = auth::make_jwt_codec("jwt,sign-method=HS256,priv-key=" + path);
+    std::filesystem::remove(path);
+    return codec;
+  }
+
+  const std::shared_ptr<const auth::jwt_codec> jwt = make_codec();
+  service_core with_jwt{{.tokens = {.jwt = jwt}}, {{{2}, {5}}, {{2}, {5}}}};
+};
+
+TEST_F(service_jwt_test, a_login_that_overlaps_a_change_gets_a_token_of_the_new_revision) {
+  auto job = log_in("alice", "secret").password_jobs.at(0);
+  auth::run(job, {.bcrypt_cost = 4, .jwt = jwt}, 0);
+  apply("role_add { name: 'other' }");
+  with_jwt.on(users.take_update().value(), start);
+  service_output out;
+  with_jwt.on(job, start, out);
+  etcdserverpb::AuthenticateResponse response;
+  ASSERT_TRUE(response.ParseFromString(std::string{out.to_await.at(0).response_tail.view()}));
+  EXPECT_EQ(jwt->verify(response.token()).value().revision, users.state().revision);
+}
+
+TEST_F(service_jwt_test, forged_tokens_exhaust_verification_for_one_tick_but_not_known_tokens) {
+  const auto known = jwt->sign("alice", 1, 0);
+  const auto fresh = jwt->sign("root", 1, 0);
+  for (int i = 0; i < 100; ++i)
+    with_jwt.identify("the.same.forgery", start);
+  EXPECT_EQ(with_jwt.identify(known, start).user, "alice");
+  for (int i = 0; i < 10; ++i)
+    with_jwt.identify("a.forgery." + std::to_string(i), start);
+  EXPECT_EQ(with_jwt.identify(known, start).user, "alice");
+  EXPECT_EQ(with_jwt.identify(fresh, start).proven_by, caller::proof::invalid_token);
+  service_output out;
+  with_jwt.on_tick(start + 100ms, out);
+  EXPECT_EQ(with_jwt.identify(fresh, start + 100ms).user, "root");
 }
 
 TEST(joining_member, serves_no_serializable_read_from_the_history_that_it_replays) {
