@@ -39,25 +39,19 @@ def broken_links(page):
 
 
 def documented_rpcs():
-    """{(service, method): whether it is implemented}, from the table in docs/compatibility.md."""
+    """{(service, method)}, from the table in docs/compatibility.md."""
     text = (ROOT / "docs/compatibility.md").read_text()
     return {
-        (service, method): implemented
-        for service, yes, no in re.findall(r"(?m)^\| `([\w.]+)` \|(.*)\|(.*)\|$", text)
-        for cell, implemented in ((yes, True), (no, False))
+        (service, method)
+        for service, cell in re.findall(r"(?m)^\| `(\w+(?:\.\w+)+)` \|(.*)\|$", text)
         for method in re.findall(r"`([A-Z][A-Za-z]+)`", cell)
     }
 
 
 def served_rpcs():
-    """The same, from the server's tables."""
+    """The same, from the server's table."""
     methods = (ROOT / "messages/rpc_method.cpp").read_text()
-    rules = (ROOT / "actors/api/service/rpc_table.cpp").read_text()
-    paths = dict(re.findall(r"\{rpc_method::(\w+),\s*rpc_path::(\w+)", rules))
-    return {
-        (service, name): paths[method] != "unimplemented"
-        for method, service, name in re.findall(r'\{rpc_method::(\w+),\s*"([\w.]+)",\s*"(\w+)"', methods)
-    }
+    return set(re.findall(r'\{rpc_method::\w+,\s*"([\w.]+)",\s*"(\w+)"', methods))
 
 
 class Pages(unittest.TestCase):

@@ -174,6 +174,11 @@ class Session(unittest.TestCase):
         self.start_node()
         self.assertGreater(self.run_page("docs/troupectl.md"), 10)
 
+    def test_security(self):
+        self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
+        self.start_node()
+        self.assertGreater(self.run_page("docs/security.md"), 10)
+
     def test_only_variable_text_may_differ(self):
         shown = ["lease 286a4d2b21547609 {...} TTL(60s)"]
         self.assertTrue(matches(shown, "lease b8427a9848e55a7 {1,2} TTL(60s)\n"))
