@@ -4,6 +4,7 @@
 ///                                     changed that no checksum covers
 ///   spoil_state DATA_DIR record       the state holds one record more, as if an entry had been
 ///                                     applied wrongly: everything in it fits together
+///   spoil_state DATA_DIR user NAME    likewise, but the user is missing
 
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/mvcc/record.hpp"
@@ -37,10 +38,18 @@ void add_record(storage::engine& engine) {
   store.commit(store.applied());
 }
 
+void erase_user(storage::engine& engine, const std::string& name) {
+  mvcc::store store{engine};
+  store.erase(storage::family::auth, "user/" + name);
+  store.commit(store.applied());
+}
+
 void run(const std::vector<std::string>& arguments) {
   storage::rocksdb_engine engine{arguments.at(0) + "/state", {}};
   if (arguments.at(1) == "key")
     change_key(engine, arguments.at(2));
+  else if (arguments.at(1) == "user")
+    erase_user(engine, arguments.at(2));
   else
     add_record(engine);
   engine.flush();

@@ -182,9 +182,13 @@ class GatewayTest(unittest.TestCase):
         oldest = ask(self.troupe, "/v3alpha/kv/range", json.dumps({"key": b64("a")}))
         self.assertEqual(oldest.status, 200, "beyond etcd")
 
-    def test_what_is_not_served_says_so(self):
-        ours = ask(self.troupe, "/v3/auth/user/add", json.dumps({"name": "u"}))
-        self.assertEqual((ours.status, ours.json["code"]), (501, 12))
+    def test_users_and_roles_are_managed_as_in_etcd(self):
+        self.equal("/v3/auth/user/add", {"name": "u", "password": "p"})
+        self.equal("/v3/auth/role/add", {"name": "r"})
+        self.equal("/v3/auth/role/grant", {"name": "r", "perm": {"permType": "WRITE", "key": b64("k")}})
+        self.equal("/v3/auth/user/grant", {"user": "u", "role": "r"})
+        self.equal("/v3/auth/user/get", {"name": "u"})
+        self.equal("/v3/auth/role/get", {"role": "r"})
 
     def test_a_large_value_passes_and_a_larger_one_does_not(self):
         for size, status in ((1_572_800 - 100, 200), (1_600_000, 400)):

@@ -1,0 +1,11 @@
+include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
+
+set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
+troupe_python_test(auth_access SCRIPT access_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 15)
+troupe_python_test(auth_advisories SCRIPT advisories_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(auth_secrets SCRIPT secrets_test.py ARGUMENTS ${programs} WAITS)
+troupe_python_test(auth_clients SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+list(APPEND programs $<TARGET_FILE:spoil_state>)
+troupe_python_test(auth_followers SCRIPT cluster_test.py ARGUMENTS ${programs} Followers WAITS)
+troupe_python_test(auth_tokens SCRIPT cluster_test.py ARGUMENTS ${programs} Tokens COST 20)
+troupe_python_test(auth_replicated_state SCRIPT cluster_test.py ARGUMENTS ${programs} State COST 15)

@@ -1,0 +1,138 @@
+"""Regression tests for etcd's published advisories on authentication and permissions. See docs/testing.md."""
+
+from auth_case import AuthCase, log_lines, main
+from auth_client import BAD_TOKEN, DENIED, LOGIN_FAILED, NO_USER, OK, password_of, prefix
+from pki import CLIENT, Authority
+from server_process import wait_until
+
+NO_PASSWORD_USER = "UNKNOWN auth: authentication failed, password was given for no password user"
+GATEWAY_COMMON_NAME = "CommonName of client sending a request against gateway will be ignored and not used as expected"
+
+
+def put(key, **fields):
+    return {"request_put": {"key": key, **fields}}
+
+
+def nested(depth, branch, **innermost):
+    """A transaction with `innermost` at `depth`, reached through `branch` at each level."""
+    return innermost if depth == 1 else {branch: [{"request_txn": nested(depth - 1, branch, **innermost)}]}
+
+
+class Advisories(AuthCase):
+    def lines_about(self, user, condition):
+        """Waits for the log lines about `user` that meet `condition`."""
+
+        def found():
+            return [line for line in log_lines(self.server) if line.get("user-name") == user and condition(line)]
+
+        wait_until(found, self.server.log_tail)
+        return found()
+
+    def test_cve_2018_16886_gateway_does_not_act_as_the_server_certificate(self):
+        authority = Authority(self.directory / "pki")
+        (server,) = self.members(1, *authority.issue("server", common_name="root").server_flags())
+        server.client_scheme = "https"
+        server.tls = authority.issue("nameless", common_name="", usage=CLIENT)
+        self.start([server])
+        root = self.connect(server).enable_auth()
+        for method, fields in ("KV/Put", {"key": b"k"}), ("KV/Range", {"key": b"k"}), ("Auth/UserList", {}):
+            self.assertEqual(root.with_token(None).over_gateway().status(method, **fields), NO_USER)
+            self.assertEqual(root.over_gateway().status(method, **fields), OK)
+
+        # The client's own common name is a user over gRPC, and is refused by the gateway, with or without a token.
+        named = self.connect(server, tls=authority.issue("root", usage=CLIENT))
+        self.assertEqual(named.status("Auth/UserList"), OK)
+        for token in None, root.token:
+            status = named.with_token(token).over_gateway().status("Auth/UserList")
+            self.assertEqual(status, f"HTTP 400 {GATEWAY_COMMON_NAME}")
+
+    def test_cve_2020_15115_empty_password_is_accepted_with_a_warning(self):
+        root = self.single()
+        root.call("Auth/UserAdd", name="empty", password="")
+        self.assertEqual(root.login("empty", "").status("Auth/UserGet", name="empty"), OK)
+        self.assertEqual(root.status("Auth/Authenticate", name="empty", password="x"), LOGIN_FAILED)
+        self.lines_about("empty", lambda line: line["level"] == "warn" and "empty password" in line["msg"])
+
+    def test_ghsa_vjg6_93fv_qv64_login_of_a_user_without_password_is_refused_and_logged_as_such(self):
+        root = self.single()
+        root.call("Auth/UserAdd", name="robot", password="ignored", options={"no_password": True})
+        passwords = ("", "ignored", "changed")
+        root.call("Auth/UserChangePassword", name="robot", password="changed")
+        for password in passwords:
+            self.assertEqual(root.status("Auth/Authenticate", name="robot", password=password), NO_PASSWORD_USER)
+        for line in self.lines_about("robot", lambda line: line["msg"] == "failed to authenticate a user"):
+            self.assertIn("user without a password", line["reason"])
+
+    def test_cve_2026_33413_member_list_alarm_compact_and_leases_need_an_identity(self):
+        root = self.single()
+        root.call("Lease/LeaseGrant", ID=1, TTL=3600)
+        revision = root.call("KV/Put", key=b"k", lease=1).header.revision
+        requests = [
+            ("Cluster/MemberList", {}),
+            ("Maintenance/Alarm", {"action": "GET"}),
+            ("Maintenance/Alarm", {"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": 1}),
+            ("KV/Compact", {"revision": revision}),
+            ("Lease/LeaseGrant", {"TTL": 3600}),
+            ("Lease/LeaseKeepAlive", {"ID": 1}),
+            ("Lease/LeaseTimeToLive", {"ID": 1}),
+            ("Lease/LeaseLeases", {}),
+            ("Lease/LeaseRevoke", {"ID": 1}),
+        ]
+        for method, fields in requests:
+            with self.subTest(method=method):
+                self.assertEqual(root.with_token(None).status(method, **fields), NO_USER)
+                self.assertEqual(root.with_token("unknown.1").status(method, **fields), BAD_TOKEN)
+        self.assertEqual([each.ID for each in root.call("Lease/LeaseLeases").leases], [1])
+        self.assertEqual(list(root.call("Maintenance/Alarm").alarms), [])
+        self.assertEqual(root.status("KV/Range", key=b"k", revision=1), OK)
+
+    def test_cve_2026_33343_nested_transactions_are_checked_in_both_branches(self):
+        members = self.start(self.members(3))
+        root = self.connect(members[0]).enable_auth()
+        alice = root.add_user("alice", prefix("READWRITE", b"a/"))
+        revision = root.call("KV/Put", key=b"secret", value=b"v").header.revision
+
+        def requests(key):
+            operations = put(key), {"request_range": {"key": key}}, {"request_delete_range": {"key": key}}
+            innermost = [{"compare": [{"key": key}]}]
+            innermost += [{branch: [each]} for branch in ("success", "failure") for each in operations]
+            # With no comparison, the branch `failure` is not taken.
+            shapes = [(depth, branch) for depth in (1, 2, 3) for branch in ("success", "failure")]
+            return [nested(depth, branch, **each) for depth, branch in shapes for each in innermost]
+
+        callers = [self.connect(member, alice.token) for member in members]
+        for caller in callers:
+            for request in requests(b"secret"):
+                self.assertEqual(caller.status("KV/Txn", **request), DENIED, request)
+        for caller in callers:
+            self.assertEqual(caller.call("KV/Range", key=b"a/k").header.revision, revision)
+        for request in requests(b"a/k"):
+            self.assertEqual(alice.status("KV/Txn", **request), OK, request)
+
+    def test_cve_2026_44283_options_of_a_put_inside_a_transaction_are_checked(self):
+        root = self.single()
+        alice = root.add_user("alice", prefix("WRITE", b"a/"))
+        foreign, own = 1, 2
+        for lease, key in (foreign, b"secret"), (own, b"a/k"):
+            root.call("Lease/LeaseGrant", ID=lease, TTL=3600)
+            revision = root.call("KV/Put", key=key, value=b"v", lease=lease).header.revision
+        delete = {"request_delete_range": {"key": b"a/k", "prev_kv": True}}
+        for depth in 1, 3:
+            for operation in put(b"a/k", prev_kv=True), put(b"a/k", lease=foreign), delete:
+                self.assertEqual(alice.status("KV/Txn", **nested(depth, "success", success=[operation])), DENIED)
+        self.assertEqual(root.call("KV/Range", key=b"a/k").header.revision, revision)
+        self.assertEqual(alice.status("KV/Txn", success=[put(b"a/other", lease=own)]), OK)
+
+    def test_a_password_is_not_cut_at_a_zero_byte_and_not_silently_at_72_bytes(self):
+        root = self.single()
+        self.assertEqual(root.status("Auth/Authenticate", name="root", password=password_of("root") + "\0x"),
+                         LOGIN_FAILED)
+        self.assertEqual(root.status("Auth/UserAdd", name="long", password="x" * 73),
+                         "UNKNOWN bcrypt: password length exceeds 72 bytes")
+        root.call("Auth/UserAdd", name="long", password="x" * 72)
+        root.login("long", "x" * 72)
+        self.assertEqual(root.status("Auth/Authenticate", name="long", password="x" * 71), LOGIN_FAILED)
+
+
+if __name__ == "__main__":
+    main()
