@@ -23,3 +23,9 @@ troupe_python_test(judge_cluster_long SCRIPT judge.py
   ARGUMENTS --right $<TARGET_FILE:troupe> --nodes 3 --seed 1000 --seeds 50 LABELS long TIMEOUT 1800)
 troupe_python_test(service_judge_cluster_long SCRIPT service_judge.py
   ARGUMENTS --right $<TARGET_FILE:troupe> --nodes 3 --seed 1000 --seeds 30 LABELS long TIMEOUT 1800)
+
+troupe_python_test(auth_judge SCRIPT auth_judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seeds 6 COST 10)
+troupe_python_test(auth_judge_cluster SCRIPT auth_judge.py
+  ARGUMENTS --right $<TARGET_FILE:troupe> --nodes 3 --seed 7 --seeds 2)
+troupe_python_test(auth_judge_long SCRIPT auth_judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seed 1000 --seeds 300
+  LABELS long TIMEOUT 1800)

@@ -11,6 +11,7 @@ class Nodes:
         self.addresses = [(member.address, member.peer_address) for member in self._members]
         self.address = self._members[seen].address
         self.peer_address = self._members[seen].peer_address
+        self.tls = self._members[seen].tls
 
     def __enter__(self):
         try:
