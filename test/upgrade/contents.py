@@ -7,6 +7,7 @@ import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
+from auth_client import Caller
 from etcd_api import Client
 from google.protobuf.json_format import MessageToDict
 from server_process import ServerFailed
@@ -17,10 +18,14 @@ QUICK_ELECTION = ["--heartbeat-interval=20", "--election-timeout=200"]
 
 
 class Connection:
-    """Calls that must succeed."""
+    """Calls that must succeed, as `user` if one is given."""
 
-    def __init__(self, api, server):
+    def __init__(self, api, server, user=None):
         self.api = api
+        self.metadata = ()
+        if user:
+            with Caller(server) as anonymous:
+                self.metadata = [("token", anonymous.login(user).token)]
         self.client = Client(server.address)
 
     def __enter__(self):
@@ -33,7 +38,8 @@ class Connection:
         """The raw answer, and the type of its payload."""
         name = method.split("/")[1].replace("Compact", "Compaction")
         request = getattr(self.api, f"{name}Request")(**fields)
-        return self.client.call(method, request.SerializeToString()), getattr(self.api, f"{name}Response")
+        answer = self.client.call(method, request.SerializeToString(), metadata=self.metadata)
+        return answer, getattr(self.api, f"{name}Response")
 
     def call(self, method, **fields):
         answer, response = self.send(method, **fields)
@@ -55,7 +61,7 @@ class Connection:
         create = self.api.WatchCreateRequest(**ALL_KEYS, start_revision=first, prev_kv=True)
         requests = queue.Queue()
         requests.put(self.api.WatchRequest(create_request=create).SerializeToString())
-        stream = self.client.stream("Watch/Watch", iter(requests.get, None), timeout=20)
+        stream = self.client.stream("Watch/Watch", iter(requests.get, None), self.metadata, timeout=20)
         events = []
         try:
             while not events or events[-1].kv.mod_revision < last:
@@ -91,6 +97,12 @@ def read_contents(connection):
         "members": [{name: value for name, value in each.items() if name != "clientURLs"} for each in members],
         "alarms": connection.result("Maintenance/Alarm", action="GET"),
     }
+
+
+def read_secured_contents(api, server):
+    """`read_contents` as root, and the users and roles."""
+    with Connection(api, server, "root") as store, Caller(server) as anonymous:
+        return {**read_contents(store), "accounts": anonymous.login("root").accounts()}
 
 
 def restore(troupectl, backup, server):

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Data directories and a backup written by the previous release serve exactly what they served then.
+"""Data directories and a backup written by earlier releases serve exactly what they served then.
 
 Usage: old_data_test.py --troupe PROGRAM --troupectl PROGRAM [unittest arguments]
 
@@ -16,8 +16,9 @@ import sys
 import tempfile
 import unittest
 
-from contents import FIXTURES, QUICK_ELECTION, Connection, read_contents, restore
-from etcd_api import EtcdApi
+from contents import FIXTURES, QUICK_ELECTION, Connection, read_contents, read_secured_contents, restore
+
+from auth_client import API, DENIED, LOGIN_FAILED, NO_USER, OK, Caller, password_of
 from server_process import Server
 
 FLAGS = [
@@ -63,6 +64,25 @@ class OldData(unittest.TestCase):
             store.call("Maintenance/HashKV")  # compares the keys on disk with the stored state hash
             self.assertEqual(self.server.metric("troupe_store_damage_found_total"), 0)
 
+    def check_with_auth(self):
+        """As `check`, and the passwords and permissions work."""
+        for stop in signal.SIGKILL, signal.SIGTERM:
+            with self.server:
+                self.assertEqual(read_secured_contents(API, self.server), self.expected)
+                self.server.signal(stop)
+                self.assertEqual(self.server.wait_end(), 0 if stop == signal.SIGTERM else -stop)
+        with self.server, Caller(self.server) as anonymous:
+            self.assertEqual(anonymous.status("KV/Range", key=b"shared"), NO_USER)
+            for name in "alice", "bob":
+                old = password_of(name)
+                self.assertEqual(anonymous.status("Auth/Authenticate", name=name, password=old), LOGIN_FAILED)
+                user = anonymous.login(name, "new " + old)
+                statuses = [user.status("KV/Put", key=key) for key in (name.encode(), b"shared", b"revoked")]
+                self.assertEqual(statuses, [OK, DENIED, DENIED])
+                self.assertEqual(user.call("KV/Range", key=b"shared").kvs[0].value, b"bob")
+            anonymous.login("root").call("Maintenance/HashKV")
+            self.assertEqual(self.server.metric("troupe_store_damage_found_total"), 0)
+
     def test_opens_a_data_directory_after_a_clean_stop(self):
         self.unpack("clean_stop")
         self.check()
@@ -76,11 +96,19 @@ class OldData(unittest.TestCase):
         restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server)
         self.check()
 
+    def test_replays_the_log_of_a_data_directory_with_auth(self):
+        self.unpack("auth_killed")
+        self.check_with_auth()
+
+    def test_restores_a_backup_with_auth(self):
+        self.unpack("auth_backup")
+        restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server)
+        self.check_with_auth()
+
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     parser.add_argument("--troupe", required=True, type=os.path.abspath)
     parser.add_argument("--troupectl", required=True, type=os.path.abspath)
     PROGRAMS, rest = parser.parse_known_args()
-    API = EtcdApi()
     unittest.main(argv=[sys.argv[0], *rest])

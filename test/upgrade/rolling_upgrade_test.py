@@ -9,8 +9,8 @@ OLD_TROUPE_BINARIES names a directory with its `troupe` and `troupectl`.
 
 The load and the checks of the history, the watches and the leases are those of test/faults. On the way both
 releases lead and send each other a snapshot, and one member is rolled back. No member may be quarantined.
-After the last upgrade the feature level rises, all members store the same bootstrap id, and the previous
-release is locked out.
+Until the last upgrade, changes of users and roles are refused. Then the feature level rises, they succeed, all
+members store the same bootstrap id, and the previous release is locked out.
 Exit status: 0 passed, 1 failed, 77 no namespaces or no git history here (1 under CI).
 """
 
@@ -34,6 +34,7 @@ from network import HOST
 from server_process import Server, ServerFailed, wait_until
 
 LEVEL = "troupe_cluster_feature_level"
+NEW_LEVEL = 2
 SNAPSHOTS_RECEIVED = "etcd_network_snapshot_receive_success"
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth
@@ -77,7 +78,8 @@ class RollingUpgrade:
         self.stage("one old follower")
 
         self.restart(last, self.new)
-        self.wait(lambda: self.levels() == {1}, "feature level 1 on all members")
+        self.wait(lambda: self.levels() == {NEW_LEVEL}, "the new feature level on all members")
+        self.auth_calls_work()
         self.old_release_refuses_data(last, signal.SIGKILL)
         self.stage("all new")
         run.must(self.common_bootstrap_id() == bootstrap_id, "the bootstrap id changed")
@@ -107,7 +109,7 @@ class RollingUpgrade:
         """Keeps the load running on this mix of releases, and checks each member meanwhile."""
         print(what, flush=True)
         self.run.all_serve("after a step")
-        level = 1 if len(self.upgraded) == len(self.cluster.names) else 0
+        level = NEW_LEVEL if len(self.upgraded) == len(self.cluster.names) else 0
         end = time.monotonic() + STAGE_SECONDS
         while time.monotonic() < end:
             time.sleep(0.2)
@@ -115,6 +117,8 @@ class RollingUpgrade:
             for name, member in self.cluster.members.items():
                 quarantined = (member.data_dir / "quarantine").exists() or member.metric("troupe_state_quarantined")
                 self.run.must(not quarantined, f"{what}: {name} was quarantined\n{member.log_tail()}")
+        if level < NEW_LEVEL:
+            self.auth_calls_are_refused()
         leader = self.cluster.leader()
         alarms = self.api.AlarmResponse.FromString(self.call(leader, "Maintenance/Alarm", self.api.AlarmRequest()))
         self.run.must(not alarms.alarms, f"{what}: {alarms}")
@@ -122,6 +126,27 @@ class RollingUpgrade:
         self.wait(lambda: len(self.cluster.hashes(revision)) == len(self.cluster.names), "HashKV of all members")
         hashes = self.cluster.hashes(revision)
         self.run.must(len(set(hashes.values())) == 1, f"{what}: hashes differ at revision {revision}: {hashes}")
+
+    def auth_calls_are_refused(self):
+        requests = {
+            "UserAdd": self.api.AuthUserAddRequest(name="root", password="secret"),
+            "RoleAdd": self.api.AuthRoleAddRequest(name="role"),
+            "AuthEnable": self.api.AuthEnableRequest(),
+        }
+        for name in self.upgraded:
+            for method, request in requests.items():
+                text = self.cluster.call(name, f"Auth/{method}", request, 30.0).text
+                self.run.must(REFUSAL in text, f"{method} on {name}: {text!r}")
+
+    def auth_calls_work(self):
+        """Auth stays off, because the load has no credentials."""
+        names = self.cluster.names
+        for name in names:
+            self.call(name, "Auth/UserAdd", self.api.AuthUserAddRequest(name=name, password="secret"))
+        for name in names:
+            listed = self.call(name, "Auth/UserList", self.api.AuthUserListRequest())
+            users = list(self.api.AuthUserListResponse.FromString(listed).users)
+            self.run.must(users == sorted(names), f"{name} has the users {users}")
 
     def stop(self, name, how):
         self.cluster[name].signal(how)
