@@ -338,6 +338,7 @@ protected:
   }
 };
 
+// CVE-2020-15106
 TEST_F(HostileRaftLog, FalseLengthsNeitherAllocateNorCrash) {
   auto [begin, end] = newest_batch();
   for (std::uint64_t length : {std::uint64_t{0}, std::uint64_t{79}, std::uint64_t{1} << 20,
@@ -390,6 +391,7 @@ TEST_F(HostileRaftLog, AFrameThatDoesNotFitItsRecordsIsTrimmed) {
 }
 
 /// A batch whose checksums are all right, but whose content no log can have.
+// CVE-2020-15112
 TEST_F(HostileRaftLog, EntriesOutOfOrderAreDamage) {
   for (std::uint64_t index : {99ULL, 1ULL, 0ULL, ~0ULL}) {
     auto [begin, end] = newest_batch();
