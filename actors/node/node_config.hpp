@@ -27,7 +27,8 @@ struct listen_address {
   /// 0 lets the system choose.
   std::uint16_t port = 0;
   /// Connections use TLS (`https`, `unixs`), with `node_config::client_tls`. An address that is
-  /// listed twice, with and without it, accepts both. Peers follow `node_config::peer_tls` instead.
+  /// listed twice, with and without it, accepts both. Peer listeners use `node_config::peer_tls`;
+  /// if that is set and none of them has this flag, all of them get it.
   bool tls = false;
   /// If not empty, the path of a Unix domain socket, and `host` and `port` are not used.
   std::string unix_path = {};
@@ -115,14 +116,14 @@ struct node_config {
   /// runs.
   std::filesystem::path data_dir = "default.troupe";
 
-  /// gRPC and HTTP/1.1 on the same port. At least one.
+  /// gRPC and plain HTTP on the same port. At least one.
   std::vector<listen_address> listen_client = {{"127.0.0.1", 2379}};
-  /// HTTP/1.1 with metrics and health alone, which are on the client port too. None: not at all.
+  /// Plain HTTP with metrics and health alone, which are on the client port too. None: not at all.
   std::vector<listen_address> listen_metrics = {};
   /// Open also while the cluster has one member: the next one has to find it.
   std::vector<listen_address> listen_peer = {{"127.0.0.1", 2380}};
-  /// How members prove to each other who they are; then every peer URL is "https". None: plain
-  /// TCP, for loopback or a network that is trusted as the machine itself.
+  /// For the peer listeners with TLS, and for connections to peers. None: plaintext, for loopback
+  /// or a network that is trusted like the machine itself.
   std::optional<tls::tls_options> peer_tls;
   /// Where programs watch as remote actors (actors/watch/remote_subscription.hpp): loopback
   /// addresses. None: not at all.
@@ -181,11 +182,11 @@ struct node_config {
   /// The JSON gateway is served (/v3/...).
   bool json_gateway = true;
 
-  /// Origins whose pages may read what the client port answers over HTTP/1.1, as browsers send them
+  /// Origins whose pages may read what the client port answers over HTTP, as browsers send them
   /// ("http://host:port"); "*" or none: every one.
   std::vector<std::string> cors = {"*"};
 
-  /// Names under which HTTP/1.1 requests may address this member, without port; a request for
+  /// Names under which plaintext HTTP requests may address this member, without port; a request for
   /// another is refused, so that no page can reach it by a name of its own. "*" or none: every one.
   std::vector<std::string> host_whitelist = {"*"};
 

@@ -33,8 +33,9 @@ int is_signed_by(X509_STORE_CTX*, X509* certificate, X509* issuer) {
   return result ? 1 : 0;
 }
 
-bool is_valid_for(X509& certificate, const std::string& host) {
-  constexpr auto flags = X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
+bool is_valid_for(X509& certificate, const std::string& host, bool by_common_name) {
+  const unsigned flags = X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS
+                         | (by_common_name ? 0U : X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
   return X509_check_ip_asc(&certificate, host.c_str(), 0) == 1
          || X509_check_host(&certificate, host.c_str(), host.size(), flags, nullptr) == 1;
 }
@@ -102,7 +103,7 @@ std::string certificate_policy::verify(X509_STORE_CTX& chain, bool is_client) co
            == allowed_common_names.end())
     return reject(X509_V_ERR_CERT_REJECTED, "the common name is not an allowed CN", &leaf);
   if (!allowed_hosts.empty() && std::ranges::none_of(allowed_hosts, [&](const auto& host) {
-        return is_valid_for(leaf, host);
+        return is_valid_for(leaf, host, common_name_is_host);
       }))
     return reject(X509_V_ERR_CERT_REJECTED, "no subject alternative name is an allowed hostname",
                   &leaf);

@@ -18,13 +18,16 @@ namespace troupe::tls {
 /// - The extended key usage is checked, and the key usage of a leaf is not.
 /// - A presented certificate is revoked if a CRL lists its serial number. The CRL's issuer,
 ///   signature and dates are not checked.
-/// - Allowed hosts are matched against subject alternative names, never the common name.
+/// - Allowed hosts are matched against subject alternative names.
 struct certificate_policy {
   revocation_lists revoked;
   /// Empty: any.
   std::vector<std::string> allowed_common_names;
   /// Host names and IP addresses. Empty: any.
   std::vector<std::string> allowed_hosts;
+  /// A certificate without DNS names may match `allowed_hosts` by its common name. Go refuses that,
+  /// but running Troupe clusters may rely on it for their peers.
+  bool common_name_is_host = false;
 
   /// Verifies the chain in `chain`. Returns an empty string if it is accepted; otherwise returns
   /// the reason, and sets the error of `chain`, which selects the TLS alert.

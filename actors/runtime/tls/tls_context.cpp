@@ -173,8 +173,8 @@ std::shared_ptr<const loaded_context> build(const tls_options& options, port whi
                      nullptr);
   if (from.ca.empty() && !options.self_signed && which == port::peer)
     SSL_CTX_set_default_verify_paths(result->client.get());
-  result->policy = std::make_shared<certificate_policy>(
-    certificate_policy{from.revoked, options.allowed_common_names, options.allowed_hosts});
+  result->policy = std::make_shared<certificate_policy>(certificate_policy{
+    from.revoked, options.allowed_common_names, options.allowed_hosts, which == port::peer});
   add_expiry(result->expiries, "certificate", options.certificate, from.server.chain);
   add_expiry(result->expiries, "client_certificate", options.client_certificate, from.client.chain);
   add_expiry(result->expiries, "ca", options.ca, from.ca);

@@ -23,7 +23,8 @@ struct tls_options {
   std::filesystem::path certificate;
   /// PEM, without a passphrase.
   std::filesystem::path key;
-  /// PEM: whose signatures count. What the system trusts counts for nothing.
+  /// PEM: the trusted CAs. If it is empty, clients are not verified, and the system's CAs verify
+  /// the peers that this member connects to.
   std::filesystem::path ca;
   /// Certificate revocation lists, DER or PEM; empty: none. An expired list still applies, so that
   /// a missed renewal does not take the cluster down.

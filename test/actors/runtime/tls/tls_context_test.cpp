@@ -204,9 +204,11 @@ TEST_F(tls_contexts, rejects_cipher_suites_that_cannot_work) {
   EXPECT_THAT(start_error(), HasSubstr("none of the cipher suites"));
 }
 
-TEST_F(tls_contexts, allowed_hosts_match_alternative_names_and_not_the_common_name) {
+TEST_F(tls_contexts, allowed_hosts_match_the_common_name_only_on_the_peer_port) {
   options.allowed_hosts = {"app.example", "10.0.0.1"};
-  tls_context context{options};
+  tls_context peers{options, port::peer};
+  EXPECT_EQ(refusal(peers, ca.issue({.common_name = "app.example", .alternative_names = ""})), "");
+  tls_context context{options, port::client};
   for (const auto* names : {"DNS:app.example", "DNS:APP.example", "IP:10.0.0.1"})
     EXPECT_EQ(refusal(context, ca.issue({.alternative_names = names})), "") << names;
   EXPECT_THAT(refusal(context, ca.issue({.common_name = "app.example", .alternative_names = ""})),
