@@ -43,11 +43,11 @@ std::uint64_t known_seed(planted_bug bug) {
   case planted_bug::read_without_round:
     return 49;
   case planted_bug::lease_without_round:
-    return 1016;
+    return 1285;
   case planted_bug::reuse_read_id:
     return 341;
   case planted_bug::count_removed:
-    return 471;
+    return 580;
   case planted_bug::half_of_joint:
     return 247;
   case planted_bug::late_configuration:
