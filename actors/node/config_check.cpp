@@ -56,6 +56,12 @@ void check_config(const node_config& config) {
     throw launch_error{"node_config::bcrypt_cost must be from 4 to 31"};
   if (config.auth_token_ttl.count() <= 0)
     throw launch_error{"node_config::auth_token_ttl must be positive"};
+  const auto has_tls = [](const auto& addresses) {
+    return std::ranges::any_of(addresses, &listen_address::tls);
+  };
+  if (config.client_tls && !has_tls(config.listen_client) && !has_tls(config.listen_client_http)
+      && !has_tls(config.listen_metrics))
+    throw launch_error{"node_config::client_tls is set, but no listener has listen_address::tls"};
   if (!config.peer_tls && std::ranges::any_of(config.listen_peer, &listen_address::tls))
     throw launch_error{"a peer listener with TLS needs node_config::peer_tls"};
 }

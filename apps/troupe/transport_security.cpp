@@ -115,8 +115,11 @@ tls::self_signed_options self_signed_of(const settings& given, const std::vector
   tls::self_signed_options result{.hosts = {}, .validity_years = static_cast<std::uint32_t>(years)};
   for (const auto& one : listeners) {
     const auto host = one.is_unix() ? peer::tls_host_of_socket(one.host) : one.host;
-    if (!host.empty() && std::ranges::count(result.hosts, host) == 0)
-      result.hosts.push_back(host);
+    // Clients verify a Unix socket by its file name, unless that has the form of host and port.
+    const auto file = one.host.substr(one.host.rfind('/') + 1);
+    for (const auto& name : {host, one.is_unix() && file.find(':') == file.npos ? file : host})
+      if (!name.empty() && std::ranges::count(result.hosts, name) == 0)
+        result.hosts.push_back(name);
   }
   return result;
 }
@@ -249,6 +252,10 @@ std::optional<tls::tls_options> peer_tls_of(const settings& given, std::vector<n
   if (founding_cluster(given).size() > 1
       && std::ranges::any_of(listeners, is_plaintext_beyond_this_machine))
     notices.push_back(unauthenticated_peers(given, "use https peer URLs with --peer-cert-file"));
+  for (const auto& advertised : given.urls("initial-advertise-peer-urls"))
+    if (advertised.uses_tls() && std::ranges::none_of(listeners, &url::uses_tls))
+      notices.push_back(warning("an advertised peer URL uses TLS, but no peer listener does",
+                                {{"url", advertised.to_string()}}));
   if (std::ranges::none_of(listeners, &url::uses_tls))
     return std::nullopt;
   auto result = server_options_of(given, flags, listeners, notices);

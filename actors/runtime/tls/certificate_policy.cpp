@@ -43,13 +43,10 @@ bool is_valid_for(X509& certificate, const std::string& host, bool by_common_nam
 /// Returns the first revoked certificate of a verified chain, or null.
 X509* find_revoked(X509_STORE_CTX& chain, X509_CRL& list) {
   X509_REVOKED* entry = nullptr;
-  auto* presented = X509_STORE_CTX_get0_untrusted(&chain);
-  for (int i = 0; i < sk_X509_num(presented); ++i) {
-    auto* certificate = sk_X509_value(presented, i);
-    if (X509_CRL_get0_by_serial(&list, &entry, X509_get0_serialNumber(certificate)) == 1)
-      return certificate;
-  }
-  // A CA from the bundle is revoked only by its own issuer: its serial number may equal a leaf's.
+  auto* leaf = X509_STORE_CTX_get0_cert(&chain);
+  if (X509_CRL_get0_by_serial(&list, &entry, X509_get0_serialNumber(leaf)) == 1)
+    return leaf;
+  // A CA is revoked only by its own issuer: its serial number may equal a leaf's.
   auto* verified = X509_STORE_CTX_get0_chain(&chain);
   for (int i = 0; i < sk_X509_num(verified); ++i) {
     auto* certificate = sk_X509_value(verified, i);

@@ -16,7 +16,7 @@ namespace troupe::tls {
 /// etcd deployment keep working:
 /// - Every certificate in the CA bundle is a trust anchor, also an intermediate or a leaf.
 /// - The extended key usage is checked, and the key usage of a leaf is not.
-/// - A presented certificate is revoked if a CRL lists its serial number. The CRL's issuer,
+/// - A leaf certificate is revoked if a CRL lists its serial number. The CRL's issuer,
 ///   signature and dates are not checked.
 /// - Allowed hosts are matched against subject alternative names.
 struct certificate_policy {

@@ -55,7 +55,12 @@ struct file_group {
   std::vector<std::filesystem::path> files;
   std::function<void(credentials&)> read;
   std::vector<file_stamp> stamps = {};
-  bool failing = false;
+  /// Why the last attempt to read them failed; empty if it succeeded.
+  std::string error = {};
+
+  bool failing() const {
+    return !error.empty();
+  }
 
   /// Returns whether a file has changed since the last call.
   bool update_stamps() {
@@ -121,7 +126,7 @@ void set_algorithms(SSL_CTX* context, const tls_options& options) {
 
 std::shared_ptr<SSL_CTX> new_context(const tls_options& options, const key_pair& own,
                                      const std::filesystem::path& own_file,
-                                     const certificate_list& ca) {
+                                     const certificate_list& ca, port which) {
   ERR_clear_error();
   std::shared_ptr<SSL_CTX> result{SSL_CTX_new(TLS_method()), SSL_CTX_free};
   auto* context = result.get();
@@ -134,7 +139,10 @@ std::shared_ptr<SSL_CTX> new_context(const tls_options& options, const key_pair&
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER
-                              | SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+                              | SSL_MODE_RELEASE_BUFFERS);
+  // A peer's certificate file may hold only the leaf, with its intermediates in the CA file.
+  if (which == port::client)
+    SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_cert_verify_callback(context, session::verify_chain, nullptr);
   bool usable = SSL_CTX_use_certificate(context, own.chain.front().get()) == 1
                 && SSL_CTX_use_PrivateKey(context, own.key.get()) == 1;
@@ -158,7 +166,7 @@ std::shared_ptr<const loaded_context> build(const tls_options& options, port whi
                                             const credentials& from) {
   auto result = std::make_shared<loaded_context>();
   result->source = from;
-  result->server = new_context(options, from.server, options.certificate, from.ca);
+  result->server = new_context(options, from.server, options.certificate, from.ca, which);
   const bool verifies_clients = options.client_certificates && !from.ca.empty();
   SSL_CTX_set_verify(result->server.get(),
                      verifies_clients ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT
@@ -167,8 +175,8 @@ std::shared_ptr<const loaded_context> build(const tls_options& options, port whi
   if (which == port::client)
     SSL_CTX_set_alpn_select_cb(result->server.get(), select_http_version, nullptr);
   result->client = from.client.key
-                     ? new_context(options, from.client, options.client_certificate, from.ca)
-                     : new_context(options, from.server, options.certificate, from.ca);
+                     ? new_context(options, from.client, options.client_certificate, from.ca, which)
+                     : new_context(options, from.server, options.certificate, from.ca, which);
   SSL_CTX_set_verify(result->client.get(), options.self_signed ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
                      nullptr);
   if (from.ca.empty() && !options.self_signed && which == port::peer)
@@ -220,21 +228,25 @@ struct tls_context::parts {
     return current;
   }
 
-  reload_result reload(bool even_if_unchanged) {
+  enum class scope : std::uint8_t { changed, changed_or_failing, all };
+
+  reload_result reload(scope files) {
     const std::scoped_lock lock{reload_mutex};
     reload_result result;
     auto next = in_use();
     for (auto& group : groups) {
-      if (!group.update_stamps() && !even_if_unchanged)
+      const bool due = group.update_stamps() || files == scope::all;
+      if (!due && !(files == scope::changed_or_failing && group.failing()))
         continue;
       try {
         auto changed = next->source;
         group.read(changed);
         next = build(options, which, changed);
-        group.failing = false;
+        group.error.clear();
         result.loaded = true;
       } catch (const tls_error& error) {
-        group.failing = true;
+        if (std::exchange(group.error, error.what()) == error.what() && !due)
+          continue;
         result.error = result.error ? *result.error + "; " + error.what() : error.what();
       }
     }
@@ -249,8 +261,8 @@ struct tls_context::parts {
   }
 
   /// Reloads changed files, logs the result, and returns what is in use then.
-  std::shared_ptr<const loaded_context> refresh() {
-    const auto result = reload(false);
+  std::shared_ptr<const loaded_context> refresh(scope files = scope::changed) {
+    const auto result = reload(files);
     if (result.error)
       log::warn("failed to reload " + std::string{name_of(which)}
                   + " certificates; keeping the old ones",
@@ -322,15 +334,16 @@ session tls_context::connect(int descriptor, const std::string& host) {
 }
 
 std::optional<std::string> tls_context::reload() {
-  return parts_->reload(true).error;
+  return parts_->reload(parts::scope::all).error;
 }
 
 std::optional<std::string> tls_context::reload_if_changed() {
-  return parts_->reload(false).error;
+  return parts_->reload(parts::scope::changed).error;
 }
 
 void tls_context::maintain(std::chrono::system_clock::time_point now) {
-  const auto loaded = parts_->refresh();
+  // A failure may be transient, such as a lack of file descriptors.
+  const auto loaded = parts_->refresh(parts::scope::changed_or_failing);
   {
     const std::scoped_lock lock{parts_->state_mutex};
     if (now < parts_->next_warning)

@@ -29,6 +29,8 @@ introduced(std::shared_ptr<std::promise<service::edge_face>> edge) {
     [](const transfer_reply&) {},
     [](const members_applied&) {},
     [](const feature_status&) {},
+    [](const auth_update&) {},
+    [](const identify_token&) { return caller{}; },
     [](const tick&) {},
     [=](const service::edge_joined& joined) { edge->set_value(joined.handle); },
     [](service::get_readiness) { return true; },

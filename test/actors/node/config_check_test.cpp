@@ -41,6 +41,15 @@ TEST(config_check, refuses_buffer_sizes_of_zero) {
     EXPECT_THAT(refusal_after([&](auto& x) { x.*size = 0; }), HasSubstr("greater than 0"));
 }
 
+TEST(config_check, refuses_client_certificates_that_no_listener_uses) {
+  EXPECT_THAT(refusal_after([](auto& x) { x.client_tls.emplace(); }), HasSubstr("no listener"));
+}
+
+TEST(config_check, refuses_a_bcrypt_cost_that_bcrypt_refuses) {
+  for (const std::uint32_t cost : {3U, 32U})
+    EXPECT_THAT(refusal_after([&](auto& x) { x.bcrypt_cost = cost; }), HasSubstr("bcrypt_cost"));
+}
+
 TEST(config_check, refuses_a_tls_peer_listener_without_certificates) {
   EXPECT_THAT(refusal_after([](auto& x) { x.listen_peer.front().tls = true; }),
               HasSubstr("needs node_config::peer_tls"));

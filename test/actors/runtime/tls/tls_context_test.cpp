@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sstream>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 namespace troupe::tls {
@@ -232,6 +233,43 @@ TEST_F(tls_contexts, trusts_two_cas_with_the_same_subject) {
   EXPECT_EQ(refusal(context, alice), "");
   EXPECT_EQ(refusal(context, next.issue()), "");
   EXPECT_NE(refusal(context, impostor.issue()), "");
+}
+
+TEST_F(tls_contexts, a_revoked_leaf_does_not_revoke_an_intermediate_with_its_serial_number) {
+  peer::certificate_authority intermediate{directory.path / "intermediate", ca};
+  options.crl = intermediate.revoke("crl.pem", {intermediate.serial()});
+  tls_context context{options};
+  auto leaf = intermediate.issue();
+  if (leaf.serial == intermediate.serial())
+    leaf = intermediate.issue();
+  EXPECT_EQ(refusal(context, leaf), "");
+}
+
+TEST_F(tls_contexts, a_peer_completes_its_chain_from_the_ca_file) {
+  peer::certificate_authority intermediate{directory.path / "intermediate", ca};
+  const auto leaf = intermediate.issue();
+  const auto chain = text_of(leaf.certificate);
+  install(leaf.certificate, chain.substr(0, chain.find("-----BEGIN", 1)));
+  install(directory.path / "both.pem", text_of(ca.file()) + text_of(intermediate.file()));
+  tls_context member{
+    {.certificate = leaf.certificate, .key = leaf.key, .ca = directory.path / "both.pem"}};
+  tls_context other{options};
+  EXPECT_TRUE((socket_handshake{other, member, "localhost"}.succeeded));
+}
+
+TEST_F(tls_contexts, retries_a_file_that_could_not_be_opened) {
+  options.crl = ca.revoke("crl.pem", {});
+  tls_context context{options};
+  install(options.crl, text_of(ca.revoke("alice.pem", {alice.serial})));
+  rlimit limit{};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  const rlimit none{0, limit.rlim_max};
+  setrlimit(RLIMIT_NOFILE, &none);
+  const auto error = context.reload_if_changed();
+  setrlimit(RLIMIT_NOFILE, &limit);
+  EXPECT_TRUE(error);
+  context.maintain(std::chrono::system_clock::now());
+  EXPECT_THAT(refusal(context, alice), HasSubstr("revoked"));
 }
 
 TEST_F(tls_contexts, a_crl_of_any_issuer_revokes_by_serial_number) {
