@@ -44,8 +44,12 @@ std::vector<call_id> pending_calls::expire(time_point now) {
 }
 
 std::optional<std::size_t> pending_calls::place_of(std::uint64_t counter) const {
-  if (!calls_.empty() && calls_.front().awaited.counter == counter)
-    return 0;
+  if (calls_.empty())
+    return std::nullopt;
+  // Counters are consecutive, except for the member's own proposals.
+  if (const auto place = counter - calls_.front().awaited.counter;
+      place < calls_.size() && calls_[place].awaited.counter == counter)
+    return calls_[place].taken ? std::nullopt : std::optional<std::size_t>{place};
   const auto found =
     std::ranges::lower_bound(calls_, counter, {}, [](const slot& x) { return x.awaited.counter; });
   if (found == calls_.end() || found->awaited.counter != counter || found->taken)
