@@ -20,7 +20,7 @@ namespace troupe::sim {
 ///
 /// The model follows the committed auth commands, all of which root must have sent. A client
 /// appends a tag, an unknown protobuf field, to each request, which gives each write its exact
-/// place among them. Who sent a request is known from the client, not from the entry.
+/// place among them. A request's caller is known from the client, not from the entry.
 class permission_oracle {
 public:
   struct verdict {

@@ -24,7 +24,7 @@ using call_sink = caf::typed_actor<
   // All that clients said in one round of the multiplexer.
   caf::reacts_to<call_batch>>;
 
-/// Who takes the plain HTTP requests of an edge and answers each with an `http_response`.
+/// An actor that answers each plain HTTP request of an edge with an `http_response`.
 using http_sink = caf::typed_actor<
   // One complete request.
   caf::reacts_to<http_request>>;

@@ -130,13 +130,13 @@ errc service_core::start_read(const admission& attempt, const judged_request& re
   if (reads_.waiting() >= limits_.max_waiting_reads
       || reads_.waiting_bytes() + call.body.size() > limits_.max_waiting_bytes)
     return errc::too_many_requests;
-  // Once it runs, it takes as long as its client waits; a hash may wait so long here, too.
+  // A running read is bounded only by its client's deadline, and so is a waiting hash.
   gated_read read{{call.call, call.method, call.body, call.deadline, attempt.sender},
                   request.point};
   read.cancellable = is_cancellable(call.method);
   if (!is_hash(call.method)) {
     read.patience = now + limits_.request_timeout;
-    // Who does not say how long may have gone long ago.
+    // A client without a deadline may have disconnected while the read was queued.
     if (call.deadline == time_point::max())
       read.call.deadline = now + limits_.longest_wait_for_reader;
   }
@@ -193,7 +193,7 @@ void service_core::submit(blob command, service_output& out) {
 }
 
 void service_core::change_members(const call_event& call, time_point now, service_output& out) {
-  // Drawn from so many that none comes twice.
+  // A random 63-bit member id, never 0; collisions are negligible.
   auto wanted = change_of(call.method, call.body, {chance_() | 1});
   if (wanted.error == errc::none && !may_park(call.body.size()))
     wanted.error = errc::too_many_requests;
@@ -209,7 +209,7 @@ void service_core::start_transfer(const call_event& call, time_point now, servic
   auto [verdict, detail] = parse(request, call.body.view());
   if (verdict == errc::none && raft_.role != raft_role::leader)
     verdict = errc::not_leader;
-  // To nobody is not to whoever comes first.
+  // In Raft's transfer request, 0 would mean any follower.
   if (verdict == errc::none && request.targetid() == 0)
     verdict = errc::bad_leader_transferee;
   if (verdict == errc::none) {
