@@ -124,13 +124,10 @@ bool service_core::admit_released(const read_call& read, service_output& out) co
 
 // While auth is off, the caller is named only where AuthEnable could overtake the entry and the
 // name would make a difference.
-blob service_core::encode_for(const caller_ptr& sender, rpc_guard guard, command_kind kind,
-                              std::string_view body) const {
-  const bool names_caller =
-    auth_->enabled
-    || (features_.level >= auth_feature_level && (sender || guard != rpc_guard::key_permission));
-  return names_caller ? auth::encode_with_caller(caller_of(sender), kind, body)
-                      : encode_command(kind, body);
+bool service_core::names_caller(const caller_ptr& sender, rpc_guard guard) const {
+  return auth_->enabled
+         || (features_.level >= auth_feature_level
+             && (sender || guard != rpc_guard::key_permission));
 }
 
 void service_core::start_auth(const call_event& call, const caller_ptr& sender, time_point now,

@@ -13,6 +13,10 @@ namespace troupe::service {
 
 namespace {
 
+bool begins_call(const call_event& event) {
+  return event.kind == call_event::what::request || event.kind == call_event::what::open;
+}
+
 /// Whether another service takes the calls of this method, whole.
 bool is_delegated(rpc_method method) {
   auto path = rule_of(method).path;
@@ -60,8 +64,7 @@ void service_core::on(const call_batch& batch, time_point now, service_output& o
 }
 
 void service_core::on(const call_event& event, time_point now, service_output& out) {
-  const bool begins =
-    event.kind == call_event::what::request || event.kind == call_event::what::open;
+  const bool begins = begins_call(event);
   if (!limits_.out_of_service.empty()) {
     if (begins)
       out.answers.push_back(refuse_with(event.call, errc::unhealthy, limits_.out_of_service));
@@ -85,8 +88,7 @@ void service_core::on(const call_event& event, time_point now, service_output& o
 
 void service_core::dispatch(const call_event& event, bool confirmed, time_point now,
                             service_output& out) {
-  const bool begins =
-    event.kind == call_event::what::request || event.kind == call_event::what::open;
+  const bool begins = begins_call(event);
   if (begins ? !confirmed && needs_current_state(event) : auth_checks_.contains(event.call)) {
     if (!(begins ? await_current_state(event, now) : auth_checks_.add(event, time_point::max())))
       out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
@@ -125,9 +127,7 @@ void service_core::delegate(const call_event& event, bool confirmed, time_point 
     return;
   }
   auto sender = callers_.identify(event.metadata, now);
-  const bool begins =
-    event.kind == call_event::what::request || event.kind == call_event::what::open;
-  if (begins
+  if (begins_call(event)
       && !admit({event, sender, confirmed},
                 check_guard(rule_of(event.method).guard, caller_of(sender)), now, out))
     return;

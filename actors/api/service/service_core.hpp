@@ -9,7 +9,6 @@
 #include "actors/api/service/rpc_table.hpp"
 #include "actors/auth/authenticator.hpp"
 #include "actors/auth/password_queue.hpp"
-#include "messages/command.hpp"
 #include "messages/feature_commands.hpp"
 #include "messages/features.hpp"
 #include "messages/service.hpp"
@@ -229,9 +228,8 @@ private:
   bool admit(const admission& attempt, errc verdict, time_point now, service_output& out);
   /// Checks a read again as it leaves the gate. Returns false if it is refused.
   bool admit_released(const read_call& read, service_output& out) const;
-  /// Returns the log entry payload of a client's command.
-  blob encode_for(const caller_ptr& sender, rpc_guard guard, command_kind kind,
-                  std::string_view body) const;
+  /// Returns whether the log entry of a client's command must name its caller.
+  bool names_caller(const caller_ptr& sender, rpc_guard guard) const;
   void start_auth(const call_event& call, const caller_ptr& sender, time_point now,
                   service_output& out);
   /// Fills a login job from the current state. @returns errc::none, or why the login fails.

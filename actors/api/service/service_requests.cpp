@@ -5,6 +5,7 @@
 #include "messages/command.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/rpc.pb.h"
+#include "storage/auth/auth_commands.hpp"
 #include "storage/requests/kv_checks.hpp"
 #include "storage/requests/request_parser.hpp"
 
@@ -161,14 +162,18 @@ errc service_core::propose(const admission& attempt, const judged_request& reque
   auto body = request.completed.empty() ? call.body.view() : std::string_view{request.completed};
   const bool limited = kind == command_kind::txn && features_.level >= limited_txn_level
                        && (limits_.txn_reads.keys != 0 || limits_.txn_reads.bytes != 0);
-  blob with_limit;
+  const bool named = names_caller(attempt.sender, guard_of(call.method, false));
+  blob payload;
   if (limited) {
-    with_limit = encode_limited_txn(limits_.txn_reads, body);
-    kind = command_kind::limited_txn;
-    body = with_limit.view().substr(1);
+    payload = encode_limited_txn(limits_.txn_reads, body);
+    if (named)
+      payload = auth::encode_with_caller(caller_of(attempt.sender), command_kind::limited_txn,
+                                         payload.view().substr(1));
+  } else {
+    payload = named ? auth::encode_with_caller(caller_of(attempt.sender), kind, body)
+                    : encode_command(kind, body);
   }
-  submit(call.call, entry_kind::command,
-         encode_for(attempt.sender, guard_of(call.method, false), kind, body), now, out);
+  submit(call.call, entry_kind::command, std::move(payload), now, out);
   return errc::none;
 }
 
