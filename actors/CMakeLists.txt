@@ -11,3 +11,6 @@ add_subdirectory(apply)
 add_subdirectory(api)
 add_subdirectory(node)
 add_subdirectory(sim)
+
+# The public target for programs that launch nodes.
+troupe_library(troupe_node LINKS troupe_node_core)

@@ -1,7 +1,7 @@
 # No CAF below this directory.
 
 # The file system and the Raft log on it.
-troupe_library(storage_log
+troupe_library(troupe_storage_log
   SOURCES
     checkpoint/incoming_state.cpp
     checkpoint/state_files.cpp
@@ -16,11 +16,11 @@ troupe_library(storage_log
     raft_log/raft_log_record.cpp
     raft_log/raft_log_recovery.cpp
     raft_log/raft_log_segment.cpp
-  LINKS messages PkgConfig::isal)
-target_compile_definitions(storage_log PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
+  LINKS troupe_messages PkgConfig::isal)
+target_compile_definitions(troupe_storage_log PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 
 # The state machine's ordered store: one contract, on RocksDB and in memory.
-troupe_library(storage_engine
+troupe_library(troupe_storage_engine
   SOURCES
     engine/engine.cpp
     engine/memory_engine.cpp
@@ -32,7 +32,7 @@ troupe_library(storage_engine
     engine/rocksdb_options.cpp
     engine/rocksdb_pace.cpp
     engine/rocksdb_view.cpp
-  LINKS messages storage_log Boost::headers RocksDB::rocksdb-shared)
+  LINKS troupe_messages troupe_storage_log Boost::headers RocksDB::rocksdb-shared)
 
 add_subdirectory(mvcc)
 add_subdirectory(backup)

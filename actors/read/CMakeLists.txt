@@ -1,4 +1,5 @@
-troupe_library(read ACTORS
+troupe_library(troupe_read ACTORS
   SOURCES hash_queue.cpp read_auth.cpp read_core.cpp read_leases.cpp reader.cpp
-  LINKS answer_router auth_audit backup_stream failure kv_apply lease_permissions log range_query slow_request_log
-    storage_auth storage_mvcc messages_caf messages_proto)
+  LINKS troupe_answer_router troupe_auth_audit troupe_backup_stream troupe_failure troupe_kv_apply
+    troupe_lease_permissions troupe_log troupe_range_query troupe_slow_request_log
+    troupe_storage_auth troupe_storage_mvcc troupe_messages_caf troupe_messages_proto)

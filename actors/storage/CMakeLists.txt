@@ -1,4 +1,5 @@
-troupe_library(storage_host ACTORS
+troupe_library(troupe_storage_host ACTORS
   SOURCES auth_change_log.cpp command_labels.cpp storage_actor.cpp store_actor.cpp store_core.cpp store_keeper.cpp
-  LINKS answer_router auth_audit failure kv_apply log slow_request_log storage_auth storage_log storage_mvcc messages_caf
-    messages_membership messages_proto)
+  LINKS troupe_answer_router troupe_auth_audit troupe_failure troupe_kv_apply troupe_log troupe_slow_request_log
+    troupe_storage_auth troupe_storage_log troupe_storage_mvcc troupe_messages_caf
+    troupe_messages_membership troupe_messages_proto)

@@ -3,21 +3,22 @@ troupe_library(troupe_options COLD
   SOURCES command_line.cpp config_file.cpp deprecated_flags.cpp environment.cpp flag_table.cpp help.cpp memory_budget.cpp
     nearest.cpp server_options.cpp settings.cpp value.cpp
   ALONE checks.cpp transport_security.cpp
-  LINKS log messages peer_door)
+  LINKS troupe_log troupe_messages troupe_peer_door)
 target_link_libraries(troupe_options PRIVATE Boost::program_options yaml-cpp)
 
 # The commit is looked up at each build; the first pass only puts the versions in.
 set(version_source ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 set(GIT_COMMIT @GIT_COMMIT@)
 configure_file(version.cpp.in ${version_source}.in @ONLY)
-add_custom_target(git_commit
+add_custom_target(troupe_git_commit
   COMMAND ${CMAKE_COMMAND} -DREPOSITORY=${PROJECT_SOURCE_DIR} -DSOURCE=${version_source}.in
     -DTARGET=${version_source} -P ${PROJECT_SOURCE_DIR}/deploy/cmake/GitCommit.cmake
   BYPRODUCTS ${version_source}
   VERBATIM)
 
 add_executable(troupe main.cpp serve.cpp ${version_source})
-add_dependencies(troupe git_commit)
+add_dependencies(troupe troupe_git_commit)
 target_compile_options(troupe PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(troupe PRIVATE troupe_options node node_allocator protobuf_log fmt::fmt PkgConfig::systemd)
+target_link_libraries(troupe PRIVATE troupe_options troupe_node_core troupe_node_allocator troupe_protobuf_log fmt::fmt
+  PkgConfig::systemd)
 install(TARGETS troupe)

@@ -1,7 +1,6 @@
 # The command line client. Only channel.cpp, client.cpp and endpoint_choice.cpp see gRPC's headers; the stubs are not
 # needed, because every call goes through one generic function.
-pkg_check_modules(grpc++ REQUIRED IMPORTED_TARGET grpc++)
-troupe_library(troupectl_commands COLD
+troupe_library(troupe_ctl COLD
   SOURCES client.cpp completion.cpp context.cpp dispatch.cpp endpoint.cpp endpoint_choice.cpp flags.cpp globals.cpp
     go_json.cpp go_text.cpp help.cpp interrupt.cpp json_line.cpp keeping_alive.cpp key_tree.cpp process.cpp progress.cpp
     put_batch.cpp safe_text.cpp saved_file.cpp commands/added_commands.cpp commands/check.cpp commands/command_table.cpp
@@ -13,10 +12,10 @@ troupe_library(troupectl_commands COLD
     commands/watch_arguments.cpp printers/fields.cpp printers/json.cpp printers/protobuf.cpp printers/rows.cpp
     printers/simple.cpp printers/table.cpp
   ALONE channel.cpp password.cpp watching.cpp commands/auth_commands.cpp commands/dialog.cpp commands/member.cpp
-  LINKS data_directory dial messages messages_proto peer_url_matcher troupe_options)
-target_link_libraries(troupectl_commands PRIVATE Boost::program_options PkgConfig::grpc++ nlohmann_json::nlohmann_json)
+  LINKS troupe_data_directory troupe_dial troupe_messages troupe_messages_proto troupe_peer_url_matcher troupe_options)
+target_link_libraries(troupe_ctl PRIVATE Boost::program_options PkgConfig::grpc++ nlohmann_json::nlohmann_json)
 
 add_executable(troupectl main.cpp)
 target_compile_options(troupectl PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(troupectl PRIVATE troupectl_commands)
+target_link_libraries(troupectl PRIVATE troupe_ctl)
 install(TARGETS troupectl)

@@ -2,20 +2,22 @@
 # the apply path.
 
 # Bytes to requests, and what a request alone says; pure.
-troupe_library(kv_checks
+troupe_library(troupe_kv_checks
   SOURCES key_cover.cpp kv_checks.cpp request_parser.cpp
-  LINKS messages messages_proto)
+  LINKS troupe_messages troupe_messages_proto)
 
 # Ranges over a source; pure.
-troupe_library(range_query
+troupe_library(troupe_range_query
   SOURCES range_query.cpp range_stream.cpp
-  LINKS storage_mvcc messages messages_proto)
+  LINKS troupe_storage_mvcc troupe_messages troupe_messages_proto)
 
 # What a request of the log does to the store; pure.
-troupe_library(kv_apply
+troupe_library(troupe_kv_apply
   SOURCES alarms.cpp downgrade.cpp kv_apply.cpp lease_apply.cpp membership.cpp op_counts.cpp txn_measure.cpp
     txn_plan.cpp
-  LINKS kv_checks range_query storage_mvcc messages messages_membership messages_proto)
+  LINKS troupe_kv_checks troupe_range_query troupe_storage_mvcc troupe_messages troupe_messages_membership
+    troupe_messages_proto)
 
 # A backup as an answer; pure.
-troupe_library(backup_stream SOURCES backup_stream.cpp LINKS storage_backup messages messages_proto)
+troupe_library(troupe_backup_stream SOURCES backup_stream.cpp LINKS troupe_storage_backup troupe_messages
+  troupe_messages_proto)

@@ -3,12 +3,12 @@ include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 # The state machine alone; by hand, storage/format.md quotes it.
 add_executable(mvcc_bench mvcc_bench.cpp)
 target_compile_options(mvcc_bench PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(mvcc_bench PRIVATE storage_mvcc)
+target_link_libraries(mvcc_bench PRIVATE troupe_storage_mvcc)
 
 # A node and its subscribers in one process.
 add_executable(subscribers_node subscribers.cpp)
 target_compile_options(subscribers_node PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(subscribers_node PRIVATE node node_allocator)
+target_link_libraries(subscribers_node PRIVATE troupe_node_core troupe_node_allocator)
 set(subscribers --program $<TARGET_FILE:subscribers_node> --load $<TARGET_FILE:troupe-bench>)
 
 # Smoke tests: the scripts run and their correctness checks pass. No test judges a figure.

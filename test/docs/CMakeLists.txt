@@ -16,8 +16,8 @@ foreach(example embedded_node remote_subscriber)
   add_executable(${example} ${source})
   target_compile_options(${example} PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
 endforeach()
-target_link_libraries(embedded_node PRIVATE node node_allocator)
-target_link_libraries(remote_subscriber PRIVATE watch_remote)
+target_link_libraries(embedded_node PRIVATE troupe_node troupe_node_allocator)
+target_link_libraries(remote_subscriber PRIVATE troupe_watch_remote)
 troupe_python_test(docs_embedding SCRIPT embedding_test.py
   ARGUMENTS ${page} $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:embedded_node>
     $<TARGET_FILE:remote_subscriber>)

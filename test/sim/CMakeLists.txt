@@ -1,8 +1,9 @@
 # Whole clusters in simulation; 'troupe-lab run' takes more seeds.
 troupe_test(simulation_test
-  SOURCES fault_script_test.cpp permission_oracle_test.cpp second_bootstrap_test.cpp simulation_test.cpp LINKS sim
+  SOURCES fault_script_test.cpp permission_oracle_test.cpp second_bootstrap_test.cpp simulation_test.cpp
+  LINKS troupe_sim
   ISOLATED LONG_CASES *many_seeds*_from_??? COST 15)
-troupe_test(planted_bugs_test SOURCES planted_bugs_test.cpp LINKS sim ISOLATED)
+troupe_test(planted_bugs_test SOURCES planted_bugs_test.cpp LINKS troupe_sim ISOLATED)
 # A hundred thousand seeds: an hour of two processors, more or less.
 troupe_test(simulation_long_test
   SOURCES simulation_long_test.cpp

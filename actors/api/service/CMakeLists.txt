@@ -1,11 +1,13 @@
-troupe_library(service ACTORS
+troupe_library(troupe_service ACTORS
   SOURCES auth_requests.cpp cluster_calls.cpp early_calls.cpp own_member.cpp parked_writes.cpp read_gate.cpp
     request_judge.cpp rpc_table.cpp service_actor.cpp service_auth.cpp service_core.cpp service_requests.cpp
-  LINKS answer_router auth_audit auth_tokens failure kv_checks log messages_caf messages_membership messages_proto
-    storage_auth Boost::headers)
+  LINKS troupe_answer_router troupe_auth_audit troupe_auth_tokens troupe_failure troupe_kv_checks troupe_log
+    troupe_messages_caf troupe_messages_membership troupe_messages_proto
+    troupe_storage_auth Boost::headers)
 
-# The pages of the client port that are no API; `page_core` decides, `http_pages` acts.
-troupe_library(page_core COLD
+# The pages of the client port that are no API; `troupe_page_core` decides, `troupe_http_pages` acts.
+troupe_library(troupe_page_core COLD
   SOURCES http_query.cpp page_core.cpp
-  LINKS edge_connection messages messages_proto nlohmann_json::nlohmann_json)
-troupe_library(http_pages ACTORS COLD SOURCES http_pages.cpp LINKS page_core metrics failure log messages_caf)
+  LINKS troupe_edge_connection troupe_messages troupe_messages_proto nlohmann_json::nlohmann_json)
+troupe_library(troupe_http_pages ACTORS COLD SOURCES http_pages.cpp LINKS troupe_page_core troupe_metrics troupe_failure
+  troupe_log troupe_messages_caf)

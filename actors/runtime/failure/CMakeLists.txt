@@ -1,1 +1,1 @@
-troupe_library(failure ACTORS SOURCES failure.cpp LINKS messages_caf)
+troupe_library(troupe_failure ACTORS SOURCES failure.cpp LINKS troupe_messages_caf)

@@ -1,2 +1,2 @@
 # Sends answers home; for every actor that answers clients.
-troupe_library(answer_router ACTORS SOURCES answer_router.cpp LINKS messages_caf)
+troupe_library(troupe_answer_router ACTORS SOURCES answer_router.cpp LINKS troupe_messages_caf)

@@ -25,7 +25,7 @@ troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE
 
 add_executable(spoil_state spoil_state.cpp)
 troupe_test_code(spoil_state)
-target_link_libraries(spoil_state PRIVATE storage_mvcc storage_engine)
+target_link_libraries(spoil_state PRIVATE troupe_storage_mvcc troupe_storage_engine)
 troupe_python_test(troupe_quarantine SCRIPT quarantine_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:spoil_state> WAITS COST 30)
 troupe_python_test(troupe_volumes SCRIPT volumes_test.py

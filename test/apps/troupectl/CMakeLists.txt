@@ -1,7 +1,7 @@
 troupe_test(troupectl_test
   SOURCES added_test.cpp dialog_test.cpp flags_test.cpp go_text_test.cpp key_tree_test.cpp printer_test.cpp
   ALONE auth_test.cpp dispatch_test.cpp
-  LINKS troupectl_commands)
+  LINKS troupe_ctl)
 
 include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(troupectl_tour SCRIPT tour_test.py ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM} LABELS long)

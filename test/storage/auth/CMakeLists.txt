@@ -1,1 +1,2 @@
-troupe_test(auth_store_test SOURCES auth_store_test.cpp permission_model_test.cpp LINKS storage_auth storage_engine)
+troupe_test(auth_store_test SOURCES auth_store_test.cpp permission_model_test.cpp LINKS troupe_storage_auth
+  troupe_storage_engine)

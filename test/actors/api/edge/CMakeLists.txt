@@ -1,10 +1,10 @@
 add_executable(edge_echo_server echo_server.cpp)
 troupe_test_code(edge_echo_server ACTORS)
-target_link_libraries(edge_echo_server PRIVATE edge)
+target_link_libraries(edge_echo_server PRIVATE troupe_edge)
 
 add_library(edge_peer STATIC grpc_peer.cpp)
 troupe_test_code(edge_peer)
-target_link_libraries(edge_peer PUBLIC edge_connection)
+target_link_libraries(edge_peer PUBLIC troupe_edge_connection)
 
 troupe_test(edge_connection_test
   SOURCES grpc_call_test.cpp http1_test.cpp http1_stream_test.cpp grpc_wire_test.cpp client_log_test.cpp
@@ -14,9 +14,9 @@ troupe_test(edge_connection_test
 
 troupe_test(edge_broker_test ACTORS
   SOURCES descriptor_limit_test.cpp edge_broker_test.cpp edge_http_test.cpp
-  LINKS edge edge_peer)
+  LINKS troupe_edge edge_peer)
 
-troupe_test(edge_tls_test SOURCES tls_handshakes_test.cpp LINKS edge_tls peer_stand_in)
+troupe_test(edge_tls_test SOURCES tls_handshakes_test.cpp LINKS troupe_edge_tls peer_stand_in)
 
 include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(edge_clients_test SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:edge_echo_server> SERIAL)

@@ -1,6 +1,6 @@
 troupe_test(gateway_test ACTORS
   SOURCES json_objects_test.cpp request_json_test.cpp transcoder_test.cpp gateway_core_test.cpp gateway_actor_test.cpp
-  LINKS gateway)
+  LINKS troupe_gateway)
 
 include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(gateway_live SCRIPT gateway_live_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

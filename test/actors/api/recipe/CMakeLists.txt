@@ -1,11 +1,11 @@
 troupe_test(recipe_core_test
   SOURCES election_test.cpp lock_test.cpp permissions_test.cpp
-  LINKS recipe_core kv_apply range_query)
+  LINKS troupe_recipe_core troupe_kv_apply troupe_range_query)
 set_target_properties(recipe_core_test PROPERTIES UNITY_BUILD ON) # as recipe_core
 
 troupe_test(recipe_service_test ACTORS
   SOURCES recipe_service_test.cpp
-  LINKS recipe)
+  LINKS troupe_recipe)
 
 if(TARGET troupe)
   include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)

@@ -1,18 +1,18 @@
 troupe_test(service_test
   SOURCES read_gate_test.cpp require_leader_test.cpp service_core_test.cpp service_features_test.cpp service_members_test.cpp service_reads_test.cpp
     service_auth_test.cpp service_replay_test.cpp service_writes_test.cpp
-  LINKS service storage_engine)
+  LINKS troupe_service troupe_storage_engine)
 
-troupe_test(service_actor_test ACTORS SOURCES service_actor_test.cpp LINKS service)
+troupe_test(service_actor_test ACTORS SOURCES service_actor_test.cpp LINKS troupe_service)
 
 troupe_test(kv_checks_test
   SOURCES key_cover_test.cpp kv_checks_test.cpp
   ALONE request_parser_test.cpp
-  LINKS kv_checks)
+  LINKS troupe_kv_checks)
 
 troupe_test(http_pages_test ACTORS
   SOURCES http_pages_test.cpp http_query_test.cpp page_core_test.cpp
-  LINKS http_pages)
+  LINKS troupe_http_pages)
 
 if(TARGET troupe)
   include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
