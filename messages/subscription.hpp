@@ -94,6 +94,34 @@ typename Inspector::result_type inspect(Inspector& f, subscribe_v2& x) {
   return f(x.request, x.credentials);
 }
 
+/// To the node: a `subscribe_v2` whose sender also accepts `progress_v1`.
+struct subscribe_v3 {
+  subscribe_v1 request;
+  credentials_v1 credentials;
+  /// Time between progress messages while there are no events. The node may raise it.
+  std::uint32_t progress_interval_ms = 0;
+
+  friend bool operator==(const subscribe_v3&, const subscribe_v3&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, subscribe_v3& x) {
+  return f(x.request, x.credentials, x.progress_interval_ms);
+}
+
+/// From the node: all events up to `upto` have been sent, so the subscriber can resume from
+/// `upto` + 1. It is not acknowledged.
+struct progress_v1 {
+  std::int64_t upto = 0;
+
+  friend bool operator==(const progress_v1&, const progress_v1&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, progress_v1& x) {
+  return f(x.upto);
+}
+
 /// From the node, before any changes: everything above `revision` comes as it happens.
 struct started_v1 {
   /// The revision of the store.

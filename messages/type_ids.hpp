@@ -33,10 +33,14 @@ struct lost_v1;
 struct credit_v1;
 struct unsubscribe_v1;
 struct subscribe_v2;
+struct subscribe_v3;
+struct progress_v1;
 
 } // namespace troupe
 
-CAF_BEGIN_TYPE_ID_BLOCK(troupe, first_custom_type_id)
+// Far from caf::first_custom_type_id, where a host program's own block starts. Only names go on the
+// wire, so the numbers are not part of any protocol.
+CAF_BEGIN_TYPE_ID_BLOCK(troupe, 60000)
 // Between members: what crosses processes.
 CAF_ADD_TYPE_ID(troupe, (troupe::request_vote))
 CAF_ADD_TYPE_ID(troupe, (troupe::request_vote_reply))
@@ -61,6 +65,8 @@ CAF_ADD_TYPE_ID(troupe, (troupe::forward_lease))
 CAF_ADD_TYPE_ID(troupe, (troupe::forward_lease_reply))
 CAF_ADD_TYPE_ID(troupe, (troupe::state_mark_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::state_wanted_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::lead_promise))
+CAF_ADD_TYPE_ID(troupe, (troupe::features_v1))
 // Between a node and the programs that watch it as remote actors.
 CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::started_v1))
@@ -68,10 +74,9 @@ CAF_ADD_TYPE_ID(troupe, (troupe::changes_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::lost_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::credit_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::unsubscribe_v1))
-// Between members again: what came later stands last, so that the numbers before it stay.
-CAF_ADD_TYPE_ID(troupe, (troupe::lead_promise))
-CAF_ADD_TYPE_ID(troupe, (troupe::features_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v2))
+CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v3))
+CAF_ADD_TYPE_ID(troupe, (troupe::progress_v1))
 CAF_END_TYPE_ID_BLOCK(troupe)
 
 // caf::make_error(errc::..., context...) gives an error of this category.
