@@ -40,6 +40,8 @@ struct call_metadata {
   bool from_gateway = false;
   /// The call comes from the node's own process and is not checked.
   bool trusted = false;
+  /// Metadata `troupe-relay-path`: ids of the relays that forwarded the call, separated by commas.
+  std::string relay_path;
 };
 
 /// Something a client did. Order is kept per call.
@@ -106,6 +108,9 @@ struct rpc_answer {
   blob tail;
   /// Replaces the text of `error` in the table when not empty.
   std::string detail;
+  /// If not 0, this gRPC code and `detail` replace the status of `error`, which must be set too.
+  /// Relays pass on an upstream status with it.
+  std::uint8_t grpc_status = 0;
 };
 
 /// Answers for many connections of one edge, handed over with one wake-up; order is kept per call.

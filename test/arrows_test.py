@@ -16,8 +16,8 @@ LAYERS = ["messages", "storage", "actors", "apps"]
 # Lowest first: a folder may include only those before it. Files directly in storage/ are below all of its folders.
 FOLDERS = {
     "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "auth", "requests"],
-    "actors": ["runtime", "auth", "raft", "peer", "snapshot", "storage", "lease", "watch", "read", "apply", "api", "node",
-               "sim"],
+    "actors": ["runtime", "auth", "raft", "peer", "snapshot", "storage", "lease", "watch", "read", "apply", "api",
+               "client", "node", "relay", "cluster", "include", "sim"],
 }
 RELEASED_HEADERS = ["actors/node/node.hpp", "actors/node/node_config.hpp", "actors/watch/subscription.hpp",
                     "actors/watch/remote_subscription.hpp", "messages/subscription.hpp"]

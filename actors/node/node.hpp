@@ -15,6 +15,9 @@
 
 namespace troupe {
 
+class client;
+struct client_options;
+
 /// One member of a cluster, as a set of actors in this process: the core system with role, storage,
 /// applier and readers, and the edge systems with the client port (DESIGN 5). Several nodes may
 /// live in one process. The program should also link the CMake target `node_allocator`, as the
@@ -65,7 +68,15 @@ public:
   watch::subscription subscribe(watch::watch_interest interest, std::int64_t start_revision,
                                 watch::subscriber_callbacks calls);
 
+  /// Returns a client (<troupe/client.hpp>) that calls this node without a socket. It is trusted,
+  /// unless the options name a user. Their endpoints and TLS settings are not used. The client may
+  /// outlive the node; its calls then fail.
+  client connect();
+  client connect(const client_options& options);
+
 private:
+  friend struct node_internals;
+
   struct parts;
   explicit node(std::unique_ptr<parts> parts);
 

@@ -285,6 +285,9 @@ struct node_config {
   std::chrono::seconds auth_token_ttl{300};
   /// The bcrypt cost of new password hashes, from 4 to 31.
   std::uint32_t bcrypt_cost = 10;
+
+  /// Remote subscriptions that the node serves at a time. Further ones end with `loss::too_many`.
+  std::uint32_t max_remote_subscriptions = 10'000;
 };
 
 } // namespace troupe
