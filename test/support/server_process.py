@@ -179,8 +179,26 @@ class Server:
     def running(self):
         return self._process is not None and self._process.poll() is None
 
-    def start(self):
+    def _flags(self):
         client, peer = self.url, self.peer_url
+        return [
+            "--name",
+            self.name,
+            "--data-dir",
+            str(self.data_dir),
+            "--listen-client-urls",
+            client,
+            "--advertise-client-urls",
+            client,
+            "--listen-peer-urls",
+            peer,
+            "--initial-advertise-peer-urls",
+            peer,
+            "--initial-cluster",
+            self.initial_cluster or f"{self.name}={peer}",
+        ]
+
+    def start(self):
         log = open(self.log_path, "ab")
         self._log_start = log.tell()
         self._process = subprocess.Popen(
@@ -191,20 +209,7 @@ class Server:
                 "env",
                 *(f"{name}={value}" for name, value in self.environment.items()),
                 *self._command,
-                "--name",
-                self.name,
-                "--data-dir",
-                str(self.data_dir),
-                "--listen-client-urls",
-                client,
-                "--advertise-client-urls",
-                client,
-                "--listen-peer-urls",
-                peer,
-                "--initial-advertise-peer-urls",
-                peer,
-                "--initial-cluster",
-                self.initial_cluster or f"{self.name}={peer}",
+                *self._flags(),
                 *self.arguments,
             ],
             stdin=subprocess.DEVNULL,
