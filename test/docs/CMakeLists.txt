@@ -5,8 +5,8 @@ troupe_python_test(docs_citations SCRIPT citations_test.py ARGUMENTS ${PROJECT_S
 troupe_python_test(docs_sessions SCRIPT sessions_test.py
   ARGUMENTS ${PROJECT_SOURCE_DIR} $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 
-# The programs of docs/embedding.md. They use no precompiled header, which would hide a missing include.
-set(page ${PROJECT_SOURCE_DIR}/docs/embedding.md)
+# The programs of docs/watchers.md. They use no precompiled header, which would hide a missing include.
+set(page ${PROJECT_SOURCE_DIR}/docs/watchers.md)
 foreach(example embedded_node remote_subscriber)
   set(source ${CMAKE_CURRENT_BINARY_DIR}/${example}.cpp)
   add_custom_command(OUTPUT ${source}
@@ -18,6 +18,6 @@ foreach(example embedded_node remote_subscriber)
 endforeach()
 target_link_libraries(embedded_node PRIVATE troupe_node troupe_node_allocator)
 target_link_libraries(remote_subscriber PRIVATE troupe_watch_remote)
-troupe_python_test(docs_embedding SCRIPT embedding_test.py
+troupe_python_test(docs_subscriptions SCRIPT subscriptions_test.py
   ARGUMENTS ${page} $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:embedded_node>
     $<TARGET_FILE:remote_subscriber>)

@@ -1,6 +1,6 @@
-"""Runs the example programs of docs/embedding.md and compares their output with the page.
+"""Runs the example programs of docs/watchers.md and compares their output with the page.
 
-Usage: embedding_test.py PAGE TROUPE TROUPECTL EMBEDDED_NODE REMOTE_SUBSCRIBER
+Usage: subscriptions_test.py PAGE TROUPE TROUPECTL EMBEDDED_NODE REMOTE_SUBSCRIBER
 """
 
 import os
