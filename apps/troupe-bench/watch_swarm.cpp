@@ -3,7 +3,7 @@
 namespace troupe::bench {
 
 /// The watchers number, number + streams, number + 2 * streams ...; the one at place i of these has
-/// watch id i + 1.
+/// watch id i. A server that ignores requested ids, as etcd's grpc-proxy does, assigns the same.
 class watch_swarm::stream : public stream_listener {
 public:
   stream(watch_swarm& swarm, std::uint32_t number, connection& on)
@@ -27,7 +27,7 @@ public:
     const auto* answer = swarm_.decoder_.watch(message);
     if (answer == nullptr)
       throw run_failed("the server sent something that is no watch response");
-    const auto place = static_cast<std::uint64_t>(answer->watch_id - 1);
+    const auto place = static_cast<std::uint64_t>(answer->watch_id);
     if (answer->created || answer->canceled) {
       take_state(*answer, place);
       return;
@@ -129,7 +129,7 @@ bool watch_swarm::is_stalled(std::uint32_t watcher) const {
 
 std::string watch_swarm::create_request(std::uint32_t watcher) const {
   std::string result;
-  const auto id = watcher / shape_.streams + 1;
+  const auto id = watcher / shape_.streams;
   encode_watch_create(keys_(watcher), range_end_, id, result);
   return result;
 }
