@@ -61,4 +61,21 @@ class GrpcProxy(Relay):
     """`grpc-proxy start`, of troupe or of etcd."""
 
     def _flags(self):
-        return ["grpc-proxy", "start", "--endpoints", self.endpoints, "--listen-addr", self.address]
+        # etcd's proxy connects to the address that it advertises, by default a fixed port.
+        return ["grpc-proxy", "start", "--endpoints", self.endpoints, "--listen-addr", self.address,
+                "--advertise-client-url", self.address]
+
+
+class Group:
+    """Servers or relays side by side, as one target for troupe-bench. Metrics and CPU time are sums."""
+
+    def __init__(self, servers):
+        self._servers = list(servers)
+        self.address = ",".join(server.address for server in self._servers)
+        self.pid = self._servers[0].pid
+
+    def metric(self, name):
+        return sum(server.metric(name) for server in self._servers)
+
+    def cpu_seconds(self):
+        return sum(server.cpu_seconds() for server in self._servers)
