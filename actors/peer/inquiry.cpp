@@ -3,6 +3,7 @@
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/peer/peer_system.hpp"
 #include "actors/peer/wire.hpp"
+#include "actors/runtime/sigpipe_guard.hpp"
 #include "messages/type_ids.hpp"
 
 #include <array>
@@ -89,6 +90,8 @@ inquiry::inquiry(std::string url, std::shared_ptr<tls::tls_context> tls,
 }
 
 inquiry_result inquiry::ask() {
+  // OpenSSL writes to the socket on the thread that launches the node.
+  const sigpipe_guard guard;
   inquiry_result result;
   if (!dialer_) {
     result.error = url_ + " is not a valid peer URL";
