@@ -1,7 +1,9 @@
 #include "actors/runtime/log/log.hpp"
 
+#include "actors/runtime/log/log_sink.hpp"
 #include "actors/runtime/log/repeat_limiter.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
+#include "actors/runtime/sigpipe_guard.hpp"
 
 #include <atomic>
 #include <boost/algorithm/string/predicate.hpp>
@@ -104,6 +106,7 @@ struct output_group {
                                       json_text(message), extra.empty() ? "" : ",", extra)
                         : fmt::format("{}  {:<5}  {}{}{}{}", time_stamp(), name, message,
                                       extra.empty() ? "" : "  {", extra, extra.empty() ? "" : "}");
+    const sigpipe_guard guard; // An output can be a pipe whose reader has gone.
     logger->log(spdlog_level(at), line);
   }
 };
@@ -113,6 +116,15 @@ struct outputs {
   std::atomic<level> least = level::info;
   std::mutex repeats_mutex;
   repeat_limiter repeats;
+  sink custom = nullptr;
+
+  void write(level at, std::string_view message, const std::vector<field>& with,
+             const place& from) const {
+    if (custom != nullptr)
+      custom(at, message, with);
+    for (const auto& group : groups)
+      group.write(at, message, with, from);
+  }
 };
 
 spdlog::sink_ptr open_output(const std::string& name) {
@@ -164,8 +176,9 @@ std::shared_ptr<outputs> open_outputs(const settings& wanted) {
   return result;
 }
 
+/// Never destroyed: a node with static storage duration logs while the process exits.
 std::atomic<std::shared_ptr<outputs>>& current() {
-  static std::atomic<std::shared_ptr<outputs>> instance{open_outputs({})};
+  static auto& instance = *new std::atomic<std::shared_ptr<outputs>>{open_outputs({})};
   return instance;
 }
 
@@ -196,6 +209,21 @@ void configure(const settings& wanted) {
   current().store(open_outputs(wanted));
 }
 
+void configure_sink(level least, sink to) {
+  auto result = std::make_shared<outputs>();
+  result->least = least;
+  result->custom = to;
+  current().store(std::move(result));
+}
+
+std::string to_text(const value& x) {
+  if (const auto* text = std::get_if<std::string>(&x))
+    return *text;
+  if (const auto* span = std::get_if<std::chrono::nanoseconds>(&x))
+    return show(*span);
+  return to_json(x);
+}
+
 bool enabled(level at) {
   return at >= current().load()->least.load();
 }
@@ -204,8 +232,7 @@ void write_unlimited(level at, std::string_view message, const std::vector<field
                      place from) {
   const auto to = current().load();
   if (at >= to->least)
-    for (const auto& group : to->groups)
-      group.write(at, message, with, from);
+    to->write(at, message, with, from);
 }
 
 void write(level at, std::string_view message, std::vector<field> with, place from) {
@@ -220,8 +247,7 @@ void write(level at, std::string_view message, std::vector<field> with, place fr
     if (*dropped > 0)
       with.emplace_back("suppressed-repeats", *dropped);
   }
-  for (const auto& group : to->groups)
-    group.write(at, message, with, from);
+  to->write(at, message, with, from);
 }
 
 std::string show(std::chrono::nanoseconds span) {

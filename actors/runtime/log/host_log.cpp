@@ -1,0 +1,130 @@
+#include "actors/runtime/log/log.hpp"
+#include "actors/runtime/log/log_sink.hpp"
+#include "actors/runtime/log/protobuf_log.hpp"
+
+#include <grpc/support/log.h>
+#include <mutex>
+#include <string>
+#include <troupe/log.hpp>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+struct host_callback {
+  /// Held during each call, so that replacing the callback waits for the running one.
+  std::mutex mutex;
+  std::function<void(const log_record&)> function;
+};
+
+/// Never destroyed: a node with static storage duration logs while the process exits.
+host_callback& current_callback() {
+  static auto& instance = *new host_callback;
+  return instance;
+}
+
+log::level internal_level(log_level level) {
+  switch (level) {
+  case log_level::debug:
+    return log::level::debug;
+  case log_level::info:
+    return log::level::info;
+  case log_level::warn:
+    return log::level::warn;
+  case log_level::error:
+    return log::level::error;
+  default:
+    return log::level::fatal;
+  }
+}
+
+log_level public_level(log::level level) {
+  for (const auto one : {log_level::debug, log_level::info, log_level::warn, log_level::error})
+    if (internal_level(one) == level)
+      return one;
+  return log_level::fatal;
+}
+
+log::format internal_format(log_format format) {
+  switch (format) {
+  case log_format::json:
+    return log::format::json;
+  case log_format::console:
+    return log::format::console;
+  default:
+    return log::format::automatic;
+  }
+}
+
+void call_host(log::level level, std::string_view message, const std::vector<log::field>& fields) {
+  // A callback that uses Protobuf or gRPC can cause a record of its own, which is dropped.
+  static thread_local bool in_callback = false;
+  if (in_callback)
+    return;
+  log_record record{.level = public_level(level), .message = std::string{message}};
+  for (const auto& field : fields)
+    record.fields.push_back({std::string{field.name}, log::to_text(field.content)});
+  auto& callback = current_callback();
+  const std::scoped_lock lock{callback.mutex};
+  in_callback = true;
+  try {
+    if (callback.function)
+      callback.function(record);
+  } catch (...) { // NOLINT(bugprone-empty-catch): a failed log call must not stop a node.
+  }
+  in_callback = false;
+}
+
+void write_grpc_line(gpr_log_func_args* line) {
+  const auto level = line->severity == GPR_LOG_SEVERITY_ERROR  ? log::level::error
+                     : line->severity == GPR_LOG_SEVERITY_INFO ? log::level::info
+                                                               : log::level::debug;
+  log::write(level, "grpc",
+             {{"text", line->message},
+              {"source", std::string{line->file} + ":" + std::to_string(line->line)}});
+}
+
+} // namespace
+
+std::string_view to_string(log_level level) {
+  switch (level) {
+  case log_level::debug:
+    return "debug";
+  case log_level::info:
+    return "info";
+  case log_level::warn:
+    return "warn";
+  case log_level::error:
+    return "error";
+  default:
+    return "fatal";
+  }
+}
+
+void log_to_callback(log_level level, std::function<void(const log_record&)> callback) {
+  auto& current = current_callback();
+  const std::scoped_lock lock{current.mutex};
+  log::configure_sink(internal_level(level), call_host);
+  current.function = std::move(callback);
+}
+
+void log_to_outputs(log_level level, std::vector<std::string> outputs, log_format format) {
+  auto& current = current_callback();
+  const std::scoped_lock lock{current.mutex};
+  log::configure({.least = internal_level(level),
+                  .shape = internal_format(format),
+                  .outputs = std::move(outputs)});
+  current.function = nullptr;
+}
+
+void disable_log() {
+  log_to_outputs(log_level::fatal, {});
+}
+
+void capture_dependency_logs() {
+  log::take_over_from_protobuf();
+  gpr_set_log_function(write_grpc_line);
+}
+
+} // namespace troupe

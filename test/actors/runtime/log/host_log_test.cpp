@@ -1,0 +1,122 @@
+#include "actors/runtime/log/log.hpp"
+#include "actors/runtime/log/unlimited_log.hpp"
+
+#include <array>
+#include <csignal>
+#include <cstdlib>
+#include <gmock/gmock.h>
+#include <google/protobuf/stubs/logging.h>
+#include <grpc/support/log.h>
+#include <gtest/gtest.h>
+#include <stdexcept>
+#include <thread>
+#include <troupe/log.hpp>
+#include <unistd.h>
+
+namespace troupe {
+namespace {
+
+class host_log : public testing::Test {
+protected:
+  ~host_log() override {
+    log_to_outputs(log_level::info);
+  }
+
+  void record_from(log_level level) {
+    log_to_callback(level, [this](const log_record& record) {
+      auto& line = lines.emplace_back(std::string{to_string(record.level)} + " " + record.message);
+      for (const auto& [name, value] : record.fields)
+        line += " " + name + "=" + value;
+    });
+  }
+
+  std::vector<std::string> lines;
+};
+
+TEST_F(host_log, callback_replaces_stderr_and_gets_level_message_and_fields) {
+  record_from(log_level::warn);
+  testing::internal::CaptureStderr();
+  log::info("below the level");
+  log::warn("slow", {{"key", "a\"b"}, {"took", std::chrono::milliseconds{150}}, {"count", -7}});
+  log::write_unlimited(log::level::fatal, "audit", {{"urls", std::vector<std::string>{"a", "b"}}});
+  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
+  EXPECT_THAT(lines, testing::ElementsAre("warn slow key=a\"b took=150ms count=-7",
+                                          R"(fatal audit urls=["a","b"])"));
+}
+
+TEST_F(host_log, callback_runs_one_call_at_a_time) {
+  record_from(log_level::debug);
+  std::array<std::jthread, 4> threads;
+  for (auto& thread : threads)
+    thread = std::jthread{[] {
+      for (int i = 0; i < 500; ++i)
+        log::debug("line");
+    }};
+  threads = {};
+  EXPECT_EQ(lines.size(), 2000U);
+}
+
+TEST_F(host_log, callback_may_throw_or_cause_a_record) {
+  int calls = 0;
+  log_to_callback(log_level::info, [&](const log_record&) {
+    ++calls;
+    log::info("nested");
+    throw std::runtime_error{"disk full"};
+  });
+  log::info("first");
+  log::info("second");
+  EXPECT_EQ(calls, 2);
+}
+
+TEST_F(host_log, disabled_log_writes_nothing) {
+  record_from(log_level::debug);
+  disable_log();
+  testing::internal::CaptureStderr();
+  log::fatal("dropped");
+  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
+  EXPECT_THAT(lines, testing::IsEmpty());
+}
+
+TEST_F(host_log, outputs_use_the_given_level_and_format) {
+  testing::internal::CaptureStdout();
+  log_to_outputs(log_level::error, {"stdout"}, log_format::console);
+  log::warn("below the level");
+  log::error("failed");
+  EXPECT_THAT(testing::internal::GetCapturedStdout(),
+              testing::MatchesRegex("[^ ]+  error  failed\n"));
+}
+
+TEST_F(host_log, keeps_the_callback_if_an_output_cannot_be_opened) {
+  record_from(log_level::info);
+  EXPECT_THROW(log_to_outputs(log_level::info, {"/dev/null/log"}), std::runtime_error);
+  log::info("kept");
+  EXPECT_THAT(lines, testing::ElementsAre("info kept"));
+}
+
+TEST_F(host_log, captures_protobuf_and_grpc) {
+  record_from(log_level::info);
+  capture_dependency_logs();
+  gpr_log_verbosity_init();
+  GOOGLE_LOG(WARNING) << "bad field";
+  gpr_log(GPR_ERROR, "bad handshake");
+  EXPECT_THAT(lines, testing::ElementsAre(testing::StartsWith("warn protobuf text=bad field"),
+                                          testing::StartsWith("error grpc text=bad handshake")));
+}
+
+TEST_F(host_log, closed_pipe_does_not_kill_the_process) {
+  const auto log_to_closed_pipe = [] {
+    std::signal(SIGPIPE, SIG_DFL);
+    std::array<int, 2> ends{};
+    if (pipe(ends.data()) != 0 || dup2(ends[1], STDERR_FILENO) < 0 || close(ends[0]) != 0)
+      std::_Exit(2);
+    log_to_outputs(log_level::info);
+    log::info("unread");
+    sigset_t blocked;
+    pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+    std::_Exit(sigismember(&blocked, SIGPIPE));
+  };
+  EXPECT_EXIT(log_to_closed_pipe(), testing::ExitedWithCode(0), "");
+}
+
+} // namespace
+} // namespace troupe
