@@ -2,7 +2,9 @@
 
 The folders of storage/ and actors/ are in the order of FOLDERS, and no folders at any depth form a cycle.
 Also: no CAF in what must stay free of it, not even by a detour; RocksDB in storage only; Boost.Program_options in apps
-only. Usage: arrows_test.py ROOT
+only. A public header, <troupe/...>, may be included from actors/client on, and counts as the headers that it includes.
+
+Usage: arrows_test.py ROOT
 """
 
 import graphlib
@@ -22,6 +24,9 @@ FOLDERS = {
 RELEASED_HEADERS = ["actors/node/node.hpp", "actors/node/node_config.hpp", "actors/watch/subscription.hpp",
                     "actors/watch/remote_subscription.hpp", "messages/subscription.hpp"]
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
+PUBLIC = "actors/include/"
+# The one source below actors/client that implements a public header.
+HOST_LOG = ("actors/runtime/log/host_log.cpp", "troupe/log.hpp")
 CORE = "actors/raft/core/"
 CAF_IN_MESSAGES = "messages/type_ids."
 ONLY_IN = {"rocksdb/": "storage/", "boost/program_options": "apps/"}
@@ -31,6 +36,28 @@ def includes(root):
     """{file: [(is_quoted, included path)]} of every source below the layers."""
     return {str(file.relative_to(root)): [(mark == '"', path) for mark, path in INCLUDE.findall(file.read_text())]
             for layer in LAYERS for file in sorted((root / layer).rglob("*")) if file.suffix in (".hpp", ".cpp", ".h")}
+
+
+def through_public_headers(included, graph, seen):
+    """The includes of a file, with each public header replaced by its own includes."""
+    for is_quoted, path in included:
+        if not path.startswith("troupe/"):
+            yield is_quoted, path
+        elif path not in seen:
+            seen.add(path)
+            yield from through_public_headers(graph.get(PUBLIC + path, []), graph, seen)
+
+
+def public_header_violations(name, included):
+    below_client = not name.startswith("apps/") and not (name.startswith("actors/") and (
+        rank(name) is None or rank(name) >= FOLDERS["actors"].index("client")))
+    for _, path in included:
+        if path.startswith(PUBLIC):
+            yield f"{name}: write {path} as <{path.removeprefix(PUBLIC)}>"
+        elif path.startswith("troupe/") and below_client and (name, path) != HOST_LOG:
+            yield f"{name}: <{path}> is for actors/client and later folders"
+        elif name.startswith("apps/examples/") and path.startswith(tuple(f"{layer}/" for layer in LAYERS)):
+            yield f"{name}: an example must use the public headers, not {path}"
 
 
 def must_not_see_caf(name):
@@ -103,7 +130,8 @@ def violations(root):
     result = []
     for name, included in graph.items():
         result += direct_violations(name, included)
-        result += order_violations(name, included)
+        result += public_header_violations(name, included)
+        result += order_violations(name, through_public_headers(included, graph, set()))
         way = way_to_caf(name, graph, set()) if must_not_see_caf(name) else []
         if way:
             result.append(f"{name}: CAF by way of {' -> '.join(way[1:])}")
@@ -179,6 +207,24 @@ class CanFail(unittest.TestCase):
         self.assertEqual(len(self.broken(actors__a='#include <rocksdb/db.h>')), 1)
         self.assertEqual(len(self.broken(actors__a='#include <boost/program_options.hpp>')), 1)
         self.assertEqual(len(self.broken(storage__a='#include <boost/program_options/cmdline.hpp>')), 1)
+
+    def test_public_headers_start_at_the_client(self):
+        include = "#include <troupe/kv.hpp>"
+        self.assertEqual(self.broken(actors__client__api__a=include, actors__node__a=include, apps__a=include), [])
+        for name in ("messages__a", "storage__auth__a", "actors__api__a"):
+            self.assertEqual(len(self.broken(**{name: include})), 1, name)
+        self.assertEqual(self.broken(apps__a='#include "actors/include/troupe/kv.hpp"'),
+                         ["apps/a.hpp: write actors/include/troupe/kv.hpp as <troupe/kv.hpp>"])
+
+    def test_public_header_counts_as_its_includes(self):
+        self.assertEqual(self.broken(actors__include__troupe__all="#include <troupe/cluster.hpp>",
+                                     actors__include__troupe__cluster='#include "actors/node/node.hpp"',
+                                     actors__relay__a="#include <troupe/all.hpp>",
+                                     actors__client__a="#include <troupe/all.hpp>"),
+                         ["actors/client/a.hpp: actors/node/node.hpp is in a higher folder"])
+
+    def test_examples_use_public_headers_only(self):
+        self.assertEqual(len(self.broken(apps__examples__a='#include "actors/node/node.hpp"')), 1)
 
     def test_paths_start_at_the_root(self):
         self.assertEqual(len(self.broken(actors__a='#include "b.hpp"')), 1)
