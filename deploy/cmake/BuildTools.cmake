@@ -1,19 +1,23 @@
 # ccache and lld where they are installed, warnings as errors, sanitizers by TROUPE_SANITIZE, and the one way to declare
 # a library of this project.
 
-find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM)
-  # Precompiled headers defeat ccache unless it may ignore their time stamps.
-  set(launcher ${CMAKE_COMMAND} -E env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
-    ${CCACHE_PROGRAM})
-  set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
-endif()
+# A parent project chooses its own tools.
+if(PROJECT_IS_TOP_LEVEL)
+  find_program(CCACHE_PROGRAM ccache)
+  if(CCACHE_PROGRAM)
+    # Precompiled headers defeat ccache unless it may ignore their time stamps.
+    set(launcher ${CMAKE_COMMAND} -E env
+      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE_PROGRAM})
+    set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
+  endif()
 
-# Not mold: some programs that mold 1.10 links do not start, depending on their size alone (rui314/mold, issue 1151).
-find_program(LLD_PROGRAM ld.lld)
-if(LLD_PROGRAM)
-  add_link_options(-fuse-ld=lld)
+  # Not mold: some programs that mold 1.10 links do not start, depending on their size alone (rui314/mold,
+  # issue 1151).
+  find_program(LLD_PROGRAM ld.lld)
+  if(LLD_PROGRAM)
+    add_link_options(-fuse-ld=lld)
+  endif()
 endif()
 
 # The time limits of tests are for builds without sanitizers; with them a test may take so many times as long.

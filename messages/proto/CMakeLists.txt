@@ -4,7 +4,7 @@ set(schemas kv auth rpc v3lock v3election health record auth_record)
 
 # Appends to `out` the generated sources of one schema; `kind` is the suffix that the generator
 # gives its files, the remaining arguments choose the generator.
-function(generate_from schema kind out)
+function(troupe_protoc schema kind out)
   set(source ${PROJECT_SOURCE_DIR}/messages/proto/${schema}.proto)
   set(generated ${PROJECT_BINARY_DIR}/messages/proto/${schema}.${kind})
   set(imported kv auth rpc)
@@ -20,16 +20,16 @@ function(generate_from schema kind out)
 endfunction()
 
 # Generated code is not ours to warn about: silent itself, and SYSTEM for whoever includes it.
-function(add_generated_library name)
+function(troupe_generated_library name)
   add_library(${name} STATIC ${ARGN})
   target_compile_options(${name} PRIVATE -w)
-  target_include_directories(${name} SYSTEM PUBLIC ${PROJECT_BINARY_DIR})
+  target_include_directories(${name} SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}>)
   # Each file that protoc writes uses the same names for what is its own.
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
 endfunction()
 
 foreach(schema IN LISTS schemas)
-  generate_from(${schema} pb message_sources --cpp_out=${PROJECT_BINARY_DIR})
+  troupe_protoc(${schema} pb message_sources --cpp_out=${PROJECT_BINARY_DIR})
 endforeach()
-add_generated_library(troupe_messages_proto ${message_sources})
+troupe_generated_library(troupe_messages_proto ${message_sources})
 target_link_libraries(troupe_messages_proto PUBLIC protobuf::libprotobuf)

@@ -11,10 +11,9 @@ troupe_test(client_port_test ACTORS SOURCES client_port_test.cpp LINKS troupe_no
 
 # gRPC client stubs. The node serves gRPC itself, and troupectl makes generic calls, so only this test needs them.
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
-# troupectl has looked gRPC up; asking pkg-config again would take many seconds.
-get_directory_property(grpc_libraries DIRECTORY ${PROJECT_SOURCE_DIR}/apps/troupectl DEFINITION grpc++_LINK_LIBRARIES)
-generate_from(rpc grpc.pb stub_sources --grpc_out=${PROJECT_BINARY_DIR} --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN})
-add_generated_library(messages_grpc ${stub_sources})
+get_target_property(grpc_libraries PkgConfig::troupe_grpc++ INTERFACE_LINK_LIBRARIES)
+troupe_protoc(rpc grpc.pb stub_sources --grpc_out=${PROJECT_BINARY_DIR} --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN})
+troupe_generated_library(messages_grpc ${stub_sources})
 target_compile_options(messages_grpc PRIVATE ${TROUPE_TEST_OPTIMIZATION})
 # Without its compiler flags, which define a macro that would invalidate the precompiled headers.
 target_link_libraries(messages_grpc PUBLIC troupe_messages_proto ${grpc_libraries})

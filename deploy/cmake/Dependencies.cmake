@@ -1,0 +1,58 @@
+# The dependencies of Troupe's libraries. Used by the build and installed with the CMake package.
+
+# Looks a package up unless the calling project already has TARGET. Appends to `missing` if it is not found.
+macro(troupe_find_package target package)
+  if(NOT TARGET ${target})
+    find_package(${package} ${ARGN} QUIET)
+    if(NOT TARGET ${target})
+      list(APPEND missing ${package})
+    endif()
+  endif()
+endmacro()
+
+# Defines PkgConfig::troupe_NAME. The prefix keeps the target and its cache variables apart from the calling project's.
+macro(troupe_find_module name module)
+  pkg_check_modules(troupe_${name} QUIET IMPORTED_TARGET ${module})
+  if(NOT TARGET PkgConfig::troupe_${name})
+    list(APPEND missing ${module})
+  endif()
+endmacro()
+
+# Defines the imported targets in the current directory, and sets OUT to the names of the missing packages. As a
+# function, it leaves the caller's variables alone.
+function(troupe_find_dependencies out)
+  set(missing "")
+  # The calling project's modules, such as a FindCAF.cmake of its own, may define other targets.
+  set(CMAKE_MODULE_PATH "${CMAKE_CURRENT_FUNCTION_LIST_DIR}")
+
+  troupe_find_package(Threads::Threads Threads)
+  troupe_find_package(Boost::headers Boost 1.74 CONFIG)
+  troupe_find_package(CAF::io CAF 0.17.6 MODULE COMPONENTS core io)
+  troupe_find_package(fmt::fmt fmt CONFIG)
+  troupe_find_package(nlohmann_json::nlohmann_json nlohmann_json CONFIG)
+  troupe_find_package(OpenSSL::SSL OpenSSL)
+  troupe_find_package(prometheus-cpp::core prometheus-cpp CONFIG COMPONENTS core)
+  troupe_find_package(protobuf::libprotobuf Protobuf)
+  troupe_find_package(RocksDB::rocksdb-shared RocksDB CONFIG)
+  troupe_find_package(spdlog::spdlog spdlog CONFIG)
+
+  find_package(PkgConfig QUIET)
+  if(PKG_CONFIG_FOUND)
+    # pkgconf 1.8 walks every path through Abseil's modules, which takes over 10 s. This depth reaches all of them.
+    set(depth "$ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH}")
+    set(ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH} 7)
+    troupe_find_module(grpc++ grpc++)
+    set(ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH} ${depth})
+    troupe_find_module(isal libisal)
+    troupe_find_module(jemalloc jemalloc)
+    troupe_find_module(nghttp2 libnghttp2)
+    troupe_find_module(systemd libsystemd)
+    troupe_find_module(xcrypt libxcrypt)
+    troupe_find_module(xxhash libxxhash)
+  else()
+    list(APPEND missing pkg-config)
+  endif()
+
+  list(JOIN missing ", " missing)
+  set(${out} "${missing}" PARENT_SCOPE)
+endfunction()
