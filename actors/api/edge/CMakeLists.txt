@@ -1,10 +1,13 @@
+# The gRPC code and text of each error. Clients link it too.
+troupe_library(troupe_status_table SOURCES status_table.cpp LINKS troupe_messages)
+
 # The client port. `troupe_edge_connection` is what a connection understands, without sockets and actors; `troupe_edge` owns the sockets.
 troupe_library(troupe_edge_connection
-  SOURCES status_table.cpp grpc_wire.cpp gunzip.cpp call_header.cpp field_rules.cpp unsent_messages.cpp
+  SOURCES grpc_wire.cpp gunzip.cpp call_header.cpp field_rules.cpp unsent_messages.cpp
     http2_callbacks.cpp http2_session.cpp http2_answers.cpp http2_timing.cpp byte_queue.cpp http_rules.cpp
     http1_session.cpp connection.cpp http2_budget.cpp eviction.cpp client_log.cpp http2_flow_control.cpp
     http2_plain_http.cpp http_message.cpp
-  LINKS troupe_log troupe_messages troupe_port_output PkgConfig::isal PkgConfig::nghttp2)
+  LINKS troupe_log troupe_messages troupe_port_output troupe_status_table PkgConfig::isal PkgConfig::nghttp2)
 
 troupe_library(troupe_edge_tls SOURCES tls_handshakes.cpp LINKS troupe_peer_door troupe_port_output troupe_tls)
 
