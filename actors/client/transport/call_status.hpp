@@ -1,0 +1,33 @@
+#pragma once
+
+#include "actors/api/edge/status_table.hpp"
+
+#include <string>
+
+namespace troupe::clients {
+
+/// How a call or a stream ended.
+struct call_status {
+  grpc_code code = grpc_code::ok;
+  std::string message = {};
+  /// Set on a failure if the request certainly changed nothing and never will. A channel sets it if
+  /// the request was not sent. A connection also sets it for a read, and for a server's refusal.
+  bool not_executed = false;
+  /// Why no endpoint could be reached, if that is what failed.
+  std::string connection_problem = {};
+  /// `connection_problem` describes a failed TLS handshake.
+  bool tls_failure = false;
+  /// The server refused a stream's token. The connection logs in before its next call or stream.
+  bool token_expired = false;
+
+  bool ok() const {
+    return code == grpc_code::ok;
+  }
+
+  /// Returns whether the same call may succeed later or on another member.
+  bool is_transient() const {
+    return code == grpc_code::unavailable || code == grpc_code::deadline_exceeded;
+  }
+};
+
+} // namespace troupe::clients
