@@ -1,4 +1,3 @@
-add_subdirectory(dial)
 add_subdirectory(troupe)
 add_subdirectory(troupectl)
 add_subdirectory(troupe-bench)

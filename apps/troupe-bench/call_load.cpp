@@ -1,6 +1,6 @@
 #include "apps/troupe-bench/call_load.hpp"
 
-#include "apps/dial/token_errors.hpp"
+#include "actors/client/dial/token_errors.hpp"
 
 #include <utility>
 

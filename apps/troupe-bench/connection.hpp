@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/dial/transport.hpp"
+#include "actors/client/dial/transport.hpp"
 #include "apps/troupe-bench/pace.hpp"
 #include "apps/troupe-bench/settings.hpp"
 

@@ -1,6 +1,6 @@
 #include "apps/troupe-bench/login.hpp"
 
-#include "apps/dial/token_errors.hpp"
+#include "actors/client/dial/token_errors.hpp"
 #include "apps/troupe-bench/wire.hpp"
 
 #include <utility>

@@ -1,6 +1,6 @@
 #include "apps/troupectl/channel.hpp"
 
-#include "apps/dial/transport.hpp"
+#include "actors/client/dial/transport.hpp"
 
 #include <array>
 #include <grpcpp/security/tls_credentials_options.h>

@@ -1,10 +1,10 @@
 #pragma once
 
-#include "apps/dial/address.hpp"
-#include "apps/dial/tls_credentials.hpp"
-#include "apps/dial/token_errors.hpp"
+#include "actors/client/dial/address.hpp"
+#include "actors/client/dial/tls_credentials.hpp"
+#include "actors/client/dial/token_errors.hpp"
+#include "actors/client/transport/call_of.hpp"
 #include "apps/troupectl/auth_session.hpp"
-#include "apps/troupectl/calls.hpp"
 #include "apps/troupectl/exit.hpp"
 
 #include <chrono>
@@ -16,6 +16,8 @@
 
 /// The connection to a cluster. No gRPC header is seen from here.
 namespace troupe::ctl {
+
+namespace pb = clients::pb;
 
 struct client_options {
   std::vector<std::string> endpoints; // host:port, or with http://, https://, unix:, unixs:
@@ -125,8 +127,9 @@ public:
   /// @throws call_failed
   template <class Request>
   auto call(const Request& request, std::optional<std::chrono::nanoseconds> timeout = {}) {
-    typename call_of<Request>::response response;
-    call(call_of<Request>::method, request, response, timeout.value_or(options().command_timeout));
+    typename clients::call_of<Request>::response response;
+    call(clients::call_of<Request>::method, request, response,
+         timeout.value_or(options().command_timeout));
     return response;
   }
 

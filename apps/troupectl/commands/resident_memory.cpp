@@ -1,6 +1,6 @@
 #include "apps/troupectl/commands/resident_memory.hpp"
 
-#include "apps/dial/transport.hpp"
+#include "actors/client/dial/transport.hpp"
 
 #include <array>
 #include <cstdlib>

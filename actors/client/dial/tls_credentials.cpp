@@ -1,4 +1,4 @@
-#include "apps/dial/tls_credentials.hpp"
+#include "actors/client/dial/tls_credentials.hpp"
 
 #include <array>
 #include <cctype>

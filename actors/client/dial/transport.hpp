@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/dial/address.hpp"
-#include "apps/dial/tls_credentials.hpp"
+#include "actors/client/dial/address.hpp"
+#include "actors/client/dial/tls_credentials.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "apps/dial/address.hpp"
+#include "actors/client/dial/address.hpp"
 
 #include <array>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "apps/dial/transport.hpp"
+#include "actors/client/dial/transport.hpp"
 
 #include <algorithm>
 #include <cerrno>

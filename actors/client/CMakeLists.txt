@@ -1,0 +1,6 @@
+foreach(directory dial transport recipes api)
+  file(GLOB present CONFIGURE_DEPENDS ${directory}/CMakeLists.txt)
+  if(present)
+    add_subdirectory(${directory})
+  endif()
+endforeach()
