@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/calls.hpp"
+#include "actors/client/transport/call_of.hpp"
 
 #include <iosfwd>
 #include <memory>
@@ -10,6 +10,8 @@
 
 /// Answers as text: one class per `--write-out`, all writing exactly what etcdctl does.
 namespace troupe::ctl {
+
+namespace pb = clients::pb;
 
 /// What `endpoint health` found out about one endpoint.
 struct endpoint_health {

@@ -1,11 +1,13 @@
 #pragma once
 
-#include "apps/troupectl/calls.hpp"
+#include "actors/client/transport/call_of.hpp"
 
 #include <set>
 #include <string>
 
 namespace troupe::ctl {
+
+namespace pb = clients::pb;
 
 /// Puts that one transaction can do: each key once, no more operations and bytes than a server
 /// takes.

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/calls.hpp"
+#include "actors/client/transport/call_of.hpp"
 
 #include <iosfwd>
 #include <optional>
@@ -12,6 +12,8 @@
 /// exit_invalid_input and etcdctl's text. `strict`: so does what etcdctl drops, a quote without its
 /// counterpart and surplus words.
 namespace troupe::ctl {
+
+namespace pb = clients::pb;
 
 /// Splits at blanks; "..." is a Go literal, '...' stands for itself.
 std::vector<std::string> split_words(std::string_view line, bool strict = false);

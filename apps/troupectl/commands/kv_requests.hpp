@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/calls.hpp"
+#include "actors/client/transport/call_of.hpp"
 #include "apps/troupectl/flags.hpp"
 #include "apps/troupectl/key_range.hpp"
 
@@ -11,6 +11,8 @@
 /// What the flags and arguments of `put`, `get` and `del` ask for: the commands themselves, and the
 /// lines of a `txn`.
 namespace troupe::ctl {
+
+namespace pb = clients::pb;
 
 extern const std::vector<flag> put_flags;
 extern const std::vector<flag> get_flags;
