@@ -101,6 +101,8 @@ struct drop_watches {
 struct ask_progress {
   std::uint64_t request = 0;
   progress_listener reply_to;
+  /// A client asked for it. A relay then answers with at least the upstream's current revision.
+  bool requested = false;
 };
 
 /// To the history: the events of `interest` in [first, last], about `max_bytes` of them in one part

@@ -25,6 +25,9 @@ struct publish {
   /// The state holds all that this member knew to be committed when it started: what comes now is
   /// new. Once true it stays so.
   bool caught_up = true;
+  /// Only in a relay, and without events: the upstream compacted the changes in [first, last]
+  /// before they arrived. All watchers are told of a gap.
+  bool lost = false;
 };
 
 } // namespace troupe::watch

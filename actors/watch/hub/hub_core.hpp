@@ -73,10 +73,11 @@ public:
   hub_core(std::int64_t published, hub_limits limits = {})
       : limits_(limits), queue_(limits.queue), published_(published), sent_(published) {}
 
-  /// Whatever is published from now on reaches this watcher. Replaces its earlier registration.
-  void add(const watch_interest& interest, Watcher who) {
+  /// Sends the watcher all changes above both `published()` and `after`. Replaces its earlier
+  /// registration.
+  void add(const watch_interest& interest, Watcher who, std::int64_t after = 0) {
     drop(who.id());
-    members_.add(std::move(who), index_.group_of(interest), published_);
+    members_.add(std::move(who), index_.group_of(interest), std::max(published_, after));
   }
 
   /// Nothing reaches it any more.
@@ -95,6 +96,20 @@ public:
       while (queue_.bytes() > limits_.waiting_bytes && (plan_ || resting()))
         leave_out(queue_.pop());
     }
+    advance(out);
+  }
+
+  /// Advances to revision `last` without the changes before it. Every watcher is told of a gap,
+  /// which also covers the changes that still wait.
+  void on_loss(std::int64_t last, output& out) {
+    ensure(last > published_, "a loss follows the last publication");
+    while (!queue_.empty())
+      leave_out(queue_.pop());
+    leave_out({.first = published_ + 1, .last = last, .term = term_});
+    for (group_id group = 0; group < members_.group_limit(); ++group)
+      if (!members_.empty(group))
+        gap_->groups.insert(group);
+    published_ = last;
     advance(out);
   }
 

@@ -49,6 +49,11 @@ public:
     return groups_[group].empty();
   }
 
+  /// Returns a bound above the id of every group that has members.
+  group_id group_limit() const {
+    return static_cast<group_id>(groups_.size());
+  }
+
   /// Watchers there are.
   std::size_t size() const {
     return seats_.size();

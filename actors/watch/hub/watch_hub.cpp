@@ -3,6 +3,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/watch/watcher/job_train.hpp"
 
+#include <algorithm>
 #include <caf/actor_addr.hpp>
 #include <caf/actor_cast.hpp>
 #include <caf/make_counted.hpp>
@@ -106,9 +107,11 @@ void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointe
 }
 
 void hub_host::enroll(const register_watches& wanted) {
+  const auto after =
+    std::max(core.published(), acknowledged_revision ? acknowledged_revision() : 0);
   for (const auto& watch : wanted.watches)
-    core.add(watch.interest, watch.watcher);
-  caf::anon_send(wanted.reply_to, watches_registered{core.published(), core.floor(), core.term()});
+    core.add(watch.interest, watch.watcher, after);
+  caf::anon_send(wanted.reply_to, watches_registered{after, core.floor(), core.term()});
 }
 
 void hub_host::enroll_early() {
@@ -132,7 +135,10 @@ hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> sel
     [=](const publish& news) {
       auto& host = *self->state.host;
       output out;
-      host.core.on_publish(pending_of(news), news.floor, out);
+      if (news.lost)
+        host.core.on_loss(news.last, out);
+      else
+        host.core.on_publish(pending_of(news), news.floor, out);
       host.carry_out(std::move(out), self);
       if (news.caught_up && !std::exchange(host.caught_up, true))
         host.enroll_early();
@@ -155,6 +161,10 @@ hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> sel
       caf::anon_send(unwanted.reply_to, watches_dropped{core.published(), core.term()});
     },
     [=](const ask_progress& question) {
+      if (question.requested && self->state.host->defer_progress) {
+        self->state.host->defer_progress(question);
+        return;
+      }
       output out;
       self->state.host->questions.push_back(question);
       self->state.host->core.on_progress_question(out);
