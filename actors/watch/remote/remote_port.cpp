@@ -2,6 +2,7 @@
 
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/port/port_system_config.hpp"
+#include "actors/runtime/port/random_node_id.hpp"
 #include "actors/watch/remote/remote_face.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -23,6 +24,13 @@ void log_failure(const caf::error& reason) {
                {{"error", caf::to_string(reason)}});
 }
 
+/// Without a random id, a subscriber would confuse two nodes that are both pid 1 in one pod.
+struct subscription_port_config : port_system_config {
+  subscription_port_config() {
+    load<random_node_id>();
+  }
+};
+
 } // namespace
 
 struct remote_port::parts {
@@ -41,7 +49,7 @@ struct remote_port::parts {
     self->wait_for(face);
   }
 
-  port_system_config config;
+  subscription_port_config config;
   caf::actor_system system{config};
   face_actor face;
   authenticator_actor authenticator;
