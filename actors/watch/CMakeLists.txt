@@ -12,7 +12,7 @@ troupe_library(troupe_watch_train ACTORS
 troupe_library(troupe_watch_session_core
   SOURCES cursor.cpp watcher/packed_interest.cpp remote/remote_flow.cpp watcher/response_encoding.cpp
     session/session_core.cpp session/session_budget.cpp watcher/session_messages.cpp session/session_progress.cpp
-    session/session_permissions.cpp
+    session/session_permissions.cpp session/session_authority.cpp
   LINKS troupe_auth_audit troupe_kv_checks troupe_messages troupe_messages_proto troupe_port_output troupe_storage_auth
     troupe_storage_mvcc)
 

@@ -52,7 +52,7 @@ void carry_out(session_pointer self, const order_watcher& step) {
 }
 
 void carry_out(session_pointer self, const begin_round& step) {
-  caf::anon_send(self->state.host->config.hub, ask_progress{step.round, self});
+  caf::anon_send(self->state.host->config.hub, ask_progress{step.round, self, step.requested});
 }
 
 void carry_out(session_pointer self, const mark_watchers& step) {
@@ -62,6 +62,17 @@ void carry_out(session_pointer self, const mark_watchers& step) {
 
 void carry_out(session_pointer self, check_budget_later) {
   self->delayed_send(self, std::chrono::milliseconds{100}, budget_check{});
+}
+
+void carry_out(session_pointer self, request_access& step) {
+  auto& host = *self->state.host;
+  if (!host.access)
+    host.access = host.config.limits.authority->open(
+      {.token = step.metadata ? step.metadata->token : std::string{}},
+      [session = session_actor{self}](access_update update) {
+        caf::anon_send(session, std::move(update));
+      });
+  host.access->request(std::move(step.ranges));
 }
 
 void flush(session_pointer self, bool over) {
@@ -84,6 +95,8 @@ void step(session_pointer self, const Decide& decide) {
   decide(host.core, out);
   for (auto& step : std::exchange(out.steps, {}))
     std::visit([=](auto& x) { carry_out(self, x); }, step);
+  if (!out.released.empty())
+    host.access->release(std::exchange(out.released, {}));
   if (out.over) {
     flush(self, true);
     self->quit();
@@ -160,6 +173,9 @@ session_actor::behavior_type session_behavior(session_pointer self, const sessio
     },
     [=](permissions_changed) {
       step(self, [](session_core& core, session_output& out) { core.check_permissions(out); });
+    },
+    [=](const access_update& update) {
+      step(self, [&](session_core& core, session_output& out) { core.on_access(update, out); });
     },
     [=](flush_session) { flush(self, false); },
   };

@@ -31,11 +31,10 @@ struct flush_session {};
 struct budget_check {};
 
 /// One gRPC stream of watches; spawns its watchers and ends them.
-using session_actor =
-  delivery_sink::extend<caf::reacts_to<call_batch>, caf::reacts_to<watches_registered>,
-                        caf::reacts_to<watches_dropped>, caf::reacts_to<progress_point>,
-                        caf::reacts_to<progress_due>, caf::reacts_to<flush_session>,
-                        caf::reacts_to<budget_check>, caf::reacts_to<permissions_changed>>;
+using session_actor = delivery_sink::extend<
+  caf::reacts_to<call_batch>, caf::reacts_to<watches_registered>, caf::reacts_to<watches_dropped>,
+  caf::reacts_to<progress_point>, caf::reacts_to<progress_due>, caf::reacts_to<flush_session>,
+  caf::reacts_to<budget_check>, caf::reacts_to<permissions_changed>, caf::reacts_to<access_update>>;
 
 /// What a session needs of the watch service.
 using session_keeper =
@@ -63,6 +62,8 @@ struct session_host {
   std::vector<watcher_actor> watchers;
   /// Its answers wait for the next `flush_session`.
   session_output out;
+  /// Null until the first `request_access`.
+  std::unique_ptr<access_holder> access;
 };
 
 struct session_state {
@@ -83,3 +84,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::progress_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::permissions_changed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::flush_session)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::budget_check)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::access_update)

@@ -14,6 +14,8 @@ namespace {
 
 constexpr char too_many_watches[] = "etcdserver: too many watches on this member";
 
+} // namespace
+
 watch_interest interest_of(const etcdserverpb::WatchCreateRequest& request) {
   constexpr std::string_view least_key{"\0", 1};
   std::string_view key = request.key();
@@ -29,8 +31,6 @@ watch_interest interest_of(const etcdserverpb::WatchCreateRequest& request) {
   return result;
 }
 
-} // namespace
-
 session_core::session_core(call_id call, response_identity identity, session_limits limits,
                            metrics::meter meter)
     : call_(call), identity_(identity), limits_(std::move(limits)), meter_(std::move(meter)) {}
@@ -41,7 +41,10 @@ void session_core::on(const std::vector<call_event>& events, session_output& out
       return;
     switch (event.kind) {
     case call_event::what::message:
-      on_message(event, out);
+      if (limits_.authority)
+        defer(event, out);
+      else
+        on_message(event, out);
       break;
     case call_event::what::writable:
       awaits_writable_ = false;
@@ -59,6 +62,7 @@ void session_core::on(const std::vector<call_event>& events, session_output& out
       break;
     }
   }
+  ask_authority(out);
   enroll_collected(out);
   confirm_silence(out);
 }
@@ -96,7 +100,8 @@ const char* session_core::refusal_of(const etcdserverpb::WatchCreateRequest& req
                                      session_output& out) {
   if (request.start_revision() < 0)
     return "etcdserver: mvcc: required revision has been compacted";
-  if (const char* denial = authorize(sender, interest.keys, out))
+  if (const char* denial = limits_.authority ? take_verdict(interest.keys, out)
+                                             : authorize(sender, interest.keys, out))
     return denial;
   if (interest.keys.empty())
     return "mvcc: watcher range is empty";
@@ -138,7 +143,9 @@ void session_core::create(const etcdserverpb::WatchCreateRequest& request, const
     x.slot = free_slots_.back();
     free_slots_.pop_back();
   }
-  if (sender) {
+  if (limits_.authority)
+    out.released.pop_back(); // The watch keeps the grant from `take_verdict`.
+  if (sender || limits_.authority) {
     ranges_.resize(slots_);
     ranges_[x.slot] = packed_interest{interest};
   }
@@ -191,6 +198,8 @@ void session_core::forget(std::int64_t id, session_output& out, bool confirm, co
   move_to(x, state::live);
   auto was_marked = x.marked;
   free_slots_.push_back(x.slot);
+  if (limits_.authority)
+    out.released.push_back(ranges_[x.slot].unpack().keys);
   if (x.slot < ranges_.size())
     ranges_[x.slot] = {};
   watches_.erase(id);
@@ -423,7 +432,7 @@ void session_core::send(const watch_piece& piece, output_charge&& charge, sessio
 // too, and until then the client shall not send much more.
 void session_core::confirm_silence(session_output& out) {
   if (over_ || !awaited_.empty() || !collected_creations_.empty() || !held_.empty()
-      || !std::exchange(silent_, false))
+      || !deferred_.asked.empty() || !std::exchange(silent_, false))
     return;
   out.answers.add({.call = call_});
 }

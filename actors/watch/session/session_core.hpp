@@ -2,6 +2,7 @@
 
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/runtime/port/output_budget.hpp"
+#include "actors/watch/watch_authority.hpp"
 #include "actors/watch/watch_interest.hpp"
 #include "actors/watch/watcher/packed_interest.hpp"
 #include "actors/watch/watcher/response_encoding.hpp"
@@ -19,6 +20,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -69,6 +71,8 @@ struct order_watcher {
 /// Ask the hub for a `progress_point`.
 struct begin_round {
   std::uint64_t round = 0;
+  /// The round answers a progress request of the client.
+  bool requested = false;
 };
 
 struct mark_watchers {
@@ -79,8 +83,15 @@ struct mark_watchers {
 /// Call `on_budget_check` after 100 ms.
 struct check_budget_later {};
 
+/// Ask `session_limits::authority`, whose updates go to `on_access`.
+struct request_access {
+  /// The stream's metadata, with its token. Null counts as an anonymous caller.
+  std::shared_ptr<const call_metadata> metadata;
+  std::vector<mvcc::key_range> ranges;
+};
+
 using session_step = std::variant<enroll_watches, end_watches, order_watcher, begin_round,
-                                  mark_watchers, check_budget_later>;
+                                  mark_watchers, check_budget_later, request_access>;
 
 /// Keeps responses counted in the output budget on their way from a session to the edge.
 struct output_charges {
@@ -99,6 +110,8 @@ struct session_output {
   answer_bundle answers;
   /// For `answers`.
   output_charges charges;
+  /// For `access_holder::release`.
+  std::vector<mvcc::key_range> released;
   /// The stream is over: every watcher was ended, the session may go.
   bool over = false;
 };
@@ -128,7 +141,18 @@ struct session_limits {
   bool sends_json = false;
   /// Decides who may watch what. Shared by all streams of the node.
   std::shared_ptr<const auth::shared_auth_state> auth = std::make_shared<auth::shared_auth_state>();
+  /// If set, it decides in place of `auth`.
+  std::shared_ptr<watch_authority> authority = {};
+  /// Memory of the requests that queue up while the authority decides. Beyond it the stream ends
+  /// as overloaded.
+  std::size_t max_deferred_bytes = std::size_t{32} << 20;
 };
+
+/// Returns what a create request asks to watch.
+watch_interest interest_of(const etcdserverpb::WatchCreateRequest& request);
+
+/// Returns etcd's text for a denial. Go clients compare it to decide whether to log in again.
+const char* cancel_reason_of(errc denial);
 
 /// One gRPC stream with any number of watches (etcd-semantics 7): what its requests mean, and what
 /// of its watchers' events goes to the client when. Pure.
@@ -156,6 +180,9 @@ public:
   /// deliveries and `on_delivery`: the state is then at least as new as their events. It visits the
   /// watches only if the permissions of the stream's user have changed.
   void check_permissions(session_output& out);
+
+  /// Handles an update of `session_limits::authority`.
+  void on_access(const access_update& update, session_output& out);
 
   void on_delivery(watch_delivery&& delivery, session_output& out);
   void on_notice(const watch_notice& notice, session_output& out);
@@ -241,6 +268,17 @@ private:
     bool periodic = false;
   };
 
+  /// The messages of a stream that wait for the authority.
+  struct deferred_messages {
+    /// Those that the outstanding request covers; empty if there is none.
+    std::vector<call_event> asked;
+    /// Those that arrived since.
+    std::vector<call_event> queued;
+    std::size_t queued_bytes = 0;
+    /// While `asked` is being handled: the verdicts that are not used yet.
+    std::span<const errc> verdicts;
+  };
+
   void on_message(const call_event& event, session_output& out);
   void create(const etcdserverpb::WatchCreateRequest& request, const caller_ptr& sender,
               session_output& out);
@@ -250,6 +288,11 @@ private:
   /// Makes `sender` the stream's user if it may watch `keys`. @returns null, or the cancel reason.
   const char* authorize(const caller_ptr& sender, const mvcc::key_range& keys, session_output& out);
   void cancel_forbidden(const auth::auth_state& current, session_output& out);
+  void defer(const call_event& event, session_output& out);
+  void ask_authority(session_output& out);
+  /// @returns null, or the cancel reason.
+  const char* take_verdict(const mvcc::key_range& keys, session_output& out);
+  void cancel_revoked(const access_update& update, session_output& out);
   void cancel(std::int64_t id, session_output& out);
   void enroll_collected(session_output& out);
   void created(const creation& x, std::int64_t published, std::int64_t floor, session_output& out);
@@ -308,8 +351,10 @@ private:
   caller_ptr user_;
   /// The record of `user_` whose grants cover all watches; null if that is not known.
   std::shared_ptr<const auth::user> checked_;
-  /// The key ranges of watches, by slot. Anonymous watches need none, and count as all keys.
+  /// The key ranges of watches, by slot. Without an authority, anonymous watches need none, and
+  /// count as all keys.
   std::vector<packed_interest> ranges_;
+  deferred_messages deferred_;
 
   /// Creations since the last step, not sent to the hub yet.
   enroll_watches collected_;

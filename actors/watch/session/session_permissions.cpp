@@ -7,9 +7,6 @@
 
 namespace troupe::watch {
 
-namespace {
-
-/// Returns etcd's text for a denial. Go clients compare it to decide whether to log in again.
 const char* cancel_reason_of(errc denial) {
   switch (denial) {
   case errc::invalid_auth_token:
@@ -18,12 +15,12 @@ const char* cancel_reason_of(errc denial) {
     return "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old";
   case errc::user_empty:
     return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
+  case range_not_served:
+    return "relay: the watch range is outside the prefixes that this relay serves";
   default:
     return "rpc error: code = PermissionDenied desc = etcdserver: permission denied";
   }
 }
-
-} // namespace
 
 const char* session_core::authorize(const caller_ptr& sender, const mvcc::key_range& keys,
                                     session_output& out) {

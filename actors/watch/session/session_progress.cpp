@@ -36,7 +36,7 @@ void session_core::start_round(session_output& out) {
             .number = ++rounds_,
             .requests = std::exchange(progress_requests_, 0),
             .periodic = std::exchange(progress_due_, false)};
-  out.steps.emplace_back(begin_round{round_.number});
+  out.steps.emplace_back(begin_round{round_.number, round_.requests > 0});
 }
 
 void session_core::on_progress_point(std::uint64_t round, std::int64_t published, term_t term,
