@@ -21,13 +21,15 @@
 namespace troupe::watch {
 
 /// The one actor that a node publishes. Who sends to it is the subscriber, hence no anonymous
-/// messages, and has the shape of `remote_subscriber`. It also takes `subscribe_v2`, which is not
-/// listed because CAF would then refuse to connect to a node that lacks it.
+/// messages, and has the shape of `remote_subscriber`. It also takes `subscribe_v2` and
+/// `subscribe_v3`, which are not listed because CAF would then refuse to connect to a node that
+/// lacks them.
 using subscription_face = caf::typed_actor<caf::reacts_to<subscribe_v1>, caf::reacts_to<credit_v1>,
                                            caf::reacts_to<unsubscribe_v1>>;
 
 /// Gets `started_v1`, then `changes_v1`, each of which it acknowledges by a `credit_v1`, and
-/// `lost_v1` as the last. If it or its program ends, so does the subscription.
+/// `lost_v1` as the last. If it or its program ends, so does the subscription. The sender
+/// of a `subscribe_v3` must also accept `progress_v1`.
 using remote_subscriber =
   caf::typed_actor<caf::reacts_to<started_v1>, caf::reacts_to<changes_v1>, caf::reacts_to<lost_v1>>;
 

@@ -1,7 +1,9 @@
 #include "actors/watch/remote_subscription.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/port/random_node_id.hpp"
 
+#include <algorithm>
 #include <caf/actor_cast.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -9,7 +11,7 @@
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
-#include <optional>
+#include <limits>
 #include <utility>
 
 namespace troupe::watch {
@@ -23,11 +25,12 @@ struct client_state {
 
   subscription_face node;
   remote_calls calls;
-  /// To send if the node does not know `subscribe_v2`.
-  std::optional<subscribe_v1> fallback;
+  /// The node has responded to the `subscribe_v2` or `subscribe_v3`.
+  bool received = false;
 };
 
-using client_pointer = remote_subscriber::stateful_pointer<client_state>;
+using client_actor = remote_subscriber::extend<caf::reacts_to<progress_v1>>;
+using client_pointer = client_actor::stateful_pointer<client_state>;
 
 void end(client_pointer self, const lost_v1& why) {
   if (self->state.calls.on_lost)
@@ -35,22 +38,48 @@ void end(client_pointer self, const lost_v1& why) {
   self->quit();
 }
 
-void send_with_credentials(client_pointer self, const subscribe_v2& wanted) {
-  // A release without authentication responds to `subscribe_v2` with an error.
-  self->state.fallback = wanted.request;
-  self->set_error_handler([self](const caf::error&) {
-    if (const auto request = std::exchange(self->state.fallback, std::nullopt))
-      self->send(self->state.node, *request);
-    else
-      end(self, lost_v1{loss::failed});
-  });
-  self->send(caf::actor_cast<caf::typed_actor<caf::reacts_to<subscribe_v2>>>(self->state.node),
-             wanted);
+/// Sends a subscription that an older node does not know, and calls `unsupported` if so. CAF drops
+/// a message of an unknown type silently, so a request that all nodes know follows it. Responses
+/// arrive in order: if that one is answered first, the subscription was dropped.
+template <class Subscribe, class Handler>
+void subscribe_or(client_pointer self, const Subscribe& wanted, Handler unsupported) {
+  const auto& node = self->state.node;
+  // A lost connection is reported by the down handler.
+  const auto ignore = [](const caf::error&) {};
+  self
+    ->request(caf::actor_cast<caf::typed_actor<caf::reacts_to<Subscribe>>>(node), caf::infinite,
+              wanted)
+    .then([self] { self->state.received = true; }, ignore);
+  self->request(node, caf::infinite, credit_v1{})
+    .then(
+      [self, unsupported] {
+        if (!self->state.received)
+          unsupported();
+      },
+      ignore);
 }
 
-remote_subscriber::behavior_type client(client_pointer self, const subscription_face& node,
-                                        const subscribe_v1& wanted, const remote_calls& calls,
-                                        const credentials_v1& credentials) {
+/// Uses the oldest message that can express the subscription.
+void send_subscription(client_pointer self, const subscribe_v1& wanted,
+                       const credentials_v1& credentials) {
+  const auto& calls = self->state.calls;
+  const auto send_v1 = [self, wanted] { self->send(self->state.node, wanted); };
+  if (calls.on_progress) {
+    const auto interval_ms = std::clamp<std::int64_t>(calls.progress_interval.count(), 0,
+                                                      std::numeric_limits<std::uint32_t>::max());
+    subscribe_or(self, subscribe_v3{wanted, credentials, static_cast<std::uint32_t>(interval_ms)},
+                 [self] { end(self, lost_v1{loss::malformed}); });
+  } else if (credentials != credentials_v1{}) {
+    // A node without `subscribe_v2` has no authentication, and so needs no credentials.
+    subscribe_or(self, subscribe_v2{wanted, credentials}, send_v1);
+  } else {
+    send_v1();
+  }
+}
+
+client_actor::behavior_type client(client_pointer self, const subscription_face& node,
+                                   const subscribe_v1& wanted, const remote_calls& calls,
+                                   const credentials_v1& credentials) {
   self->state.node = node;
   self->state.calls = calls;
   self->set_exception_handler(failure_of);
@@ -60,10 +89,7 @@ remote_subscriber::behavior_type client(client_pointer self, const subscription_
   });
   self->set_down_handler([self](const caf::down_msg&) { end(self, lost_v1{loss::disconnected}); });
   self->monitor(node);
-  if (credentials == credentials_v1{})
-    self->send(node, wanted);
-  else
-    send_with_credentials(self, {wanted, credentials});
+  send_subscription(self, wanted, credentials);
   return {
     [=](const started_v1& started) {
       if (self->state.calls.on_started)
@@ -75,6 +101,10 @@ remote_subscriber::behavior_type client(client_pointer self, const subscription_
       self->send(self->state.node, credit_v1{changes.number});
     },
     [=](const lost_v1& lost) { end(self, lost); },
+    [=](const progress_v1& progress) {
+      if (self->state.calls.on_progress)
+        self->state.calls.on_progress(progress);
+    },
   };
 }
 
@@ -82,6 +112,7 @@ remote_subscriber::behavior_type client(client_pointer self, const subscription_
 
 void prepare_subscriptions(caf::actor_system_config& config) {
   config.load<caf::io::middleman>();
+  config.load<random_node_id>();
   register_messages(config);
 }
 

@@ -4,6 +4,7 @@
 #include "actors/watch/subscription.hpp"
 #include "messages/subscription.hpp"
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <stdexcept>
@@ -37,11 +38,18 @@ struct remote_calls {
   /// Events, each once and in order.
   std::function<void(const changes_v1&)> on_changes;
   /// The last call. After `disconnected`, connect and subscribe again from the `upto` of the last
-  /// changes plus one.
+  /// changes or progress plus one.
   std::function<void(const lost_v1&)> on_lost;
+  /// Called while there are no changes, so that the revision to resume from stays ahead of
+  /// compactions. If it is set, a node without progress messages ends the subscription with
+  /// `malformed`.
+  std::function<void(const progress_v1&)> on_progress = {};
+  /// The time between calls of `on_progress`. The node keeps it between 100 ms and 10 minutes.
+  std::chrono::milliseconds progress_interval = std::chrono::seconds{5};
 };
 
-/// Makes a configuration fit for subscriptions; call it before the actor system starts.
+/// Prepares a configuration for subscriptions; call it before the actor system starts. The system
+/// gets a random CAF node id.
 void prepare_subscriptions(caf::actor_system_config& config);
 
 /// Connects to a node; the subscriptions of one system share its connection. Waits for the answer.

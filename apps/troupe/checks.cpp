@@ -289,6 +289,7 @@ void check_values(const settings& given) {
   check_range(given, "compaction-batch-limit", 1, most);
   check_range(given, "client-io-threads", 1, 64);
   check_range(given, "max-learners", 1, most);
+  check_range(given, "max-remote-subscriptions", 1, most);
   check_range(given, "auth-token-ttl", 0, most);
   if (given.bytes("memory-budget-bytes") < min_memory_budget_bytes)
     refuse("--memory-budget-bytes must be at least 64M (set to " + given.text("memory-budget-bytes")

@@ -296,6 +296,8 @@ constexpr flag own[] = {
   {"listen-subscription-urls", urls, "", honoured,
    "Comma-separated loopback URLs at which local C++ programs subscribe to changes as remote CAF "
    "actors. If empty, the subscription port is disabled."},
+  {"max-remote-subscriptions", count, "10000", honoured,
+   "Maximum number of subscriptions on the subscription port."},
   {"config-file", text, "", honoured,
    "Path to a YAML configuration file whose keys are flag names. All other flags and environment "
    "variables are then ignored."},

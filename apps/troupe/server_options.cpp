@@ -110,6 +110,8 @@ node_config node_of(const settings& given) {
   node.listen_metrics = addresses(given.urls("listen-metrics-urls"));
   node.listen_peer = addresses(given.urls("listen-peer-urls"));
   node.listen_subscription = addresses(given.urls("listen-subscription-urls"));
+  node.max_remote_subscriptions =
+    static_cast<std::uint32_t>(given.count("max-remote-subscriptions"));
   node.advertise_client_urls = texts(given.urls("advertise-client-urls"));
   node.advertise_peer_urls = texts(given.urls("initial-advertise-peer-urls"));
   node.cluster_token = given.text("initial-cluster-token");

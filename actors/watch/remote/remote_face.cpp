@@ -2,7 +2,9 @@
 
 #include "actors/auth/audit_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/log/log.hpp"
 
+#include <algorithm>
 #include <caf/actor_cast.hpp>
 #include <caf/make_message.hpp>
 #include <caf/send.hpp>
@@ -17,6 +19,9 @@ using face_pointer = face_actor::stateful_pointer<face_state>;
 
 constexpr std::size_t max_key_bytes = 65'536;
 constexpr std::size_t max_credential_bytes = 65'536;
+constexpr std::chrono::milliseconds min_progress_interval{100};
+/// A pending timer keeps the memory of a watcher that has ended.
+constexpr std::chrono::milliseconds max_progress_interval = std::chrono::minutes{10};
 
 /// Without a sender: other programs need not know of the face what they were not told.
 void hand_over(const caf::strong_actor_ptr& to, caf::message content) {
@@ -51,6 +56,9 @@ void forget(face_pointer self, std::uint64_t number) {
     caf::anon_send_exit(watcher, caf::exit_reason::user_shutdown);
     state.numbers.erase(watcher.address());
   }
+  // CAF keeps the response handler until a response arrives, which a lost subscriber never sends.
+  if (const auto& request = found->second.progress_in_flight)
+    self->enqueue(nullptr, *request, caf::make_message(), nullptr);
   state.subscriptions.erase(found);
   *state.config.context->subscriptions = state.subscriptions.size();
 }
@@ -90,6 +98,19 @@ void check_all_permissions(face_pointer self) {
       check_permission(self, number, *current);
 }
 
+void start_watcher(face_pointer self, std::uint64_t number) {
+  auto& state = self->state;
+  auto& entry = state.subscriptions.at(number);
+  entry.watcher = spawn_remote_watcher(*state.config.core, state.config.context,
+                                       {.face = self,
+                                        .number = number,
+                                        .interest = entry.interest,
+                                        .start_revision = entry.start_revision,
+                                        .progress_interval = entry.progress_interval});
+  self->monitor(entry.watcher);
+  state.numbers[entry.watcher.address()] = number;
+}
+
 /// Starts a subscription if `sender` may read its range.
 void begin(face_pointer self, std::uint64_t number, caller sender) {
   auto& state = self->state;
@@ -98,17 +119,10 @@ void begin(face_pointer self, std::uint64_t number, caller sender) {
   entry.sender.remote = "subscription port";
   const auto error = state.config.context->auth->get()->check_range(
     entry.sender, auth::access::read, entry.interest.keys);
-  if (error != errc::none) {
+  if (error == errc::none)
+    start_watcher(self, number);
+  else
     deny(self, number, error);
-    return;
-  }
-  entry.watcher = spawn_remote_watcher(*state.config.core, state.config.context,
-                                       {.face = self,
-                                        .number = number,
-                                        .interest = entry.interest,
-                                        .start_revision = entry.start_revision});
-  self->monitor(entry.watcher);
-  state.numbers[entry.watcher.address()] = number;
 }
 
 /// Adds a subscription of the current sender, without starting it. @returns nothing if refused.
@@ -124,7 +138,7 @@ std::optional<std::uint64_t> admit(face_pointer self, const subscribe_v1& wanted
     end_with(self, *number, loss::malformed);
   } else if (!well_formed(wanted) || credential_bytes > max_credential_bytes) {
     refuse(subscriber, loss::malformed);
-  } else if (state.subscriptions.size() >= state.config.max_subscriptions) {
+  } else if (state.subscriptions.size() >= state.config.context->max_subscriptions) {
     refuse(subscriber, loss::too_many);
   } else {
     self->monitor(subscriber);
@@ -142,14 +156,25 @@ std::optional<std::uint64_t> admit(face_pointer self, const subscribe_v1& wanted
   return std::nullopt;
 }
 
-void on_subscribe(face_pointer self, const subscribe_v1& wanted) {
-  if (const auto number = admit(self, wanted, {}))
+/// @param progress_interval 0: no progress messages.
+void on_subscribe(face_pointer self, const subscribe_v1& wanted, const credentials_v1& credentials,
+                  std::chrono::milliseconds progress_interval = {}) {
+  const auto number = admit(self, wanted, credentials);
+  if (!number)
+    return;
+  auto& entry = self->state.subscriptions.at(*number);
+  entry.progress_interval = progress_interval;
+  if (const auto& authority = self->state.config.context->authority) {
+    entry.access = authority->open(
+      credentials, [face = face_actor{self}, number = *number](access_update update) {
+        caf::anon_send(face, subscription_access{number, std::move(update)});
+      });
+    entry.access->request({entry.interest.keys});
+  } else if (credentials == credentials_v1{}) {
     begin(self, *number, {});
-}
-
-void on_subscribe(face_pointer self, const subscribe_v2& wanted) {
-  if (const auto number = admit(self, wanted.request, wanted.credentials))
-    caf::anon_send(self->state.authenticator, identify_subscriber{*number, wanted.credentials});
+  } else {
+    caf::anon_send(self->state.authenticator, identify_subscriber{*number, credentials});
+  }
 }
 
 loss loss_of_login(errc error) {
@@ -182,13 +207,50 @@ void on_identified(face_pointer self, const subscriber_identified& result) {
     end_with(self, result.number, loss_of_login(result.error));
 }
 
+void on_access(face_pointer self, std::uint64_t number, const access_update& update) {
+  if (!self->state.subscriptions.contains(number))
+    return;
+  const auto error =
+    update.kind == access_update::what::decided ? update.verdicts.at(0) : update.error;
+  if (error == errc::none) {
+    start_watcher(self, number);
+  } else if (error == range_not_served) {
+    log::warn("refused a subscription outside the prefixes that this relay serves");
+    end_with(self, number, loss::malformed);
+  } else {
+    end_with(self, number,
+             error == errc::permission_denied ? loss::permission_denied : loss_of_login(error));
+  }
+}
+
+/// Sends progress as a request, which CAF acknowledges once the subscriber has handled it. Until
+/// then further progress is dropped, so that it cannot pile up for a stalled subscriber.
+void send_progress(face_pointer self, std::uint64_t number, const progress_v1& progress) {
+  auto& entry = self->state.subscriptions.at(number);
+  if (entry.progress_in_flight)
+    return;
+  const auto handled = [=] {
+    auto& all = self->state.subscriptions;
+    if (const auto found = all.find(number); found != all.end())
+      found->second.progress_in_flight.reset();
+  };
+  using progress_receiver = caf::typed_actor<caf::reacts_to<progress_v1>>;
+  const auto request =
+    self->request(caf::actor_cast<progress_receiver>(entry.subscriber), caf::infinite, progress);
+  request.then(handled, [=](const caf::error&) { handled(); });
+  entry.progress_in_flight = request.id();
+}
+
 // The auth state that is read here is at least as new as the parcel's events.
 void on_parcel(face_pointer self, const remote_parcel& parcel) {
   auto found = self->state.subscriptions.find(parcel.number);
   if (found == self->state.subscriptions.end()
       || !check_permission(self, parcel.number, *self->state.config.context->auth->get()))
     return;
-  hand_over(found->second.subscriber, parcel.content);
+  if (parcel.content.match_elements<progress_v1>())
+    send_progress(self, parcel.number, parcel.content.get_as<progress_v1>(0));
+  else
+    hand_over(found->second.subscriber, parcel.content);
   if (parcel.last)
     forget(self, parcel.number);
 }
@@ -221,7 +283,7 @@ face_actor::behavior_type face_behavior(face_pointer self, const face_config& co
   self->set_default_handler(caf::drop);
   self->set_down_handler([self](const caf::down_msg& down) { on_down(self, down.source); });
   return {
-    [=](const subscribe_v1& wanted) { on_subscribe(self, wanted); },
+    [=](const subscribe_v1& wanted) { on_subscribe(self, wanted, {}); },
     [=](const credit_v1& credit) {
       if (auto number = number_of_sender(self))
         caf::anon_send(self->state.subscriptions.at(*number).watcher, credit);
@@ -230,7 +292,13 @@ face_actor::behavior_type face_behavior(face_pointer self, const face_config& co
       if (auto number = number_of_sender(self))
         forget(self, *number);
     },
-    [=](const subscribe_v2& wanted) { on_subscribe(self, wanted); },
+    [=](const subscribe_v2& wanted) { on_subscribe(self, wanted.request, wanted.credentials); },
+    [=](const subscribe_v3& wanted) {
+      on_subscribe(self, wanted.request, wanted.credentials,
+                   std::clamp(std::chrono::milliseconds{wanted.progress_interval_ms},
+                              min_progress_interval, max_progress_interval));
+    },
+    [=](const subscription_access& access) { on_access(self, access.number, access.update); },
     [=](const remote_parcel& parcel) { on_parcel(self, parcel); },
     [=](const subscriber_identified& result) { on_identified(self, result); },
     [=](recheck_subscriptions) { check_all_permissions(self); },

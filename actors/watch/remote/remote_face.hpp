@@ -8,10 +8,11 @@
 #include <caf/actor_system.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
-#include <cstddef>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 
 namespace troupe::watch {
 
@@ -20,9 +21,17 @@ struct authenticate_with {
   authenticator_actor authenticator;
 };
 
+/// From `remote_context::authority`, about one subscription.
+struct subscription_access {
+  std::uint64_t number = 0;
+  access_update update;
+};
+
 using face_actor = subscription_face::extend<
   // From a subscriber.
-  caf::reacts_to<subscribe_v2>,
+  caf::reacts_to<subscribe_v2>, caf::reacts_to<subscribe_v3>,
+  // From the authority.
+  caf::reacts_to<subscription_access>,
   // From the watchers.
   caf::reacts_to<remote_parcel>,
   // From the authenticator.
@@ -34,7 +43,6 @@ struct face_config {
   std::shared_ptr<const remote_context> context;
   /// Where the watchers live: the system of the hub, which tells them apart by their actor ids.
   caf::actor_system* core = nullptr;
-  std::size_t max_subscriptions = 10'000;
 };
 
 struct face_state {
@@ -46,9 +54,15 @@ struct face_state {
     caf::strong_actor_ptr subscriber;
     watch_interest interest;
     std::int64_t start_revision = 0;
+    /// 0: no progress messages.
+    std::chrono::milliseconds progress_interval{0};
     /// Null while the credentials are being checked.
     remote_watcher_actor watcher = {};
     caller sender = {};
+    /// Null without an authority.
+    std::unique_ptr<access_holder> access = {};
+    /// The id of the awaited response to a progress message.
+    std::optional<caf::message_id> progress_in_flight = {};
   };
 
   face_config config;
@@ -66,3 +80,4 @@ face_actor::behavior_type face_behavior(face_actor::stateful_pointer<face_state>
 } // namespace troupe::watch
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::authenticate_with)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::subscription_access)

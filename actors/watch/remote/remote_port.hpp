@@ -47,6 +47,7 @@ public:
   remote_port& operator=(const remote_port&) = delete;
 
   /// Before `listen`, make it the edge of its logins and let it follow the applier's auth updates.
+  /// Not needed with `remote_context::authority`.
   const authenticator_actor& authenticator() const;
 
   /// @param host an IP literal; must be a loopback address. @param port 0: any free one.

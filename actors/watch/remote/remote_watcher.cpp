@@ -65,6 +65,7 @@ bool deliver(watcher_pointer self, const cursor_events& x) {
   state.flow->limit_window(
     std::min(window_of(*state.context), in_flight + budget.room(subscription_priority)));
   auto packed = state.flow->pack(x.events, x.upto);
+  state.idle = state.idle && packed.messages.empty();
   for (auto& message : packed.messages)
     post(self, std::move(message));
   update_charge(self);
@@ -146,6 +147,27 @@ void check_budget(watcher_pointer self) {
   update_charge(self);
 }
 
+void start_progress_interval(watcher_pointer self) {
+  self->state.idle = true;
+  self->delayed_send(self, self->state.progress_interval, progress_timeout{});
+}
+
+void on_progress_timeout(watcher_pointer self) {
+  if (self->state.idle)
+    caf::anon_send(self->state.context->hub, ask_progress{.reply_to = self});
+  else
+    start_progress_interval(self);
+}
+
+// The hub sent this watcher its events up to `published` before the progress point.
+void on_progress_point(watcher_pointer self, std::int64_t published) {
+  const auto& position = self->state.position;
+  // Resuming after a revision below the start would deliver events that were not asked for.
+  if (position.live() && published >= position.next() - 1)
+    post(self, progress_v1{published});
+  start_progress_interval(self);
+}
+
 void end_with_face(watcher_pointer self) {
   self->monitor(self->state.face);
   self->set_down_handler([self](caf::down_msg&) {
@@ -171,6 +193,9 @@ remote_watcher(watcher_pointer self, const std::shared_ptr<const remote_context>
   state.number = config.number;
   state.interest = config.interest;
   state.flow.emplace(config.interest, context->flow);
+  state.progress_interval = config.progress_interval;
+  if (state.progress_interval.count() > 0)
+    start_progress_interval(self);
   end_with_face(self);
   cursor_output out;
   state.position.resume(config.start_revision, out);
@@ -197,6 +222,8 @@ remote_watcher(watcher_pointer self, const std::shared_ptr<const remote_context>
     },
     [=](const credit_v1& credit) { on_credit(self, credit); },
     [=](const tick&) { check_budget(self); },
+    [=](progress_timeout) { on_progress_timeout(self); },
+    [=](const progress_point& point) { on_progress_point(self, point.published); },
   };
 }
 

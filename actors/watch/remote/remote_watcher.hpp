@@ -5,11 +5,13 @@
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/remote/remote_flow.hpp"
 #include "actors/watch/remote_handles.hpp"
+#include "actors/watch/watch_authority.hpp"
 #include "storage/auth/shared_auth_state.hpp"
 
 #include <atomic>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -17,12 +19,19 @@
 
 namespace troupe::watch {
 
+/// From a remote watcher to itself: its progress interval has passed.
+struct progress_timeout {};
+
 /// The watch behind one remote subscription. While its subscriber has no room it holds no events:
 /// the hub forgets it, and it reads on from the history when there is room again. Ends by an exit
 /// message, with the face, or after a parcel that says so.
 using remote_watcher_actor = watcher_face::extend<caf::reacts_to<credit_v1>,
                                                   // From itself: check the output budget.
-                                                  caf::reacts_to<tick>>;
+                                                  caf::reacts_to<tick>,
+                                                  // From itself.
+                                                  caf::reacts_to<progress_timeout>,
+                                                  // From the hub.
+                                                  caf::reacts_to<progress_point>>;
 
 /// What the watchers of a node share.
 struct remote_context {
@@ -46,6 +55,10 @@ struct remote_context {
   unsigned max_stalled_checks = 50;
   /// Decides who may subscribe to what.
   std::shared_ptr<const auth::shared_auth_state> auth = std::make_shared<auth::shared_auth_state>();
+  /// If set, it checks credentials and permissions in place of the authenticator and `auth`.
+  std::shared_ptr<watch_authority> authority = {};
+  /// Further subscriptions end with `loss::too_many`.
+  std::size_t max_subscriptions = 10'000;
 
   /// Charges `shared` from now on and scales the windows to it.
   void use_budget(std::shared_ptr<output_budget> shared);
@@ -73,6 +86,9 @@ struct remote_watcher_state {
   /// Budget checks since the last credit.
   unsigned stalled_checks = 0;
   shortage_monitor shortages;
+  std::chrono::milliseconds progress_interval{0};
+  /// No changes were sent in the current progress interval.
+  bool idle = true;
 };
 
 struct remote_watcher_config {
@@ -80,6 +96,8 @@ struct remote_watcher_config {
   std::uint64_t number = 0;
   watch_interest interest;
   std::int64_t start_revision = 0;
+  /// 0: no progress messages.
+  std::chrono::milliseconds progress_interval{0};
 };
 
 remote_watcher_actor spawn_remote_watcher(caf::actor_system& system,
@@ -87,3 +105,5 @@ remote_watcher_actor spawn_remote_watcher(caf::actor_system& system,
                                           remote_watcher_config config);
 
 } // namespace troupe::watch
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::progress_timeout)

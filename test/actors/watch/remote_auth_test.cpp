@@ -159,13 +159,28 @@ TEST_F(remote_auth_test, ignores_credentials_until_auth_is_enabled) {
   EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated});
 }
 
+/// Knows only the first version of each message, and does not respond to others.
+subscription_face::behavior_type older_node(subscription_face::pointer self, std::string* key) {
+  self->set_default_handler([](caf::scheduled_actor*, caf::message_view&) {
+    return caf::result<caf::message>{caf::delegated<caf::message>{}};
+  });
+  return {[=](const subscribe_v1& wanted) { *key = wanted.key; }, [](const credit_v1&) {},
+          [](const unsubscribe_v1&) {}};
+}
+
+TEST_F(remote_auth_test, a_client_that_needs_progress_ends_on_an_older_node) {
+  std::string subscribed_key;
+  std::vector<lost_v1> losses;
+  const auto subscribed =
+    subscribe(system, own(system.spawn(older_node, &subscribed_key)), {.key = "k"},
+              {.on_lost = [&](const lost_v1& x) { losses.push_back(x); },
+               .on_progress = [](const progress_v1&) {}});
+  run();
+  EXPECT_EQ(losses, std::vector{lost_v1{loss::malformed}});
+  EXPECT_EQ(subscribed_key, "");
+}
+
 TEST_F(remote_auth_test, a_client_omits_its_credentials_for_a_node_without_authentication) {
-  const auto older_node = [](subscription_face::pointer self,
-                             std::string* key) -> subscription_face::behavior_type {
-    self->set_default_handler(caf::drop);
-    return {[=](const subscribe_v1& wanted) { *key = wanted.key; }, [](const credit_v1&) {},
-            [](const unsubscribe_v1&) {}};
-  };
   std::string subscribed_key;
   const auto subscribed = subscribe(system, own(system.spawn(older_node, &subscribed_key)),
                                     {.key = "k"}, {}, {.user = "alice"});

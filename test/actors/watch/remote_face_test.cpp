@@ -12,13 +12,14 @@
 namespace troupe::watch {
 namespace {
 
-using fake_subscriber = test::recorder<started_v1, changes_v1, lost_v1>;
+using fake_subscriber = test::recorder<started_v1, changes_v1, lost_v1, progress_v1>;
 
 class remote_face_test : public test::actor_fixture {
 protected:
   ~remote_face_test() override {
     hub.all<register_watches>().clear();
     hub.all<drop_watches>().clear();
+    hub.all<ask_progress>().clear();
     history.all<read_history>().clear();
     send(face, end_subscriptions{});
     run();
@@ -78,6 +79,17 @@ protected:
     return result;
   }
 
+  /// Lets a progress interval pass. @returns whether a watcher asked the hub.
+  bool pass_interval(std::int64_t published) {
+    sched.advance_time(std::chrono::seconds{1});
+    run();
+    const auto question = hub.take<ask_progress>();
+    if (question)
+      send(question->reply_to, progress_point{question->request, published, {}});
+    run();
+    return question.has_value();
+  }
+
   fake_subscriber& new_subscriber() {
     subscribers.push_back(std::make_unique<fake_subscriber>(system));
     own(subscribers.back()->actor);
@@ -98,7 +110,8 @@ protected:
     context.budget = budget;
     context.max_stalled_checks = 0;
     context.least_window_bytes = 600;
-    return face_config{std::make_shared<const remote_context>(context), &system, 3};
+    context.max_subscriptions = 3;
+    return face_config{std::make_shared<const remote_context>(context), &system};
   }()));
 };
 
@@ -312,6 +325,48 @@ TEST_F(remote_face_test, its_end_ends_every_watcher) {
   EXPECT_EQ(hub.all<drop_watches>().size(), 2U);
 }
 
+TEST_F(remote_face_test, sends_progress_only_to_idle_subscribers_that_ask) {
+  subscribed(new_subscriber(), key(), 10);
+  EXPECT_FALSE(pass_interval(10));
+  auto& program = new_subscriber();
+  say(program, subscribe_v3{key(), {}, 1000});
+  const auto watcher = registered(10);
+  EXPECT_TRUE(pass_interval(20));
+  EXPECT_EQ(program.take<progress_v1>(), progress_v1{20});
+  happens(watcher, puts(21, 21));
+  EXPECT_FALSE(pass_interval(30));
+  EXPECT_TRUE(pass_interval(40));
+  EXPECT_EQ(program.take<progress_v1>(), progress_v1{40});
+}
+
+TEST_F(remote_face_test, sends_no_progress_past_undelivered_events_or_before_the_start) {
+  auto& behind = new_subscriber();
+  say(behind, subscribe_v3{key(5), {}, 1000});
+  registered(10);
+  EXPECT_TRUE(pass_interval(20));
+  EXPECT_FALSE(behind.take<progress_v1>());
+  say(behind, unsubscribe_v1{});
+
+  auto& ahead = new_subscriber();
+  say(ahead, subscribe_v3{key(50), {}, 1000});
+  registered(20);
+  EXPECT_TRUE(pass_interval(48));
+  EXPECT_TRUE(pass_interval(49));
+  EXPECT_EQ(ahead.all<progress_v1>(), std::deque{progress_v1{49}});
+}
+
+TEST_F(remote_face_test, progress_does_not_pile_up_for_a_stalled_subscriber) {
+  auto& program = new_subscriber();
+  say(program, subscribe_v3{key(), {}, 1000});
+  registered(10);
+  for (const std::int64_t upto : {11, 12, 13}) {
+    send(face, remote_parcel{1, caf::make_message(progress_v1{upto})});
+    step(face);
+  }
+  run();
+  EXPECT_EQ(program.all<progress_v1>(), std::deque{progress_v1{11}});
+}
+
 template <class Message>
 Message sent_over(caf::actor_system& system, Message original) {
   std::vector<char> bytes;
@@ -327,6 +382,8 @@ TEST_F(remote_face_test, messages_cross_processes_whole) {
   auto same = [&](auto original) { EXPECT_EQ(sent_over(system, original), original); };
   same(subscribe_v1{"a", "b", false, false, true, 7});
   same(subscribe_v2{{"a", "b", false, false, true, 7}, {"user", "password", "token"}});
+  same(subscribe_v3{{"a", "b", false, false, true, 7}, {"user", "password", "token"}, 250});
+  same(progress_v1{12});
   same(started_v1{8});
   same(changes_v1{1, 9, {{true, {"k", "v", 1, 2, 3, 4}, true, {"p", "w", 5, 6, 7, 8}}, {}}});
   same(lost_v1{loss::compacted, 3});

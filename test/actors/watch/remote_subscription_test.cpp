@@ -16,6 +16,7 @@
 #include <gtest/gtest.h>
 #include <mutex>
 #include <netinet/in.h>
+#include <set>
 #include <sys/socket.h>
 
 namespace troupe::watch {
@@ -270,6 +271,20 @@ TEST(remote_subscription, the_end_of_the_node_is_told) {
   ASSERT_TRUE(ear.await([&] { return ear.lost.has_value(); }));
   EXPECT_EQ(ear.lost, lost_v1{loss::disconnected});
   EXPECT_THROW(connect(program.system, "127.0.0.1", port), connect_error);
+}
+
+TEST(remote_subscription, both_ends_have_random_node_ids) {
+  const auto host_of = [](const caf::node_id& id) {
+    // CAF's own ids of one machine differ only in the last byte and the pid.
+    return to_string(id).substr(0, 38);
+  };
+  serving_node node;
+  program first;
+  program second;
+  const std::set hosts{host_of(caf::node_id::default_data::local(first.config)),
+                       host_of(first.system.node()), host_of(second.system.node()),
+                       host_of(connect(first.system, "127.0.0.1", node.port).node())};
+  EXPECT_EQ(hosts.size(), 4U);
 }
 
 TEST(remote_subscription, only_loopback_and_only_a_free_port) {

@@ -72,11 +72,13 @@ TEST(server_options, every_honoured_flag_arrives) {
                       "--memory-budget-bytes=64M",
                       "--client-io-threads=2",
                       "--listen-subscription-urls=http://localhost:4,http://[::1]:5",
+                      "--max-remote-subscriptions=7",
                       "--enable-grpc-gateway=false",
                       "--cors=http://a:1,https://b:2",
                       "--host-whitelist=h,127.0.0.1"})
                 .node;
   EXPECT_EQ(node.data_dir, "n.troupe");
+  EXPECT_EQ(node.max_remote_subscriptions, 7U);
   EXPECT_EQ(node.listen_client, (std::vector<listen_address>{{"127.0.0.1", 1}, {"::1", 2}}));
   EXPECT_EQ(node.listen_peer, (std::vector<listen_address>{{"127.0.0.1", 3}}));
   EXPECT_EQ(node.advertise_client_urls, std::vector<std::string>{"http://h:1"});
@@ -283,6 +285,7 @@ TEST(server_options, limits_must_make_sense) {
   refusal({"--max-txn-ops=4294967296"});
   refusal({"--max-request-bytes=0"});
   refusal({"--client-io-threads=0"});
+  refusal({"--max-remote-subscriptions=0"});
   refusal({"--memory-budget-bytes=63M"});
   refusal({"--grpc-keepalive-timeout=-1s"});
   refusal({"--name="});
