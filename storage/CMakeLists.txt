@@ -16,7 +16,7 @@ troupe_library(troupe_storage_log
     raft_log/raft_log_record.cpp
     raft_log/raft_log_recovery.cpp
     raft_log/raft_log_segment.cpp
-  LINKS troupe_messages PkgConfig::isal)
+  LINKS troupe_messages PkgConfig::troupe_isal)
 target_compile_definitions(troupe_storage_log PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 
 # The state machine's ordered store: one contract, on RocksDB and in memory.

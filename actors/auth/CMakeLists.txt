@@ -2,7 +2,8 @@ troupe_library(troupe_auth_audit COLD SOURCES audit_log.cpp LINKS troupe_log tro
 
 # bcrypt hashes and JSON Web Tokens.
 troupe_library(troupe_auth_crypto COLD SOURCES jwt.cpp jwt_key.cpp password.cpp LINKS troupe_log OpenSSL::Crypto)
-target_link_libraries(troupe_auth_crypto PRIVATE nlohmann_json::nlohmann_json PkgConfig::xcrypt protobuf::libprotobuf)
+target_link_libraries(troupe_auth_crypto PRIVATE nlohmann_json::nlohmann_json PkgConfig::troupe_xcrypt
+  protobuf::libprotobuf)
 
 # Establishes the callers of requests, and logs users in.
 troupe_library(troupe_auth_tokens ACTORS

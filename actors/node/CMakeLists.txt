@@ -22,5 +22,5 @@ troupe_library(troupe_node_core ACTORS COLD
 add_library(troupe_node_allocator INTERFACE)
 if(NOT TROUPE_SANITIZE)
   target_link_options(troupe_node_allocator INTERFACE -Wl,--no-as-needed)
-  target_link_libraries(troupe_node_allocator INTERFACE PkgConfig::jemalloc)
+  target_link_libraries(troupe_node_allocator INTERFACE PkgConfig::troupe_jemalloc)
 endif()

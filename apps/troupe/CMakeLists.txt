@@ -20,5 +20,5 @@ add_executable(troupe main.cpp serve.cpp ${version_source})
 add_dependencies(troupe troupe_git_commit)
 target_compile_options(troupe PRIVATE ${TROUPE_WARNINGS})
 target_link_libraries(troupe PRIVATE troupe_options troupe_node_core troupe_node_allocator troupe_protobuf_log fmt::fmt
-  PkgConfig::systemd)
+  PkgConfig::troupe_systemd)
 install(TARGETS troupe)

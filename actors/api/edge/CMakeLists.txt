@@ -7,7 +7,8 @@ troupe_library(troupe_edge_connection
     http2_callbacks.cpp http2_session.cpp http2_answers.cpp http2_timing.cpp byte_queue.cpp http_rules.cpp
     http1_session.cpp connection.cpp http2_budget.cpp eviction.cpp client_log.cpp http2_flow_control.cpp
     http2_plain_http.cpp http_message.cpp
-  LINKS troupe_log troupe_messages troupe_port_output troupe_status_table PkgConfig::isal PkgConfig::nghttp2)
+  LINKS troupe_log troupe_messages troupe_port_output troupe_status_table PkgConfig::troupe_isal
+    PkgConfig::troupe_nghttp2)
 
 troupe_library(troupe_edge_tls SOURCES tls_handshakes.cpp LINKS troupe_peer_door troupe_port_output troupe_tls)
 
