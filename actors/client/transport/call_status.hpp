@@ -19,6 +19,8 @@ struct call_status {
   bool tls_failure = false;
   /// The server refused a stream's token. The connection logs in before its next call or stream.
   bool token_expired = false;
+  /// Every channel that the call could use is closed for good.
+  bool closed = false;
 
   bool ok() const {
     return code == grpc_code::ok;
@@ -26,7 +28,7 @@ struct call_status {
 
   /// Returns whether the same call may succeed later or on another member.
   bool is_transient() const {
-    return code == grpc_code::unavailable || code == grpc_code::deadline_exceeded;
+    return !closed && (code == grpc_code::unavailable || code == grpc_code::deadline_exceeded);
   }
 };
 

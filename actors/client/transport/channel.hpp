@@ -58,9 +58,11 @@ class channel {
 public:
   virtual ~channel() = default;
 
-  enum class state : std::uint8_t { connecting, ready, failed };
+  /// A `failed` channel tries again. A `closed` one will never be ready.
+  enum class state : std::uint8_t { connecting, ready, failed, closed };
 
-  /// Returns the state, and starts to connect if there is no connection.
+  /// Returns the state, and starts to connect if there is no connection. Must be cheap: it is
+  /// called before each call, and polled while no channel is ready.
   virtual state connect() = 0;
 
   /// Finds out why the channel is not ready, and passes a status with `connection_problem`.

@@ -55,6 +55,9 @@ public:
 
   /// Makes the next call or stream prefer another endpoint than this stream's.
   virtual void avoid_endpoint() = 0;
+
+  /// Returns the index of the stream's channel, once it has one.
+  virtual std::optional<std::size_t> endpoint() const = 0;
 };
 
 using connection_stream_ptr = std::unique_ptr<connection_stream>;
@@ -75,6 +78,10 @@ public:
 
   event_loop& loop() const;
   std::size_t endpoint_count() const;
+
+  /// Waits for a reachable endpoint and for a token. Calls do this by themselves.
+  [[nodiscard]] operation_ptr connect(time_point deadline,
+                                      std::function<void(const call_status&)> done);
 
   /// Logs in unless there is a token already, or no user. Calls do this by themselves.
   [[nodiscard]] operation_ptr log_in(time_point deadline,

@@ -28,6 +28,7 @@ struct grpc_options {
 
 /// Returns one gRPC channel per address. None connects before its first use. Callable from any
 /// thread.
+/// @throws std::invalid_argument if an address uses TLS and `options` has no credentials
 channel_list make_grpc_channels(const std::shared_ptr<event_loop>& loop,
                                 std::span<const dial::address> addresses,
                                 const grpc_options& options);

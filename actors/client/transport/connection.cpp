@@ -1,0 +1,249 @@
+#include "actors/client/transport/connection.hpp"
+
+#include "actors/client/dial/token_errors.hpp"
+#include "actors/client/transport/pending_request.hpp"
+#include "actors/client/transport/retry_rules.hpp"
+
+#include <limits>
+#include <stdexcept>
+
+namespace troupe::clients {
+
+namespace {
+
+/// Completes where a call would be sent.
+class ready_wait final : public operation, private pending_request {
+public:
+  ready_wait(connection_state& owner, time_point deadline, wait_list::callback done)
+      : pending_request{owner, rpc_method::health_check, {.deadline = deadline}},
+        done_{std::move(done)} {
+    start();
+  }
+
+private:
+  void send(channel&) override {
+    deferred_ = owner_.loop->start_timer(owner_.loop->now(), [this] { fail({}); });
+  }
+
+  void fail(call_status status) override {
+    std::exchange(done_, nullptr)(status);
+  }
+
+  wait_list::callback done_;
+  operation_ptr deferred_;
+};
+
+/// A unary call. It makes another attempt only after one that was not executed, so an unknown
+/// outcome is always the last.
+class retrying_call final : public operation, private pending_request {
+public:
+  retrying_call(connection_state& owner, rpc_method method, blob request, call_options options,
+                response_handler done)
+      : pending_request{owner, method, std::move(options)}, request_{std::move(request)},
+        done_{std::move(done)}, caller_requires_leader_{headers_.require_leader} {
+    // A member without a leader then refuses the call at once, and the next one is tried.
+    if (can_fail_over() && !caller_requires_leader_)
+      headers_.require_leader = needs_leader(method, request_.view());
+    start();
+  }
+
+private:
+  bool can_fail_over() const {
+    return !pinned_ && owner_.endpoints.size() > 1;
+  }
+
+  void send(channel& to) override {
+    attempt_ = to.call(headers_, request_, [this](const call_status& status, const blob& response) {
+      if (status.ok())
+        std::exchange(done_, nullptr)(status, response);
+      else
+        on_failure(status);
+    });
+  }
+
+  void fail(call_status status) override {
+    std::exchange(done_, nullptr)(status, {});
+  }
+
+  void on_failure(call_status status) {
+    attempt_.reset();
+    const bool unsent = status.not_executed;
+    const bool read_only = is_read_only(headers_.method, request_.view());
+    status.not_executed = unsent || read_only || is_refusal(headers_.method, status);
+    if (status.is_transient())
+      leave_endpoint();
+    const bool token_retry = expire_refused_token(status);
+    if (status.not_executed && token_retry && token_retries_++ < dial::max_token_retries)
+      start();
+    else if (!status.not_executed || !retries_unavailable(status, unsent, read_only))
+      fail(std::move(status));
+    else if (failures_ % owner_.endpoints.size() == 0)
+      start_after_pause();
+    else
+      start();
+  }
+
+  /// Returns whether `status` is an authentication error that another attempt may not get.
+  bool expire_refused_token(const call_status& status) {
+    if (!dial::is_token_error(status.message))
+      return false;
+    // A user that a certificate names has no session, and an auth change fails its writes too.
+    return expire_sent_token() || (!has_own_token_ && status.message == dial::auth_old_revision);
+  }
+
+  /// Counts an attempt that was not executed, and returns whether to make another.
+  bool retries_unavailable(const call_status& status, bool unsent, bool read_only) {
+    const bool no_leader = status.message == status_of(errc::no_leader).text;
+    if (status.code != grpc_code::unavailable || pinned_ || !(unsent || read_only || no_leader))
+      return false;
+    if (++failures_ == 1)
+      retry_until_ = headers_.deadline == time_point::max() ? owner_.after(owner_.connect_timeout)
+                                                            : time_point::max();
+    if (failures_ < owner_.endpoints.size())
+      return true;
+    if ((no_leader && caller_requires_leader_) || owner_.loop->now() >= retry_until_)
+      return false;
+    return owner_.ride_out_outages || (can_fail_over() && (unsent || no_leader));
+  }
+
+  const blob request_;
+  response_handler done_;
+  const bool caller_requires_leader_;
+  int token_retries_ = 0;
+  std::size_t failures_ = 0;
+  time_point retry_until_;
+  operation_ptr attempt_;
+};
+
+class routed_stream final : public connection_stream, private pending_request {
+public:
+  routed_stream(connection_state& owner, rpc_method method, call_options options,
+                stream_handlers handlers)
+      : pending_request{owner, method, std::move(options)}, handlers_{std::move(handlers)} {
+    start();
+  }
+
+  void write(blob message) override {
+    if (stream_ != nullptr)
+      stream_->write(std::move(message));
+    else
+      unsent_.push_back(std::move(message));
+  }
+
+  void close_writes() override {
+    writes_closed_ = true;
+    if (stream_ != nullptr)
+      stream_->close_writes();
+  }
+
+  void pause() override {
+    paused_ = true;
+    if (stream_ != nullptr)
+      stream_->pause();
+  }
+
+  void resume() override {
+    paused_ = false;
+    if (stream_ != nullptr)
+      stream_->resume();
+  }
+
+  bool expire_token() override {
+    return expire_sent_token();
+  }
+
+  void avoid_endpoint() override {
+    leave_endpoint();
+  }
+
+  std::optional<std::size_t> endpoint() const override {
+    return endpoint_;
+  }
+
+private:
+  void send(channel& to) override {
+    stream_ = to.open(headers_, {.on_message = std::move(handlers_.on_message),
+                                 .on_end = [this](const call_status& status) { on_end(status); },
+                                 .on_written = std::move(handlers_.on_written)});
+    if (paused_)
+      stream_->pause();
+    for (auto& message : std::exchange(unsent_, {}))
+      stream_->write(std::move(message));
+    if (writes_closed_)
+      stream_->close_writes();
+  }
+
+  void on_end(call_status status) {
+    if (status.is_transient())
+      leave_endpoint();
+    status.token_expired = dial::is_token_error(status.message) && expire_sent_token();
+    fail(std::move(status));
+  }
+
+  void fail(call_status status) override {
+    std::exchange(handlers_.on_end, nullptr)(status);
+  }
+
+  stream_handlers handlers_;
+  std::vector<blob> unsent_; // bounded by the caller, like the queue of any stream
+  bool writes_closed_ = false;
+  bool paused_ = false;
+  stream_ptr stream_;
+};
+
+} // namespace
+
+struct connection::impl : connection_state {
+  using connection_state::connection_state;
+};
+
+connection::connection(std::shared_ptr<event_loop> loop, channel_list channels,
+                       connection_options options) {
+  if (channels.empty())
+    throw std::invalid_argument{"a connection needs at least one endpoint"};
+  impl_ = std::make_unique<impl>(*this, std::move(loop), std::move(channels), std::move(options));
+}
+
+connection::~connection() = default;
+
+event_loop& connection::loop() const {
+  return *impl_->loop;
+}
+
+std::size_t connection::endpoint_count() const {
+  return impl_->endpoints.size();
+}
+
+operation_ptr connection::connect(time_point deadline,
+                                  std::function<void(const call_status&)> done) {
+  return std::make_unique<ready_wait>(*impl_, deadline, std::move(done));
+}
+
+operation_ptr connection::log_in(time_point deadline,
+                                 std::function<void(const call_status&)> done) {
+  if (impl_->session == nullptr || impl_->session->has_token())
+    return loop().start_timer(loop().now(), [done = std::move(done)] { done({}); });
+  return connect(deadline, std::move(done));
+}
+
+operation_ptr connection::call(rpc_method method, blob request, call_options options,
+                               response_handler done) {
+  return std::make_unique<retrying_call>(*impl_, method, std::move(request), std::move(options),
+                                         std::move(done));
+}
+
+connection_stream_ptr connection::open(rpc_method method, call_options options,
+                                       stream_handlers handlers) {
+  return std::make_unique<routed_stream>(*impl_, method, std::move(options), std::move(handlers));
+}
+
+bool connection::parse(const blob& bytes, google::protobuf::MessageLite& message) {
+  return bytes.size() <= std::numeric_limits<int>::max()
+         && message.ParseFromArray(bytes.view().data(), static_cast<int>(bytes.size()));
+}
+
+call_status connection::malformed_response() {
+  return {grpc_code::internal, "cannot parse the server's response"};
+}
+
+} // namespace troupe::clients

@@ -1,0 +1,58 @@
+#include "actors/client/transport/login.hpp"
+
+#include "actors/client/dial/token_errors.hpp"
+
+#include <algorithm>
+
+namespace troupe::clients {
+
+login::login(connection& via, auth_session& session, time_point deadline)
+    : via_{via}, session_{session}, deadline_{deadline} {
+  session_.logging_in_ = true;
+  send();
+}
+
+login::~login() {
+  if (step_ != nullptr)
+    finish({}); // A waiter of another connection takes over.
+}
+
+void login::send() {
+  pb::AuthenticateRequest request;
+  request.set_name(session_.user());
+  request.set_password(session_.password());
+  step_ = via_.call(request, {.deadline = deadline_, .token = std::string{}},
+                    [this](const call_status& status, pb::AuthenticateResponse&& response) {
+                      on_response(status, response.token());
+                    });
+}
+
+void login::on_response(const call_status& status, const std::string& token) {
+  // The server limits the number of passwords that wait to be checked.
+  const auto retry_at = via_.loop().now() + std::chrono::milliseconds{100};
+  if (status.message == status_of(errc::too_many_requests).text && retry_at < deadline_)
+    step_ = via_.loop().start_timer(retry_at, [this] { send(); });
+  else if (status.message == dial::auth_not_enabled)
+    succeed({});
+  else if (!status.ok())
+    finish(status);
+  else if (!std::ranges::all_of(token, [](char c) { return c >= ' ' && c <= '~'; }))
+    finish({grpc_code::unknown, "the server's token is not printable ASCII"});
+  else
+    succeed(token);
+}
+
+void login::succeed(const std::string& token) {
+  session_.token_ = token;
+  session_.has_token_ = true;
+  ++session_.generation_;
+  finish({});
+}
+
+void login::finish(call_status status) {
+  step_.reset();
+  session_.logging_in_ = false;
+  session_.waiters_.notify(std::move(status));
+}
+
+} // namespace troupe::clients
