@@ -4,7 +4,8 @@ troupe_library(troupe_peer_core
   LINKS troupe_messages)
 
 troupe_library(troupe_peer_door
-  SOURCES dialer.cpp endpoint.cpp newcomer.cpp acceptor.cpp origin_check.cpp resolver.cpp socket.cpp waiting_room.cpp wire.cpp
+  SOURCES dialer.cpp endpoint.cpp link_filter.cpp newcomer.cpp acceptor.cpp origin_check.cpp resolver.cpp socket.cpp
+    waiting_room.cpp wire.cpp
   LINKS troupe_log troupe_messages troupe_port_socket troupe_tls)
 
 troupe_library(troupe_peer ACTORS

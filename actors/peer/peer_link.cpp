@@ -81,6 +81,8 @@ void open(link_pointer self, connection& opened) {
   auto& state = self->state;
   const auto& host = *state.host;
   state.wire = std::make_shared<wire>(opened.socket.get(), host.network.max_message_bytes);
+  if (host.config.filter)
+    host.config.filter->track(host.config.peer, state.wire);
   state.sent = 0;
   auto port = opened.other_end.port;
   auto scribe = make_peer_scribe(*host.multiplexer, std::move(opened), state.wire);
@@ -100,6 +102,9 @@ void open(link_pointer self, connection& opened) {
 }
 
 void start_dialing(link_pointer self) {
+  if (const auto& config = self->state.host->config;
+      config.filter && config.filter->is_blocked(config.peer))
+    return fail(self, "the in-process cluster is partitioned");
   self->request(self->state.connector, caf::infinite, dial{})
     .then(
       [=](const dialed& result) {

@@ -3,6 +3,7 @@
 #include "actors/peer/connector.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/link_core.hpp"
+#include "actors/peer/link_filter.hpp"
 #include "actors/peer/peer_counters.hpp"
 #include "actors/peer/wire.hpp"
 
@@ -52,6 +53,8 @@ struct link_config {
   /// On their way to the other end, above which messages are dropped.
   std::uint64_t max_unconfirmed_bytes = 0;
   std::shared_ptr<dialer> way;
+  /// May be null.
+  std::shared_ptr<link_filter> filter = {};
 };
 
 /// What a link needs of CAF's network.

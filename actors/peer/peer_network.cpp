@@ -130,7 +130,8 @@ peer_link_actor peer_network::parts::start_link(const peer_manager_actor& judge,
                   .timing = config.timing,
                   .seed = config.seed ^ peer.value,
                   .max_unconfirmed_bytes = config.max_unconfirmed_bytes,
-                  .way = std::make_shared<dialer>(std::move(endpoints), options, config.time, tls)};
+                  .way = std::make_shared<dialer>(std::move(endpoints), options, config.time, tls),
+                  .filter = config.filter};
   host->broker = outbound;
   host->multiplexer = &multiplexer();
   auto link = system->spawn(link_behavior, std::shared_ptr<const link_host>{std::move(host)});

@@ -3,6 +3,7 @@
 #include "actors/peer/endpoint.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/link_core.hpp"
+#include "actors/peer/link_filter.hpp"
 #include "actors/peer/peer_counters.hpp"
 #include "actors/peer/socket.hpp"
 #include "actors/peer/waiting_room.hpp"
@@ -59,6 +60,8 @@ struct peer_config {
   /// refused ours. With `removed` this member was removed from the cluster; with `older_boot` and
   /// `second_process` its data directory is not what it was.
   std::function<void(member_id peer, hello_refusal reason, bool by_peer)> refused;
+  /// Null: links connect to all peers.
+  std::shared_ptr<link_filter> filter = {};
 };
 
 /// The peer port of one member and its links to all others: an actor system of its own, with one
