@@ -1,3 +1,5 @@
+add_subdirectory(embedded)
+
 # What a data directory is, and how a backup becomes one; no CAF, for programs beside the node.
 troupe_library(troupe_data_directory COLD
   SOURCES data_directory.cpp etcd_files.cpp identity.cpp log_directory.cpp restored_directory.cpp
@@ -9,13 +11,17 @@ troupe_library(troupe_node_setup COLD SOURCES config_check.cpp self_signed.cpp L
   troupe_messages_proto troupe_tls)
 
 troupe_library(troupe_node_core ACTORS COLD
-  SOURCES bootstrap_id_file.cpp client_port.cpp core_actors.cpp core_settings.cpp installation.cpp joining.cpp
-    known_members.cpp node.cpp node_parts.cpp opened_data.cpp peering.cpp supervisor.cpp ticker.cpp
+  SOURCES bootstrap_id_file.cpp client_port.cpp core_actors.cpp core_settings.cpp embedded_edge.cpp
+    installation.cpp joining.cpp known_members.cpp node.cpp node_parts.cpp opened_data.cpp peering.cpp supervisor.cpp
+    ticker.cpp
   ALONE quarantine.cpp
   LINKS troupe_data_directory troupe_log troupe_node_setup troupe_peer troupe_peer_url_matcher troupe_port_system
     troupe_raft troupe_storage_host troupe_apply troupe_compare troupe_lease_manager troupe_peer_metrics troupe_read
     troupe_recipe troupe_service troupe_snapshot troupe_watch_hub troupe_watch_remote troupe_watch_session
-    troupe_http_pages troupe_messages_membership troupe_gateway troupe_edge troupe_metrics)
+    troupe_http_pages troupe_messages_membership troupe_gateway troupe_edge troupe_embedded troupe_metrics)
+
+# `node::connect`. It is a library of its own because the client links gRPC.
+troupe_library(troupe_node_client COLD SOURCES embedded_client.cpp LINKS troupe_client troupe_node_core)
 
 # For programs that launch nodes. Messages are freed by other threads than made them, which is what glibc's arenas are
 # worst at: one event to 10,000 watchers costs 1.2 us CPU each instead of 3.3, a put 9.4 us instead of 10.6.

@@ -34,6 +34,9 @@ inline constexpr std::uint32_t recipe_edge = probe_edge - 2;
 /// The edge number of the subscription port's logins.
 inline constexpr std::uint32_t subscription_edge = probe_edge - 3;
 
+/// The edge number of clients in this process.
+inline constexpr std::uint32_t embedded_edge = probe_edge - 4;
+
 /// Between two ticks of member.
 std::chrono::milliseconds raft_tick(const node_config& config);
 

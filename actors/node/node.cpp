@@ -89,11 +89,20 @@ void prepare_auto_tls(storage::file_system& files, const std::filesystem::path& 
 
 } // namespace
 
-std::unique_ptr<node> node::launch(node_config config) try {
+std::unique_ptr<node> node::launch(node_config config) {
+  return node_internals::launch(std::move(config), {});
+}
+
+std::shared_ptr<const embedded::port> node_internals::port_of(const node& member) {
+  return member.parts_->attachments.embedded_port;
+}
+
+std::unique_ptr<node> node_internals::launch(node_config config, node_attachments attachments) try {
   check_config(config);
   default_peer_listeners_to_tls(config);
   raise_descriptor_limit();
   auto parts = std::make_unique<node::parts>();
+  parts->attachments = std::move(attachments);
   parts->time = config.time ? config.time : std::make_shared<monotonic_clock>();
   parts->files = config.files ? config.files : std::make_shared<storage::posix_file_system>();
   parts->files = metrics::measure(parts->files, {parts->time, parts->counters});

@@ -4,6 +4,7 @@
 #include "actors/api/metrics/peer_families.hpp"
 #include "actors/api/metrics/tls_families.hpp"
 #include "actors/node/core_settings.hpp"
+#include "actors/node/embedded_edge.hpp"
 #include "actors/node/identity.hpp"
 #include "actors/node/joining.hpp"
 #include "actors/node/log_directory.hpp"
@@ -30,6 +31,9 @@
 namespace troupe {
 
 namespace {
+
+/// Keeps a deadline from overflowing.
+constexpr std::chrono::years longest_drain{1};
 
 std::size_t scheduler_workers(const thread_config& threads) {
   if (threads.scheduler_workers > 0)
@@ -114,8 +118,8 @@ void node::parts::start() {
     introduced = ask_to_join(config, identity, peer_certificates, time).others;
   // A member that is out for good keeps away from the others.
   if (!data.quarantine || !data.quarantine->is_for_good())
-    network =
-      open_peer_network(config, data, peer_certificates, time, peer_counters, introduced, failures);
+    network = open_peer_network(config, data, peer_certificates, time, peer_counters, introduced,
+                                failures, attachments.link_filter);
   core_surroundings around{
     .time = time,
     .metrics = metrics,
@@ -152,6 +156,10 @@ void node::parts::start() {
   if (!data.quarantine)
     take_subscriptions();
   clients.serve(config, actors, *metrics, time, !data.quarantine);
+  if (data.quarantine)
+    attachments.embedded_port->refuse(embedded::outage::quarantined);
+  else
+    attachments.embedded_port->open(open_embedded_edge(*core, config, actors, *metrics, time));
 }
 
 void node::parts::prepare_directory() {
@@ -237,6 +245,7 @@ void node::parts::restart() {
   const std::scoped_lock lock{mutex};
   const visit short_one;
   log::info("restarting the member to replace or quarantine its state");
+  attachments.embedded_port->refuse(embedded::outage::restarting);
   // They live by the hub that is about to end.
   std::vector<caf::strong_actor_ptr> watching;
   for (const auto& weak : subscribers)
@@ -250,6 +259,7 @@ void node::parts::restart() {
   } catch (const std::exception& failure) {
     const std::string reason = failure.what();
     watching.clear();
+    attachments.embedded_port->refuse(embedded::outage::stopped);
     end_core(std::chrono::milliseconds{0}, {});
     if (config.on_fatal)
       config.on_fatal("failed to restart the member: " + reason);
@@ -266,6 +276,7 @@ void node::parts::restart() {
 void node::parts::end(std::chrono::milliseconds drain) {
   restarts.stop();
   const std::scoped_lock lock{mutex};
+  attachments.embedded_port->refuse(embedded::outage::stopped);
   end_core(drain, {});
 }
 
@@ -274,7 +285,10 @@ void node::parts::end_core(std::chrono::milliseconds drain,
   if (actors.supervisor)
     caf::anon_send(actors.supervisor, stand_down{});
   subscriptions.reset();
+  const auto drain_end =
+    std::chrono::steady_clock::now() + std::min<std::chrono::milliseconds>(drain, longest_drain);
   clients.end(drain);
+  attachments.embedded_port->close(drain_end);
   // The store keeper may be in the middle of a long one.
   if (data.engine)
     data.engine->cancel_compactions();

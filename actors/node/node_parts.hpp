@@ -6,6 +6,7 @@
 #include "actors/node/data_directory.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_config.hpp"
+#include "actors/node/node_internals.hpp"
 #include "actors/node/opened_data.hpp"
 #include "actors/node/restarter.hpp"
 #include "actors/node/supervisor.hpp"
@@ -74,6 +75,8 @@ struct node::parts {
   /// @param staying watches of this process that will go on.
   void end_core(std::chrono::milliseconds drain, const std::vector<caf::strong_actor_ptr>& staying);
 
+  /// Set before the first start.
+  node_attachments attachments;
   /// Guards everything from `data` on while a restart may come: whoever comes by it from outside
   /// waits until the node stands again.
   std::mutex mutex;

@@ -105,7 +105,7 @@ open_peer_network(const node_config& config, const opened_data& data,
                   std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
                   std::shared_ptr<peer::peer_counters> counters,
                   std::map<member_id, configured_member> introduced,
-                  std::shared_ptr<failure_relay> ends) {
+                  std::shared_ptr<failure_relay> ends, std::shared_ptr<peer::link_filter> filter) {
   peer::peer_config result;
   result.own = {data.identity.cluster, data.identity.member, data.hard.boot, data.incarnation,
                 data.features};
@@ -120,6 +120,7 @@ open_peer_network(const node_config& config, const opened_data& data,
   result.timing.silence = std::max(result.timing.silence, timeout);
   for (auto* span : {&result.timing.greeting, &result.dial_patience})
     *span = std::max(*span, timeout / 2);
+  result.filter = std::move(filter);
   result.seed = draw_seed();
   result.time = std::move(time);
   result.counters = std::move(counters);

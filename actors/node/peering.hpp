@@ -30,6 +30,6 @@ open_peer_network(const node_config& config, const opened_data& data,
                   std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
                   std::shared_ptr<peer::peer_counters> counters,
                   std::map<member_id, configured_member> introduced,
-                  std::shared_ptr<failure_relay> ends);
+                  std::shared_ptr<failure_relay> ends, std::shared_ptr<peer::link_filter> filter);
 
 } // namespace troupe

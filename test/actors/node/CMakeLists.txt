@@ -7,6 +7,8 @@ troupe_test(node_setup_test SOURCES config_check_test.cpp self_signed_test.cpp L
 
 troupe_test(core_actors_test ACTORS SOURCES core_actors_test.cpp LINKS troupe_node_core troupe_sim_disk)
 
+troupe_test(embedded_channel_test SOURCES embedded_channel_test.cpp LINKS troupe_embedded)
+
 troupe_test(client_port_test ACTORS SOURCES client_port_test.cpp LINKS troupe_node_core)
 
 # gRPC client stubs. The node serves gRPC itself, and troupectl makes generic calls, so only this test needs them.

@@ -1,0 +1,27 @@
+#pragma once
+
+#include "actors/node/embedded/port.hpp"
+#include "actors/node/node.hpp"
+#include "actors/peer/link_filter.hpp"
+
+#include <memory>
+
+namespace troupe {
+
+/// What the launcher of a member can keep from one of its nodes to the next.
+struct node_attachments {
+  /// At most one node at a time may use it.
+  std::shared_ptr<embedded::port> embedded_port = std::make_shared<embedded::port>();
+  /// Null: the node connects to all peers.
+  std::shared_ptr<peer::link_filter> link_filter = {};
+};
+
+/// Access to a node for other parts of the library.
+struct node_internals {
+  /// As `node::launch`.
+  static std::unique_ptr<node> launch(node_config config, node_attachments attachments);
+
+  static std::shared_ptr<const embedded::port> port_of(const node& member);
+};
+
+} // namespace troupe
