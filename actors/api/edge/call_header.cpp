@@ -1,5 +1,6 @@
 #include "actors/api/edge/call_header.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe {
@@ -8,6 +9,9 @@ namespace {
 
 // What one call may leave behind in memory for the next, per field.
 constexpr std::size_t max_kept_string = 512;
+
+// Longer than any path that a relay accepts, so a truncated one is refused.
+constexpr std::size_t max_relay_path_bytes = 256;
 
 void forget(std::string& x) {
   x.clear();
@@ -89,6 +93,10 @@ void call_header::add(std::string_view name, std::string_view value) {
     client_api_version_.assign(value);
   } else if (name == "grpcgateway-accept") {
     proxied_ = true;
+  } else if (name == "troupe-relay-path") {
+    relay_path_.append(relay_path_.empty() ? "" : ",")
+      .append(value.substr(0, max_relay_path_bytes));
+    relay_path_.resize(std::min(relay_path_.size(), max_relay_path_bytes));
   } else if (is_binary_metadata(name)) {
     add_binary(name, value);
   }
@@ -140,10 +148,16 @@ call_header::metadata(std::shared_ptr<const call_metadata> last, const std::stri
   if (proxied_)
     common_name = {};
   if (last && last->token == token && last->require_leader == require_leader_
-      && last->client_api_version == client_api_version_ && last->common_name == common_name)
+      && last->client_api_version == client_api_version_ && last->common_name == common_name
+      && last->relay_path == relay_path_)
     return last;
   return std::make_shared<const call_metadata>(
-    call_metadata{token, require_leader_, client_api_version_, remote, std::string{common_name}});
+    call_metadata{.token = token,
+                  .require_leader = require_leader_,
+                  .client_api_version = client_api_version_,
+                  .remote = remote,
+                  .common_name = std::string{common_name},
+                  .relay_path = relay_path_});
 }
 
 void call_header::reset() {
@@ -158,7 +172,7 @@ void call_header::reset() {
 
 void call_header::forget_fields() {
   for (auto* x : {&fields_, &path_, &encoding_, &token_, &authorization_, &client_api_version_,
-                  &bad_content_type_, &bad_field_, &bad_method_})
+                  &relay_path_, &bad_content_type_, &bad_field_, &bad_method_})
     forget(*x);
 }
 

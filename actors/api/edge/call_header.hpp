@@ -94,6 +94,7 @@ private:
   std::string token_;
   std::string authorization_;
   std::string client_api_version_;
+  std::string relay_path_;
   std::string bad_content_type_;
   std::string bad_field_;
   std::string bad_method_;

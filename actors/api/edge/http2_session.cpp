@@ -1,5 +1,6 @@
 #include "actors/api/edge/http2_session.hpp"
 
+#include "actors/api/edge/answer_status.hpp"
 #include "actors/api/edge/http2_callbacks.hpp"
 #include "actors/api/edge/status_table.hpp"
 #include "messages/ensure.hpp"
@@ -130,8 +131,7 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
     abort(*s, {is_resumable(method) ? grpc_code::unavailable : grpc_code::resource_exhausted,
                "etcdserver: " + cause});
   } else if (answer.ends) {
-    const auto row = status_of(answer.error, method);
-    end(*s, {row.code, answer.detail.empty() ? std::string{row.text} : std::move(answer.detail)});
+    end(*s, status_of(answer, method));
   } else if (answer.has_message) {
     s->owes_writable |= answer.wants_writable && s->header.shape()->server_stream;
     respond(*s);

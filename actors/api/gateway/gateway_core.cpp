@@ -1,5 +1,6 @@
 #include "actors/api/gateway/gateway_core.hpp"
 
+#include "actors/api/edge/answer_status.hpp"
 #include "actors/api/edge/call_header.hpp"
 #include "actors/api/edge/http_message.hpp"
 #include "actors/api/gateway/routes.hpp"
@@ -344,8 +345,7 @@ void gateway_core::on(call& c, const rpc_answer& answer, gateway_output& out) {
     count_end(c, row.code, out);
     forget(c);
   } else if (answer.ends) {
-    const auto row = status_of(answer.error, c.shape->method);
-    fail(c, {row.code, answer.detail.empty() ? std::string{row.text} : answer.detail}, out);
+    fail(c, status_of(answer, c.shape->method), out);
   } else if (c.shape->client_stream) {
     c.unanswered = 0;
     hand_on(c, out);
