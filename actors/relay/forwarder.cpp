@@ -1,0 +1,314 @@
+#include "actors/relay/forwarder.hpp"
+
+#include "actors/relay/relay_path.hpp"
+#include "actors/runtime/log/log.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::relays {
+
+namespace {
+
+namespace pb = etcdserverpb;
+using clients::connection;
+
+/// What an open call costs beside its request, mostly in gRPC.
+constexpr std::size_t call_overhead_bytes = 4096;
+
+struct request_traits {
+  bool writes = false;
+  /// The response can hold many keys.
+  bool lists = false;
+};
+
+void add_traits(const pb::RangeRequest& request, request_traits& to) {
+  to.lists |= !request.range_end().empty() && !request.count_only() && request.limit() != 1;
+}
+
+void add_traits(const pb::DeleteRangeRequest& request, request_traits& to) {
+  to.writes = true;
+  to.lists |= !request.range_end().empty() && request.prev_kv();
+}
+
+// The parser limits the depth.
+void add_traits(const pb::TxnRequest& request, request_traits& to) {
+  for (const auto* branch : {&request.success(), &request.failure()})
+    for (const auto& operation : *branch)
+      if (operation.has_request_range())
+        add_traits(operation.request_range(), to);
+      else if (operation.has_request_delete_range())
+        add_traits(operation.request_delete_range(), to);
+      else if (operation.has_request_txn())
+        add_traits(operation.request_txn(), to);
+      else
+        to.writes = true;
+}
+
+/// The upstream reports a request that cannot be parsed.
+template <class Request>
+request_traits traits_of(const blob& body) {
+  Request request;
+  request_traits result{.writes = !connection::parse(body, request)};
+  add_traits(request, result);
+  return result;
+}
+
+bool is_long_lived(rpc_method method) {
+  return shape_of(method).server_stream || method == rpc_method::lock_lock
+         || method == rpc_method::election_campaign;
+}
+
+/// Field 1 of every response is its header. It is usually first, and then only it is parsed.
+std::int64_t revision_of(const blob& response) {
+  const auto bytes = response.view();
+  const bool is_first = bytes.size() >= 2 && bytes[0] == '\x0a' && (bytes[1] & 0x80) == 0;
+  pb::CompactionResponse header_only;
+  connection::parse(is_first ? response.slice(0, 2 + static_cast<std::size_t>(bytes[1])) : response,
+                    header_only);
+  return header_only.header().revision();
+}
+
+blob with_client_urls(const blob& member_list, const std::vector<std::string>& urls) {
+  pb::MemberListResponse list;
+  if (urls.empty() || !connection::parse(member_list, list))
+    return member_list;
+  for (auto& member : *list.mutable_members())
+    if (member.clienturls_size() > 0) // none marks a member that has not started
+      member.mutable_clienturls()->Assign(urls.begin(), urls.end());
+  return blob{list.SerializeAsString()};
+}
+
+rpc_answer answer_for(call_id call, const clients::call_status& status) {
+  auto result = refuse_with(call, errc::unhealthy, status.message);
+  result.grpc_status = static_cast<std::uint8_t>(status.code);
+  if (!status.connection_problem.empty())
+    result.detail = std::string{relay_error_prefix}
+                    + "no upstream endpoint is reachable: " + status.connection_problem;
+  return result;
+}
+
+} // namespace
+
+forwarder::forwarder(connection& upstream, endpoint_monitor& endpoints, forwarder_config config,
+                     forwarder_handlers handlers)
+    : upstream_(upstream), endpoints_(endpoints), config_(std::move(config)),
+      handlers_(std::move(handlers)), points_(512, config_.max_response_bytes / 2),
+      lists_(8, config_.max_response_bytes / 2), transfers_(8, 0) {}
+
+void forwarder::on(const std::vector<call_event>& events) {
+  for (const auto& event : events)
+    on(event);
+  finish_step();
+}
+
+void forwarder::on(const call_event& event) {
+  switch (event.kind) {
+  case call_event::what::request:
+  case call_event::what::open:
+    return admit(event);
+  case call_event::what::message:
+    return update_stream(event.call, [&](auto& stream) { stream.write(event.body); });
+  case call_event::what::half_close:
+    return update_stream(event.call, [](auto& stream) { stream.close_writes(); });
+  case call_event::what::writable:
+    return update_stream(event.call, [](auto& stream) { stream.on_writable(); });
+  case call_event::what::cancel:
+    return remove(event.call);
+  }
+}
+
+void forwarder::admit(const call_event& event) {
+  const bool is_probe = event.method == rpc_method::health_check;
+  // The client can then try another relay, because nothing was executed.
+  if (!is_probe && event.metadata->require_leader && !endpoints_.has_ready_endpoint())
+    return answers_.push_back(refuse_with(event.call, errc::no_leader));
+  const auto bytes = call_overhead_bytes + event.body.size();
+  const auto limit = config_.max_held_bytes / 4 * (is_long_lived(event.method) ? 3 : 4);
+  if (held_bytes_ > 0 && held_bytes_ + bytes > limit) {
+    config_.counters->rejected.add();
+    log::warn("rejected a call: too many forwarded calls are open; raise --memory-budget-bytes",
+              {{"remote", event.metadata->remote}, {"open-calls", calls_.size()}});
+    return answers_.push_back(refuse_with(event.call, errc::too_many_requests));
+  }
+  remove(event.call);
+  auto& call = calls_[event.call];
+  call.start = event;
+  set_held_bytes(call, bytes);
+  if (!is_probe) {
+    config_.counters->started.add();
+    config_.counters->open.add(1);
+  }
+  classify(call);
+  if (call.window == nullptr)
+    return run(call);
+  call.place = call.window->waiting.insert(call.window->waiting.end(), event.call);
+  run_waiting(*call.window);
+}
+
+void forwarder::classify(open_call& call) {
+  request_traits traits{.writes = true};
+  switch (call.start.method) {
+  case rpc_method::kv_put:
+    break;
+  case rpc_method::kv_range:
+    traits = traits_of<pb::RangeRequest>(call.start.body);
+    break;
+  case rpc_method::kv_delete_range:
+    traits = traits_of<pb::DeleteRangeRequest>(call.start.body);
+    break;
+  case rpc_method::kv_txn:
+    traits = traits_of<pb::TxnRequest>(call.start.body);
+    break;
+  case rpc_method::kv_range_stream:
+  case rpc_method::maintenance_snapshot:
+    call.window = &transfers_;
+    return;
+  default:
+    return;
+  }
+  call.window = traits.lists ? &lists_ : &points_;
+  call.is_read = !traits.writes;
+}
+
+void forwarder::run_waiting(call_window& window) {
+  while (!window.waiting.empty() && window.has_room()) {
+    ++window.running;
+    run(calls_.at(window.waiting.front()));
+    window.waiting.pop_front();
+  }
+}
+
+void forwarder::run(open_call& call) {
+  call.is_running = true;
+  const auto& start = call.start;
+  const auto& metadata = *start.metadata;
+  const auto id = start.call;
+  if (start.method == rpc_method::health_check) {
+    call.unary =
+      endpoints_.pass_probe(metadata.relay_path, start.deadline,
+                            [this, id](const auto& status) { on_response(id, status, {}); });
+    return;
+  }
+  clients::call_options options{
+    .deadline = start.deadline, .require_leader = metadata.require_leader, .token = metadata.token};
+  if (!metadata.relay_path.empty())
+    options.metadata.emplace_back(relay_path_key, metadata.relay_path);
+  if (shape_of(start.method).server_stream)
+    return open_stream(call, std::move(options));
+  call.unary = upstream_.call(
+    start.method, start.body, std::move(options),
+    [this, id](const auto& status, const blob& response) { on_response(id, status, response); });
+}
+
+void forwarder::open_stream(open_call& call, clients::call_options options) {
+  const auto id = call.start.call;
+  clients::stream_handlers handlers{
+    .on_message =
+      [this, id](const blob& message) {
+        update_stream(id, [&](auto& stream) { stream.on_response(message, answers_); });
+        finish_step();
+      },
+    .on_end = [this, id](const clients::call_status& status) { on_end(id, status); },
+    .on_written =
+      [this, id] {
+        update_stream(id, [&](auto& stream) { stream.on_written(answers_); });
+        finish_step();
+      }};
+  call.stream = std::make_unique<forwarded_stream>(
+    id, upstream_.open(call.start.method, std::move(options), std::move(handlers)));
+  if (!shape_of(call.start.method).client_stream) {
+    call.stream->write(call.start.body);
+    call.stream->close_writes();
+  }
+}
+
+void forwarder::update_stream(call_id id, const std::function<void(forwarded_stream&)>& step) {
+  const auto found = calls_.find(id);
+  if (found == calls_.end() || !found->second.stream)
+    return;
+  auto& call = found->second;
+  step(*call.stream);
+  const auto before = call.held_bytes;
+  set_held_bytes(call, call_overhead_bytes + call.start.body.size() + call.stream->held_bytes());
+  // A stream with a small backlog, such as one lease renewal, is never ended for other calls.
+  if (call.held_bytes <= std::max(before, 2 * call_overhead_bytes)
+      || held_bytes_ <= config_.max_held_bytes)
+    return;
+  config_.counters->rejected.add();
+  log::warn("ended a stream: too many of its requests wait for the upstream",
+            {{"remote", call.start.metadata->remote}});
+  answers_.push_back(refuse_with(id, errc::too_many_requests));
+  remove(id);
+}
+
+void forwarder::on_response(call_id id, const clients::call_status& status, const blob& response) {
+  if (!status.ok())
+    return on_end(id, status);
+  const auto& call = calls_.at(id);
+  auto answer = reply_with(id, response);
+  answer.only_read = call.is_read;
+  if (call.window != nullptr)
+    call.window->note_response(response.size());
+  if (const auto revision = revision_of(response); revision > 0)
+    handlers_.on_revision(revision);
+  if (pb::CompactionRequest request;
+      call.start.method == rpc_method::kv_compact && connection::parse(call.start.body, request))
+    handlers_.on_compaction(request.revision());
+  if (call.start.method == rpc_method::cluster_member_list)
+    answer.message = with_client_urls(response, config_.advertise_client_urls);
+  answers_.push_back(std::move(answer));
+  remove(id);
+  finish_step();
+}
+
+void forwarder::on_end(call_id id, const clients::call_status& status) {
+  auto& call = calls_.at(id);
+  if (call.stream)
+    call.stream->release_responses(answers_);
+  answers_.push_back(status.ok() ? rpc_answer{.call = id, .ends = true} : answer_for(id, status));
+  // Otherwise the waiting calls would each wait for a connection in turn.
+  if (call.window != nullptr && status.code == grpc_code::unavailable
+      && !status.connection_problem.empty())
+    while (!call.window->waiting.empty()) {
+      answers_.push_back(answer_for(call.window->waiting.front(), status));
+      remove(call.window->waiting.front());
+    }
+  remove(id);
+  finish_step();
+}
+
+void forwarder::remove(call_id id) {
+  const auto found = calls_.find(id);
+  if (found == calls_.end())
+    return;
+  auto& call = found->second;
+  if (call.window != nullptr && call.is_running)
+    --call.window->running;
+  else if (call.window != nullptr)
+    call.window->waiting.erase(call.place);
+  if (call.start.method != rpc_method::health_check)
+    config_.counters->open.add(-1);
+  set_held_bytes(call, 0);
+  calls_.erase(found);
+}
+
+void forwarder::set_held_bytes(open_call& call, std::size_t bytes) {
+  held_bytes_ += bytes - std::exchange(call.held_bytes, bytes);
+  config_.counters->held_bytes.set(static_cast<std::int64_t>(held_bytes_));
+}
+
+void forwarder::finish_step() {
+  for (auto* window : {&points_, &lists_, &transfers_})
+    run_waiting(*window);
+  if (answers_.empty() || std::exchange(is_flush_posted_, true))
+    return;
+  upstream_.loop().post([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) {
+      self->is_flush_posted_ = false;
+      self->handlers_.send(std::exchange(self->answers_, {}));
+    }
+  });
+}
+
+} // namespace troupe::relays

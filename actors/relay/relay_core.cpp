@@ -1,0 +1,120 @@
+#include "actors/relay/relay_core.hpp"
+
+#include "actors/api/edge/health.hpp"
+#include "actors/relay/relay_path.hpp"
+#include "messages/proto/health.pb.h"
+#include "messages/proto/rpc.pb.h"
+
+#include <algorithm>
+#include <iterator>
+#include <memory>
+#include <utility>
+
+namespace troupe::relays {
+
+namespace {
+
+constexpr std::size_t max_token_bytes = 8192;
+
+/// gRPC aborts on metadata that is not printable ASCII. No valid token has such bytes or this size,
+/// so another invalid token gets the same response from the upstream.
+std::shared_ptr<const call_metadata>
+with_safe_token(std::shared_ptr<const call_metadata> metadata) {
+  const auto& token = metadata->token;
+  if (token.size() <= max_token_bytes
+      && std::ranges::all_of(token, [](char c) { return c > ' ' && c <= '~'; }))
+    return metadata;
+  auto result = std::make_shared<call_metadata>(*metadata);
+  result->token = "invalid";
+  return result;
+}
+
+template <class Message>
+bool parse_body(const call_event& event, Message& message) {
+  return message.ParseFromArray(event.body.view().data(), static_cast<int>(event.body.size()));
+}
+
+} // namespace
+
+relay_core::relay_core(std::string relay_id, std::uint32_t probe_edge)
+    : relay_id_(std::move(relay_id)), probe_edge_(probe_edge) {}
+
+// The other events of a refused call reach a service that does not know the call and ignores them.
+void relay_core::on(call_event event, relay_output& out) {
+  const bool begins =
+    event.kind == call_event::what::request || event.kind == call_event::what::open;
+  if (event.call.edge == probe_edge_)
+    return out.answers.push_back(answer_page_probe(event));
+  if (event.metadata)
+    event.metadata = with_safe_token(std::move(event.metadata));
+  else if (begins)
+    event.metadata = std::make_shared<call_metadata>();
+  if (begins)
+    if (auto refusal = check_relay_path(event.metadata->relay_path, relay_id_); !refusal.empty())
+      return out.answers.push_back(refuse_with(event.call, errc::unhealthy, std::move(refusal)));
+  const bool is_own_health =
+    event.method == rpc_method::health_watch
+    || (event.method == rpc_method::health_check && begins && event.metadata->relay_path.empty());
+  if (is_own_health)
+    on_health_call(event, out);
+  else if (event.method != rpc_method::watch_watch)
+    out.forwarded.push_back(std::move(event));
+  else if (has_watch_service_)
+    out.watches.push_back(std::move(event));
+  else if (begins)
+    out.answers.push_back(event.metadata->require_leader ? refuse_with(event.call, errc::no_leader)
+                                                         : unhealthy(event.call));
+}
+
+void relay_core::set_state(std::string problem, bool has_watch_service, relay_output& out) {
+  if (problem.empty() && !has_watch_service)
+    problem = "not connected to the upstream yet";
+  const bool changed = problem.empty() != problem_.empty();
+  problem_ = std::move(problem);
+  has_watch_service_ = has_watch_service;
+  if (changed)
+    for (const auto& call : health_watchers_)
+      out.answers.push_back(health_update(call));
+}
+
+void relay_core::on_health_call(const call_event& event, relay_output& out) {
+  if (event.kind == call_event::what::cancel)
+    health_watchers_.erase(event.call);
+  if (event.kind != call_event::what::request)
+    return;
+  if (grpc::health::v1::HealthCheckRequest request;
+      !parse_body(event, request) || !request.service().empty()) {
+    std::vector<call_event> calls{event};
+    std::ranges::move(answer_health_calls(calls), std::back_inserter(out.answers));
+    return;
+  }
+  out.answers.push_back(health_update(event.call));
+  if (event.method == rpc_method::health_check)
+    out.answers.back().ends = true;
+  else
+    health_watchers_.insert(event.call);
+}
+
+// A serializable probe asks whether the process is alive, which does not depend on the upstream.
+rpc_answer relay_core::answer_page_probe(const call_event& probe) const {
+  etcdserverpb::RangeRequest request;
+  const bool is_liveness = parse_body(probe, request) && request.serializable();
+  return is_liveness || problem_.empty() ? reply_with(probe.call, {}) : unhealthy(probe.call);
+}
+
+rpc_answer relay_core::unhealthy(call_id call) const {
+  return refuse_with(call, errc::unhealthy, std::string{relay_error_prefix} + problem_);
+}
+
+rpc_answer relay_core::health_update(call_id call) const {
+  using grpc::health::v1::HealthCheckResponse;
+  HealthCheckResponse response;
+  response.set_status(problem_.empty() ? HealthCheckResponse::SERVING
+                                       : HealthCheckResponse::NOT_SERVING);
+  return {.call = call,
+          .has_message = true,
+          .wants_writable = false,
+          .message = blob{response.SerializeAsString()}};
+}
+
+} // namespace troupe::relays
