@@ -220,6 +220,15 @@ void end(service_pointer self, const caf::error& reason) {
   self->quit(reason);
 }
 
+void end_with_status(service_pointer self, const rpc_answer& status) {
+  auto& host = *self->state.host;
+  for (const auto& [call, stream] : host.streams)
+    outgoing_to(self, call.edge).message.answers.emplace_back(status).call = call;
+  host.meter->watches.streams.add(-static_cast<std::int64_t>(host.streams.size()));
+  send_to_edges(host);
+  end(self, {});
+}
+
 } // namespace
 
 watch_service_actor::behavior_type
@@ -236,6 +245,7 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
     [=](session_answers& from) { on_answers(self, from); },
     // A broken invariant of a watch ends the node (DESIGN 5).
     [=](const watch_failed& failed) { end(self, failed.reason); },
+    [=](const end_service& request) { end_with_status(self, request.status); },
     [=](const service::edge_joined& edge) { self->state.host->edges[edge.edge] = edge.handle; },
     [=](const raft_status& status) { on_status(*self->state.host, status); },
     [=](const auth_update& update) { on_auth_update(*self->state.host, update.state); },

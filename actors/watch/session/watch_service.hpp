@@ -19,6 +19,11 @@ namespace troupe::watch {
 /// To itself: every session that had answers at this moment has handed them over.
 struct flush_answers {};
 
+/// Ends every stream with the error of `status`, whose `call` is ignored, and then the service.
+struct end_service {
+  rpc_answer status;
+};
+
 /// Takes the calls of `Watch`: one session each. All answers of sessions leave through it, so that
 /// a thousand of them that answer at once wake an edge a few times and not a thousand.
 using watch_service_actor = caf::typed_actor<
@@ -30,6 +35,8 @@ using watch_service_actor = caf::typed_actor<
   caf::reacts_to<auth_update>,
   // From its sessions.
   caf::reacts_to<session_answers>, caf::reacts_to<watch_failed>,
+  // From a relay whose upstream has another history.
+  caf::reacts_to<end_service>,
   // Introduces an edge.
   caf::reacts_to<service::edge_joined>,
   // Looks after the progress notifications, and streams without a leader.
@@ -100,4 +107,5 @@ watch_service_behavior(watch_service_actor::stateful_pointer<watch_service_state
 
 } // namespace troupe::watch
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::end_service)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::flush_answers)
