@@ -32,6 +32,7 @@ struct node_metrics::parts {
   std::vector<prometheus::MetricFamily> collect() const;
 
   std::string server_id;
+  bool is_relay;
   metrics_detail detail;
   std::shared_ptr<node_counters> counters;
 
@@ -51,7 +52,8 @@ struct node_metrics::parts {
 
 node_metrics::parts::parts(const metrics_identity& identity, metrics_detail detail,
                            std::shared_ptr<node_counters> counters)
-    : server_id(hex(identity.member)), detail(detail), counters(std::move(counters)),
+    : server_id(hex(identity.member)), is_relay(identity.is_relay), detail(detail),
+      counters(std::move(counters)),
       health_success(BuildCounter()
                        .Name("etcd_server_health_success")
                        .Help("The total number of successful health checks")
@@ -73,10 +75,12 @@ node_metrics::parts::parts(const metrics_identity& identity, metrics_detail deta
   auto fixed = [this](const char* name, const char* help, prometheus::Labels labels, double value) {
     BuildGauge().Name(name).Help(help).Register(registry).Add(labels).Set(value);
   };
-  fixed("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label.",
-        {{"server_id", server_id}}, 1);
   fixed("etcd_server_version", "Which version is running. 1 for 'server_version' label.",
         {{"server_version", identity.server_version}}, 1);
+  if (is_relay)
+    return;
+  fixed("etcd_server_id", "Server or member ID in hexadecimal format. 1 for 'server_id' label.",
+        {{"server_id", server_id}}, 1);
   fixed("etcd_cluster_version", "Which version is running. 1 for 'cluster_version' label.",
         {{"cluster_version", identity.cluster_version}}, 1);
   fixed("etcd_server_quota_backend_bytes", "Current backend storage quota size in bytes.", {},
@@ -85,15 +89,17 @@ node_metrics::parts::parts(const metrics_identity& identity, metrics_detail deta
 
 std::vector<prometheus::MetricFamily> node_metrics::parts::collect() const {
   family_writer to;
-  write_raft(*counters, to);
-  write_storage(counters->storage, to);
-  write_apply(counters->apply, to);
-  write_reads(counters->reads, to);
-  write_leases(counters->leases, to);
   write_watches(counters->watches, to);
-  write_operations(*counters, to);
-  write_alarms(counters->alarms, to);
-  write_maintenance(counters->maintenance, to);
+  if (!is_relay) {
+    write_raft(*counters, to);
+    write_storage(counters->storage, to);
+    write_apply(counters->apply, to);
+    write_reads(counters->reads, to);
+    write_leases(counters->leases, to);
+    write_operations(*counters, to);
+    write_alarms(counters->alarms, to);
+    write_maintenance(counters->maintenance, to);
+  }
   {
     std::lock_guard guard{mutex};
     if (store)

@@ -25,6 +25,8 @@ struct metrics_identity {
   std::string cluster_version;
   /// Size at which NOSPACE is raised; negative: no limit, and shown as it is.
   std::int64_t quota_bytes = 0;
+  /// A relay shows no metrics of Raft, the store or leases.
+  bool is_relay = false;
 };
 
 /// `--metrics`.
