@@ -5,7 +5,7 @@ target_link_libraries(peer_stand_in PUBLIC troupe_peer)
 
 troupe_test(peer_test ACTORS
   SOURCES peer_actors_test.cpp peer_certificates_test.cpp peer_core_test.cpp peer_door_test.cpp
-    peer_network_test.cpp unknown_message_test.cpp
+    peer_network_test.cpp unknown_message_test.cpp inquiry_test.cpp
   LINKS troupe_peer troupe_peer_metrics peer_stand_in ISOLATED WAITS)
 
 add_executable(peer_child peer_child.cpp)
