@@ -1,0 +1,286 @@
+#include "actors/client/recipes/resumable_watch.hpp"
+
+#include "actors/client/dial/token_errors.hpp"
+#include "actors/client/recipes/retry.hpp"
+
+#include <array>
+#include <charconv>
+
+namespace troupe::clients {
+
+namespace {
+
+/// The watch id of the response to a progress request.
+constexpr std::int64_t whole_stream_id = -1;
+
+/// Progress requests are dropped while this many writes wait for the transport.
+constexpr int max_queued_writes = 64;
+
+/// Returns whether a server of this version sends requested progress only after all older events.
+bool orders_progress(std::string_view text) {
+  using version = std::array<int, 3>;
+  version parsed{};
+  for (auto& part : parsed) {
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), part);
+    if (error != std::errc{})
+      return false;
+    text.remove_prefix(std::min<std::size_t>(end - text.data() + 1, text.size()));
+  }
+  return parsed >= version{3, 5, 13} || (parsed >= version{3, 4, 31} && parsed < version{3, 5, 0});
+}
+
+// A handler may destroy the watch, so calling one is always the last step.
+class watch_operation final : public resumable_watch {
+public:
+  watch_operation(connection& to, pb::WatchCreateRequest request, watch_handlers handlers,
+                  call_options options, requested_progress progress)
+      : to_{to}, request_{std::move(request)},
+        handlers_{std::make_shared<const watch_handlers>(std::move(handlers))},
+        options_{.token = std::move(options.token), .metadata = std::move(options.metadata)},
+        verifies_progress_{progress == requested_progress::verified}, backoff_{to.loop()} {
+    open();
+  }
+
+  void pause() override {
+    if (!std::exchange(paused_, true) && attempt_.created)
+      attempt_.stream->pause();
+  }
+
+  void resume() override {
+    if (std::exchange(paused_, false) && attempt_.created)
+      attempt_.stream->resume();
+  }
+
+  void request_progress() override {
+    progress_wanted_ = true;
+    send_progress_request();
+  }
+
+  std::int64_t next_revision() const override {
+    return request_.start_revision();
+  }
+
+private:
+  /// The state that ends with a stream.
+  struct attempt {
+    connection_stream_ptr stream;
+    bool created = false;
+    int queued_writes = 0;
+    /// The events of a revision that may continue in the next fragment.
+    std::vector<mvccpb::Event> partial;
+    operation_ptr version_check;
+    /// Whether requested progress can be trusted; empty until the member's version is known.
+    std::optional<bool> orders_progress;
+  };
+
+  void open() {
+    auto options = options_;
+    options.require_leader = true;
+    attempt_.stream = to_.open(rpc_method::watch_watch, std::move(options),
+                               {.on_message = [this](const blob& bytes) { receive(bytes); },
+                                .on_end = [this](const call_status& status) { ended(status); },
+                                .on_written = [this] { --attempt_.queued_writes; }});
+    pb::WatchRequest create;
+    *create.mutable_create_request() = request_;
+    write(create);
+  }
+
+  void write(const pb::WatchRequest& request) {
+    ++attempt_.queued_writes;
+    attempt_.stream->write(blob{request.SerializeAsString()});
+  }
+
+  /// Waits for the creation, because etcd may respond to a progress request ahead of it.
+  void send_progress_request() {
+    if (!progress_wanted_ || !attempt_.created || attempt_.version_check)
+      return;
+    if (verifies_progress_ && !attempt_.orders_progress)
+      check_version();
+    else
+      write_progress_request();
+  }
+
+  void write_progress_request() {
+    progress_wanted_ = false;
+    pb::WatchRequest request;
+    request.mutable_progress_request();
+    if (attempt_.queued_writes < max_queued_writes)
+      write(request);
+  }
+
+  void check_version() {
+    auto options = options_;
+    options.deadline = to_.loop().now() + std::chrono::seconds{5};
+    options.endpoint = attempt_.stream->endpoint();
+    attempt_.version_check =
+      to_.call(pb::StatusRequest{}, std::move(options),
+               [this](const call_status& status, const pb::StatusResponse& response) {
+                 if (!is_retryable(status))
+                   attempt_.orders_progress = orders_progress(response.version());
+                 attempt_.version_check.reset();
+                 write_progress_request();
+               });
+  }
+
+  void receive(const blob& bytes) {
+    pb::WatchResponse response;
+    if (!connection::parse(bytes, response))
+      finish(connection::malformed_response(), {});
+    else if (response.canceled())
+      canceled(response);
+    else if (response.created() == attempt_.created) // The creation comes first, and once.
+      finish(connection::malformed_response(), {});
+    else if (response.created())
+      created(response.header());
+    else if (response.events().empty())
+      receive_progress(std::move(response));
+    else
+      receive_events(std::move(response));
+  }
+
+  void created(const pb::ResponseHeader& header) {
+    attempt_.created = true;
+    token_retries_ = 0;
+    denial_.reset();
+    backoff_.reset_delay();
+    // etcd's grpc-proxy may send no revision.
+    if (next_revision() == 0 && header.revision() > 0)
+      advance_past(header.revision());
+    // Only now, so that a paused watch "from now" has its start revision.
+    if (paused_)
+      attempt_.stream->pause();
+    send_progress_request();
+    if (const auto handlers = handlers_; handlers->on_created)
+      handlers->on_created(header);
+  }
+
+  void receive_events(pb::WatchResponse response) {
+    auto& events = *response.mutable_events();
+    if (response.fragment() || !attempt_.partial.empty())
+      join_fragment(response);
+    // etcd reads the revision of the creation after it has registered the watch, so the first
+    // events can be older.
+    events.erase(events.begin(), std::ranges::find_if(events, [this](const mvccpb::Event& event) {
+                   return event.kv().mod_revision() >= next_revision();
+                 }));
+    if (events.empty())
+      return;
+    // The header's revision can be ahead of the events while the watch catches up.
+    advance_past(events.rbegin()->kv().mod_revision());
+    deliver(std::move(response));
+  }
+
+  /// Leaves `response` with the revisions that are complete, and holds back the rest.
+  void join_fragment(pb::WatchResponse& response) {
+    auto& events = *response.mutable_events();
+    auto& held = attempt_.partial;
+    const auto last_revision = events.rbegin()->kv().mod_revision();
+    std::ranges::move(events, std::back_inserter(held));
+    events.Clear();
+    const auto incomplete = std::ranges::find_if(held, [&](const mvccpb::Event& event) {
+      return response.fragment() && event.kv().mod_revision() == last_revision;
+    });
+    std::move(held.begin(), incomplete, google::protobuf::RepeatedFieldBackInserter(&events));
+    held.erase(held.begin(), incomplete);
+    response.set_fragment(false);
+  }
+
+  void receive_progress(pb::WatchResponse response) {
+    const auto revision = response.header().revision();
+    // Periodic notifications share a queue with the events in every version of etcd.
+    const bool ordered =
+      response.watch_id() != whole_stream_id || attempt_.orders_progress.value_or(false);
+    if (ordered && revision > 0 && attempt_.partial.empty())
+      advance_past(revision);
+    if (verifies_progress_) {
+      const auto reached = next_revision() - 1;
+      if (revision < reached || reached <= 0)
+        return;
+      response.mutable_header()->set_revision(reached);
+    }
+    deliver(std::move(response));
+  }
+
+  void advance_past(std::int64_t revision) {
+    request_.set_start_revision(std::max(next_revision(), revision + 1));
+  }
+
+  void deliver(pb::WatchResponse response) {
+    const auto handlers = handlers_;
+    handlers->on_response(std::move(response));
+  }
+
+  /// A denial gets one retry with a new token: etcd 3.4 reports an expired token as a denial, and a
+  /// watch that started while authentication was off has no token.
+  void canceled(const pb::WatchResponse& response) {
+    const auto& reason = response.cancel_reason();
+    if (is_overload(reason)) {
+      attempt_.stream->avoid_endpoint();
+      retry({.code = grpc_code::unavailable, .message = reason});
+      return;
+    }
+    const bool denied = reason.ends_with("etcdserver: permission denied");
+    if ((denied || dial::is_token_error(reason)) && !denial_ && !options_.token
+        && token_retries_++ < dial::max_token_retries && attempt_.stream->expire_token()) {
+      if (denied)
+        denial_ = response;
+      retry({.code = grpc_code::unauthenticated, .message = reason, .token_expired = true});
+      return;
+    }
+    finish({}, response);
+  }
+
+  void ended(call_status status) {
+    if (status.ok())
+      status = {.code = grpc_code::unavailable, .message = "the server closed the watch stream"};
+    if (is_retryable(status)) {
+      attempt_.stream->avoid_endpoint();
+      retry(status);
+    } else if (status.token_expired && token_retries_++ < dial::max_token_retries) {
+      retry(status);
+    } else if (const auto denial = denial_) { // The user is gone or has another password.
+      finish({}, *denial);
+    } else {
+      finish(status, {});
+    }
+  }
+
+  void retry(const call_status& status) {
+    attempt_ = {};
+    backoff_.start([this] { open(); });
+    if (const auto handlers = handlers_; handlers->on_interrupted)
+      handlers->on_interrupted(status);
+  }
+
+  void finish(const call_status& status, const pb::WatchResponse& canceled) {
+    attempt_ = {};
+    std::exchange(handlers_, {})->on_end(status, canceled);
+  }
+
+  connection& to_;
+  /// Its start revision is the position of the watch.
+  pb::WatchCreateRequest request_;
+  /// Shared, so that a handler outlives a watch that it destroys.
+  std::shared_ptr<const watch_handlers> handlers_;
+  call_options options_;
+  bool verifies_progress_;
+  bool paused_ = false;
+  bool progress_wanted_ = false;
+  /// Since the watch was last created.
+  int token_retries_ = 0;
+  /// Set while a new token is being tried.
+  std::optional<pb::WatchResponse> denial_;
+  backoff_timer backoff_;
+  attempt attempt_;
+};
+
+} // namespace
+
+std::unique_ptr<resumable_watch> start_watch(connection& to, pb::WatchCreateRequest request,
+                                             watch_handlers handlers, call_options options,
+                                             requested_progress progress) {
+  return std::make_unique<watch_operation>(to, std::move(request), std::move(handlers),
+                                           std::move(options), progress);
+}
+
+} // namespace troupe::clients

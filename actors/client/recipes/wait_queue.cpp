@@ -1,0 +1,314 @@
+#include "actors/client/recipes/wait_queue.hpp"
+
+#include "actors/client/recipes/prefix_end.hpp"
+#include "actors/client/recipes/resumable_watch.hpp"
+#include "actors/client/recipes/retry.hpp"
+
+#include <array>
+#include <charconv>
+
+namespace troupe::clients {
+
+namespace {
+
+using status_handler = std::function<void(const call_status&)>;
+
+pb::RangeRequest by_creation(const std::string& name, pb::RangeRequest::SortOrder order) {
+  pb::RangeRequest request;
+  request.set_key(name + "/");
+  request.set_range_end(prefix_end(request.key()));
+  request.set_sort_target(pb::RangeRequest::CREATE);
+  request.set_sort_order(order);
+  request.set_limit(1);
+  return request;
+}
+
+/// Returns a transaction that succeeds if `key` was created at `revision`; 0: if it does not exist.
+pb::TxnRequest if_created_at(const std::string& key, std::int64_t revision) {
+  pb::TxnRequest request;
+  auto& compare = *request.add_compare();
+  compare.set_key(key);
+  compare.set_target(pb::Compare::CREATE);
+  compare.set_result(pb::Compare::EQUAL);
+  compare.set_create_revision(revision);
+  return request;
+}
+
+/// Returns the first pair that the range at `index` has read, or null.
+const mvccpb::KeyValue* pair_at(const pb::TxnResponse& response, int index) {
+  if (index >= response.responses_size())
+    return nullptr;
+  const auto& pairs = response.responses(index).response_range().kvs();
+  return pairs.empty() ? nullptr : &pairs[0];
+}
+
+pb::WatchCreateRequest deletions_of(const std::string& key) {
+  pb::WatchCreateRequest request;
+  request.set_key(key);
+  request.add_filters(pb::WatchCreateRequest::NOPUT);
+  return request;
+}
+
+/// Base of the operations that read some keys, and then watch them until they must read again.
+class read_then_watch : public operation {
+protected:
+  explicit read_then_watch(connection& to) : to_{to}, backoff_{to.loop()} {}
+
+  /// Starts the read. Runs again after the server has canceled a watch.
+  virtual void read() = 0;
+
+  /// Calls the last callback.
+  virtual void report_end(const call_status& status) = 0;
+
+  /// Replaces the watches with a call, whose failure ends the operation.
+  template <class Request, class Handler>
+  void call(Request request, Handler on_response) {
+    stop();
+    call_ = call_with_retries(to_, std::move(request),
+                              [this, on_response](const call_status& status, const auto& response) {
+                                if (status.ok())
+                                  on_response(response);
+                                else
+                                  finish(status);
+                              });
+  }
+
+  /// Passes the events after `revision` to `on_event`, until the next `call` or `finish`.
+  void watch(pb::WatchCreateRequest request, std::int64_t revision,
+             std::function<void(const mvccpb::Event&, const pb::ResponseHeader&)> on_event) {
+    // Older versions of etcd lose a deletion at the compacted revision, and do not cancel a watch
+    // that starts exactly there. They do cancel one that starts a revision earlier.
+    request.set_start_revision(revision);
+    auto on_response = [this, revision, on_event = std::move(on_event),
+                        round = std::weak_ptr{round_}](const pb::WatchResponse& response) {
+      backoff_.reset_delay();
+      for (const auto& event : response.events())
+        if (event.kv().mod_revision() > revision && !round.expired())
+          on_event(event, response.header());
+    };
+    // After a compaction the read finds a newer revision. After a denial it fails too.
+    auto on_end = [this](const call_status& status, const pb::WatchResponse&) {
+      if (!status.ok()) {
+        finish(status);
+        return;
+      }
+      stop();
+      backoff_.start([this] { read(); });
+    };
+    watches_.push_back(start_watch(to_, std::move(request), {std::move(on_response), on_end}));
+  }
+
+  void finish(const call_status& status) {
+    stop();
+    report_end(status);
+  }
+
+private:
+  void stop() {
+    watches_.clear();
+    round_ = std::make_shared<bool>();
+  }
+
+  connection& to_;
+  backoff_timer backoff_;
+  operation_ptr call_;
+  std::vector<operation_ptr> watches_;
+  /// Lives as long as the current watches. An event handler may end those, or destroy this object.
+  std::shared_ptr<bool> round_;
+};
+
+class turn_waiter final : public read_then_watch {
+public:
+  using handler = std::function<void(const call_status&, const queue_entry&)>;
+
+  turn_waiter(connection& to, std::string name, std::int64_t lease, const std::string& value,
+              handler done)
+      : read_then_watch{to}, name_{std::move(name)}, entry_{.key = queue_key(name_, lease)},
+        done_{std::move(done)} {
+    auto join = if_created_at(entry_.key, 0);
+    auto& put = *join.add_success()->mutable_request_put();
+    put.set_key(entry_.key);
+    put.set_value(value);
+    put.set_lease(lease);
+    join.add_failure()->mutable_request_range()->set_key(entry_.key);
+    *join.add_success()->mutable_request_range() = first_in_queue(name_);
+    *join.add_failure()->mutable_request_range() = first_in_queue(name_);
+    call(std::move(join), [this](const pb::TxnResponse& response) { joined(response); });
+  }
+
+private:
+  void joined(const pb::TxnResponse& response) {
+    const auto* existing = pair_at(response, 0);
+    entry_.create_revision = existing ? existing->create_revision() : response.header().revision();
+    const auto* first = pair_at(response, 1);
+    if (first && first->key() == entry_.key)
+      hold(response.header());
+    else
+      read();
+  }
+
+  void read() override {
+    auto request = if_created_at(entry_.key, entry_.create_revision);
+    auto& predecessor = *request.add_success()->mutable_request_range();
+    predecessor = by_creation(name_, pb::RangeRequest::DESCEND);
+    predecessor.set_max_create_revision(entry_.create_revision - 1);
+    predecessor.set_keys_only(true);
+    call(std::move(request), [this](const pb::TxnResponse& response) { wait(response); });
+  }
+
+  void wait(const pb::TxnResponse& response) {
+    const auto* predecessor = pair_at(response, 0);
+    if (!response.succeeded()) {
+      finish({.code = grpc_code::not_found,
+              .message = "the key was deleted, or its lease ended, while it waited for its turn"});
+    } else if (!predecessor) {
+      hold(response.header());
+    } else {
+      // Two single keys and not the prefix, so that a release wakes only one waiter.
+      for (const auto& key : {predecessor->key(), entry_.key})
+        watch(deletions_of(key), response.header().revision(),
+              [this](const auto&, const auto&) { read(); });
+    }
+  }
+
+  void hold(const pb::ResponseHeader& header) {
+    entry_.held_since = header.revision();
+    finish({});
+  }
+
+  void report_end(const call_status& status) override {
+    std::exchange(done_, {})(status, std::exchange(entry_, {}));
+  }
+
+  std::string name_;
+  queue_entry entry_;
+  handler done_;
+};
+
+class deletion_waiter final : public read_then_watch {
+public:
+  deletion_waiter(connection& to, std::string key, std::int64_t create_revision,
+                  status_handler done)
+      : read_then_watch{to}, key_{std::move(key)}, create_revision_{create_revision},
+        done_{std::move(done)} {
+    read();
+  }
+
+private:
+  void read() override {
+    pb::RangeRequest request;
+    request.set_key(key_);
+    request.set_keys_only(true);
+    call(std::move(request), [this](const pb::RangeResponse& response) { wait(response); });
+  }
+
+  void wait(const pb::RangeResponse& response) {
+    if (create_revision_ == 0 && !response.kvs().empty())
+      create_revision_ = response.kvs(0).create_revision();
+    if (response.kvs().empty() || response.kvs(0).create_revision() != create_revision_)
+      finish({});
+    else
+      watch(deletions_of(key_), response.header().revision(),
+            [this](const auto&, const auto&) { finish({}); });
+  }
+
+  void report_end(const call_status& status) override {
+    std::exchange(done_, {})(status);
+  }
+
+  std::string key_;
+  std::int64_t create_revision_;
+  status_handler done_;
+};
+
+class queue_observer final : public read_then_watch {
+public:
+  using handler = std::function<void(const pb::RangeResponse&)>;
+
+  queue_observer(connection& to, const std::string& name, handler on_change, status_handler on_end)
+      : read_then_watch{to}, request_{first_in_queue(name)},
+        on_change_{std::make_shared<const handler>(std::move(on_change))},
+        on_end_{std::move(on_end)} {
+    read();
+  }
+
+private:
+  void read() override {
+    call(request_, [this](const pb::RangeResponse& response) {
+      pb::WatchCreateRequest changes;
+      changes.set_key(request_.key());
+      changes.set_range_end(request_.range_end());
+      watch(std::move(changes), response.header().revision(),
+            [this](const auto& event, const auto& header) { apply(event, header); });
+      report(response.header(), response.kvs().empty() ? mvccpb::KeyValue{} : response.kvs(0));
+    });
+  }
+
+  void apply(const mvccpb::Event& event, pb::ResponseHeader header) {
+    if (!first_->key().empty() && event.kv().key() != first_->key())
+      return;
+    header.set_revision(event.kv().mod_revision());
+    if (event.type() == mvccpb::Event::PUT)
+      report(header, event.kv());
+    else
+      read();
+  }
+
+  void report(const pb::ResponseHeader& header, const mvccpb::KeyValue& first) {
+    if (first_ && first_->key() == first.key() && first_->mod_revision() == first.mod_revision())
+      return;
+    first_ = first;
+    pb::RangeResponse response;
+    *response.mutable_header() = header;
+    if (!first.key().empty())
+      *response.add_kvs() = first;
+    const auto on_change = on_change_;
+    (*on_change)(response);
+  }
+
+  void report_end(const call_status& status) override {
+    std::exchange(on_end_, {})(status);
+  }
+
+  pb::RangeRequest request_;
+  /// Shared, so that the handler outlives an observer that it destroys.
+  std::shared_ptr<const handler> on_change_;
+  status_handler on_end_;
+  /// As last reported. It has no key while the queue is empty.
+  std::optional<mvccpb::KeyValue> first_;
+};
+
+} // namespace
+
+std::string queue_key(const std::string& name, std::int64_t lease) {
+  std::array<char, 17> digits{};
+  char* end = std::to_chars(digits.data(), digits.data() + digits.size(), lease, 16).ptr;
+  return name + "/" + std::string{digits.data(), end};
+}
+
+operation_ptr wait_for_turn(connection& to, const std::string& name, std::int64_t lease,
+                            const std::string& value, turn_waiter::handler done) {
+  return std::make_unique<turn_waiter>(to, name, lease, value, std::move(done));
+}
+
+pb::TxnRequest leave_queue(const queue_entry& entry) {
+  auto request = if_created_at(entry.key, entry.create_revision);
+  request.add_success()->mutable_request_delete_range()->set_key(entry.key);
+  return request;
+}
+
+operation_ptr wait_for_deletion(connection& to, const std::string& key,
+                                std::int64_t create_revision, status_handler done) {
+  return std::make_unique<deletion_waiter>(to, key, create_revision, std::move(done));
+}
+
+pb::RangeRequest first_in_queue(const std::string& name) {
+  return by_creation(name, pb::RangeRequest::ASCEND);
+}
+
+operation_ptr observe_queue(connection& to, const std::string& name,
+                            queue_observer::handler on_change, status_handler on_end) {
+  return std::make_unique<queue_observer>(to, name, std::move(on_change), std::move(on_end));
+}
+
+} // namespace troupe::clients
