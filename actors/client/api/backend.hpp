@@ -1,0 +1,21 @@
+#pragma once
+
+#include "actors/client/transport/channel.hpp"
+
+#include <memory>
+#include <troupe/client.hpp>
+
+namespace troupe::clients {
+
+/// The time and transport of a client.
+struct backend {
+  std::shared_ptr<event_loop> loop;
+  /// One per endpoint, on `loop`. Not empty.
+  channel_list channels;
+};
+
+/// Returns a client that owns `parts` and stops the loop when its last copy is destroyed. The
+/// endpoints and TLS settings of `options` are not used.
+client make_client(backend parts, const client_options& options);
+
+} // namespace troupe::clients

@@ -1,0 +1,347 @@
+#include "actors/client/api/client_runtime.hpp"
+
+#include <caf/actor_cast.hpp>
+#include <caf/actor_system.hpp>
+#include <caf/send.hpp>
+#include <caf/stateful_actor.hpp>
+#include <caf/typed_event_based_actor.hpp>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <troupe/client_actor.hpp>
+#include <type_traits>
+#include <utility>
+
+namespace troupe::clients {
+
+/// From the event loop to the client actor: code that handles the progress of an operation.
+struct operation_progress {
+  std::function<void()> run;
+};
+
+} // namespace troupe::clients
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::clients::operation_progress)
+
+namespace troupe::clients {
+
+namespace {
+
+constexpr auto error_category = caf::atom("troupe_kv");
+
+caf::error to_caf_error(const kv::error& failure) {
+  return {
+    static_cast<std::uint8_t>(failure.code()), error_category,
+    caf::make_message(std::string{failure.what()}, failure.outcome() == kv::outcome::unknown)};
+}
+
+using progress_sink = caf::typed_actor<caf::reacts_to<operation_progress>>;
+using client_service = client_actor::extend_with<progress_sink>;
+
+/// The event loop's way to the actor. It has a handle only while the actor has operations. So the
+/// loop never uses an actor system that has ended, and never drops the actor's last reference.
+class actor_inbox {
+public:
+  void set_receiver(progress_sink receiver) {
+    const std::scoped_lock lock{mutex_};
+    receiver_ = std::move(receiver);
+  }
+
+  void post(std::function<void()> run) {
+    const std::scoped_lock lock{mutex_};
+    if (receiver_)
+      caf::anon_send(receiver_, operation_progress{std::move(run)});
+  }
+
+private:
+  std::mutex mutex_;
+  progress_sink receiver_;
+};
+
+/// The state of a client actor: its operations, and the actors that own them.
+class client_host {
+public:
+  explicit client_host(client_service::pointer self) : self_{self} {}
+
+  ~client_host() {
+    inbox_->set_receiver({});
+    const kv::error stopped{kv::error_code::canceled, "the client actor has exited",
+                            kv::outcome::unknown};
+    for (auto& [id, entry] : entries_) {
+      runtime->cancel(id);
+      report_end(id, entry, stopped);
+    }
+  }
+
+  client_host(const client_host&) = delete;
+  client_host& operator=(const client_host&) = delete;
+
+  template <class Request>
+  caf::delegated<typename Request::result> call(Request& request) {
+    const auto id = add(kind::call);
+    // Any other call ends within the client's timeout.
+    if constexpr (std::is_same_v<Request, kv::wait_barrier>)
+      if (!assign_to_sender(id))
+        return {};
+    runtime->call(id, std::move(request), respond_to<typename Request::result>(id));
+    return {};
+  }
+
+  template <class Request>
+  caf::delegated<kv::subscription_id> subscribe(Request& request) {
+    using update = typename Request::update;
+    const auto id = add(kind::subscription);
+    if (assign_to_sender(id))
+      runtime->subscribe(
+        id, std::move(request),
+        {.on_started = in_actor<>(
+           id, [id](entry& it) { take_promise(it).deliver(kv::subscription_id{id.value}); }),
+         .on_update = in_actor<update>(
+           id, [this, id](entry& it, update& next) { send_update(id, it, std::move(next)); }),
+         .on_end = end_handler(id)});
+    return {};
+  }
+
+  kv::done unsubscribe(kv::subscription_id subscription) {
+    const operation_id id{subscription.value};
+    if (const auto it = entries_.find(id);
+        it != entries_.end() && it->second.what == kind::subscription)
+      abandon(id);
+    return {};
+  }
+
+  template <class Request>
+  caf::delegated<typename Request::result> hold(const Request& request) {
+    const auto id = add(kind::hold);
+    auto on_acquired = [this, id](entry& it, const kv::granted& lease, const kv::acquired& place) {
+      it.lease = lease.id;
+      holds_[lease.id] = id;
+      take_promise(it).deliver(std::get<const typename Request::result&>(std::tie(lease, place)));
+    };
+    if (assign_to_sender(id))
+      runtime->hold(
+        id, request,
+        {.on_acquired = in_actor<kv::granted, kv::acquired>(id, on_acquired),
+         .on_extended = [](time_point) {},
+         .on_end = [on_end = end_handler(id)](const kv::error& reason, bool) { on_end(reason); }});
+    return {};
+  }
+
+  caf::delegated<kv::done> release(kv::release& request) {
+    const auto found = holds_.find(request.lease);
+    if (found == holds_.end())
+      return call(request);
+    const auto held = found->second;
+    const auto id = add(kind::call);
+    if (auto& it = entries_.at(held); it.owner != self_->current_sender())
+      report_end(held, it, kv::error{kv::error_code::canceled, "another actor released the lease"});
+    remove(held);
+    runtime->release(held, request.lease, respond_to<kv::done>(id));
+    return {};
+  }
+
+  void on_owner_exit(const caf::actor_addr& owner) {
+    if (const auto found = owned_.find(owner); found != owned_.end())
+      for (const auto id : std::set{found->second})
+        abandon(id);
+  }
+
+  std::shared_ptr<client_runtime> runtime;
+
+  static inline const char* name = "troupe.client";
+
+private:
+  enum class kind : std::uint8_t { call, subscription, hold };
+
+  struct entry {
+    kind what;
+    /// Empty once the request has its response.
+    caf::response_promise promise;
+    caf::strong_actor_ptr owner = {};
+    lease_id lease = {};
+  };
+
+  static caf::response_promise take_promise(entry& it) {
+    return std::exchange(it.promise, {});
+  }
+
+  operation_id add(kind what) {
+    return add({what, self_->make_response_promise<caf::response_promise>()});
+  }
+
+  operation_id add(entry it) {
+    if (entries_.empty())
+      inbox_->set_receiver(caf::actor_cast<progress_sink>(self_));
+    const auto id = runtime->new_id();
+    entries_.emplace(id, std::move(it));
+    return id;
+  }
+
+  /// Drops the operation and returns false if the request is anonymous.
+  bool assign_to_sender(operation_id id) {
+    const auto& sender = self_->current_sender();
+    if (!sender) {
+      remove(id);
+      return false;
+    }
+    entries_.at(id).owner = sender;
+    auto& ids = owned_[sender->address()];
+    if (ids.empty())
+      self_->monitor(sender);
+    ids.insert(id);
+    return true;
+  }
+
+  void remove(operation_id id) {
+    const auto removed = entries_.extract(id);
+    holds_.erase(removed.mapped().lease);
+    if (const auto& owner = removed.mapped().owner) {
+      const auto found = owned_.find(owner->address());
+      found->second.erase(id);
+      if (found->second.empty()) {
+        self_->demonitor(found->first);
+        owned_.erase(found);
+      }
+    }
+    if (entries_.empty())
+      inbox_->set_receiver({});
+  }
+
+  /// Ends an operation that its owner no longer needs.
+  void abandon(operation_id id) {
+    if (const auto& it = entries_.at(id); it.what == kind::hold) {
+      // The new entry keeps the actor, and so the connection, until the lease is revoked.
+      const auto revocation = add(entry{kind::call, {}});
+      runtime->release(id, it.lease, respond_to<kv::done>(revocation));
+    } else {
+      runtime->cancel(id);
+    }
+    remove(id);
+  }
+
+  /// Returns a callback for the event loop. It makes the actor call `handle(entry, arguments...)`,
+  /// unless the operation has been removed by then.
+  template <class... Arguments, class Handler>
+  std::function<void(Arguments...)> in_actor(operation_id id, Handler handle) {
+    return [this, inbox = inbox_, id, handle](Arguments... arguments) {
+      inbox->post([this, id, handle, ... arguments = std::move(arguments)]() mutable {
+        if (const auto found = entries_.find(id); found != entries_.end())
+          handle(found->second, arguments...);
+      });
+    };
+  }
+
+  template <class Result>
+  completion<Result> respond_to(operation_id id) {
+    return in_actor<result_or_error<Result>>(
+      id, [this, id](entry& it, result_or_error<Result>& outcome) {
+        if (!it.promise.pending())
+          return remove(id);
+        if (auto* result = std::get_if<Result>(&outcome))
+          it.promise.deliver(std::move(*result));
+        else
+          it.promise.deliver(to_caf_error(std::get<kv::error>(outcome)));
+        remove(id);
+      });
+  }
+
+  std::function<void(kv::error)> end_handler(operation_id id) {
+    return in_actor<kv::error>(id, [this, id](entry& it, const kv::error& reason) {
+      report_end(id, it, reason);
+      remove(id);
+    });
+  }
+
+  static void report_end(operation_id id, entry& it, const kv::error& reason) {
+    const auto owner = caf::actor_cast<caf::actor>(it.owner);
+    if (it.promise.pending())
+      take_promise(it).deliver(to_caf_error(reason));
+    else if (it.what == kind::subscription)
+      caf::anon_send(owner, kv::subscription_ended{{id.value}, reason});
+    else if (it.what == kind::hold)
+      caf::anon_send(owner, kv::lease_lost{it.lease, reason});
+  }
+
+  template <class Update>
+  void send_update(operation_id id, const entry& it, Update update) {
+    update.subscription = {id.value};
+    const auto subscriber = caf::actor_cast<caf::typed_actor<caf::reacts_to<Update>>>(it.owner);
+    self_->request(subscriber, caf::infinite, std::move(update))
+      .then([this, id] { runtime->acknowledge(id); },
+            [this, id](const caf::error& failure) {
+              if (const auto found = entries_.find(id); found != entries_.end()) {
+                report_end(
+                  id, found->second,
+                  kv::error{kv::error_code::canceled, "the subscriber did not accept an update: "
+                                                        + self_->system().render(failure)});
+                abandon(id);
+              }
+            });
+  }
+
+  client_service::pointer self_;
+  std::shared_ptr<actor_inbox> inbox_ = std::make_shared<actor_inbox>();
+  std::map<operation_id, entry> entries_;
+  std::map<caf::actor_addr, std::set<operation_id>> owned_;
+  std::map<lease_id, operation_id> holds_;
+};
+
+client_service::behavior_type client_behavior(client_service::stateful_pointer<client_host> self,
+                                              std::shared_ptr<client_runtime> runtime) {
+  auto* host = &self->state;
+  host->runtime = std::move(runtime);
+  self->set_down_handler([host](const caf::down_msg& down) { host->on_owner_exit(down.source); });
+  // A requester without a handler for a response sends an error back. Others still need this actor.
+  self->set_error_handler([](const caf::error&) {});
+  return {
+    [host](kv::put& request) { return host->call(request); },
+    [host](kv::get& request) { return host->call(request); },
+    [host](kv::range& request) { return host->call(request); },
+    [host](kv::erase& request) { return host->call(request); },
+    [host](kv::txn& request) { return host->call(request); },
+    [host](kv::compact& request) { return host->call(request); },
+    [host](kv::watch& request) { return host->subscribe(request); },
+    [host](kv::follow& request) { return host->subscribe(request); },
+    [host](kv::observe_election& request) { return host->subscribe(request); },
+    [host](kv::observe_cluster& request) { return host->subscribe(request); },
+    [host](const kv::unsubscribe& request) { return host->unsubscribe(request.subscription); },
+    [host](const kv::grant& request) { return host->hold(request); },
+    [host](const kv::lock& request) { return host->hold(request); },
+    [host](const kv::campaign& request) { return host->hold(request); },
+    [host](kv::release& request) { return host->release(request); },
+    [host](kv::proclaim& request) { return host->call(request); },
+    [host](kv::get_election& request) { return host->call(request); },
+    [host](kv::hold_barrier& request) { return host->call(request); },
+    [host](kv::wait_barrier& request) { return host->call(request); },
+    [host](kv::get_cluster& request) { return host->call(request); },
+    [host](kv::add_member& request) { return host->call(request); },
+    [host](kv::remove_member& request) { return host->call(request); },
+    [host](kv::promote_member& request) { return host->call(request); },
+    [host](kv::move_leader& request) { return host->call(request); },
+    [](operation_progress& progress) { progress.run(); },
+  };
+}
+
+} // namespace
+
+} // namespace troupe::clients
+
+namespace troupe {
+
+kv::error kv::to_error(const caf::error& failure) {
+  const auto& context = failure ? failure.context() : caf::message{};
+  if (!failure || failure.category() != clients::error_category
+      || !context.match_elements<std::string, bool>())
+    return error{failure == caf::sec::request_timeout ? error_code::timeout : error_code::other,
+                 caf::to_string(failure), outcome::unknown};
+  return error{static_cast<error_code>(failure.code()), context.get_as<std::string>(0),
+               context.get_as<bool>(1) ? outcome::unknown : outcome::not_executed};
+}
+
+client_actor spawn_client(caf::actor_system& system, const client& store) {
+  return system.spawn(clients::client_behavior, clients::client_runtime::of(store));
+}
+
+} // namespace troupe

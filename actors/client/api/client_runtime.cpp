@@ -1,0 +1,71 @@
+#include "actors/client/api/client_runtime.hpp"
+
+namespace troupe::clients {
+
+client_runtime::client_runtime(backend parts, const client_options& options)
+    : loop_{std::move(parts.loop)}, timeout_{bounded(options.timeout)} {
+  // Connecting gives up a little earlier, so that a subscription's timeout can name the cause.
+  connection_options settings{
+    .user = options.user, .password = options.password, .connect_timeout = timeout_ * 9 / 10};
+  loop_->post([this, channels = std::make_shared<channel_list>(std::move(parts.channels)),
+               settings = std::move(settings)] {
+    connection_ = std::make_unique<connection>(loop_, std::move(*channels), settings);
+  });
+}
+
+client_runtime::~client_runtime() {
+  loop_->post([this] {
+    calls_.clear();
+    feeds_.clear();
+    holds_.clear();
+    connection_.reset();
+  });
+  loop_->stop();
+}
+
+client client_runtime::make(backend parts, const client_options& options) {
+  return client{std::make_shared<client_runtime>(std::move(parts), options)};
+}
+
+void client_runtime::acknowledge(operation_id id) {
+  loop_->post([this, id] {
+    if (const auto found = feeds_.find(id); found != feeds_.end())
+      found->second->acknowledge();
+  });
+}
+
+void client_runtime::hold(operation_id id, hold_request request, hold_handlers handlers) {
+  handlers.on_end = [this, id, on_end = std::move(handlers.on_end)](const kv::error& reason,
+                                                                    bool contended) {
+    on_end(reason, contended);
+    holds_.erase(id);
+  };
+  loop_->post([this, id, request = std::move(request), handlers = std::move(handlers)]() mutable {
+    holds_.try_emplace(id, context(), std::move(request), std::move(handlers));
+  });
+}
+
+void client_runtime::release(operation_id id, lease_id lease, completion<kv::done> done) {
+  loop_->post([this, id, lease, done = std::move(done)]() mutable {
+    if (const auto held = holds_.extract(id))
+      lease = held.mapped().lease();
+    if (lease == lease_id{})
+      done(kv::done{});
+    else
+      start_call(new_id(), kv::release{lease}, std::move(done));
+  });
+}
+
+void client_runtime::cancel(operation_id id) {
+  loop_->post([this, id] {
+    calls_.erase(id);
+    feeds_.erase(id);
+    holds_.erase(id);
+  });
+}
+
+client make_client(backend parts, const client_options& options) {
+  return client_runtime::make(std::move(parts), options);
+}
+
+} // namespace troupe::clients

@@ -1,0 +1,112 @@
+#pragma once
+
+#include "actors/client/api/backend.hpp"
+#include "actors/client/api/lease_holder.hpp"
+#include "actors/client/api/requests.hpp"
+#include "actors/client/api/update_feed.hpp"
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <troupe/client.hpp>
+#include <utility>
+
+namespace troupe::clients {
+
+/// Names a call, subscription or lease of one client.
+using operation_id = strong_number<struct operation_id_tag>;
+
+/// What both faces of a client share: it owns the connection, and runs operations on the event
+/// loop. Thread-safe. Callbacks run on the loop. They must not block or own the runtime.
+class client_runtime {
+public:
+  client_runtime(backend parts, const client_options& options);
+
+  /// Cancels all operations and stops the loop.
+  ~client_runtime();
+
+  client_runtime(const client_runtime&) = delete;
+  client_runtime& operator=(const client_runtime&) = delete;
+
+  static client make(backend parts, const client_options& options);
+
+  static const std::shared_ptr<client_runtime>& of(const client& store) {
+    return store.runtime_;
+  }
+
+  operation_id new_id() {
+    return {++last_id_};
+  }
+
+  time_point now() const {
+    return loop_->now();
+  }
+
+  /// Runs a request of requests.hpp.
+  template <class Request>
+  void call(operation_id id, Request request, completion<typename Request::result> done) {
+    loop_->post([this, id, request = std::move(request), done = std::move(done)]() mutable {
+      if (calls_.size() >= max_calls)
+        done(kv::error{kv::error_code::overloaded, "the client has too many requests in progress"});
+      else
+        start_call(id, request, std::move(done));
+    });
+  }
+
+  /// Starts a subscription of update_feed.hpp.
+  template <class Request>
+  void subscribe(operation_id id, Request request,
+                 feed_handlers<typename Request::update> handlers) {
+    handlers.on_end = [this, id, on_end = std::move(handlers.on_end)](const kv::error& reason) {
+      on_end(reason);
+      feeds_.erase(id);
+    };
+    loop_->post([this, id, request = std::move(request), handlers = std::move(handlers)]() mutable {
+      feeds_[id] = start_feed(context(), request, std::move(handlers));
+    });
+  }
+
+  /// Lets a subscription deliver its next update.
+  void acknowledge(operation_id id);
+
+  void hold(operation_id id, hold_request request, hold_handlers handlers);
+
+  /// Ends a hold and revokes its lease, or `lease` if the hold has ended already.
+  void release(operation_id id, lease_id lease, completion<kv::done> done);
+
+  /// Ends any operation without a callback. The lease of a hold is left to expire.
+  void cancel(operation_id id);
+
+private:
+  /// Further calls fail as overloaded.
+  static constexpr std::size_t max_calls = 100'000;
+
+  call_context context() {
+    return {*connection_, timeout_};
+  }
+
+  template <class Request>
+  void start_call(operation_id id, const Request& request,
+                  completion<typename Request::result> done) {
+    using result = typename Request::result;
+    calls_[id] = start(
+      context(), request,
+      completion<result>{[this, id, done = std::move(done)](result_or_error<result>&& outcome) {
+        done(std::move(outcome));
+        calls_.erase(operation_id{id});
+      }});
+  }
+
+  const std::shared_ptr<event_loop> loop_;
+  const std::chrono::milliseconds timeout_;
+  std::atomic<std::uint64_t> last_id_ = 0;
+
+  // Used only on the loop.
+  std::unique_ptr<connection> connection_;
+  std::map<operation_id, operation_ptr> calls_;
+  std::map<operation_id, feed_ptr> feeds_;
+  std::map<operation_id, lease_holder> holds_;
+};
+
+} // namespace troupe::clients

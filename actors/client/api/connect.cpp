@@ -1,0 +1,29 @@
+#include "actors/client/api/backend.hpp"
+#include "actors/client/api/call_context.hpp"
+#include "actors/client/transport/grpc_channel.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <troupe/client.hpp>
+
+namespace troupe {
+
+client client::connect(const client_options& options) try {
+  if (options.endpoints.empty() || std::ranges::any_of(options.endpoints, &std::string::empty))
+    throw kv::error{kv::error_code::invalid_argument,
+                    "client_options::endpoints needs at least one endpoint, and no empty one"};
+  const dial::tls_flags files{
+    .ca = options.ca_file, .certificate = options.cert_file, .key = options.key_file};
+  const auto addresses = dial::parse_addresses(options.endpoints, files.any());
+  // The server enforces its own limit, which the client cannot know.
+  clients::grpc_options settings{.max_request_bytes = std::numeric_limits<int>::max()};
+  if (files.any() || std::ranges::any_of(addresses, &dial::address::tls))
+    settings.credentials = std::make_shared<dial::tls_credentials>(files);
+  auto loop = clients::make_thread_loop();
+  auto channels = clients::make_grpc_channels(loop, addresses, settings);
+  return clients::make_client({std::move(loop), std::move(channels)}, options);
+} catch (const dial::bad_tls_file& failure) {
+  throw kv::error{kv::error_code::invalid_argument, failure.what()};
+}
+
+} // namespace troupe

@@ -1,0 +1,19 @@
+#pragma once
+
+#include "actors/client/transport/call_of.hpp"
+#include "actors/client/transport/call_status.hpp"
+
+#include <troupe/error.hpp>
+
+namespace troupe::clients {
+
+/// Returns the public error for a failed call.
+kv::error error_of(const call_status& status);
+
+/// The same for a read, subscription or wait, which has no outcome to be in doubt about.
+kv::error read_error_of(call_status status);
+
+/// Returns the public error for the response with which a server canceled a watch.
+kv::error error_of(const pb::WatchResponse& canceled);
+
+} // namespace troupe::clients

@@ -1,0 +1,193 @@
+#include "actors/client/api/requests.hpp"
+
+#include "actors/client/api/errors.hpp"
+#include "actors/client/api/proto_mapping.hpp"
+#include "actors/client/recipes/cluster_observer.hpp"
+#include "actors/client/recipes/wait_queue.hpp"
+
+#include <memory>
+#include <utility>
+
+namespace troupe::clients {
+
+namespace {
+
+/// Sends `request`, and completes with `convert(response)` or the call's error.
+template <class Request, class Result, class Convert>
+operation_ptr send_request(const call_context& on, const Request& request, completion<Result> done,
+                           Convert convert) {
+  return on.to.call(request, on.options(),
+                    [done = std::move(done),
+                     convert = std::move(convert)](const call_status& status, auto&& response) {
+                      if (status.ok())
+                        done(convert(response));
+                      else
+                        done(error_of(status));
+                    });
+}
+
+constexpr auto ignore_response = [](const auto&) { return kv::done{}; };
+
+class barrier_wait : public operation {
+public:
+  barrier_wait(const call_context& on, const kv::wait_barrier& request, completion<bool> done) {
+    deletion_ = wait_for_deletion(on.to, request.key, 0, [done](const call_status& status) {
+      if (status.ok())
+        done(true);
+      else
+        done(read_error_of(status));
+    });
+    // A last read decides, so that even a wait of zero finds an open barrier.
+    timer_ = on.start_timer(request.max_wait, [this, on, key = request.key, done] {
+      last_read_ = send_request(on, to_proto(kv::get{key}), done,
+                                [](const pb::RangeResponse& read) { return read.kvs().empty(); });
+    });
+  }
+
+private:
+  operation_ptr deletion_;
+  operation_ptr timer_;
+  operation_ptr last_read_;
+};
+
+} // namespace
+
+operation_ptr start(const call_context& on, const kv::put& request,
+                    completion<kv::put_result> done) {
+  return send_request(on, to_proto(request), std::move(done), put_result_of);
+}
+
+operation_ptr start(const call_context& on, const kv::get& request,
+                    completion<kv::get_result> done) {
+  return send_request(on, to_proto(request), std::move(done), get_result_of);
+}
+
+operation_ptr start(const call_context& on, const kv::range& request,
+                    completion<kv::range_result> done) {
+  return send_request(
+    on, to_proto(request), std::move(done),
+    [request](pb::RangeResponse& response) { return range_result_of(request, response); });
+}
+
+operation_ptr start(const call_context& on, const kv::erase& request,
+                    completion<kv::erase_result> done) {
+  return send_request(on, to_proto(request), std::move(done), erase_result_of);
+}
+
+operation_ptr start(const call_context& on, const kv::txn& request,
+                    completion<kv::txn_result> done) {
+  return send_request(on, to_proto(request), std::move(done), [request](pb::TxnResponse& response) {
+    return txn_result_of(request, response);
+  });
+}
+
+operation_ptr start(const call_context& on, const kv::compact& request, completion<kv::done> done) {
+  pb::CompactionRequest message;
+  message.set_revision(request.revision);
+  return send_request(on, message, std::move(done), ignore_response);
+}
+
+operation_ptr start(const call_context& on, const kv::release& request, completion<kv::done> done) {
+  pb::LeaseRevokeRequest message;
+  message.set_id(request.lease.value);
+  return on.to.call(message, on.options(),
+                    [done = std::move(done)](const call_status& status, auto&&) {
+                      if (status.ok() || status.code == grpc_code::not_found)
+                        done(kv::done{});
+                      else
+                        done(error_of(status));
+                    });
+}
+
+operation_ptr start(const call_context& on, const kv::proclaim& request,
+                    completion<kv::done> done) {
+  const auto& held = request.leadership;
+  // Without `exists`, a token of 0 would match a missing key.
+  const auto txn = kv::txn{}
+                     .when(kv::exists(held.key), held.guard())
+                     .then(kv::put{held.key, request.value, held.lease});
+  return send_request(on, to_proto(txn), std::move(done),
+                      [](const pb::TxnResponse& response) -> result_or_error<kv::done> {
+                        if (response.succeeded())
+                          return kv::done{};
+                        return kv::error{kv::error_code::lock_lost, "the lock is not held"};
+                      });
+}
+
+operation_ptr start(const call_context& on, const kv::get_election& request,
+                    completion<kv::election_status> done) {
+  return send_request(on, first_in_queue(request.name), std::move(done),
+                      [](pb::RangeResponse& first) {
+                        return kv::election_status{.leader = get_result_of(first).found};
+                      });
+}
+
+operation_ptr start(const call_context& on, const kv::hold_barrier& request,
+                    completion<bool> done) {
+  const auto txn =
+    kv::txn{}.when(kv::missing(request.key)).then(kv::put{request.key, {}, request.lease});
+  return send_request(on, to_proto(txn), std::move(done),
+                      [](const pb::TxnResponse& response) { return response.succeeded(); });
+}
+
+operation_ptr start(const call_context& on, const kv::wait_barrier& request,
+                    completion<bool> done) {
+  return std::make_unique<barrier_wait>(on, request, std::move(done));
+}
+
+operation_ptr start(const call_context& on, const kv::get_cluster&,
+                    completion<kv::cluster_status> done) {
+  return read_cluster(
+    on.to, on.after(on.timeout),
+    [done = std::move(done)](const call_status& status, const cluster_view& view) {
+      if (status.ok())
+        done(cluster_status_of(view));
+      else
+        done(read_error_of(status));
+    });
+}
+
+operation_ptr start(const call_context& on, const kv::add_member& request,
+                    completion<kv::member> done) {
+  pb::MemberAddRequest message;
+  message.mutable_peerurls()->Add(request.peer_urls.begin(), request.peer_urls.end());
+  message.set_islearner(request.learner);
+  return send_request(on, message, std::move(done), [](const pb::MemberAddResponse& response) {
+    return member_of(response.member());
+  });
+}
+
+operation_ptr start(const call_context& on, const kv::remove_member& request,
+                    completion<kv::done> done) {
+  pb::MemberRemoveRequest message;
+  message.set_id(request.id.value);
+  return send_request(on, message, std::move(done), ignore_response);
+}
+
+operation_ptr start(const call_context& on, const kv::promote_member& request,
+                    completion<kv::done> done) {
+  pb::MemberPromoteRequest message;
+  message.set_id(request.id.value);
+  return send_request(on, message, std::move(done), ignore_response);
+}
+
+operation_ptr start(const call_context& on, const kv::move_leader& request,
+                    completion<kv::done> done) {
+  return move_leader(on.to, request.target.value, on.after(on.timeout),
+                     [done = std::move(done)](const call_status& status) {
+                       if (status.ok())
+                         done(kv::done{});
+                       else
+                         done(error_of(status));
+                     });
+}
+
+operation_ptr start(const call_context& on, const read_page& request,
+                    completion<read_page::result> done) {
+  return on.to.call(request.request, on.options(),
+                    [done = std::move(done)](const call_status& status, pb::RangeResponse&& page) {
+                      done(read_page::result{status, std::move(page)});
+                    });
+}
+
+} // namespace troupe::clients

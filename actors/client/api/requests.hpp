@@ -1,0 +1,42 @@
+#pragma once
+
+#include "actors/client/api/call_context.hpp"
+
+#include <troupe/coordination.hpp>
+#include <troupe/kv.hpp>
+#include <troupe/txn.hpp>
+
+/// The requests that have one result. Each function starts one and calls `done` once.
+namespace troupe::clients {
+
+operation_ptr start(const call_context& on, const kv::put&, completion<kv::put_result> done);
+operation_ptr start(const call_context& on, const kv::get&, completion<kv::get_result> done);
+operation_ptr start(const call_context& on, const kv::range&, completion<kv::range_result> done);
+operation_ptr start(const call_context& on, const kv::erase&, completion<kv::erase_result> done);
+operation_ptr start(const call_context& on, const kv::txn&, completion<kv::txn_result> done);
+operation_ptr start(const call_context& on, const kv::compact&, completion<kv::done> done);
+
+operation_ptr start(const call_context& on, const kv::release&, completion<kv::done> done);
+operation_ptr start(const call_context& on, const kv::proclaim&, completion<kv::done> done);
+operation_ptr start(const call_context& on, const kv::get_election&,
+                    completion<kv::election_status> done);
+operation_ptr start(const call_context& on, const kv::hold_barrier&, completion<bool> done);
+operation_ptr start(const call_context& on, const kv::wait_barrier&, completion<bool> done);
+
+operation_ptr start(const call_context& on, const kv::get_cluster&,
+                    completion<kv::cluster_status> done);
+operation_ptr start(const call_context& on, const kv::add_member&, completion<kv::member> done);
+operation_ptr start(const call_context& on, const kv::remove_member&, completion<kv::done> done);
+operation_ptr start(const call_context& on, const kv::promote_member&, completion<kv::done> done);
+operation_ptr start(const call_context& on, const kv::move_leader&, completion<kv::done> done);
+
+/// Reads one page for `client::for_each`. The response is passed on as it came.
+struct read_page {
+  using result = std::pair<call_status, pb::RangeResponse>;
+
+  pb::RangeRequest request;
+};
+
+operation_ptr start(const call_context& on, const read_page&, completion<read_page::result> done);
+
+} // namespace troupe::clients

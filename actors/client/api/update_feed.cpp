@@ -1,0 +1,263 @@
+#include "actors/client/api/update_feed.hpp"
+
+#include "actors/client/api/errors.hpp"
+#include "actors/client/api/proto_mapping.hpp"
+#include "actors/client/recipes/cluster_observer.hpp"
+#include "actors/client/recipes/range_pager.hpp"
+#include "actors/client/recipes/resumable_watch.hpp"
+#include "actors/client/recipes/wait_queue.hpp"
+
+#include <optional>
+#include <utility>
+
+namespace troupe::clients {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Holds the next update until the subscriber has acknowledged the last one.
+template <class Update>
+class buffered_feed : public update_feed {
+public:
+  buffered_feed(const call_context& on, feed_handlers<Update> handlers)
+      : on{on}, handlers_{std::move(handlers)} {
+    start_timer_ = on.start_timer(on.timeout, [this] { end(start_error); });
+  }
+
+  void acknowledge() override {
+    unacknowledged_ = false;
+    flush();
+  }
+
+protected:
+  void mark_started() {
+    if (std::exchange(start_timer_, nullptr))
+      handlers_.on_started();
+  }
+
+  bool has_started() const {
+    return start_timer_ == nullptr;
+  }
+
+  /// Delivers `pending`, and then the end, if the subscriber is ready. May destroy the feed.
+  void flush() {
+    if (pending && !unacknowledged_) {
+      unacknowledged_ = true;
+      handlers_.on_update(*std::exchange(pending, std::nullopt));
+      on_delivered();
+    }
+    if (!pending && end_) {
+      const auto reason = *end_;
+      std::exchange(handlers_.on_end, nullptr)(reason);
+    }
+  }
+
+  /// May destroy the feed.
+  void end(const kv::error& reason) {
+    end_ = reason;
+    flush();
+  }
+
+  virtual void on_delivered() {}
+
+  call_context on;
+  std::optional<Update> pending;
+  /// The error if the subscription is not established in time.
+  kv::error start_error{kv::error_code::timeout, "timed out while subscribing"};
+
+private:
+  feed_handlers<Update> handlers_;
+  operation_ptr start_timer_;
+  bool unacknowledged_ = false;
+  std::optional<kv::error> end_;
+};
+
+/// Reports a state, of which only the newest version matters.
+template <class Update>
+class state_feed : public buffered_feed<Update> {
+public:
+  using buffered_feed<Update>::buffered_feed;
+
+  void publish(Update state) {
+    this->mark_started();
+    this->pending = std::move(state);
+    this->flush();
+  }
+
+  auto end_handler() {
+    return [this](const call_status& status) { this->end(read_error_of(status)); };
+  }
+
+  operation_ptr observer;
+};
+
+class watch_feed : public buffered_feed<kv::changes> {
+public:
+  using buffered_feed::buffered_feed;
+
+  void watch(const kv::watch& request) {
+    pb::WatchCreateRequest create;
+    create.set_key(request.keys.key);
+    create.set_range_end(request.keys.range_end);
+    create.set_start_revision(request.start_revision);
+    create.set_prev_kv(request.with_previous);
+    create.set_progress_notify(true);
+    create.set_fragment(true);
+    watch_ =
+      start_watch(on.to, std::move(create),
+                  {.on_response = [this](pb::WatchResponse&& response) { add(response); },
+                   .on_end =
+                     [this](const call_status& status, const pb::WatchResponse& canceled) {
+                       auto reason = status.ok() ? error_of(canceled) : read_error_of(status);
+                       progress_timer_.reset();
+                       watch_.reset();
+                       on_watch_ended(reason);
+                     },
+                   .on_created = [this](const pb::ResponseHeader&) { mark_started(); },
+                   .on_interrupted =
+                     [this](const call_status& status) { start_error = read_error_of(status); }});
+    schedule_progress_request();
+  }
+
+protected:
+  virtual void on_watch_ended(const kv::error& reason) {
+    end(reason);
+  }
+
+private:
+  static constexpr std::size_t max_pending_bytes = std::size_t{1} << 20;
+
+  void add(pb::WatchResponse& response) {
+    if (response.events().empty())
+      return;
+    auto& update = pending ? *pending : pending.emplace();
+    for (auto& event : *response.mutable_events()) {
+      pending_bytes_ += sizeof(kv::event) + event.ByteSizeLong();
+      update.events.push_back(event_of(event));
+    }
+    update.revision = update.events.back().current.mod_revision;
+    if (pending_bytes_ >= max_pending_bytes)
+      watch_->pause();
+    flush();
+  }
+
+  void on_delivered() override {
+    if (std::exchange(pending_bytes_, 0) >= max_pending_bytes && watch_)
+      watch_->resume();
+  }
+
+  /// Keeps the position of a quiet watch recent, so that it does not resume into a compaction.
+  void schedule_progress_request() {
+    progress_timer_ = on.start_timer(1min, [this] {
+      watch_->request_progress();
+      schedule_progress_request();
+    });
+  }
+
+  std::unique_ptr<resumable_watch> watch_;
+  operation_ptr progress_timer_;
+  std::size_t pending_bytes_ = 0;
+};
+
+/// Reads the keys and watches from the next revision, and does both again after a compaction.
+class follow_feed : public watch_feed {
+public:
+  follow_feed(const call_context& on, kv::key_range keys, feed_handlers<kv::changes> handlers)
+      : watch_feed{on, std::move(handlers)}, keys_{std::move(keys)} {
+    read_state();
+  }
+
+private:
+  void read_state() {
+    pager_.emplace(to_proto(kv::range{keys_}));
+    state_ = {.reset = true};
+    read_page();
+  }
+
+  void read_page() {
+    step_ = on.to.call(pager_->request(), on.options(),
+                       [this](const call_status& status, pb::RangeResponse&& page) {
+                         if (status.ok())
+                           add_page(page);
+                         else
+                           on_read_failed(status);
+                       });
+  }
+
+  void add_page(pb::RangeResponse& page) {
+    mark_started();
+    pager_->advance(page);
+    for (auto& pair : *page.mutable_kvs())
+      state_.events.push_back({.current = entry_of(pair)});
+    if (!pager_->done())
+      return read_page();
+    state_.revision = pager_->revision();
+    watch({.keys = keys_, .start_revision = state_.revision + 1});
+    pending = std::exchange(state_, {});
+    flush();
+  }
+
+  void on_read_failed(const call_status& status) {
+    const auto reason = read_error_of(status);
+    const bool temporary = status.is_transient() || reason.code() == kv::error_code::overloaded;
+    if (pager_->shrink_after(status.code))
+      read_page();
+    else if (reason.code() == kv::error_code::compacted)
+      read_state();
+    else if (temporary && has_started())
+      step_ = on.start_timer(200ms, [this] { read_page(); });
+    else
+      end(reason);
+  }
+
+  void on_watch_ended(const kv::error& reason) override {
+    if (reason.code() == kv::error_code::compacted)
+      read_state();
+    else
+      end(reason);
+  }
+
+  kv::key_range keys_;
+  std::optional<range_pager> pager_;
+  kv::changes state_;
+  operation_ptr step_;
+};
+
+} // namespace
+
+feed_ptr start_feed(const call_context& on, const kv::watch& request,
+                    feed_handlers<kv::changes> handlers) {
+  auto feed = std::make_unique<watch_feed>(on, std::move(handlers));
+  feed->watch(request);
+  return feed;
+}
+
+feed_ptr start_feed(const call_context& on, const kv::follow& request,
+                    feed_handlers<kv::changes> handlers) {
+  return std::make_unique<follow_feed>(on, request.keys, std::move(handlers));
+}
+
+feed_ptr start_feed(const call_context& on, const kv::observe_election& request,
+                    feed_handlers<kv::election_status> handlers) {
+  auto feed = std::make_unique<state_feed<kv::election_status>>(on, std::move(handlers));
+  feed->observer = observe_queue(
+    on.to, request.name,
+    [&feed = *feed](pb::RangeResponse first) {
+      feed.publish({.leader = get_result_of(first).found});
+    },
+    feed->end_handler());
+  return feed;
+}
+
+feed_ptr start_feed(const call_context& on, const kv::observe_cluster& request,
+                    feed_handlers<kv::cluster_status> handlers) {
+  auto feed = std::make_unique<state_feed<kv::cluster_status>>(on, std::move(handlers));
+  feed->observer = observe_cluster(
+    on.to, std::max(bounded(request.poll_interval), 10ms),
+    [&feed = *feed](const cluster_view& view) { feed.publish(cluster_status_of(view)); },
+    feed->end_handler());
+  return feed;
+}
+
+} // namespace troupe::clients

@@ -1,0 +1,119 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <troupe/kv.hpp>
+#include <troupe/txn.hpp>
+
+/// Requests for leases, locks, elections and barriers. They use the same keys as etcd's
+/// concurrency and recipes packages, so they work together with its clients.
+namespace troupe::kv {
+
+inline constexpr std::chrono::seconds default_ttl{10};
+
+struct granted {
+  lease_id id = {};
+  /// The cluster may raise a short TTL.
+  std::chrono::seconds ttl{0};
+};
+
+/// Creates a lease, which the client keeps alive until it is released or lost. If the program dies,
+/// the lease expires after its TTL.
+struct grant {
+  using result = granted;
+
+  std::chrono::seconds ttl = default_ttl;
+};
+
+/// Revokes a lease and deletes its keys. For the lease of a lock or a campaign, this unlocks or
+/// resigns. It also succeeds if the lease is gone already.
+struct release {
+  using result = done;
+
+  lease_id lease = {};
+};
+
+/// A lock that is held, or an election that is won.
+struct acquired {
+  /// A lease of its own, which the client keeps alive.
+  lease_id lease = {};
+  std::string key = {};
+  /// Greater than the token of every earlier holder. A holder can lose the lock without noticing in
+  /// time, so other systems should refuse a token lower than the highest that they have seen.
+  std::int64_t fencing_token = 0;
+
+  /// Returns a condition that holds only while the lock does. It fences writes to the store.
+  condition guard() const {
+    return create_revision(key) == fencing_token;
+  }
+};
+
+/// Waits for a mutex. Contenders get it in the order of their arrival. It is not reentrant.
+struct lock {
+  using result = acquired;
+
+  std::string name = {};
+  std::chrono::seconds ttl = default_ttl;
+  /// The request fails with `error_code::timeout` if the lock has another holder after this time.
+  std::chrono::milliseconds max_wait = forever;
+};
+
+/// Waits to lead an election: a lock whose holder publishes a value.
+struct campaign {
+  using result = acquired;
+
+  std::string name = {};
+  std::string value = {};
+  std::chrono::seconds ttl = default_ttl;
+  std::chrono::milliseconds max_wait = forever;
+};
+
+/// Changes the leader's value. Fails with `error_code::lock_lost` if the caller does not lead.
+struct proclaim {
+  using result = done;
+
+  acquired leadership = {};
+  std::string value = {};
+};
+
+struct election_status {
+  /// Set in an update of `observe_election`.
+  subscription_id subscription = {};
+  /// The leader's key and value. Its `create_revision` is the fencing token.
+  std::optional<entry> leader = {};
+};
+
+struct get_election {
+  using result = election_status;
+
+  std::string name = {};
+};
+
+/// Subscribes to the leader of an election: the current one, then each change. A slow subscriber
+/// gets only the newest state.
+struct observe_election {
+  using update = election_status;
+
+  std::string name = {};
+};
+
+/// Closes a barrier by creating its key. The result is false if it was closed already. Erasing the
+/// key, or the end of its lease, opens the barrier.
+struct hold_barrier {
+  using result = bool;
+
+  std::string key = {};
+  lease_id lease = {};
+};
+
+/// Waits until a barrier is open. The result is false if it is still closed after `max_wait`.
+struct wait_barrier {
+  using result = bool;
+
+  std::string key = {};
+  std::chrono::milliseconds max_wait = forever;
+};
+
+} // namespace troupe::kv
