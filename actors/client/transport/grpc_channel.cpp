@@ -108,28 +108,24 @@ public:
   }
 
 private:
-  /// Gets gRPC's reason from a call that fails at once, and then looks for a TLS problem.
+  /// Gets gRPC's reason from a call that does not wait for a connection, and then looks for a TLS
+  /// problem.
   class diagnosis final : public operation {
   public:
     diagnosis(grpc_channel& owner, std::function<void(const call_status&)> done)
         : owner_{owner}, done_{std::move(done)} {
       const auto now = owner_.loop_->now();
-      if (owner_.connect() != state::failed) {
-        step_ = owner_.loop_->start_timer(now, [this] { finish(still_connecting, false); });
-        return;
-      }
       step_ = owner_.call(
         {.method = rpc_method::health_check, .deadline = now + std::chrono::milliseconds{100}}, {},
         [this](const call_status& status, const blob&) { on_reason(status.message); });
     }
 
   private:
-    static constexpr const char* still_connecting = "Deadline Exceeded";
-
     void on_reason(std::string reason) {
       reason_ = std::move(reason);
       // A probe of a silent endpoint would only wait.
-      if (reason_.find("timed out") != reason_.npos || reason_.find("Timeout") != reason_.npos) {
+      if (owner_.connect() != state::failed || reason_.find("timed out") != reason_.npos
+          || reason_.find("Timeout") != reason_.npos) {
         finish(reason_, false);
         return;
       }
