@@ -1,7 +1,6 @@
-# The command line client. Only channel.cpp, client.cpp and endpoint_choice.cpp see gRPC's headers; the stubs are not
-# needed, because every call goes through one generic function.
+# The command line client.
 troupe_library(troupe_ctl COLD
-  SOURCES client.cpp completion.cpp context.cpp dispatch.cpp endpoint.cpp endpoint_choice.cpp flags.cpp globals.cpp
+  SOURCES client.cpp completion.cpp context.cpp dispatch.cpp endpoint.cpp flags.cpp globals.cpp
     go_json.cpp go_text.cpp help.cpp interrupt.cpp json_line.cpp keeping_alive.cpp key_tree.cpp process.cpp progress.cpp
     put_batch.cpp safe_text.cpp saved_file.cpp commands/added_commands.cpp commands/check.cpp commands/command_table.cpp
     commands/deleting.cpp commands/diff.cpp commands/elect.cpp commands/endpoint.cpp commands/export.cpp
@@ -11,9 +10,10 @@ troupe_library(troupe_ctl COLD
     commands/snapshot.cpp commands/tree.cpp commands/txn.cpp commands/waiting_line.cpp commands/watch.cpp
     commands/watch_arguments.cpp printers/fields.cpp printers/json.cpp printers/protobuf.cpp printers/rows.cpp
     printers/simple.cpp printers/table.cpp
-  ALONE channel.cpp password.cpp watching.cpp commands/auth_commands.cpp commands/dialog.cpp commands/member.cpp
-  LINKS troupe_data_directory troupe_dial troupe_messages troupe_messages_proto troupe_peer_url_matcher troupe_options)
-target_link_libraries(troupe_ctl PRIVATE Boost::program_options PkgConfig::grpc++ nlohmann_json::nlohmann_json)
+  ALONE password.cpp watching.cpp commands/auth_commands.cpp commands/dialog.cpp commands/member.cpp
+  LINKS troupe_client_grpc troupe_data_directory troupe_dial troupe_messages troupe_messages_proto
+    troupe_peer_url_matcher troupe_options)
+target_link_libraries(troupe_ctl PRIVATE Boost::program_options nlohmann_json::nlohmann_json)
 
 add_executable(troupectl main.cpp)
 target_compile_options(troupectl PRIVATE ${TROUPE_WARNINGS})

@@ -1,95 +1,22 @@
 #include "apps/troupectl/client.hpp"
 
-#include "apps/troupectl/channel.hpp"
+#include "actors/client/transport/grpc_channel.hpp"
 #include "apps/troupectl/endpoint.hpp"
-#include "apps/troupectl/endpoint_choice.hpp"
 #include "apps/troupectl/exit.hpp"
 
 #include <algorithm>
 #include <atomic>
+#include <condition_variable>
 #include <cstdlib>
-#include <grpcpp/grpcpp.h>
-#include <grpcpp/impl/client_unary_call.h>
-#include <grpcpp/impl/codegen/proto_utils.h>
-#include <grpcpp/support/sync_stream.h>
-#include <mutex>
-#include <set>
-#include <thread>
+#include <deque>
 
 namespace troupe::ctl {
 
 namespace {
 
+using clients::call_status;
 using google::protobuf::Message;
 using std::chrono::nanoseconds;
-using std::chrono::system_clock;
-
-system_clock::time_point deadline_in(nanoseconds span) {
-  return system_clock::now() + std::chrono::duration_cast<system_clock::duration>(span);
-}
-
-std::string path_of(rpc_method method) {
-  const auto& shape = shape_of(method);
-  return "/" + std::string{shape.service} + "/" + std::string{shape.name};
-}
-
-/// Whether a member without a leader would keep it waiting.
-bool needs_leader(rpc_method method, const Message& request) {
-  switch (method) {
-  case rpc_method::kv_range:
-    return !static_cast<const pb::RangeRequest&>(request).serializable();
-  case rpc_method::cluster_member_list:
-    return static_cast<const pb::MemberListRequest&>(request).linearizable();
-  case rpc_method::kv_put:
-  case rpc_method::kv_delete_range:
-  case rpc_method::kv_txn:
-  case rpc_method::kv_compact:
-  case rpc_method::lease_grant:
-  case rpc_method::lease_revoke:
-  case rpc_method::cluster_member_add:
-  case rpc_method::cluster_member_remove:
-  case rpc_method::cluster_member_update:
-  case rpc_method::cluster_member_promote:
-    return true;
-  default:
-    return shape_of(method).service == "etcdserverpb.Auth";
-  }
-}
-
-/// Has a member that knows no leader refuse the call at once.
-void ask_for_leader(grpc::ClientContext& context) {
-  context.AddMetadata("hasleader", "true");
-}
-
-/// Whether a call may be repeated although its outcome is unknown.
-bool is_repeatable(rpc_method method) {
-  switch (method) {
-  case rpc_method::kv_range:
-  case rpc_method::lease_time_to_live:
-  case rpc_method::lease_leases:
-  case rpc_method::cluster_member_list:
-  case rpc_method::auth_authenticate:
-  case rpc_method::auth_auth_status:
-  case rpc_method::auth_user_get:
-  case rpc_method::auth_user_list:
-  case rpc_method::auth_role_get:
-  case rpc_method::auth_role_list:
-    return true;
-  default:
-    return false;
-  }
-}
-
-void add_token(grpc::ClientContext& context, const std::string& token) {
-  if (!token.empty())
-    context.AddMetadata("token", token);
-}
-
-/// Of an unavailable endpoint: whether it is certain that the request changed nothing.
-bool did_nothing(const grpc::Status& status) {
-  return status.error_message() == "etcdserver: no leader"
-         || status.error_message().starts_with("failed to connect to all addresses");
-}
 
 /// Our own deadlines and cancellations read as Go's contexts say them.
 std::string text_of(int status, const std::string& message) {
@@ -100,12 +27,51 @@ std::string text_of(int status, const std::string& message) {
   return call_problem(status, message);
 }
 
+call_status canceled_status() {
+  return {grpc_code::canceled, "CANCELLED"};
+}
+
+/// Lets a thread wait for the loop. The waiter may destroy it as soon as `wait` returns.
+class done_flag {
+public:
+  void set() {
+    const std::lock_guard lock{mutex_};
+    done_ = true;
+    changed_.notify_one();
+  }
+
+  void wait() {
+    std::unique_lock lock{mutex_};
+    changed_.wait(lock, [this] { return done_; });
+  }
+
+private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool done_ = false;
+};
+
 } // namespace
+
+const std::shared_ptr<clients::event_loop>& lazy_loop::get() {
+  std::call_once(started_, [this] { loop_ = clients::make_thread_loop(); });
+  return loop_;
+}
 
 call_failed::call_failed(int status, std::string message, std::string tls_problem)
     : std::runtime_error(text_of(status, message)
                          + (tls_problem.empty() ? "" : ": " + tls_problem)),
       status(status), message(std::move(message)), tls_problem(std::move(tls_problem)) {}
+
+call_failed::call_failed(const call_status& failure)
+    : call_failed(failure.connection_problem.empty()
+                    ? call_failed(static_cast<int>(failure.code), failure.message)
+                    : call_failed(status_deadline_exceeded, "Deadline Exceeded",
+                                  failure.tls_failure ? failure.connection_problem : "")) {
+  if (!failure.tls_failure)
+    detail = failure.connection_problem;
+  token_expired = failure.token_expired;
+}
 
 std::vector<dial::address> client_options::addresses() const {
   return dial::parse_addresses(endpoints, !insecure || tls.any());
@@ -119,289 +85,236 @@ void client_options::load_credentials() try {
   throw command_failed(exit_bad_arguments, error.what());
 }
 
-namespace {
+struct client::impl {
+  using starter = std::function<clients::operation_ptr(const clients::wait_list::callback& done)>;
 
-/// The calls of one client, for the thread that cancels them.
-class open_calls {
-public:
-  void add(grpc::ClientContext& one) {
-    std::lock_guard lock(mutex_);
-    all_.insert(&one);
-    if (canceled_)
-      one.TryCancel();
+  explicit impl(client_options wanted);
+  ~impl();
+
+  time_point deadline_in(nanoseconds span) const {
+    const auto now = loop->now();
+    return now + std::min(span, time_point::max() - now);
   }
 
-  void remove(grpc::ClientContext& one) {
-    std::lock_guard lock(mutex_);
-    all_.erase(&one);
+  nanoseconds connect_timeout() const {
+    return std::max(options.command_timeout, options.dial_timeout);
   }
 
-  void cancel() {
-    std::lock_guard lock(mutex_);
-    canceled_ = true;
-    for (auto* one : all_)
-      one->TryCancel();
+  /// Runs `work` on the loop and waits for it.
+  void run(const std::function<void()>& work) const;
+
+  /// Starts an operation on the loop, and waits until it calls `done` or the client is canceled.
+  /// @throws call_failed
+  void await(const starter& start);
+
+  /// Waits for an endpoint and a token.
+  /// @throws call_failed
+  void connect(time_point deadline) {
+    await([&](const auto& done) { return connection->connect(deadline, done); });
+    has_connected = true;
   }
 
-  bool canceled() const {
-    return canceled_;
-  }
+  const client_options options;
+  const std::shared_ptr<clients::event_loop> loop;
+  std::atomic<bool> has_connected = false;
 
-private:
-  std::mutex mutex_;
-  std::set<grpc::ClientContext*> all_;
-  std::atomic<bool> canceled_ = false;
+  // Loop only.
+  std::optional<clients::connection> connection;
+  clients::wait_list cancelable;
+  bool canceled = false;
 };
 
-/// Of a call that is among those that can be canceled.
-class call_context : public grpc::ClientContext {
-public:
-  explicit call_context(std::shared_ptr<open_calls> all) : all_(std::move(all)) {
-    all_->add(*this);
-  }
-  ~call_context() {
-    all_->remove(*this);
-  }
+client::impl::impl(client_options wanted) : options(std::move(wanted)), loop(options.loop->get()) {
+  auto channels = clients::make_grpc_channels(loop, options.addresses(),
+                                              {.credentials = options.credentials,
+                                               .dial_timeout = options.dial_timeout,
+                                               .keepalive_time = options.keepalive_time,
+                                               .keepalive_timeout = options.keepalive_timeout,
+                                               .max_request_bytes = options.max_request_bytes,
+                                               .max_receive_bytes = options.max_receive_bytes,
+                                               .tls_flag_prefix = options.tls.prefix});
+  run([&] {
+    connection.emplace(loop, std::move(channels),
+                       clients::connection_options{.connect_timeout = connect_timeout(),
+                                                   .session = options.session,
+                                                   .ride_out_outages = false});
+  });
+}
 
-private:
-  std::shared_ptr<open_calls> all_;
-};
+client::impl::~impl() {
+  run([this] { connection.reset(); });
+}
 
-} // namespace
+void client::impl::run(const std::function<void()>& work) const {
+  done_flag done;
+  loop->post([&] {
+    work();
+    done.set();
+  });
+  done.wait();
+}
+
+void client::impl::await(const starter& start) {
+  clients::operation_ptr work, cancellation;
+  call_status result;
+  done_flag done;
+  const auto finish = [&](const call_status& status) {
+    result = status;
+    work.reset();
+    cancellation.reset();
+    done.set();
+  };
+  loop->post([&] {
+    if (canceled)
+      return finish(canceled_status());
+    cancellation = cancelable.add(finish);
+    work = start(finish);
+  });
+  done.wait();
+  if (!result.ok())
+    throw call_failed(result);
+}
 
 struct stream::impl {
-  explicit impl(std::shared_ptr<open_calls> all) : context(std::move(all)) {}
+  /// The stream is paused while this many messages are unread.
+  static constexpr std::size_t max_unread = 16;
 
-  std::string path;
-  std::shared_ptr<endpoint_choice> endpoints;
-  std::shared_ptr<auth_session> session;
-  auth_session::token token;
-  endpoint_choice::channel channel; // outlives the call
-  call_context context;
-  std::unique_ptr<grpc::ClientReaderWriter<grpc::ByteBuffer, grpc::ByteBuffer>> calls;
+  /// These three run on the loop.
+  void open(rpc_method method, clients::call_options options);
+  void on_message(const blob& message);
+  void abort(const call_status& status);
+
+  /// Runs `action` on the loop. Returns false if the stream is over.
+  bool send(std::function<void()> action);
+
+  std::shared_ptr<client::impl> owner;
+
+  // Loop only.
+  clients::connection_stream_ptr call;
+  clients::operation_ptr cancellation;
+
+  std::mutex mutex; // guards the members below
+  std::condition_variable changed;
+  std::deque<blob> unread;
+  bool paused = false;
+  std::optional<call_status> result;
 };
+
+void stream::impl::open(rpc_method method, clients::call_options options) {
+  if (owner->canceled)
+    return abort(canceled_status());
+  cancellation = owner->cancelable.add([this](const call_status& status) { abort(status); });
+  call = owner->connection->open(method, std::move(options),
+                                 {.on_message = [this](const blob& bytes) { on_message(bytes); },
+                                  .on_end =
+                                    [this](const call_status& status) {
+                                      const std::lock_guard lock{mutex};
+                                      result = status;
+                                      changed.notify_all();
+                                    }});
+}
+
+void stream::impl::on_message(const blob& message) {
+  const std::lock_guard lock{mutex};
+  unread.push_back(message);
+  if (unread.size() >= max_unread) {
+    paused = true;
+    call->pause();
+  }
+  changed.notify_all();
+}
+
+void stream::impl::abort(const call_status& status) {
+  call.reset();
+  cancellation.reset();
+  const std::lock_guard lock{mutex};
+  if (!result || !unread.empty())
+    result = status;
+  unread.clear();
+  changed.notify_all();
+}
+
+bool stream::impl::send(std::function<void()> action) {
+  // The destructor's task follows this one, so `this` is still valid.
+  owner->loop->post([this, action = std::move(action)] {
+    if (call != nullptr)
+      action();
+  });
+  const std::lock_guard lock{mutex};
+  return !result;
+}
 
 stream::stream(std::unique_ptr<impl> it) : impl_(std::move(it)) {}
 
 stream::~stream() {
-  impl_->context.TryCancel();
+  impl_->owner->run([this] { impl_->abort(canceled_status()); });
 }
 
 bool stream::write(const Message& request) {
-  grpc::ByteBuffer bytes;
-  bool own = false;
-  auto done = grpc::SerializationTraits<Message>::Serialize(request, &bytes, &own);
-  return done.ok() && impl_->calls->Write(bytes);
+  return impl_->send(
+    [it = impl_.get(), bytes = blob{request.SerializeAsString()}] { it->call->write(bytes); });
 }
 
 bool stream::end_writing() {
-  return impl_->calls->WritesDone();
+  return impl_->send([it = impl_.get()] { it->call->close_writes(); });
 }
 
 bool stream::read(Message& response) {
-  grpc::ByteBuffer bytes;
-  return impl_->calls->Read(&bytes)
-         && grpc::SerializationTraits<Message>::Deserialize(&bytes, &response).ok();
+  std::unique_lock lock{impl_->mutex};
+  impl_->changed.wait(lock, [this] { return !impl_->unread.empty() || impl_->result; });
+  if (impl_->unread.empty())
+    return false;
+  const auto bytes = std::move(impl_->unread.front());
+  impl_->unread.pop_front();
+  const bool resume =
+    impl_->unread.size() <= impl::max_unread / 2 && std::exchange(impl_->paused, false);
+  lock.unlock();
+  if (resume)
+    impl_->send([it = impl_.get()] { it->call->resume(); });
+  if (clients::connection::parse(bytes, response))
+    return true;
+  impl_->owner->run([this] {
+    impl_->abort({});
+    const std::lock_guard lock{impl_->mutex};
+    impl_->result = clients::connection::malformed_response();
+  });
+  return false;
 }
 
 void stream::cancel() {
-  impl_->context.TryCancel();
+  impl_->send([it = impl_.get()] { it->abort(canceled_status()); });
 }
 
 void stream::finish() {
-  auto status = impl_->calls->Finish();
-  impl_->endpoints->on_end(impl_->channel, status);
-  if (status.ok())
-    return;
-  call_failed error(status.error_code(), status.error_message());
-  error.token_expired = dial::is_token_error(error.message) && expire_token();
-  throw call_failed{error};
+  std::unique_lock lock{impl_->mutex};
+  impl_->changed.wait(lock, [this] { return impl_->result.has_value(); });
+  if (!impl_->result->ok())
+    throw call_failed(*impl_->result);
 }
 
 bool stream::expire_token() {
-  if (impl_->session != nullptr)
-    impl_->session->expire(impl_->token);
-  return impl_->session != nullptr;
+  bool has_user = false;
+  impl_->owner->run([&] { has_user = impl_->call != nullptr && impl_->call->expire_token(); });
+  return has_user;
 }
 
-namespace {
-
-/// What keeps a channel from connecting: gRPC tells it only to a call that does not wait.
-std::string connection_problem(grpc::Channel& channel) {
-  auto path = path_of(rpc_method::health_check);
-  grpc::ClientContext context;
-  context.set_deadline(deadline_in(std::chrono::milliseconds{100}));
-  grpc::internal::RpcMethod rpc(path.c_str(), grpc::internal::RpcMethod::NORMAL_RPC);
-  etcdserverpb::StatusRequest nothing; // as empty as what the method takes
-  etcdserverpb::ResponseHeader ignored;
-  return grpc::internal::BlockingUnaryCall<Message, Message, Message, Message>(
-           &channel, rpc, &context, nothing, &ignored)
-    .error_message();
-}
-
-/// Whether the endpoint does not respond, so that a probe would only wait. `problem` is the
-/// channel's connection_problem().
-bool is_silent(grpc::Channel& channel, const std::string& problem) {
-  if (problem == "Deadline Exceeded")
-    return channel.GetState(false) != GRPC_CHANNEL_TRANSIENT_FAILURE;
-  return problem.find("timed out") != problem.npos || problem.find("Timeout") != problem.npos;
-}
-
-call_failed no_connection(const endpoint_choice& endpoints, const client_options& options) {
-  const auto addresses = options.addresses();
-  std::string first_problem, tls_problems;
-  for (std::size_t i = 0; i < addresses.size(); ++i) {
-    const auto problem = connection_problem(*endpoints.at(i));
-    if (i == 0)
-      first_problem = problem;
-    const auto tls_problem =
-      is_silent(*endpoints.at(i), problem) ? "" : diagnose_tls(addresses[i], options);
-    if (!tls_problem.empty())
-      tls_problems += (tls_problems.empty() ? "" : "; ") + tls_problem;
-  }
-  call_failed result(status_deadline_exceeded, "Deadline Exceeded", tls_problems);
-  if (tls_problems.empty())
-    result.detail = first_problem;
-  return result;
-}
-
-} // namespace
-
-struct client::impl {
-  client_options options;
-  std::shared_ptr<endpoint_choice> endpoints;
-  std::shared_ptr<open_calls> calls = std::make_shared<open_calls>();
-
-  /// How long to wait for a connection, for a call that may take `timeout`.
-  nanoseconds patience(nanoseconds timeout) const {
-    return std::min(timeout, std::max(options.command_timeout, options.dial_timeout));
-  }
-
-  /// A connected channel. @throws call_failed at `deadline` and when canceled
-  endpoint_choice::channel connected(system_clock::time_point deadline);
-
-  grpc::Status attempt(const endpoint_choice::channel& on, rpc_method method,
-                       const Message& request, Message& response, const std::string& token,
-                       system_clock::time_point deadline);
-
-  /// Makes a call with one token, on as many endpoints as is safe.
-  /// @throws call_failed if there is no connection
-  grpc::Status call(rpc_method method, const Message& request, Message& response,
-                    const std::string& token, nanoseconds timeout);
-
-  /// Returns the session's token, after a login if needed. It is empty without a session.
-  /// @throws call_failed
-  auth_session::token current_token(nanoseconds timeout);
-
-  /// @throws call_failed
-  std::string log_in(const std::string& user, const std::string& password,
-                     system_clock::time_point deadline);
-
-  /// Whether to ask the next endpoint after `tries` failures, of which `status` is the last.
-  bool goes_on(rpc_method method, const grpc::Status& status, std::size_t tries) const;
-};
-
-endpoint_choice::channel client::impl::connected(system_clock::time_point deadline) {
-  auto found = endpoints->ready();
-  for (; found == nullptr && !calls->canceled() && system_clock::now() < deadline;
-       found = endpoints->ready())
-    endpoints->wait(deadline);
-  if (calls->canceled())
-    throw call_failed(status_canceled, "CANCELLED");
-  if (found == nullptr)
-    throw no_connection(*endpoints, options);
-  return found;
-}
-
-grpc::Status client::impl::attempt(const endpoint_choice::channel& on, rpc_method method,
-                                   const Message& request, Message& response,
-                                   const std::string& token, system_clock::time_point deadline) {
-  auto path = path_of(method);
-  call_context context(calls);
-  context.set_deadline(deadline);
-  add_token(context, token);
-  if (endpoints->size() > 1 && needs_leader(method, request))
-    ask_for_leader(context);
-  grpc::internal::RpcMethod rpc(path.c_str(), grpc::internal::RpcMethod::NORMAL_RPC);
-  auto status = grpc::internal::BlockingUnaryCall<Message, Message, Message, Message>(
-    on.get(), rpc, &context, request, &response);
-  endpoints->on_end(on, status);
-  return status;
-}
-
-bool client::impl::goes_on(rpc_method method, const grpc::Status& status, std::size_t tries) const {
-  if (status.error_code() != grpc::StatusCode::UNAVAILABLE || endpoints->size() == 1)
-    return false;
-  return did_nothing(status) || (is_repeatable(method) && tries < endpoints->size());
-}
-
-grpc::Status client::impl::call(rpc_method method, const Message& request, Message& response,
-                                const std::string& token, nanoseconds timeout) {
-  auto channel = connected(deadline_in(patience(timeout)));
-  auto deadline = deadline_in(timeout);
-  for (std::size_t tries = 1;; ++tries) {
-    auto status = attempt(channel, method, request, response, token, deadline);
-    if (status.ok() || !goes_on(method, status, tries))
-      return status;
-    if (tries % endpoints->size() == 0)
-      std::this_thread::sleep_for(std::chrono::milliseconds{50}); // until a leader is elected
-    channel = connected(std::min(deadline, deadline_in(patience(timeout))));
-  }
-}
-
-auth_session::token client::impl::current_token(nanoseconds timeout) {
-  if (options.session == nullptr)
-    return {};
-  const auto deadline = deadline_in(patience(timeout));
-  auto token = options.session->get(deadline, [&](const auto& user, const auto& password) {
-    return log_in(user, password, deadline);
-  });
-  if (!token)
-    throw call_failed(status_deadline_exceeded, "Deadline Exceeded");
-  return *std::move(token);
-}
-
-std::string client::impl::log_in(const std::string& user, const std::string& password,
-                                 system_clock::time_point deadline) {
-  pb::AuthenticateRequest request;
-  request.set_name(user);
-  request.set_password(password);
-  pb::AuthenticateResponse response;
-  for (;;) {
-    const auto status =
-      call(rpc_method::auth_authenticate, request, response, {}, deadline - system_clock::now());
-    if (status.error_message() == dial::auth_not_enabled)
-      return {};
-    if (status.ok())
-      break;
-    // The server limits the number of passwords that wait to be checked.
-    constexpr std::chrono::milliseconds backoff{100};
-    if (status.error_message() != "etcdserver: too many requests"
-        || deadline_in(backoff) > deadline)
-      throw call_failed(status.error_code(), status.error_message());
-    std::this_thread::sleep_for(backoff);
-  }
-  // gRPC aborts the process on such a header.
-  if (!std::ranges::all_of(response.token(), [](char c) { return c >= ' ' && c <= '~'; }))
-    throw call_failed(grpc::StatusCode::UNKNOWN, "the server's token is not printable ASCII");
-  return response.token();
-}
-
-client::client(client_options options) : impl_(std::make_unique<impl>()) {
-  // What gRPC would log reaches the user as the text of an error; its variable still turns it on.
-  setenv("GRPC_VERBOSITY", "NONE", 0);
-  impl_->options = std::move(options);
-  if (impl_->options.endpoints.empty())
+client::client(client_options options) {
+  // gRPC's log lines would repeat the error text. The user's own setting still applies.
+  static std::once_flag silenced;
+  std::call_once(silenced, [] { setenv("GRPC_VERBOSITY", "NONE", 0); });
+  if (options.endpoints.empty())
     throw command_failed(exit_bad_connection, "etcdclient: no available endpoints");
-  impl_->options.load_credentials();
-  std::vector<endpoint_choice::channel> channels;
-  for (const auto& address : impl_->options.addresses())
-    channels.push_back(make_channel(address, impl_->options));
-  impl_->endpoints = std::make_shared<endpoint_choice>(std::move(channels));
-  if (const auto& session = impl_->options.session; session == nullptr || session->has_logged_in())
+  options.load_credentials();
+  impl_ = std::make_shared<impl>(std::move(options));
+  const auto& session = impl_->options.session;
+  if (session == nullptr)
     return;
+  bool is_new = false;
+  impl_->run([&] { is_new = session->generation() == 0; });
+  const auto deadline = impl_->deadline_in(impl_->connect_timeout());
   try {
-    impl_->current_token(no_timeout);
+    if (is_new)
+      impl_->await([&](const auto& done) { return impl_->connection->log_in(deadline, done); });
   } catch (const call_failed& error) {
     throw login_failed(error);
   }
@@ -415,48 +328,42 @@ const client_options& client::options() const {
 
 void client::call(rpc_method method, const Message& request, Message& response,
                   nanoseconds timeout) {
-  const auto& session = impl_->options.session;
-  const auto deadline = deadline_in(timeout);
-  for (int retries = 0;; ++retries) {
-    const auto token = impl_->current_token(timeout);
-    const auto status = impl_->call(method, request, response, token.text, timeout);
-    if (status.ok())
-      return;
-    // A user that a certificate names has no session, and an auth change fails its writes too.
-    const bool retry = session != nullptr ? dial::is_token_error(status.error_message())
-                                          : status.error_message() == dial::auth_old_revision;
-    timeout = deadline - system_clock::now();
-    if (!retry || retries == dial::max_token_retries || timeout <= nanoseconds::zero())
-      throw call_failed(status.error_code(), status.error_message());
-    if (session != nullptr)
-      session->expire(token);
-  }
+  // The first connection, with its TLS handshake, has a timeout of its own.
+  if (!impl_->has_connected)
+    impl_->connect(impl_->deadline_in(timeout));
+  const auto deadline = impl_->deadline_in(timeout);
+  blob bytes{request.SerializeAsString()};
+  impl_->await([&](const auto& done) {
+    return impl_->connection->call(method, bytes, {.deadline = deadline},
+                                   [&bytes, done](const call_status& status, const blob& received) {
+                                     bytes = received;
+                                     done(status);
+                                   });
+  });
+  if (!clients::connection::parse(bytes, response))
+    throw call_failed(clients::connection::malformed_response());
 }
 
 std::unique_ptr<stream> client::open(rpc_method method, bool require_leader,
                                      std::optional<nanoseconds> timeout) {
-  auto whole = timeout.value_or(no_timeout);
-  auto deadline = deadline_in(whole);
-  auto it = std::make_unique<stream::impl>(impl_->calls);
-  it->path = path_of(method);
-  it->endpoints = impl_->endpoints;
-  it->session = impl_->options.session;
-  it->token = impl_->current_token(whole);
-  it->channel = impl_->connected(std::min(deadline, deadline_in(impl_->patience(whole))));
-  add_token(it->context, it->token.text);
-  if (require_leader)
-    ask_for_leader(it->context);
-  if (timeout)
-    it->context.set_deadline(deadline);
-  grpc::internal::RpcMethod rpc(it->path.c_str(), grpc::internal::RpcMethod::BIDI_STREAMING);
-  it->calls.reset(
-    grpc::internal::ClientReaderWriterFactory<grpc::ByteBuffer, grpc::ByteBuffer>::Create(
-      it->channel.get(), rpc, &it->context));
+  const auto deadline = timeout ? impl_->deadline_in(*timeout) : time_point::max();
+  impl_->connect(deadline);
+  auto it = std::make_unique<stream::impl>();
+  it->owner = impl_;
+  impl_->run([&] { it->open(method, {.deadline = deadline, .require_leader = require_leader}); });
   return std::make_unique<stream>(std::move(it));
 }
 
 void client::cancel() {
-  impl_->calls->cancel();
+  // The destructor's task follows this one, so `it` is still valid.
+  impl_->loop->post([it = impl_.get()] {
+    it->canceled = true;
+    it->cancelable.notify(canceled_status());
+  });
+}
+
+void client::on_loop(const std::function<void(clients::connection&)>& work) {
+  impl_->run([&] { work(*impl_->connection); });
 }
 
 } // namespace troupe::ctl

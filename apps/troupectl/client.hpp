@@ -3,21 +3,37 @@
 #include "actors/client/dial/address.hpp"
 #include "actors/client/dial/tls_credentials.hpp"
 #include "actors/client/dial/token_errors.hpp"
+#include "actors/client/transport/auth_session.hpp"
 #include "actors/client/transport/call_of.hpp"
-#include "apps/troupectl/auth_session.hpp"
+#include "actors/client/transport/connection.hpp"
 #include "apps/troupectl/exit.hpp"
 
 #include <chrono>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <vector>
 
-/// The connection to a cluster. No gRPC header is seen from here.
+/// A blocking wrapper over the client library's connection.
 namespace troupe::ctl {
 
 namespace pb = clients::pb;
+
+using clients::auth_session;
+
+/// An event loop whose thread starts on first use, so that a command can block signals before.
+/// Thread-safe.
+class lazy_loop {
+public:
+  const std::shared_ptr<clients::event_loop>& get();
+
+private:
+  std::once_flag started_;
+  std::shared_ptr<clients::event_loop> loop_;
+};
 
 struct client_options {
   std::vector<std::string> endpoints; // host:port, or with http://, https://, unix:, unixs:
@@ -31,6 +47,8 @@ struct client_options {
   dial::tls_flags tls;
   std::shared_ptr<const dial::tls_credentials> credentials; // set by load_credentials()
   std::shared_ptr<auth_session> session;                    // null: calls carry no token
+  /// Copies share it, as the clients that share a session must.
+  std::shared_ptr<lazy_loop> loop = std::make_shared<lazy_loop>();
 
   /// Returns the parsed `endpoints`.
   std::vector<dial::address> addresses() const;
@@ -45,6 +63,8 @@ struct client_options {
 class call_failed : public std::runtime_error {
 public:
   call_failed(int status, std::string message, std::string tls_problem = {});
+  /// A failure to connect reads as a deadline, as in etcdctl.
+  explicit call_failed(const clients::call_status& failure);
 
   int status;          // gRPC's number
   std::string message; // as it came
@@ -146,12 +166,18 @@ public:
                                std::optional<std::chrono::nanoseconds> timeout = {});
 
   /// Ends every call and stream, those to come too: they fail with status_canceled. From any
-  /// thread.
+  /// thread. Operations that `on_loop` has started are not affected.
   void cancel();
 
-private:
+  /// Runs `work` on the event loop and waits for it. Asynchronous operations are started and
+  /// destroyed this way, and must not outlive the client. Their callbacks run on the loop, and must
+  /// not call a blocking function of a client on the same loop, such as this one.
+  void on_loop(const std::function<void(clients::connection&)>& work);
+
   struct impl;
-  std::unique_ptr<impl> impl_;
+
+private:
+  std::shared_ptr<impl> impl_; // shared with the streams
 };
 
 } // namespace troupe::ctl

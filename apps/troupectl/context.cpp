@@ -67,7 +67,8 @@ std::unique_ptr<client> context::client_of(std::vector<std::string> endpoints) {
   auto options = connection();
   // Other endpoints may belong to another cluster, so they get a login of their own.
   if (options.session != nullptr && endpoints != options.endpoints)
-    options.session = options.session->without_token();
+    options.session =
+      std::make_shared<auth_session>(options.session->user(), options.session->password());
   options.endpoints = std::move(endpoints);
   return std::make_unique<ctl::client>(std::move(options));
 }

@@ -210,6 +210,7 @@ client_options destination_of(context& it) {
   auto options = it.connection();
   options.session = std::move(session);
   options.credentials = nullptr;
+  options.loop = std::make_shared<lazy_loop>();
   options.endpoints = {it.arguments[0]};
   options.insecure = it.flags().boolean("dest-insecure-transport");
   options.tls = {.ca = it.flags().text("dest-cacert"),

@@ -2,7 +2,6 @@
 #include "apps/troupectl/globals.hpp"
 #include "apps/troupectl/password.hpp"
 
-#include <future>
 #include <gmock/gmock.h>
 #include <sstream>
 
@@ -33,10 +32,6 @@ std::string outcome_of(const words& arguments, const std::string& input = {}) {
   return std::to_string(code) + " " + out.str();
 }
 
-auto far_deadline() {
-  return std::chrono::system_clock::now() + std::chrono::minutes{5};
-}
-
 TEST(Addresses, HaveAGrpcTargetAndAServerName) {
   const auto parsed = [](const std::string& text) {
     const auto one = dial::parse_addresses(words{text}, false).at(0);
@@ -65,41 +60,6 @@ TEST(Addresses, EndpointsWithoutASchemeFollowTheFirst) {
   EXPECT_THAT(uses_tls({"--endpoints=http://a:1,b:1", "--cacert=f"}), ElementsAre(false, false));
 }
 
-TEST(AuthSession, LogsInOncePerExpiredToken) {
-  auth_session session{"u", "p"};
-  int logins = 0;
-  const auto log_in = [&](const auto&, const auto&) { return std::to_string(++logins); };
-  const auto first = *session.get(far_deadline(), log_in);
-  EXPECT_EQ(session.get(far_deadline(), log_in)->text, "1");
-  session.expire(first);
-  const auto second = *session.get(far_deadline(), log_in);
-  EXPECT_EQ(second.text, "2");
-  session.expire(first);
-  EXPECT_EQ(session.get(far_deadline(), log_in)->text, "2");
-  session.expire(second);
-  session.expire(first);
-  EXPECT_EQ(session.get(far_deadline(), log_in)->text, "3");
-}
-
-TEST(AuthSession, RetriesAfterAFailedLogin) {
-  auth_session session{"u", "p"};
-  const auto fail = [](const auto&, const auto&) -> std::string { throw call_failed(14, "down"); };
-  EXPECT_THROW(session.get(far_deadline(), fail), call_failed);
-  EXPECT_FALSE(session.has_logged_in());
-  EXPECT_EQ(session.get(far_deadline(), std::plus<std::string>{})->text, "up");
-}
-
-TEST(AuthSession, WaitsForAnotherLoginOnlyUntilTheDeadline) {
-  auth_session session{"u", "p"};
-  session.get(far_deadline(), [&](const auto&, const auto&) {
-    auto other = std::async(std::launch::async, [&] {
-      return session.get(std::chrono::system_clock::now(), std::plus<std::string>{});
-    });
-    EXPECT_FALSE(other.get().has_value());
-    return std::string{"token"};
-  });
-}
-
 TEST(Password, ComesFromTheFlagTheUserOrAPrompt) {
   const auto login_of = [](const std::string& user, const std::string& password) {
     const invocation how{"troupectl", {}};
@@ -107,9 +67,8 @@ TEST(Password, ComesFromTheFlagTheUserOrAPrompt) {
     std::ostringstream out, err;
     context it{how, parse_arguments({}, {}), {in, out, err}};
     const auto session = session_of(it, user, password, "Password: ");
-    const auto join = [](const auto& name, const auto& secret) { return name + "|" + secret; };
     EXPECT_EQ(out.str(), "");
-    return err.str() + (session == nullptr ? "none" : session->get(far_deadline(), join)->text);
+    return err.str() + (session == nullptr ? "none" : session->user() + "|" + session->password());
   };
   EXPECT_EQ(login_of("a:b:c", ""), "a|b:c");
   EXPECT_EQ(login_of("a:b", "c"), "a:b|c");
