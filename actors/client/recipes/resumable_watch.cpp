@@ -1,6 +1,7 @@
 #include "actors/client/recipes/resumable_watch.hpp"
 
 #include "actors/client/dial/token_errors.hpp"
+#include "actors/client/recipes/progress_barrier.hpp"
 #include "actors/client/recipes/retry.hpp"
 
 #include <array>
@@ -71,6 +72,8 @@ private:
     operation_ptr version_check;
     /// Whether requested progress can be trusted; empty until the member's version is known.
     std::optional<bool> orders_progress;
+    /// Made for the first notification that cannot be trusted.
+    std::optional<progress_barrier> barrier;
   };
 
   void open() {
@@ -126,6 +129,8 @@ private:
     pb::WatchResponse response;
     if (!connection::parse(bytes, response))
       finish(connection::malformed_response(), {});
+    else if (attempt_.barrier && attempt_.barrier->owns(response))
+      receive_probe(response);
     else if (response.canceled())
       canceled(response);
     else if (response.created() == attempt_.created) // The creation comes first, and once.
@@ -155,6 +160,8 @@ private:
   }
 
   void receive_events(pb::WatchResponse response) {
+    if (attempt_.barrier)
+      attempt_.barrier->abandon();
     auto& events = *response.mutable_events();
     if (response.fragment() || !attempt_.partial.empty())
       join_fragment(response);
@@ -196,8 +203,29 @@ private:
       const auto reached = next_revision() - 1;
       if (revision < reached || reached <= 0)
         return;
+      if (revision > reached && !ordered && attempt_.partial.empty())
+        confirm_progress(revision);
       response.mutable_header()->set_revision(reached);
     }
+    deliver(std::move(response));
+  }
+
+  void confirm_progress(std::int64_t revision) {
+    if (!attempt_.barrier)
+      attempt_.barrier.emplace(request_.watch_id(), request_.key(),
+                               [this](const pb::WatchRequest& request) { write(request); });
+    attempt_.barrier->begin(revision);
+  }
+
+  void receive_probe(const pb::WatchResponse& probe) {
+    const auto confirmed = attempt_.barrier->on_response(probe);
+    if (confirmed < next_revision())
+      return;
+    advance_past(confirmed);
+    pb::WatchResponse response;
+    *response.mutable_header() = probe.header();
+    response.mutable_header()->set_revision(confirmed);
+    response.set_watch_id(whole_stream_id);
     deliver(std::move(response));
   }
 

@@ -22,7 +22,9 @@ struct watch_handlers {
 /// ahead of older events.
 enum class requested_progress : std::uint8_t {
   /// Checks the member's version first. If that is too old, the notification is lowered to the last
-  /// revision that the watch is known to have reached.
+  /// revision that the watch is known to have reached, and the server's revision follows in a
+  /// second
+  /// notification once `progress_barrier` has confirmed it.
   verified,
   /// Delivers notifications as the server sent them, without the guarantees of `on_response`. The
   /// watch does not resume from a requested one.

@@ -1,0 +1,101 @@
+#pragma once
+
+#include "actors/client/transport/call_of.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace troupe::clients {
+
+/// Confirms a requested progress notification of an etcd that may send it ahead of older events.
+///
+/// Such a server catches up its watches in rounds, 100 ms apart. A round first cancels the watches
+/// whose start revision is compacted, as -2 always is, and then sends events, both through one
+/// ordered queue. So two such probe watches, one after the other, enclose a whole round. If no
+/// event arrives meanwhile, none is left up to the notification's revision. This holds while at
+/// most 512 watches catch up on that member, because a round takes no more.
+class progress_barrier {
+public:
+  using writer = std::function<void(const pb::WatchRequest&)>;
+
+  /// `write` sends on the stream of the watch `watch_id`, whose user may read `key`.
+  progress_barrier(std::int64_t watch_id, std::string key, writer write)
+      : watch_id_{watch_id}, key_{std::move(key)}, write_{std::move(write)} {}
+
+  /// Begins to confirm `revision`, unless another one is being confirmed.
+  void begin(std::int64_t revision) {
+    if (revision_ != 0)
+      return;
+    revision_ = revision;
+    is_second_probe_ = false;
+    probe();
+  }
+
+  /// Gives up the current revision, because events have arrived.
+  void abandon() {
+    if (std::exchange(revision_, 0) != 0)
+      cancel_probe();
+  }
+
+  /// Returns whether the response concerns a probe. A refusal may carry the watch id -1.
+  bool owns(const pb::WatchResponse& response) const {
+    return probes_ > 0
+           && (response.created()
+               || (response.watch_id() != watch_id_ && response.watch_id() != -1));
+  }
+
+  /// Takes a response that the barrier `owns`. Returns the revision that it confirms, or 0.
+  std::int64_t on_response(const pb::WatchResponse& response) {
+    if (revision_ == 0 || !response.canceled())
+      return 0;
+    if (response.created()) {
+      // Only versions that order their notifications refuse a negative start revision.
+      const auto revision = std::exchange(revision_, 0);
+      return response.cancel_reason().ends_with("has been compacted") ? revision : 0;
+    }
+    if (response.watch_id() != probe_id() || response.compact_revision() == 0)
+      return 0;
+    cancel_probe();
+    if (std::exchange(is_second_probe_, true))
+      return std::exchange(revision_, 0);
+    probe();
+    return 0;
+  }
+
+private:
+  /// Counts from 1, and skips the id of the watch.
+  std::int64_t probe_id() const {
+    return 0 < watch_id_ && watch_id_ <= probes_ ? probes_ + 1 : probes_;
+  }
+
+  void probe() {
+    ++probes_;
+    pb::WatchRequest request;
+    auto& create = *request.mutable_create_request();
+    create.set_key(key_);
+    create.set_start_revision(-2);
+    create.set_watch_id(probe_id());
+    create.add_filters(pb::WatchCreateRequest::NOPUT);
+    create.add_filters(pb::WatchCreateRequest::NODELETE);
+    write_(request);
+  }
+
+  /// The server keeps a compacted watch until the client cancels it.
+  void cancel_probe() {
+    pb::WatchRequest request;
+    request.mutable_cancel_request()->set_watch_id(probe_id());
+    write_(request);
+  }
+
+  std::int64_t watch_id_;
+  std::string key_;
+  writer write_;
+  /// The revision being confirmed, or 0.
+  std::int64_t revision_ = 0;
+  bool is_second_probe_ = false;
+  std::int64_t probes_ = 0;
+};
+
+} // namespace troupe::clients
