@@ -49,6 +49,30 @@ TEST(hub_core, a_registration_comes_too_late_for_what_is_published) {
   EXPECT_EQ(hub.heard_by(3), texts{"a@4"});
 }
 
+TEST(hub_core, a_registration_can_begin_after_an_unpublished_revision) {
+  hub hub;
+  hub.core.add(interest_in("a"), {1}, 3);
+  hub.publish({put(2, "a")});
+  hub.publish({put(3, "a", 2), put(4, "a", 3)});
+  EXPECT_EQ(hub.heard_by(1), texts{"a@4"});
+}
+
+TEST(hub_core, lost_changes_are_a_gap_for_every_watcher) {
+  hub hub{{.slice = 1}};
+  hub.watch(1, interest_in("a"));
+  hub.watch(2, interest_in("b"));
+  hub.watch(3, interest_in("c"));
+  hub.core.drop(3);
+  hub.publish({put(2, "a")});
+  hub.publish({put(3, "a", 2)});
+  hub.take([&](auto& out) { hub.core.on_loss(9, out); });
+  hub.publish({put(10, "b")});
+  hub.tick_to_the_end();
+  EXPECT_EQ(hub.heard_by(1), (texts{"a@2", "gap 3-9"}));
+  EXPECT_EQ(hub.heard_by(2), (texts{"gap 3-9", "b@10"}));
+  EXPECT_EQ(hub.heard_by(3), texts{});
+}
+
 TEST(hub_core, registering_again_replaces) {
   hub hub;
   hub.watch(1, interest_in("a"));

@@ -1,0 +1,23 @@
+#pragma once
+
+#include "actors/watch/event_batch.hpp"
+#include "messages/proto/rpc.pb.h"
+
+#include <cstddef>
+#include <vector>
+
+namespace troupe::relays {
+
+/// Whole transactions in revision order, each event encoded with and without `prev_kv`.
+using event_list = std::vector<watch::batch_event>;
+
+/// Converts the events of a response, and takes their keys and values.
+event_list take_events(etcdserverpb::WatchResponse& response);
+
+/// Sets each event's sub revision to its position within its transaction.
+void number_events(event_list& events);
+
+/// Returns the memory that an event occupies, including the allocator's overhead.
+std::size_t footprint_of(const watch::batch_event& event);
+
+} // namespace troupe::relays

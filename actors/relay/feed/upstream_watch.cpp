@@ -1,0 +1,160 @@
+#include "actors/relay/feed/upstream_watch.hpp"
+
+#include "actors/runtime/log/log.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe::relays {
+
+namespace {
+
+constexpr std::chrono::seconds refusal_delay{1};
+constexpr std::chrono::seconds interruption_grace{1};
+
+/// Doubles with each stall in a row, because a long history or a huge transaction takes its time.
+constexpr std::chrono::seconds first_stall_timeout{5};
+constexpr std::chrono::minutes max_stall_timeout{5};
+
+/// A server ignores progress requests while a watch catches up, so they are repeated.
+constexpr std::chrono::milliseconds progress_retry_delay{50};
+
+/// A watch of all keys has an event in every revision, and so rarely needs a progress request.
+constexpr std::chrono::milliseconds all_keys_progress_delay{500};
+
+} // namespace
+
+std::string request_key_of(const mvcc::key_range& keys) {
+  return keys.begin.empty() ? std::string(1, '\0') : keys.begin;
+}
+
+upstream_watch::upstream_watch(clients::connection& upstream, upstream_monitor& monitor,
+                               mvcc::key_range keys, std::int64_t first,
+                               std::function<void(update&&)> on_update)
+    : upstream_(upstream), monitor_(monitor), keys_(std::move(keys)),
+      on_update_(std::move(on_update)), through_(first - 1), stall_timeout_(first_stall_timeout) {
+  open();
+}
+
+void upstream_watch::open() {
+  etcdserverpb::WatchCreateRequest request;
+  request.set_key(request_key_of(keys_));
+  request.set_range_end(keys_.end.value_or(std::string(1, '\0')));
+  request.set_start_revision(through_ + 1);
+  request.set_prev_kv(true);
+  // Otherwise etcd puts up to 1000 revisions of any size into one message.
+  request.set_fragment(true);
+  watch_ = clients::start_watch(
+    upstream_, std::move(request),
+    {.on_response = [this](etcdserverpb::WatchResponse&& response) { on_response(response); },
+     .on_end = [this](const auto& status, const auto& canceled) { on_end(status, canceled); },
+     .on_created = [this](const auto& header) { on_created(header); },
+     .on_interrupted =
+       [this](const clients::call_status& status) {
+         mark_down(status.connection_problem.empty() ? status.message : status.connection_problem);
+         notify({});
+       }});
+}
+
+void upstream_watch::close(std::string reason, std::chrono::nanoseconds delay) {
+  mark_down(std::move(reason));
+  watch_.reset();
+  stalled_since_.reset();
+  reopen_at_ = upstream_.loop().now() + delay;
+}
+
+void upstream_watch::mark_down(std::string reason) {
+  if (reason.empty())
+    reason = "the stream was lost";
+  if (problem_.empty()) {
+    report_problem_at_ = upstream_.loop().now() + interruption_grace;
+    log::info("upstream watch was interrupted",
+              {{"prefix", keys_.begin}, {"next-revision", through_ + 1}, {"error", reason}});
+  }
+  problem_ = std::move(reason);
+  verification_.reset();
+}
+
+void upstream_watch::on_created(const etcdserverpb::ResponseHeader& header) {
+  watch_->pause();
+  verification_ = monitor_.on_watch_created(header);
+  stalled_since_.reset();
+  notify({.reconnected = std::exchange(was_created_, true)});
+}
+
+void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
+  auto events = take_events(response);
+  const auto through = events.empty() ? response.header().revision() : events.back().change.at.main;
+  if (through <= through_)
+    return;
+  through_ = through;
+  stalled_since_.reset();
+  stall_timeout_ = first_stall_timeout;
+  if (events.empty())
+    next_progress_request_ = time_point::min();
+  monitor_.on_watch_response(response.header(), events);
+  notify({.events = std::move(events), .through = through});
+}
+
+void upstream_watch::on_end(const clients::call_status& status,
+                            const etcdserverpb::WatchResponse& canceled) {
+  const auto compact_revision = canceled.compact_revision();
+  if (compact_revision > through_ + 1) {
+    close("revision " + std::to_string(through_ + 1) + " has been compacted", {});
+    through_ = compact_revision - 1;
+    notify({.compact_revision = compact_revision});
+    return;
+  }
+  close("the upstream refused it: " + (status.ok() ? canceled.cancel_reason() : status.message),
+        refusal_delay);
+  notify({});
+}
+
+void upstream_watch::notify(update news) const {
+  const auto handler = on_update_;
+  handler(std::move(news));
+}
+
+void upstream_watch::steer(bool paused, std::int64_t wanted_revision, time_point now) {
+  if (!watch_ && now < reopen_at_)
+    return;
+  if (!watch_)
+    open();
+  const bool verified = verification_ && monitor_.is_verified(*verification_);
+  if (verified)
+    problem_.clear();
+  if (verified && !paused)
+    watch_->resume();
+  else
+    watch_->pause();
+
+  const bool behind = verified && !paused && through_ < wanted_revision;
+  // While reads fail too, another stream would not do better.
+  const bool stalled = (behind || !verification_) && monitor_.problem().empty();
+  if (!stalled)
+    stalled_since_.reset();
+  else if (!stalled_since_)
+    stalled_since_ = now;
+  const auto stalled_for = now - stalled_since_.value_or(now);
+  if (stalled_for >= stall_timeout_) {
+    close("it has not advanced for " + log::show(stall_timeout_), {});
+    stall_timeout_ = std::min<std::chrono::nanoseconds>(2 * stall_timeout_, max_stall_timeout);
+    return;
+  }
+  const bool has_all_keys = keys_.begin.empty() && !keys_.end;
+  if (behind && now >= next_progress_request_
+      && (!has_all_keys || stalled_for >= all_keys_progress_delay)) {
+    next_progress_request_ = now + progress_retry_delay;
+    watch_->request_progress();
+  }
+}
+
+std::string upstream_watch::problem(time_point now) const {
+  if (problem_.empty() || now < report_problem_at_)
+    return {};
+  if (problem_ == not_connected)
+    return problem_;
+  return "cannot watch the prefix \"" + keys_.begin + "\" upstream: " + problem_;
+}
+
+} // namespace troupe::relays

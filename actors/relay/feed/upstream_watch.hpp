@@ -1,0 +1,79 @@
+#pragma once
+
+#include "actors/client/recipes/resumable_watch.hpp"
+#include "actors/relay/feed/feed_config.hpp"
+#include "actors/relay/feed/upstream_monitor.hpp"
+#include "storage/mvcc/key_range.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace troupe::relays {
+
+/// Returns the first key of `keys` as requests name it: they cannot have an empty key.
+std::string request_key_of(const mvcc::key_range& keys);
+
+/// Watches one range upstream, with previous values, until it is destroyed. It delivers nothing
+/// from a new stream until the monitor has verified the upstream's history. It asks for progress
+/// when it is behind, and starts again after a refusal, a compaction or a stall. Loop only.
+class upstream_watch {
+public:
+  /// If it has neither `through` nor `compact_revision`, only the watch's state has changed.
+  struct update {
+    event_list events = {};
+    /// All events up to this revision have now been delivered.
+    std::int64_t through = 0;
+    /// The events below this revision are lost. The watch continues there.
+    std::int64_t compact_revision = 0;
+    /// A stream was created to replace another.
+    bool reconnected = false;
+  };
+
+  /// Starts at revision `first`. `on_update` may destroy the watch.
+  upstream_watch(clients::connection& upstream, upstream_monitor& monitor, mvcc::key_range keys,
+                 std::int64_t first, std::function<void(update&&)> on_update);
+
+  upstream_watch(const upstream_watch&) = delete;
+  upstream_watch& operator=(const upstream_watch&) = delete;
+
+  /// Pauses or resumes the watch, and works towards `wanted_revision`, which the upstream has
+  /// reached. Call it after each update and each read of the monitor, and periodically.
+  void steer(bool paused, std::int64_t wanted_revision, time_point now);
+
+  /// Returns why the watch does not work, or an empty string. A short interruption does not count.
+  std::string problem(time_point now) const;
+
+private:
+  void open();
+  void close(std::string reason, std::chrono::nanoseconds delay);
+  void mark_down(std::string reason);
+  void on_created(const etcdserverpb::ResponseHeader& header);
+  void on_response(etcdserverpb::WatchResponse& response);
+  void on_end(const clients::call_status& status, const etcdserverpb::WatchResponse& canceled);
+  void notify(update news) const;
+
+  clients::connection& upstream_;
+  upstream_monitor& monitor_;
+  mvcc::key_range keys_;
+  std::function<void(update&&)> on_update_;
+  std::int64_t through_;
+  /// Null until `reopen_at_`.
+  std::unique_ptr<clients::resumable_watch> watch_;
+  time_point reopen_at_;
+  /// The monitor's read that verifies the current stream; empty until that is created.
+  std::optional<std::uint64_t> verification_;
+  bool was_created_ = false;
+  /// Empty while the watch works.
+  std::string problem_ = not_connected;
+  time_point report_problem_at_ = time_point::min();
+  /// Since when the watch should have advanced and has not.
+  std::optional<time_point> stalled_since_;
+  std::chrono::nanoseconds stall_timeout_;
+  time_point next_progress_request_ = time_point::min();
+};
+
+} // namespace troupe::relays
