@@ -1,0 +1,82 @@
+#include "actors/relay/access/check_call.hpp"
+
+#include <limits>
+#include <utility>
+
+namespace troupe::relays {
+
+namespace {
+
+void set_keys(etcdserverpb::RangeRequest& request, const mvcc::key_range& range) {
+  request.set_key(range.begin);
+  if (!range.single())
+    request.set_range_end(range.end.value_or(std::string(1, '\0')));
+}
+
+class permission_check final : public clients::operation {
+public:
+  permission_check(clients::connection& upstream, std::vector<mvcc::key_range> ranges,
+                   clients::call_options options, check_handler done)
+      : upstream_(upstream), ranges_(std::move(ranges)), options_(std::move(options)),
+        done_(std::move(done)) {
+    etcdserverpb::TxnRequest request;
+    for (const auto& range : ranges_)
+      set_keys(*request.add_failure()->mutable_request_range(), range);
+    call_ = upstream_.call(request, options_, [this](const auto& status, const auto&) {
+      const auto error = auth_error_of(status);
+      if (error != errc::no_space)
+        finish(error, status);
+      else if (ranges_.size() > 1)
+        finish(errc::too_many_ops, status);
+      else
+        check_with_range();
+    });
+  }
+
+private:
+  /// Above its quota, etcd 3.4 refuses read-only transactions too. A Range at a future revision
+  /// also fails without reading a key, but only after the permission check.
+  void check_with_range() {
+    etcdserverpb::RangeRequest request;
+    set_keys(request, ranges_.front());
+    request.set_revision(std::numeric_limits<std::int64_t>::max());
+    call_ = upstream_.call(request, options_, [this](const auto& status, const auto&) {
+      const auto error = auth_error_of(status);
+      finish(error == errc::future_revision ? errc::none : error, status);
+    });
+  }
+
+  /// The handler may destroy this object.
+  void finish(errc result, const clients::call_status& status) {
+    std::exchange(done_, nullptr)(result, status);
+  }
+
+  clients::connection& upstream_;
+  std::vector<mvcc::key_range> ranges_;
+  clients::call_options options_;
+  check_handler done_;
+  clients::operation_ptr call_;
+};
+
+} // namespace
+
+clients::operation_ptr check_read_permission(clients::connection& upstream,
+                                             std::vector<mvcc::key_range> ranges,
+                                             clients::call_options options, check_handler done) {
+  return std::make_unique<permission_check>(upstream, std::move(ranges), std::move(options),
+                                            std::move(done));
+}
+
+errc auth_error_of(const clients::call_status& status) {
+  if (status.ok())
+    return errc::none;
+  for (const auto error :
+       {errc::permission_denied, errc::user_empty, errc::invalid_auth_token,
+        errc::auth_old_revision, errc::auth_not_enabled, errc::auth_failed, errc::no_password_user,
+        errc::too_many_requests, errc::too_many_ops, errc::no_space, errc::future_revision})
+    if (status.message == status_of(error).text)
+      return error;
+  return errc::unhealthy;
+}
+
+} // namespace troupe::relays
