@@ -1,0 +1,246 @@
+#include "actors/cluster/cluster_member.hpp"
+#include "actors/cluster/leader_probe.hpp"
+#include "actors/node/embedded_client.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <mutex>
+#include <set>
+#include <system_error>
+#include <thread>
+#include <troupe/cluster.hpp>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+constexpr std::size_t max_cluster_members = 15;
+constexpr std::chrono::milliseconds cluster_poll_interval{10};
+
+/// A new directory that is removed with its content.
+class temporary_directory {
+public:
+  explicit temporary_directory(std::filesystem::path parent) {
+    std::error_code error;
+    parent = parent.empty() ? std::filesystem::temp_directory_path(error)
+                            : std::filesystem::absolute(parent, error);
+    if (error)
+      throw launch_error{"failed to find the cluster's parent directory: " + error.message()};
+    auto pattern = (parent / "troupe-cluster-XXXXXX").string();
+    if (mkdtemp(pattern.data()) == nullptr)
+      throw launch_error{"failed to create a directory in " + parent.string() + ": "
+                         + std::generic_category().message(errno)};
+    path_ = pattern;
+  }
+
+  ~temporary_directory() {
+    std::error_code ignored;
+    std::filesystem::remove_all(path_, ignored);
+  }
+
+  temporary_directory(const temporary_directory&) = delete;
+  temporary_directory& operator=(const temporary_directory&) = delete;
+
+  const std::filesystem::path& path() const {
+    return path_;
+  }
+
+private:
+  std::filesystem::path path_;
+};
+
+} // namespace
+
+struct cluster::impl {
+  explicit impl(cluster_options wanted)
+      : options(std::move(wanted)), directory(options.parent_dir) {
+    for (std::size_t i = 0; i < options.members; ++i)
+      members.push_back(std::make_unique<clusters::cluster_member>(i, directory.path()));
+  }
+
+  ~impl() {
+    probe_loop->stop();
+  }
+
+  clusters::cluster_member& at(std::size_t index) const {
+    if (index >= members.size())
+      throw std::out_of_range{"there is no member " + std::to_string(index)
+                              + ": the cluster's members are numbered from 0 to "
+                              + std::to_string(members.size() - 1)};
+    return *members[index];
+  }
+
+  void launch(std::size_t index) const {
+    auto config = at(index).default_config();
+    if (options.configure)
+      options.configure(index, config);
+    at(index).launch(std::move(config), members);
+  }
+
+  void throw_if_failed() const {
+    for (std::size_t i = 0; i < members.size(); ++i)
+      if (const auto reason = members[i]->failure())
+        throw cluster_error{"member " + std::to_string(i) + " has failed: " + *reason};
+  }
+
+  /// Polls `done` until `options.timeout` has passed. @throws cluster_error
+  void wait_for(const std::string& what, const std::function<bool()>& done) const {
+    const auto start = std::chrono::steady_clock::now();
+    for (throw_if_failed(); !done(); throw_if_failed()) {
+      const auto waited = std::chrono::steady_clock::now() - start;
+      if (std::chrono::floor<std::chrono::milliseconds>(waited) >= options.timeout)
+        throw cluster_error{"timed out after " + std::to_string(options.timeout.count())
+                            + " ms waiting for " + what};
+      std::this_thread::sleep_for(cluster_poll_interval);
+    }
+  }
+
+  bool are_partitioned(std::size_t a, std::size_t b) const {
+    return group.contains(a) != group.contains(b);
+  }
+
+  void set_partition(std::set<std::size_t> one_side) {
+    group = std::move(one_side);
+    for (std::size_t i = 0; i < members.size(); ++i) {
+      std::set<member_id> blocked;
+      for (std::size_t other = 0; other < members.size(); ++other)
+        if (are_partitioned(i, other))
+          blocked.insert(members[other]->id());
+      members[i]->attachments().link_filter->block(std::move(blocked));
+    }
+  }
+
+  bool leads(std::size_t index) const {
+    std::set<member_id> unreachable;
+    {
+      const std::scoped_lock lock{mutex};
+      for (std::size_t other = 0; other < members.size(); ++other)
+        if (members[other]->running() == nullptr || are_partitioned(index, other))
+          unreachable.insert(members[other]->id());
+    }
+    return clusters::is_confirmed_leader(probe_loop, members[index]->attachments().embedded_port,
+                                         unreachable);
+  }
+
+  const cluster_options options;
+  const temporary_directory directory;
+  /// Guards `group`, and of each member all but its attachments and its failure.
+  mutable std::mutex mutex;
+  std::vector<std::unique_ptr<clusters::cluster_member>> members;
+  /// One side of the partition; empty if there is none.
+  std::set<std::size_t> group;
+  std::shared_ptr<clients::event_loop> probe_loop = clients::make_thread_loop();
+};
+
+std::unique_ptr<cluster> cluster::launch(std::size_t members) {
+  return launch(cluster_options{.members = members});
+}
+
+std::unique_ptr<cluster> cluster::launch(cluster_options options) {
+  if (options.members < 1 || options.members > max_cluster_members)
+    throw std::invalid_argument{"a cluster has from 1 to " + std::to_string(max_cluster_members)
+                                + " members, not " + std::to_string(options.members)};
+  if (options.timeout.count() <= 0)
+    throw std::invalid_argument{"cluster_options::timeout must be positive"};
+  auto state = std::make_unique<impl>(std::move(options));
+  for (std::size_t i = 0; i < state->members.size(); ++i)
+    state->launch(i);
+  state->wait_for("all members to be ready", [&] {
+    return std::ranges::all_of(state->members, [](const auto& each) {
+      return each->running()->await_ready(std::chrono::milliseconds{100});
+    });
+  });
+  return std::unique_ptr<cluster>{new cluster{std::move(state)}};
+}
+
+cluster::cluster(std::unique_ptr<impl> state) : impl_(std::move(state)) {}
+
+cluster::~cluster() = default;
+
+std::size_t cluster::size() const {
+  return impl_->members.size();
+}
+
+bool cluster::is_running(std::size_t index) const {
+  const std::scoped_lock lock{impl_->mutex};
+  return impl_->at(index).running() != nullptr;
+}
+
+node& cluster::member(std::size_t index) const {
+  const std::scoped_lock lock{impl_->mutex};
+  auto* result = impl_->at(index).running();
+  if (result == nullptr)
+    throw std::logic_error{"member " + std::to_string(index) + " is stopped"};
+  impl_->throw_if_failed();
+  return *result;
+}
+
+member_id cluster::id(std::size_t index) const {
+  const std::scoped_lock lock{impl_->mutex};
+  return impl_->at(index).id();
+}
+
+std::vector<std::string> cluster::endpoints() const {
+  const std::scoped_lock lock{impl_->mutex};
+  std::vector<std::string> result;
+  result.reserve(size());
+  for (const auto& each : impl_->members)
+    result.push_back(each->client_url());
+  return result;
+}
+
+client cluster::connect(const client_options& options) const {
+  impl_->throw_if_failed();
+  std::vector<std::shared_ptr<const embedded::port>> ports;
+  ports.reserve(size());
+  for (const auto& each : impl_->members)
+    ports.emplace_back(each->attachments().embedded_port);
+  return connect_embedded(ports, options);
+}
+
+client cluster::connect(std::size_t index, const client_options& options) const {
+  const std::shared_ptr<const embedded::port> port = impl_->at(index).attachments().embedded_port;
+  impl_->throw_if_failed();
+  return connect_embedded({&port, 1}, options);
+}
+
+std::size_t cluster::leader() const {
+  std::size_t index = 0;
+  impl_->wait_for("a leader; is a quorum running and connected?", [&] {
+    for (index = 0; index < size(); ++index)
+      if (impl_->leads(index))
+        return true;
+    return false;
+  });
+  return index;
+}
+
+void cluster::stop(std::size_t index) {
+  const std::scoped_lock lock{impl_->mutex};
+  impl_->at(index).stop();
+}
+
+void cluster::restart(std::size_t index) {
+  const std::scoped_lock lock{impl_->mutex};
+  impl_->at(index).stop();
+  impl_->launch(index);
+}
+
+void cluster::partition(const std::vector<std::size_t>& group) {
+  for (const auto index : group)
+    impl_->at(index);
+  std::set<std::size_t> one_side{group.begin(), group.end()};
+  if (one_side.empty() || one_side.size() == size())
+    throw std::invalid_argument{"a partition needs at least one member on each side"};
+  const std::scoped_lock lock{impl_->mutex};
+  impl_->set_partition(std::move(one_side));
+}
+
+void cluster::heal() {
+  const std::scoped_lock lock{impl_->mutex};
+  impl_->set_partition({});
+}
+
+} // namespace troupe
