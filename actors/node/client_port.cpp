@@ -5,7 +5,6 @@
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/node_metrics.hpp"
 #include "actors/api/metrics/tls_families.hpp"
-#include "actors/node/core_actors.hpp"
 #include "actors/node/node_config.hpp"
 #include "actors/runtime/port/port_system_config.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
@@ -146,9 +145,8 @@ void client_port::load_certificates(const node_config& config) {
   certificates_ = std::make_shared<tls::tls_context>(*config.client_tls, tls::port::client);
 }
 
-void client_port::serve(const node_config& config, const core_actors& actors,
-                        metrics::node_metrics& metrics, const std::shared_ptr<const clock>& time,
-                        bool in_service) {
+void client_port::serve(const node_config& config, const client_port_backend& actors,
+                        metrics::node_metrics& metrics, const std::shared_ptr<const clock>& time) {
   load_certificates(config);
   if (certificates_)
     metrics.add_families([from = certificates_](metrics::family_writer& to) {
@@ -159,16 +157,19 @@ void client_port::serve(const node_config& config, const core_actors& actors,
   const auto begin = [&](edge_config settings, std::vector<listener>&& listeners) {
     settings.output = actors.output;
     settings.certificates = certificates_;
+    settings.max_request_bytes_held =
+      actors.max_request_bytes_held.value_or(settings.max_request_bytes_held);
     auto begun = std::make_unique<edge_system>();
     auto counters = std::make_shared<edge_counters>();
     begun->edge =
       spawn_edge(begun->system, settings,
-                 {.calls = actors.service,
+                 {.calls = actors.calls,
                   .pages = actors.pages,
                   .clock = time,
                   .counters = counters,
                   .rpcs = metrics.add_edge(settings.number, counters),
-                  .gateway = settings.http.takes_calls ? actors.gateway : gateway::gateway_actor{}},
+                  .gateway = settings.http.takes_calls ? actors.gateway : gateway::gateway_actor{},
+                  .answers_health = !actors.takes_health_calls},
                  std::move(listeners));
     caf::anon_send(actors.pages, service::page_edge_joined{settings.number, begun->edge});
     caf::anon_send(actors.supervisor,
@@ -179,7 +180,7 @@ void client_port::serve(const node_config& config, const core_actors& actors,
   std::uint32_t number = 0;
   for (auto& listeners : listeners_of_edge_) {
     auto settings = edge_config_of(config, number);
-    settings.quarantined = !in_service;
+    settings.quarantined = actors.quarantined;
     const auto edge = begin(settings, std::move(listeners));
     if (actors.gateway)
       caf::anon_send(actors.gateway, gateway::gateway_edge_joined{number, edge});

@@ -1,17 +1,25 @@
 #pragma once
 
+#include "actors/api/edge/edge_actor.hpp"
 #include "actors/api/edge/listener.hpp"
+#include "actors/api/gateway/gateway_actor.hpp"
+#include "actors/api/service/http_pages.hpp"
+#include "actors/node/supervisor.hpp"
+#include "actors/runtime/port/output_budget.hpp"
 #include "actors/runtime/port/unix_socket.hpp"
+#include "actors/runtime/routing/answer_router.hpp"
 #include "messages/clock.hpp"
 
 #include <chrono>
+#include <cstddef>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
 namespace troupe {
 
-struct core_actors;
 struct listen_address;
 struct node_config;
 
@@ -19,9 +27,23 @@ namespace tls {
 class tls_context;
 }
 
-namespace metrics {
-class node_metrics;
-}
+/// The actors behind a client port, which belong to a member or to a relay.
+struct client_port_backend {
+  call_sink calls;
+  service::http_pages_actor pages;
+  /// Null: JSON is not served.
+  gateway::gateway_actor gateway;
+  supervisor_actor supervisor;
+  std::shared_ptr<output_budget> output;
+  /// Introduces an edge to every actor that answers calls.
+  std::function<void(const service::edge_joined&)> introduce;
+  /// The port refuses gRPC connections.
+  bool quarantined = false;
+  /// gRPC health calls go to `calls`. Otherwise they always report SERVING.
+  bool takes_health_calls = false;
+  /// If set, replaces `edge_config::max_request_bytes_held`.
+  std::optional<std::size_t> max_request_bytes_held = {};
+};
 
 /// Where clients connect. Its edges have actor systems of their own, so that no client delays the
 /// peers; all of them listen on the same addresses, but for one that has nothing but pages.
@@ -36,10 +58,9 @@ public:
   /// @throws std::system_error where an address cannot be had; tls::tls_error.
   void listen(node_config& config);
 
-  /// @param in_service Otherwise the member is quarantined and refuses gRPC connections.
   /// @throws tls::tls_error if a self-signed certificate cannot be used.
-  void serve(const node_config& config, const core_actors& actors, metrics::node_metrics& metrics,
-             const std::shared_ptr<const clock>& time, bool in_service);
+  void serve(const node_config& config, const client_port_backend& actors,
+             metrics::node_metrics& metrics, const std::shared_ptr<const clock>& time);
 
   /// Lets calls end for as long as `drain`; returns when no client is connected any more. An answer
   /// that comes later goes nowhere.

@@ -155,7 +155,15 @@ void node::parts::start() {
   failures->connect(actors.supervisor);
   if (!data.quarantine)
     take_subscriptions();
-  clients.serve(config, actors, *metrics, time, !data.quarantine);
+  clients.serve(config,
+                {.calls = actors.service,
+                 .pages = actors.pages,
+                 .gateway = actors.gateway,
+                 .supervisor = actors.supervisor,
+                 .output = actors.output,
+                 .introduce = [this](const auto& edge) { actors.introduce(edge); },
+                 .quarantined = data.quarantine.has_value()},
+                *metrics, time);
   if (data.quarantine)
     attachments.embedded_port->refuse(embedded::outage::quarantined);
   else

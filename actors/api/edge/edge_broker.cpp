@@ -227,8 +227,9 @@ void edge_host::hand_on() {
   for (auto& step : sockets_.take_handshake_steps())
     self_->send(tls_worker_, std::move(step));
   // Health calls are seldom: their answers go round by the mailbox like all others.
-  if (auto healthy = answer_health_calls(heard_.calls); !healthy.empty())
-    self_->send(self_, rpc_answers{std::move(healthy)});
+  if (parts_.answers_health)
+    if (auto healthy = answer_health_calls(heard_.calls); !healthy.empty())
+      self_->send(self_, rpc_answers{std::move(healthy)});
   if (!heard_.calls.empty()) {
     parts_.counters->events.add(heard_.calls.size());
     parts_.counters->batches.add(1);

@@ -30,6 +30,8 @@ struct edge_parts {
   std::shared_ptr<metrics::rpc_counters> rpcs;
   /// Null: its paths are the pages' too.
   gateway_sink gateway;
+  /// If false, gRPC health calls go to `calls` like all others.
+  bool answers_health = true;
 };
 
 /// Starts the client port: one broker that owns every client connection of `system`, which is an
