@@ -20,4 +20,4 @@ endforeach()
 add_subdirectory(sim)
 
 # The public target for programs that launch nodes.
-troupe_library(troupe_node LINKS troupe_node_core)
+troupe_library(troupe_node LINKS troupe_node_core troupe_relay)

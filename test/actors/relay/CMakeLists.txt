@@ -7,4 +7,5 @@ endforeach()
 
 troupe_test(relay_test
   SOURCES endpoint_monitor_test.cpp forwarder_test.cpp relay_core_test.cpp
-  LINKS troupe_relay_forwarding)
+  ALONE relay_test.cpp
+  LINKS troupe_relay)

@@ -1,0 +1,157 @@
+#include "actors/api/edge/descriptor_limit.hpp"
+#include "actors/relay/feed/prefix_set.hpp"
+#include "actors/relay/relay_parts.hpp"
+#include "actors/relay/relay_settings.hpp"
+#include "actors/runtime/tls/tls_error.hpp"
+
+#include <atomic>
+#include <caf/logger.hpp>
+#include <future>
+#include <mutex>
+#include <stdexcept>
+#include <system_error>
+#include <thread>
+#include <troupe/relay.hpp>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// A thread that has spawned an actor holds the logger of its system, and the system's destructor
+/// waits for all such threads.
+void release_actor_logger() {
+  caf::logger::set_current_actor_system(nullptr);
+}
+
+std::string url_of(const listen_address& address) {
+  if (!address.unix_path.empty())
+    return (address.tls ? "unixs://" : "unix://") + address.unix_path;
+  const bool is_wildcard =
+    address.host.empty() || address.host == "0.0.0.0" || address.host == "::";
+  return (address.tls ? "https://" : "http://")
+         + to_string(host_and_port{is_wildcard ? "127.0.0.1" : address.host, address.port});
+}
+
+} // namespace
+
+struct relay::parts {
+  explicit parts(const relay_config& config) : prefixes(config.prefixes) {}
+
+  parts(const parts&) = delete;
+  parts& operator=(const parts&) = delete;
+
+  ~parts() {
+    stop(std::chrono::milliseconds{0});
+  }
+
+  /// Runs `work` on the loop, waits for it, and rethrows its exception.
+  void run_on_loop(const std::function<void()>& work) const {
+    const auto task = std::make_shared<std::packaged_task<void()>>(work);
+    auto done = task->get_future();
+    loop->post([task] { (*task)(); });
+    done.get();
+  }
+
+  void stop(std::chrono::milliseconds drain) {
+    const std::scoped_lock lock{mutex};
+    if (stopped.exchange(true))
+      return;
+    if (running)
+      running->drain(drain);
+    release_actor_logger();
+    run_on_loop([this] { running.reset(); });
+    loop->stop();
+  }
+
+  const relays::prefix_set prefixes;
+  const std::shared_ptr<clients::event_loop> loop = clients::make_thread_loop();
+  /// With the chosen ports. Constant after the launch, as is `subscribers`.
+  relay_config config;
+  std::weak_ptr<relays::local_subscribers> subscribers;
+  std::atomic<std::uint64_t> last_subscription = 0;
+  std::atomic<bool> stopped = false;
+  /// Guards `running`.
+  std::mutex mutex;
+  std::unique_ptr<relays::relay_parts> running;
+};
+
+std::unique_ptr<relay> relay::launch(relay_config config) try {
+  relays::check_config(config);
+  raise_descriptor_limit();
+  auto parts = std::make_unique<relay::parts>(config);
+  parts->run_on_loop([&] {
+    auto running = std::make_unique<relays::relay_parts>(std::move(config), parts->loop);
+    parts->config = running->start();
+    parts->subscribers = running->subscribers();
+    parts->running = std::move(running);
+  });
+  return std::unique_ptr<relay>{new relay{std::move(parts)}};
+} catch (const tls::tls_error& failure) {
+  throw launch_error{failure.what()};
+} catch (const std::system_error& failure) {
+  throw launch_error{failure.what()};
+}
+
+relay::relay(std::unique_ptr<parts> parts) : parts_(std::move(parts)) {}
+
+relay::~relay() = default;
+
+void relay::shutdown(std::chrono::milliseconds drain) {
+  parts_->stop(drain);
+}
+
+bool relay::await_ready(std::chrono::milliseconds timeout) const {
+  const auto start = std::chrono::steady_clock::now();
+  for (;; std::this_thread::sleep_for(std::chrono::milliseconds{5})) {
+    const std::scoped_lock lock{parts_->mutex};
+    if (!parts_->running)
+      return false;
+    const bool ready = parts_->running->is_healthy();
+    release_actor_logger();
+    const auto waited = std::chrono::steady_clock::now() - start;
+    if (ready || std::chrono::floor<std::chrono::milliseconds>(waited) >= timeout)
+      return ready;
+  }
+}
+
+std::vector<std::string> relay::endpoints() const {
+  std::vector<std::string> result;
+  for (const auto& address : parts_->config.listen_client)
+    result.push_back(url_of(address));
+  return result;
+}
+
+std::vector<listen_address> relay::client_addresses() const {
+  return parts_->config.listen_client;
+}
+
+std::vector<listen_address> relay::metrics_addresses() const {
+  return parts_->config.listen_metrics;
+}
+
+std::vector<listen_address> relay::subscription_addresses() const {
+  return parts_->config.listen_subscription;
+}
+
+watch::subscription relay::subscribe(watch::watch_interest interest, std::int64_t start_revision,
+                                     watch::subscriber_callbacks calls) {
+  if (!parts_->prefixes.covers(interest.keys))
+    throw std::invalid_argument{"the keys are not within the prefixes of this relay"};
+  if (parts_->stopped)
+    return {};
+  const auto id = ++parts_->last_subscription;
+  relays::local_subscribers::request wanted{std::move(interest), start_revision, std::move(calls)};
+  parts_->loop->post([weak = parts_->subscribers, id, wanted = std::move(wanted)]() mutable {
+    if (const auto subscribers = weak.lock())
+      subscribers->add(id, std::move(wanted));
+  });
+  return watch::subscription{[loop = parts_->loop, weak = parts_->subscribers, id] {
+    loop->post([weak, id] {
+      if (const auto subscribers = weak.lock())
+        subscribers->remove(id);
+    });
+  }};
+}
+
+} // namespace troupe

@@ -1,0 +1,65 @@
+#include "actors/relay/relay_families.hpp"
+
+namespace troupe::relays {
+
+void write_feed(const feed_statistics& from, const feed_config& limits,
+                metrics::family_writer& to) {
+  const auto gauge = [&](const char* name, const char* help, auto value) {
+    to.gauge(name, help, static_cast<double>(value));
+  };
+  gauge("troupe_relay_upstream_connected",
+        "1 if the upstream watches are open and the upstream has a leader, 0 otherwise.",
+        from.problem.empty());
+  gauge("troupe_relay_revision", "All events up to this revision have been received.",
+        from.revision);
+  gauge("troupe_relay_upstream_revision", "The newest revision that the upstream is known to have.",
+        from.upstream_revision);
+  gauge("troupe_relay_lag_revisions", "Revisions by which the relay is behind its upstream.",
+        from.lag_revisions);
+  gauge("troupe_relay_upstream_watches", "Permanent upstream watches, one per prefix.",
+        from.upstream_watches);
+  gauge("troupe_relay_ring_bytes", "Memory of the recent events.", from.ring_bytes);
+  gauge("troupe_relay_ring_limit_bytes",
+        "Limit of troupe_relay_ring_bytes, a share of --memory-budget-bytes.", limits.ring_bytes);
+  gauge("troupe_relay_ring_oldest_revision", "The oldest start revision that needs no catch-up.",
+        from.ring_oldest_revision);
+  gauge("troupe_relay_catch_ups", "Upstream watches that replay events older than the ring.",
+        from.catch_ups_running);
+  gauge("troupe_relay_catch_ups_waiting", "Watches that wait for the events of a catch-up.",
+        from.catch_ups_waiting);
+  gauge("troupe_relay_catch_up_bytes", "Memory of the catch-ups' events.", from.catch_up_bytes);
+  to.counter("troupe_relay_catch_ups_total", "Catch-ups started.", from.catch_ups_started);
+  to.counter("troupe_relay_upstream_events_total", "Events received from the upstream watches.",
+             from.events_received);
+  to.counter("troupe_relay_upstream_reconnects_total",
+             "Times that a permanent upstream watch was created again.", from.reconnects);
+  to.counter("troupe_relay_compactions_missed_total",
+             "Times that the upstream compacted events before the relay had received them.",
+             from.compactions_missed);
+  to.counter("troupe_relay_upstream_resets_total",
+             "Times that the upstream was restored from a backup, or was another cluster.",
+             from.resets);
+}
+
+void write_forwarding(const forwarder_counters& from, metrics::family_writer& to) {
+  to.gauge("troupe_relay_forwarded_calls", "Forwarded calls and streams that are open.",
+           static_cast<double>(from.open.value()));
+  to.gauge("troupe_relay_forwarded_bytes", "Memory of these calls and their requests.",
+           static_cast<double>(from.held_bytes.value()));
+  to.counter("troupe_relay_forwarded_calls_total", "Calls and streams accepted for forwarding.",
+             from.started.value());
+  to.counter("troupe_relay_rejected_calls_total",
+             "Calls rejected and streams ended because forwarded calls held too much memory.",
+             from.rejected.value());
+}
+
+void write_access(const access_counters& from, metrics::family_writer& to) {
+  to.counter("troupe_relay_auth_checks_total", "Upstream calls that check watch permissions.",
+             from.checks);
+  to.counter("troupe_relay_auth_check_failures_total", "Such calls that ended without a verdict.",
+             from.failed_checks);
+  to.gauge("troupe_relay_auth_tokens", "Tokens whose permissions are cached.",
+           static_cast<double>(from.tokens));
+}
+
+} // namespace troupe::relays

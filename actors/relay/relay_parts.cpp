@@ -1,0 +1,250 @@
+#include "actors/relay/relay_parts.hpp"
+
+#include "actors/node/core_settings.hpp"
+#include "actors/node/monotonic_clock.hpp"
+#include "actors/node/seed.hpp"
+#include "actors/relay/feed/prefix_set.hpp"
+#include "actors/relay/relay_families.hpp"
+#include "actors/relay/relay_path.hpp"
+#include "actors/relay/relay_settings.hpp"
+#include "actors/runtime/log/log.hpp"
+#include "messages/version.hpp"
+
+#include <algorithm>
+#include <caf/scoped_actor.hpp>
+#include <caf/send.hpp>
+#include <sys/socket.h>
+#include <thread>
+#include <utility>
+
+namespace troupe::relays {
+
+namespace {
+
+/// Stands for the upstream's leader, whose id a relay does not need.
+constexpr member_id some_leader{1};
+
+std::unique_ptr<caf::actor_system_config> make_system_config() {
+  auto config = std::make_unique<caf::actor_system_config>();
+  register_messages(*config);
+  config->set("scheduler.policy", caf::atom("sharing"));
+  config->set("scheduler.max-threads",
+              std::size_t{std::thread::hardware_concurrency() > 2 ? 2U : 1U});
+  return config;
+}
+
+std::shared_ptr<metrics::node_metrics> make_metrics() {
+  auto result = std::make_shared<metrics::node_metrics>(
+    metrics::metrics_identity{.server_version = std::string{etcd_version}, .is_relay = true},
+    metrics::metrics_detail::basic);
+  // The health pages then leave the verdict to their probes, which name the relay's problem.
+  result->counters()->raft.leader.set(some_leader.value);
+  return result;
+}
+
+template <class Handle>
+caf::strong_actor_ptr pointer_to(const Handle& handle) {
+  return caf::actor_cast<caf::strong_actor_ptr>(handle);
+}
+
+} // namespace
+
+relay_parts::relay_parts(relay_config config, std::shared_ptr<clients::event_loop> loop)
+    : config_(std::move(config)), loop_(std::move(loop)), id_(make_relay_id(draw_seed())),
+      port_config_(port_config_of(config_)), time_(std::make_shared<monotonic_clock>()),
+      output_(std::make_shared<output_budget>(output_bytes_of(config_))), metrics_(make_metrics()),
+      system_config_(make_system_config()),
+      system_(std::make_unique<caf::actor_system>(*system_config_)),
+      subscribers_(std::make_shared<local_subscribers>(*system_)) {}
+
+relay_parts::~relay_parts() {
+  subscription_port_.reset();
+  drain(std::chrono::milliseconds{0});
+  subscribers_.reset();
+  for (const auto& actor : std::exchange(actors_, {})) {
+    caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+    caf::scoped_actor {
+      *system_
+    } -> wait_for(actor);
+  }
+  forwarder_.reset();
+  authority_.reset();
+  feed_.reset();
+  router_ = {};
+  service_ = nullptr;
+  pages_ = nullptr;
+  gateway_ = nullptr;
+  supervisor_ = nullptr;
+  // Waits for the remaining actors. They may still send to the edges, whose systems end after this.
+  system_->await_all_actors_done();
+  port_.release();
+}
+
+relay_config relay_parts::start() {
+  port_.listen(port_config_);
+  config_.listen_client = port_config_.listen_client;
+  config_.listen_metrics = port_config_.listen_metrics;
+  reserve_subscription_ports();
+  connect_upstream();
+  spawn_actors();
+  port_.serve(port_config_,
+              {.calls = service_,
+               .pages = pages_,
+               .gateway = gateway_,
+               .supervisor = supervisor_,
+               .output = output_,
+               .introduce = [this](const auto& edge) { introduce(edge); },
+               .takes_health_calls = true,
+               .max_request_bytes_held = request_bytes_of(config_)},
+              *metrics_, time_);
+  log::info("started a relay", {{"relay-id", id_}});
+  return config_;
+}
+
+void relay_parts::drain(std::chrono::milliseconds timeout) {
+  if (supervisor_)
+    caf::anon_send(supervisor_, stand_down{});
+  port_.end(timeout);
+}
+
+bool relay_parts::is_healthy() {
+  bool result = false;
+  const caf::scoped_actor self{*system_};
+  self->request(service_, std::chrono::seconds{1}, get_relay_health{})
+    .receive([&](bool healthy) { result = healthy; }, [](const caf::error&) {});
+  return result;
+}
+
+void relay_parts::reserve_subscription_ports() {
+  for (auto& address : config_.listen_subscription) {
+    if (address.port == 0)
+      address.port = local_end(listen_tcp({address.host, 0}, {}).get()).port;
+    // The socket stops listening but stays bound, and SO_REUSEADDR lets the real one bind too.
+    ::shutdown(reserved_ports_.emplace_back(listen_tcp({address.host, address.port}, {})).get(),
+               SHUT_RD);
+  }
+}
+
+void relay_parts::connect_upstream() {
+  endpoints_ = std::make_unique<endpoint_monitor>(*loop_, id_, endpoints_of(config_, loop_));
+  own_connection_ = std::make_unique<clients::connection>(
+    loop_, endpoints_->make_channels(upstream_identity::relay),
+    clients::connection_options{.user = config_.user, .password = config_.password});
+  callers_connection_ = std::make_unique<clients::connection>(
+    loop_, endpoints_->make_channels(upstream_identity::anonymous),
+    clients::connection_options{.ride_out_outages = false});
+
+  const auto feeding = feed_config_of(config_);
+  feed_ = std::make_unique<feed>(
+    *system_, loop_, *own_connection_, feeding,
+    feed_handlers{.on_ready = [this](const feed_actors& source) { on_ready(source); },
+                  .on_reset = [this](const std::string& reason) { on_reset(reason); },
+                  .on_leader =
+                    [this](bool has_leader) {
+                      caf::anon_send(service_,
+                                     raft_status{.leader = has_leader ? some_leader : member_id{}});
+                    }},
+    metrics::meter{time_, metrics_->counters()});
+
+  const access_options access{.serves = [prefixes = prefix_set{config_.prefixes}](
+                                          const auto& keys) { return prefixes.covers(keys); }};
+  authority_ = std::make_unique<upstream_authority>(
+    loop_, *callers_connection_, std::vector<std::pair<std::string, std::string>>{}, access);
+
+  const auto forwarding = forwarder_config_of(config_);
+  forwarder_ = std::make_shared<forwarder>(
+    *callers_connection_, *endpoints_, forwarding,
+    forwarder_handlers{
+      .on_revision = [this](std::int64_t revision) { feed_->note_revision(revision); },
+      .on_compaction = [this](std::int64_t revision) { feed_->note_compaction(revision); },
+      .send = [this](std::vector<rpc_answer>&& answers) { router_.send(std::move(answers)); }});
+
+  // The pages end before the feed.
+  metrics_->add_families([this, feeding, checks = access.counters,
+                          calls = forwarding.counters](metrics::family_writer& to) {
+    write_feed(feed_->statistics(), feeding, to);
+    write_forwarding(*calls, to);
+    write_access(*checks, to);
+  });
+}
+
+void relay_parts::spawn_actors() {
+  const auto forward = [loop = loop_, weak = std::weak_ptr{forwarder_}](auto&& events) {
+    loop->post([weak, events = std::forward<decltype(events)>(events)] {
+      if (const auto alive = weak.lock())
+        alive->on(events);
+    });
+  };
+  service_ =
+    system_->spawn(relay_service_behavior,
+                   std::make_shared<relay_service_host>(relay_service_host{
+                     {id_, probe_edge}, forward, [this] { return feed_->statistics().problem; }}));
+  pages_ = system_->spawn(service::http_pages_behavior,
+                          std::make_shared<service::http_pages_host>(page_core_of(port_config_),
+                                                                     service_, metrics_, time_));
+  introduce({probe_edge, pages_});
+  std::vector<vital_actor> vital{{"pages", pointer_to(pages_)}};
+  if (config_.json_gateway) {
+    gateway_ = system_->spawn<caf::detached>(
+      gateway::gateway_behavior,
+      std::make_shared<gateway::gateway_host>(gateway_core_of(port_config_, *metrics_, output_),
+                                              service_, time_));
+    introduce({gateway_edge, gateway_});
+    vital.push_back({"gateway", pointer_to(gateway_)});
+  }
+  vital.push_back({"relay service", pointer_to(service_)});
+  actors_.push_back(pointer_to(system_->spawn(
+    ticker_behavior, std::vector<tick_sink>{service_, pages_}, std::chrono::milliseconds{100})));
+  for (const auto& actor : vital)
+    actors_.push_back(actor.handle);
+  supervisor_ = system_->spawn<caf::hidden>(supervisor_behavior, vital, config_.on_fatal,
+                                            std::function<void(const std::string&)>{});
+  actors_.push_back(pointer_to(supervisor_));
+}
+
+void relay_parts::introduce(const service::edge_joined& edge) {
+  router_.add(edge);
+  caf::anon_send(service_, edge);
+}
+
+void relay_parts::on_ready(const feed_actors& source) {
+  subscribers_->start(source);
+  open_subscription_port(source);
+  auto host = std::make_shared<watch::watch_service_host>();
+  host->config = {.identity = source.identity,
+                  .fragment_bytes = max_message_bytes_of(config_),
+                  .progress_interval = config_.watch_progress_notify_interval,
+                  .seed = draw_seed(),
+                  .gateway_edge = gateway_edge};
+  host->config.limits.budget = output_;
+  host->config.limits.authority = authority_->handle();
+  host->hub = source.hub;
+  host->history = source.history;
+  host->time = time_;
+  host->meter = {time_, metrics_->counters()};
+  caf::anon_send(service_, start_watches{std::move(host)});
+}
+
+void relay_parts::on_reset(const std::string& reason) {
+  caf::anon_send(service_, end_watches{reason});
+  subscribers_->reset();
+  subscription_port_.reset();
+}
+
+void relay_parts::open_subscription_port(const feed_actors& source) try {
+  if (config_.listen_subscription.empty())
+    return;
+  watch::remote_context context;
+  context.hub = source.hub;
+  context.history = source.history;
+  context.use_budget(output_);
+  context.authority = authority_->handle();
+  context.max_subscriptions = config_.max_remote_subscriptions;
+  subscription_port_ = std::make_unique<watch::remote_port>(*system_, std::move(context));
+  for (const auto& address : config_.listen_subscription)
+    subscription_port_->listen(address.host, address.port);
+} catch (const watch::remote_port_error& failure) {
+  caf::anon_send(supervisor_, node_failed{failure.what()});
+}
+
+} // namespace troupe::relays

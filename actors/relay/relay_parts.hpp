@@ -1,0 +1,95 @@
+#pragma once
+
+#include "actors/node/client_port.hpp"
+#include "actors/node/ticker.hpp"
+#include "actors/relay/access/upstream_authority.hpp"
+#include "actors/relay/feed/feed.hpp"
+#include "actors/relay/forwarder.hpp"
+#include "actors/relay/local_subscribers.hpp"
+#include "actors/relay/relay_service.hpp"
+#include "actors/runtime/port/tcp_socket.hpp"
+#include "actors/watch/remote/remote_port.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+#include <chrono>
+#include <memory>
+#include <string>
+#include <troupe/relay.hpp>
+#include <vector>
+
+namespace troupe::relays {
+
+/// The ports, actors and upstream connections of a running relay. It is created, used and destroyed
+/// on the loop, except where noted.
+class relay_parts {
+public:
+  /// `config` has passed `check_config`.
+  relay_parts(relay_config config, std::shared_ptr<clients::event_loop> loop);
+
+  /// Stops whatever `start` has started.
+  ~relay_parts();
+
+  relay_parts(const relay_parts&) = delete;
+  relay_parts& operator=(const relay_parts&) = delete;
+
+  /// Opens the ports and starts to connect. Returns the configuration with the chosen ports.
+  /// @throws launch_error, tls::tls_error or std::system_error
+  relay_config start();
+
+  /// Closes the client port, and gives open calls at most `timeout` to end. The loop keeps serving
+  /// them, so call this on another thread.
+  void drain(std::chrono::milliseconds timeout);
+
+  /// Returns whether the relay is healthy. Blocks, so call this on another thread.
+  bool is_healthy();
+
+  /// Expires when the relay stops. To be locked on the loop.
+  std::weak_ptr<local_subscribers> subscribers() const {
+    return subscribers_;
+  }
+
+private:
+  void reserve_subscription_ports();
+  void connect_upstream();
+  void spawn_actors();
+  void introduce(const service::edge_joined& edge);
+  void on_ready(const feed_actors& source);
+  void on_reset(const std::string& reason);
+  void open_subscription_port(const feed_actors& source);
+
+  relay_config config_;
+  std::shared_ptr<clients::event_loop> loop_;
+  std::string id_;
+  node_config port_config_;
+  std::shared_ptr<const clock> time_;
+  std::shared_ptr<output_budget> output_;
+  std::shared_ptr<metrics::node_metrics> metrics_;
+  client_port port_;
+  std::unique_ptr<caf::actor_system_config> system_config_;
+  std::unique_ptr<caf::actor_system> system_;
+
+  std::unique_ptr<endpoint_monitor> endpoints_;
+  /// Has the relay's user and certificate. Only the feed uses it.
+  std::unique_ptr<clients::connection> own_connection_;
+  /// Has no identity. It carries every call that is made for a client.
+  std::unique_ptr<clients::connection> callers_connection_;
+  std::unique_ptr<feed> feed_;
+  std::unique_ptr<upstream_authority> authority_;
+  std::shared_ptr<forwarder> forwarder_;
+  service::answer_router router_;
+
+  relay_service_actor service_;
+  service::http_pages_actor pages_;
+  gateway::gateway_actor gateway_;
+  supervisor_actor supervisor_;
+  /// These and their ticker, in the order in which they end.
+  std::vector<caf::strong_actor_ptr> actors_;
+
+  std::shared_ptr<local_subscribers> subscribers_;
+  /// Hold the subscription ports, which accept connections only while the feed is ready.
+  std::vector<unique_socket> reserved_ports_;
+  std::unique_ptr<watch::remote_port> subscription_port_;
+};
+
+} // namespace troupe::relays

@@ -1,0 +1,132 @@
+#include "actors/relay/relay_settings.hpp"
+
+#include "actors/client/transport/grpc_channel.hpp"
+#include "actors/node/config_check.hpp"
+#include "actors/watch/remote/remote_port.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace troupe::relays {
+
+namespace {
+
+std::size_t sixteenth_of(const relay_config& config) {
+  return config.memory_budget_bytes / 16;
+}
+
+dial::tls_flags tls_flags_of(const upstream_tls_config& tls) {
+  return {
+    .ca = tls.ca, .certificate = tls.certificate, .key = tls.key, .skip_verify = tls.skip_verify};
+}
+
+std::vector<dial::address> addresses_of(const relay_config& config) {
+  return dial::parse_addresses(config.endpoints, tls_flags_of(config.upstream_tls).any());
+}
+
+bool is_complete(const dial::address& address) {
+  std::uint16_t port = 0;
+  const auto* last = address.port.data() + address.port.size();
+  const bool has_port = std::from_chars(address.port.data(), last, port).ptr == last && port != 0;
+  return !address.unix_path.empty()
+         || (has_port && !address.host.empty()
+             && address.host.find_first_of("/@ ") == std::string::npos);
+}
+
+void require(bool condition, const std::string& otherwise) {
+  if (!condition)
+    throw launch_error{otherwise};
+}
+
+} // namespace
+
+void check_config(const relay_config& config) {
+  require(!config.endpoints.empty(), "relay_config::endpoints must not be empty");
+  const auto addresses = addresses_of(config);
+  for (std::size_t i = 0; i < addresses.size(); ++i)
+    require(is_complete(addresses[i]),
+            "endpoint \"" + config.endpoints[i]
+              + "\" must have the form http://host:port, https://host:port or unix://path");
+  require(!config.listen_client.empty(), "relay_config::listen_client must not be empty");
+  require(config.memory_budget_bytes >= relay_config::min_memory_budget_bytes,
+          "relay_config::memory_budget_bytes must be at least 16 MiB");
+  require(config.max_catch_ups > 0, "relay_config::max_catch_ups must be greater than 0");
+  require(config.max_request_bytes > 0 && config.max_request_bytes <= 128U << 20,
+          "relay_config::max_request_bytes must be from 1 to 128 MiB");
+  require(config.max_concurrent_streams > 0,
+          "relay_config::max_concurrent_streams must be greater than 0");
+  require(config.password.empty() || !config.user.empty(),
+          "relay_config::password needs relay_config::user");
+  require(!config.client_tls || !config.client_tls->self_signed,
+          "a relay cannot create a self-signed certificate, because it writes no files");
+  for (const auto& address : config.listen_subscription)
+    require(watch::is_loopback(address.host) && !address.tls && address.unix_path.empty(),
+            "failed to listen for subscriptions on " + address.host
+              + ": only loopback addresses are allowed, because this port has no TLS");
+  troupe::check_config(port_config_of(config));
+}
+
+node_config port_config_of(const relay_config& config) {
+  node_config result;
+  result.listen_client = config.listen_client;
+  result.listen_metrics = config.listen_metrics;
+  result.advertise_client_urls = config.advertise_client_urls;
+  result.client_tls = config.client_tls;
+  result.max_request_bytes = config.max_request_bytes;
+  result.max_concurrent_streams = config.max_concurrent_streams;
+  result.keepalive = config.keepalive;
+  result.cors = config.cors;
+  result.host_whitelist = config.host_whitelist;
+  result.threads.edge_systems = config.client_io_threads;
+  return result;
+}
+
+feed_config feed_config_of(const relay_config& config) {
+  return {.prefixes = config.prefixes,
+          .ring_bytes = 3 * sixteenth_of(config),
+          .max_catch_ups = config.max_catch_ups,
+          .catch_up_bytes = sixteenth_of(config) / config.max_catch_ups,
+          .backlog_bytes = sixteenth_of(config) / 2};
+}
+
+forwarder_config forwarder_config_of(const relay_config& config) {
+  return {.max_held_bytes = 2 * sixteenth_of(config),
+          .max_response_bytes = sixteenth_of(config),
+          .advertise_client_urls = config.advertise_client_urls};
+}
+
+std::size_t output_bytes_of(const relay_config& config) {
+  return 3 * sixteenth_of(config);
+}
+
+std::size_t request_bytes_of(const relay_config& config) {
+  return std::max(2 * sixteenth_of(config) / std::max(config.client_io_threads, 1U),
+                  2 * max_message_bytes_of(config));
+}
+
+std::size_t max_message_bytes_of(const relay_config& config) {
+  return std::size_t{config.max_request_bytes} + (std::size_t{512} << 10);
+}
+
+std::vector<upstream_endpoint> endpoints_of(const relay_config& config,
+                                            const std::shared_ptr<clients::event_loop>& loop) try {
+  const auto addresses = addresses_of(config);
+  clients::grpc_options options{
+    .keepalive_time =
+      std::max(config.upstream_keepalive_time, clients::grpc_options{}.keepalive_time),
+    .keepalive_timeout = config.upstream_keepalive_timeout,
+    .max_request_bytes = static_cast<int>(max_message_bytes_of(config))};
+  if (auto flags = tls_flags_of(config.upstream_tls);
+      flags.any() || std::ranges::any_of(addresses, &dial::address::tls))
+    options.credentials = std::make_shared<dial::tls_credentials>(std::move(flags));
+  auto channels = clients::make_grpc_channels(loop, addresses, options);
+  std::vector<upstream_endpoint> result;
+  for (std::size_t i = 0; i < channels.size(); ++i)
+    result.push_back({addresses[i].name(), std::move(channels[i])});
+  return result;
+} catch (const dial::bad_tls_file& failure) {
+  throw launch_error{failure.what()};
+}
+
+} // namespace troupe::relays
