@@ -1,8 +1,8 @@
 # Flags, environment and configuration file: plain values, no CAF, so that tests need no node.
 troupe_library(troupe_options COLD
-  SOURCES command_line.cpp config_file.cpp deprecated_flags.cpp environment.cpp flag_table.cpp help.cpp memory_budget.cpp
-    nearest.cpp server_options.cpp settings.cpp value.cpp
-  ALONE checks.cpp transport_security.cpp
+  SOURCES command_line.cpp config_file.cpp deprecated_flags.cpp environment.cpp flag_set.cpp flag_table.cpp help.cpp
+    memory_budget.cpp nearest.cpp server_options.cpp settings.cpp value.cpp
+  ALONE checks.cpp relay_flags.cpp relay_options.cpp transport_security.cpp
   LINKS troupe_log troupe_messages troupe_peer_door)
 target_link_libraries(troupe_options PRIVATE Boost::program_options yaml-cpp)
 
@@ -19,6 +19,6 @@ add_custom_target(troupe_git_commit
 add_executable(troupe main.cpp serve.cpp ${version_source})
 add_dependencies(troupe troupe_git_commit)
 target_compile_options(troupe PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(troupe PRIVATE troupe_options troupe_node_core troupe_node_allocator troupe_protobuf_log fmt::fmt
-  PkgConfig::troupe_systemd)
+target_link_libraries(troupe PRIVATE troupe_options troupe_node_core troupe_node_allocator troupe_host_log troupe_relay
+  fmt::fmt PkgConfig::troupe_systemd)
 install(TARGETS troupe)

@@ -10,9 +10,9 @@ namespace {
 
 namespace po = boost::program_options;
 
-po::options_description describe_flags() {
+po::options_description describe_flags(const flag_set& flags) {
   po::options_description result;
-  for (const auto& section : flag_sections()) {
+  for (const auto& section : flags.sections) {
     for (const auto& one : section.flags) {
       auto* value = po::value<std::string>();
       // Without an argument such a flag is "true"; the next argument is not its value.
@@ -26,7 +26,7 @@ po::options_description describe_flags() {
 }
 
 /// Boost takes neither an empty value after `=`, nor an unknown name behind one dash.
-std::vector<po::option> read_as_go(std::vector<std::string>& arguments) {
+std::vector<po::option> read_as_go(std::vector<std::string>& arguments, const flag_set& flags) {
   const auto& first = arguments.front();
   if (first.size() < 2 || first[0] != '-' || first == "--")
     return {};
@@ -34,7 +34,7 @@ std::vector<po::option> read_as_go(std::vector<std::string>& arguments) {
   auto equals = name.find('=');
   auto key = name.substr(0, equals);
   bool empty_value = equals != name.npos && equals + 1 == name.size();
-  bool unknown = find_flag(key) == nullptr && key != "h";
+  bool unknown = flags.find(key) == nullptr && key != "h";
   if (!empty_value && !unknown)
     return {};
   po::option result;
@@ -46,15 +46,15 @@ std::vector<po::option> read_as_go(std::vector<std::string>& arguments) {
   return {result};
 }
 
-std::vector<po::option> split(std::span<const std::string> arguments) {
-  static const auto description = describe_flags();
+std::vector<po::option> split(std::span<const std::string> arguments, const flag_set& flags) {
+  const auto description = describe_flags(flags);
   using style = po::command_line_style::style_t;
   auto parser = po::command_line_parser(std::vector(arguments.begin(), arguments.end()));
   try {
     return parser.options(description)
       .style(style::allow_long | style::long_allow_adjacent | style::long_allow_next
              | style::allow_long_disguise)
-      .extra_style_parser(read_as_go)
+      .extra_style_parser([&](std::vector<std::string>& rest) { return read_as_go(rest, flags); })
       .allow_unregistered()
       .run()
       .options;
@@ -72,8 +72,8 @@ std::vector<po::option> split(std::span<const std::string> arguments) {
 }
 
 /// Boost lets a flag with an implicit value have the argument that follows it; Go does not.
-bool takes_no_argument(const po::option& option) {
-  const auto* known = find_flag(option.string_key);
+bool takes_no_argument(const po::option& option, const flag_set& flags) {
+  const auto* known = flags.find(option.string_key);
   bool implicit = option.string_key == "h"
                   || (known != nullptr
                       && (known->kind == flag_kind::boolean || known->kind == flag_kind::ignored));
@@ -81,32 +81,34 @@ bool takes_no_argument(const po::option& option) {
          && option.original_tokens.at(0).find('=') == std::string::npos;
 }
 
-[[noreturn]] void refuse_unknown(const std::string& name) {
+[[noreturn]] void refuse_unknown(const std::string& name, const flag_set& flags) {
   auto text = "flag provided but not defined: -" + name;
-  if (auto close = nearest_flag(name); !close.empty())
+  if (auto close = nearest_flag(name, flags); !close.empty())
     text += "; did you mean --" + std::string{close} + "?";
   throw option_error(2, text);
 }
 
 } // namespace
 
-command_line read_command_line(std::span<const std::string> arguments) {
-  command_line result;
-  for (const auto& option : split(arguments)) {
+command_line read_command_line(std::span<const std::string> arguments, const flag_set& flags) {
+  command_line result{action::run, settings{flags}};
+  for (const auto& option : split(arguments, flags)) {
     if (option.string_key.empty())
       refuse_stray(option.value.at(0));
-    if (takes_no_argument(option))
+    if (takes_no_argument(option, flags))
       refuse_stray(option.value.at(0), "; to set a boolean flag, write --" + option.string_key
                                          + "=true or --" + option.string_key + "=false");
     if (option.string_key == "help" || option.string_key == "h")
       return {action::show_help, {}};
-    const auto* known = find_flag(option.string_key);
+    const auto* known = flags.find(option.string_key);
     if (known == nullptr)
-      refuse_unknown(option.string_key);
+      refuse_unknown(option.string_key, flags);
     auto text = option.value.empty() ? std::string{"true"} : option.value.front();
     if (auto problem = problem_with(*known, text); !problem.empty())
       throw option_error(2, "invalid value \"" + text + "\" for flag -" + option.string_key + ": "
                               + problem);
+    if (flags.appends_lists && known->kind == flag_kind::list && result.given.is_set(known->name))
+      text.insert(0, result.given.text(known->name) + ",");
     result.given.set(*known, text);
   }
   if (result.given.boolean("version"))

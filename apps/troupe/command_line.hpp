@@ -17,6 +17,7 @@ struct command_line {
 /// Reads the arguments after the program's name, as Go's flag package does: one dash or two,
 /// `--name value` or `--name=value`, a boolean alone or with `=`, the last of equal flags counts.
 /// @throws option_error: 2 for an unknown flag or a bad value, 1 for an argument that is no flag.
-command_line read_command_line(std::span<const std::string> arguments);
+command_line read_command_line(std::span<const std::string> arguments,
+                               const flag_set& flags = server_flags());
 
 } // namespace troupe::options

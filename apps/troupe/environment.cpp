@@ -8,8 +8,6 @@ namespace troupe::options {
 
 namespace {
 
-constexpr std::string_view prefixes[] = {"ETCD_", "TROUPE_"};
-
 std::string variable_name(std::string_view prefix, std::string_view flag_name) {
   auto result = std::string{prefix} + std::string{flag_name};
   std::ranges::transform(result, result.begin(), [](unsigned char c) {
@@ -24,9 +22,10 @@ bool has_variable(const flag& which) {
 }
 
 /// The name of the variable that sets this flag; empty if none does.
-std::string find_variable(const environment& variables, std::string_view flag_name) {
+std::string find_variable(const environment& variables, std::string_view flag_name,
+                          const flag_set& flags) {
   std::string result;
-  for (auto prefix : prefixes) {
+  for (auto prefix : flags.variable_prefixes) {
     auto name = variable_name(prefix, flag_name);
     auto found = variables.find(name);
     if (found == variables.end() || found->second.empty())
@@ -41,24 +40,25 @@ std::string find_variable(const environment& variables, std::string_view flag_na
 
 void refuse_shadowed(const environment& variables, const settings& given) {
   for (const auto& [flag_name, which] : given.flags())
-    for (auto prefix : prefixes)
+    for (auto prefix : given.known().variable_prefixes)
       if (auto name = variable_name(prefix, flag_name); variables.contains(name))
         throw option_error(1, "conflicting environment variable \"" + name
                                 + "\" is shadowed by corresponding command-line flag (either unset "
                                   "environment variable or disable flag)");
 }
 
-std::vector<std::string> unknown_variables(const environment& variables) {
+std::vector<std::string> unknown_variables(const environment& variables, const flag_set& flags) {
   environment known;
-  for (const auto& section : flag_sections())
+  for (const auto& section : flags.sections)
     for (const auto& one : section.flags)
-      for (auto prefix : prefixes)
+      for (auto prefix : flags.variable_prefixes)
         if (has_variable(one))
           known.emplace(variable_name(prefix, one.name), "");
   std::vector<std::string> result;
   for (const auto& [name, value] : variables)
-    if ((name.starts_with(prefixes[0]) || name.starts_with(prefixes[1])) && !known.contains(name))
-      result.push_back(name);
+    for (auto prefix : flags.variable_prefixes)
+      if (name.starts_with(prefix) && !known.contains(name))
+        result.push_back(name);
   return result;
 }
 
@@ -75,17 +75,17 @@ environment process_environment() {
 }
 
 std::string variable_of(const environment& variables, std::string_view flag_name) {
-  auto name = find_variable(variables, flag_name);
+  auto name = find_variable(variables, flag_name, server_flags());
   return name.empty() ? "" : variables.find(name)->second;
 }
 
 std::vector<std::string> add_environment(const environment& variables, settings& given) {
   refuse_shadowed(variables, given);
-  for (const auto& section : flag_sections()) {
+  for (const auto& section : given.known().sections) {
     for (const auto& one : section.flags) {
       if (!has_variable(one))
         continue;
-      auto name = find_variable(variables, one.name);
+      auto name = find_variable(variables, one.name, given.known());
       if (name.empty())
         continue;
       const auto& text = variables.find(name)->second;
@@ -94,7 +94,7 @@ std::vector<std::string> add_environment(const environment& variables, settings&
       given.set(one, text);
     }
   }
-  return unknown_variables(variables);
+  return unknown_variables(variables, given.known());
 }
 
 } // namespace troupe::options

@@ -19,7 +19,7 @@ environment process_environment();
 std::string variable_of(const environment& variables, std::string_view flag_name);
 
 /// Adds what the variables set to what the command line did.
-/// @returns the names of `ETCD_` and `TROUPE_` variables that are no settings.
+/// @returns the names of variables that have a prefix of the command's flags but are no settings.
 /// @throws option_error (1) if one setting is set twice or a value is bad.
 std::vector<std::string> add_environment(const environment& variables, settings& given);
 

@@ -82,6 +82,16 @@ std::string describe(const flag& which) {
   return result + "\n" + paragraph(std::string{which.help} + remark(which));
 }
 
+std::string describe_all(const flag_set& flags) {
+  std::string result;
+  for (const auto& section : flags.sections) {
+    result += "\n" + std::string{section.title} + ":\n";
+    for (const auto& one : section.flags)
+      result += describe(one);
+  }
+  return result;
+}
+
 } // namespace
 
 std::string usage_text() {
@@ -89,6 +99,12 @@ std::string usage_text() {
 
   troupe [flags]
     Start a member.
+
+  troupe relay --endpoints URLS [flags]
+    Start a relay, which takes watchers off a cluster. See troupe relay --help.
+
+  troupe grpc-proxy start [flags]
+    Start a relay with the flags of etcd's gRPC proxy.
 
   troupe --version
     Print the versions of Troupe and its libraries.
@@ -110,13 +126,39 @@ std::string help_text() {
   auto result = std::string{introduction} + "\nCommon flags (defaults in quotes):\n";
   for (auto name : common_flags)
     result += describe(*find_flag(name));
-  result += "\n" + usage_text();
-  for (const auto& section : flag_sections()) {
-    result += "\n" + std::string{section.title} + ":\n";
-    for (const auto& one : section.flags)
-      result += describe(one);
-  }
-  return result;
+  return result + "\n" + usage_text() + describe_all(server_flags());
+}
+
+std::string relay_usage_text() {
+  return R"(Usage:
+
+  troupe relay --endpoints URLS [--listen-client-urls URLS] [flags]
+    Start a relay.
+
+  troupe grpc-proxy start [flags]
+    Start a relay with the flags of etcd's gRPC proxy.
+
+Add --help to either command for its flags. A flag can also be set in the environment: --password
+as TROUPE_RELAY_PASSWORD.
+)";
+}
+
+std::string relay_help_text(const flag_set& flags) {
+  return R"(A relay takes watchers off a cluster. It serves all of them from one upstream watch per prefix,
+forwards other calls with the caller's token, and writes no files.
+
+Examples:
+
+  # Serve all keys on localhost:23790
+  troupe relay --endpoints http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379
+
+  # Serve one prefix of a cluster with TLS and auth
+  troupe relay --endpoints https://10.0.0.1:2379 --cacert ca.crt --prefixes /config/ \
+    --user relay --password-file relay.password \
+    --listen-client-urls https://0.0.0.0:2379 --cert-file relay.crt --key-file relay.key
+
+)" + relay_usage_text()
+         + describe_all(flags);
 }
 
 } // namespace troupe::options

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "apps/troupe/flag_set.hpp"
+
 #include <string>
 
 namespace troupe::options {
@@ -9,5 +11,11 @@ std::string usage_text();
 
 /// All of --help: every flag by group with its preset and what we do with it.
 std::string help_text();
+
+/// The usage of `troupe relay` and `troupe grpc-proxy start`.
+std::string relay_usage_text();
+
+/// The --help of one of these two commands.
+std::string relay_help_text(const flag_set& flags);
 
 } // namespace troupe::options

@@ -1,5 +1,5 @@
-#include "actors/runtime/log/protobuf_log.hpp"
 #include "apps/troupe/help.hpp"
+#include "apps/troupe/relay_flags.hpp"
 #include "apps/troupe/serve.hpp"
 #include "apps/troupe/server_options.hpp"
 #include "apps/troupe/version.hpp"
@@ -7,7 +7,9 @@
 #include <csignal>
 #include <cstdio>
 #include <exception>
+#include <span>
 #include <string>
+#include <troupe/log.hpp>
 #include <vector>
 
 namespace {
@@ -21,12 +23,14 @@ void print(std::FILE* to, const std::string& text) {
 
 /// As etcd: a command line that cannot be read shows the usage, a wrong setting is a line of the
 /// log.
-int refuse(const options::option_error& error) {
+int refuse(const options::option_error& error, const std::string& command = "") {
   if (error.exit_code == 2)
-    print(stderr, std::string{error.what()} + "\n" + options::usage_text());
+    print(stderr, std::string{error.what()} + "\n"
+                    + (command.empty() ? options::usage_text() : options::relay_usage_text()));
   else
     log::error("failed to verify flags",
-               {{"error", error.what()}, {"hint", "see 'troupe --help'"}});
+               {{"error", error.what()},
+                {"hint", "see 'troupe " + (command.empty() ? "" : command + " ") + "--help'"}});
   return error.exit_code;
 }
 
@@ -44,15 +48,32 @@ int run(const options::command& command) {
   return 1;
 }
 
+/// Runs `troupe relay` or `troupe grpc-proxy`.
+int run_relay(const std::string& command, std::span<const std::string> arguments) try {
+  const bool is_proxy = command == "grpc-proxy";
+  const auto read = is_proxy ? options::read_grpc_proxy_command : options::read_relay_command;
+  const auto wanted = read(arguments, options::process_environment());
+  if (wanted.wanted == options::action::run)
+    return serve(wanted);
+  const auto& flags = is_proxy ? options::grpc_proxy_flags() : options::relay_flags();
+  print(stdout, wanted.wanted == options::action::show_help ? options::relay_help_text(flags)
+                                                            : version_text());
+  return 0;
+} catch (const options::option_error& error) {
+  return refuse(error, command);
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
   // A client that goes away must not end the process, and only serve() takes signals.
   std::signal(SIGPIPE, SIG_IGN);
   block_end_signals();
-  log::take_over_from_protobuf();
+  capture_dependency_logs();
   try {
     std::vector<std::string> arguments(argv + 1, argv + argc);
+    if (!arguments.empty() && (arguments.front() == "relay" || arguments.front() == "grpc-proxy"))
+      return run_relay(arguments.front(), std::span{arguments}.subspan(1));
     return run(options::read_command(arguments, options::process_environment()));
   } catch (const options::option_error& error) {
     return refuse(error);

@@ -1,7 +1,5 @@
 #include "apps/troupe/nearest.hpp"
 
-#include "apps/troupe/flag_table.hpp"
-
 #include <algorithm>
 
 namespace troupe::options {
@@ -37,9 +35,9 @@ std::string_view nearest(std::string_view word, const std::vector<std::string_vi
   return best;
 }
 
-std::string_view nearest_flag(std::string_view name) {
+std::string_view nearest_flag(std::string_view name, const flag_set& known) {
   std::vector<std::string_view> names;
-  for (const auto& section : flag_sections())
+  for (const auto& section : known.sections)
     if (section.group != flag_group::old)
       for (const auto& one : section.flags)
         names.push_back(one.name);

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "apps/troupe/flag_set.hpp"
+
 #include <cstddef>
 #include <string_view>
 #include <vector>
@@ -14,6 +16,6 @@ std::size_t edits(std::string_view a, std::string_view b);
 std::string_view nearest(std::string_view word, const std::vector<std::string_view>& candidates);
 
 /// The same among the names of flags, those of earlier releases left out.
-std::string_view nearest_flag(std::string_view name);
+std::string_view nearest_flag(std::string_view name, const flag_set& known = server_flags());
 
 } // namespace troupe::options

@@ -6,6 +6,7 @@
 #include "apps/troupe/version.hpp"
 #include "messages/version.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <csignal>
@@ -186,6 +187,21 @@ void log_serving(const node& running, const node_config& config) {
     log::info("serving local watch subscriptions", {{"listen-subscription-urls", addresses}});
 }
 
+/// A relay needs little memory beside its budget, so it may take more of a cgroup limit.
+std::uint64_t choose_memory_budget(const options::relay_options& wanted) {
+  const auto configured = wanted.relay.memory_budget_bytes;
+  const auto limit = options::cgroup_memory_limit();
+  if (!limit || wanted.memory_budget_is_set)
+    return configured;
+  return std::clamp(*limit / 2, relay_config::min_memory_budget_bytes, configured);
+}
+
+bool is_end_signal_pending() {
+  sigset_t pending;
+  sigpending(&pending);
+  return sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1;
+}
+
 [[noreturn]] void end_now(const std::string& reason) {
   log::fatal("stopping the server after a fatal error", {{"error", reason}});
   log::flush();
@@ -239,6 +255,43 @@ int serve(const options::server_options& wanted) {
   running->shutdown(drain_time);
   running.reset();
   log::info("closed etcd server", {{"name", config.name}, {"data-dir", config.data_dir}});
+  return 0;
+}
+
+int serve(const options::relay_options& wanted) {
+  log::configure(wanted.log);
+  auto config = wanted.relay;
+  config.memory_budget_bytes = choose_memory_budget(wanted);
+  config.on_fatal = end_now;
+  log::info("starting a Troupe relay", {{"troupe-version", troupe_version()},
+                                        {"troupe-commit", git_commit()},
+                                        {"prefixes", config.prefixes},
+                                        {"user", config.user},
+                                        {"memory-budget-bytes", config.memory_budget_bytes}});
+  for (const auto& one : wanted.notices)
+    log::write(one.at, one.message, one.with);
+  auto running = relay::launch(config);
+  log::info("relay is listening",
+            {{"endpoints", config.endpoints},
+             {"listen-client-urls", texts_of(running->client_addresses())},
+             {"listen-metrics-urls", texts_of(running->metrics_addresses())},
+             {"listen-subscription-urls", texts_of(running->subscription_addresses())}});
+  constexpr std::chrono::milliseconds slice{100};
+  bool ready = false;
+  for (auto waited = slice; !ready && !is_end_signal_pending() && waited <= readiness_patience;
+       waited += slice)
+    ready = running->await_ready(slice);
+  if (ready)
+    log::info("ready to serve client requests");
+  else
+    log::warn("the relay has no upstream watch yet; it reports unhealthy and keeps trying");
+  sd_notify(0, "READY=1");
+  const auto received = wait_for_end();
+  sd_notify(0, "STOPPING=1");
+  log::info("received signal; shutting down",
+            {{"signal", received == SIGINT ? "interrupt" : "terminated"}});
+  running->shutdown(drain_time);
+  log::info("closed the relay");
   return 0;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/troupe/relay_options.hpp"
 #include "apps/troupe/server_options.hpp"
 
 namespace troupe {
@@ -11,5 +12,8 @@ void block_end_signals();
 /// @returns the exit code. @throws std::exception if the node cannot start.
 /// @pre block_end_signals() was called before any other thread began.
 int serve(const options::server_options& wanted);
+
+/// The same for a relay.
+int serve(const options::relay_options& wanted);
 
 } // namespace troupe

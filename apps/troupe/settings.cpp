@@ -44,7 +44,7 @@ bool settings::differs(const flag& which) const {
 std::string settings::text(std::string_view name) const {
   if (auto found = texts_.find(name); found != texts_.end())
     return found->second;
-  const auto* known = find_flag(name);
+  const auto* known = known_->find(name);
   ensure(known != nullptr, "the name of a flag");
   return std::string{known->preset};
 }

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupe/flag_table.hpp"
+#include "apps/troupe/flag_set.hpp"
 #include "apps/troupe/value.hpp"
 
 #include <map>
@@ -24,6 +24,15 @@ public:
 /// What was set, by whatever way, as checked text; all else has its preset.
 class settings {
 public:
+  settings() = default;
+
+  /// `known` must outlive the settings.
+  explicit settings(const flag_set& known) : known_(&known) {}
+
+  const flag_set& known() const {
+    return *known_;
+  }
+
   /// The last one counts.
   /// @pre problem_with(which, text) is empty.
   void set(const flag& which, std::string text);
@@ -49,6 +58,7 @@ public:
   }
 
 private:
+  const flag_set* known_ = &server_flags();
   std::map<std::string, const flag*, std::less<>> flags_;
   std::map<std::string, std::string, std::less<>> texts_;
 };

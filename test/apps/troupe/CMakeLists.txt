@@ -1,7 +1,7 @@
 troupe_test(troupe_options_test
   SOURCES command_line_test.cpp config_file_test.cpp environment_test.cpp flag_table_test.cpp memory_budget_test.cpp
     server_options_test.cpp value_test.cpp
-  ALONE transport_security_test.cpp
+  ALONE relay_options_test.cpp transport_security_test.cpp
   LINKS troupe_options)
 target_compile_definitions(troupe_options_test PRIVATE
   ETCD_FLAGS="${CMAKE_CURRENT_SOURCE_DIR}/etcd_flags.tsv"

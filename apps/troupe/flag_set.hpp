@@ -1,0 +1,25 @@
+#pragma once
+
+#include "apps/troupe/flag_table.hpp"
+
+#include <span>
+#include <string_view>
+#include <vector>
+
+namespace troupe::options {
+
+/// The flags of one command: the server, `relay` or `grpc-proxy start`.
+struct flag_set {
+  std::span<const flag_section> sections;
+  /// A flag's environment variable is one of these, followed by its name in upper case.
+  std::vector<std::string_view> variable_prefixes;
+  /// A list flag that is repeated adds to the list. Otherwise the last one counts.
+  bool appends_lists = false;
+
+  /// Returns null if no flag has this name.
+  const flag* find(std::string_view name) const;
+};
+
+const flag_set& server_flags();
+
+} // namespace troupe::options

@@ -1,0 +1,183 @@
+#include "apps/troupe/relay_options.hpp"
+
+#include "apps/troupe/relay_flags.hpp"
+
+#include <fstream>
+#include <limits>
+#include <utility>
+
+namespace troupe::options {
+
+namespace {
+
+/// Reads the command line and the environment, and checks for flags that Troupe does not honour.
+command_line read_flags(const flag_set& flags, std::span<const std::string> arguments,
+                        const environment& variables, std::vector<notice>& notices) {
+  auto line = read_command_line(arguments, flags);
+  if (line.wanted != action::run)
+    return line;
+  for (const auto& name : add_environment(variables, line.given))
+    notices.push_back(
+      {log::level::warn, "unrecognized environment variable", {{"environment-variable", name}}});
+  std::vector<std::string> without_effect;
+  for (const auto& [name, which] : line.given.flags()) {
+    if (which->treated == treatment::refused && line.given.differs(*which))
+      throw option_error(1, "--" + name + " is not supported: " + std::string{which->missing});
+    if (which->treated == treatment::no_effect && line.given.differs(*which))
+      without_effect.push_back(name);
+  }
+  if (!without_effect.empty())
+    notices.push_back(
+      {log::level::warn, "these flags have no effect", {{"flags", without_effect}}});
+  return line;
+}
+
+/// Checks the listener, TLS and logging flags by the server's rules.
+server_options check_as_server(const settings& given) {
+  settings server;
+  server.set(*find_flag("name"), "relay");
+  server.set(*find_flag("listen-client-urls"), given.text("listen-client-urls"));
+  for (const auto& [name, which] : given.flags()) {
+    const auto* same = find_flag(name);
+    if (same != nullptr && name != "memory-budget-bytes" && name != "advertise-client-urls")
+      server.set(*same, given.text(name));
+  }
+  return check(server);
+}
+
+std::string password_of(const settings& given) {
+  const auto path = given.text("password-file");
+  auto password = given.text("password");
+  if (!path.empty() && !password.empty())
+    throw option_error(1, "--password and --password-file are mutually exclusive");
+  if (std::ifstream file{path}; !path.empty() && !std::getline(file, password))
+    throw option_error(1, "--password-file " + path + ": the file is empty or cannot be read");
+  if (!path.empty() && password.ends_with('\r'))
+    password.pop_back();
+  if (given.text("user").empty() && !password.empty())
+    throw option_error(1, "a password requires --user");
+  if (!given.text("user").empty() && password.empty())
+    throw option_error(1, "--user requires --password-file, TROUPE_RELAY_PASSWORD or --password");
+  return password;
+}
+
+std::uint32_t positive_count(const settings& given, const std::string& name) {
+  constexpr auto most = std::numeric_limits<std::uint32_t>::max();
+  const auto value = given.count(name);
+  if (value < 1 || value > most)
+    throw option_error(1, "--" + name + " must be between 1 and " + std::to_string(most)
+                            + " (set to " + given.text(name) + ")");
+  return static_cast<std::uint32_t>(value);
+}
+
+void add_upstream(const settings& given, relay_config& relay) {
+  relay.endpoints = given.list("endpoints");
+  if (relay.endpoints.empty())
+    throw option_error(1, "--endpoints is required: the client URLs of the cluster");
+  relay.prefixes = given.list("prefixes");
+  relay.user = given.text("user");
+  relay.password = password_of(given);
+  relay.upstream_tls = {.ca = given.text("cacert"),
+                        .certificate = given.text("cert"),
+                        .key = given.text("key"),
+                        .skip_verify = given.boolean("insecure-skip-tls-verify")};
+  relay.upstream_keepalive_time = given.duration("dial-keepalive-time");
+  relay.upstream_keepalive_timeout = given.duration("dial-keepalive-timeout");
+  if (relay.upstream_keepalive_timeout.count() <= 0)
+    throw option_error(1, "--dial-keepalive-timeout must be positive");
+}
+
+void add_listeners(const node_config& node, relay_config& relay) {
+  relay.listen_client = node.listen_client;
+  relay.listen_metrics = node.listen_metrics;
+  relay.listen_subscription = node.listen_subscription;
+  relay.max_remote_subscriptions = node.max_remote_subscriptions;
+  relay.client_tls = node.client_tls;
+  relay.max_request_bytes = node.max_request_bytes;
+  relay.max_concurrent_streams = node.max_concurrent_streams;
+  relay.keepalive = node.keepalive;
+  relay.watch_progress_notify_interval = node.watch_progress_notify_interval;
+  relay.json_gateway = node.json_gateway;
+  relay.cors = node.cors;
+  relay.host_whitelist = node.host_whitelist;
+  relay.client_io_threads = node.threads.edge_systems;
+}
+
+/// `given` has the flags of `relay_flags`.
+void add_settings(const settings& given, relay_options& result) {
+  const auto server = check_as_server(given);
+  result.log = server.log;
+  result.notices.insert(result.notices.end(), server.notices.begin(), server.notices.end());
+  auto& relay = result.relay;
+  add_upstream(given, relay);
+  add_listeners(server.node, relay);
+  relay.advertise_client_urls = given.list("advertise-client-urls");
+  relay.max_catch_ups = positive_count(given, "max-catch-ups");
+  relay.memory_budget_bytes = given.bytes("memory-budget-bytes");
+  result.memory_budget_is_set = given.is_set("memory-budget-bytes");
+  if (relay.memory_budget_bytes < relay_config::min_memory_budget_bytes)
+    throw option_error(1, "--memory-budget-bytes must be at least 16M (set to "
+                            + given.text("memory-budget-bytes") + ")");
+}
+
+std::string proxy_listen_url(const settings& proxy) {
+  const auto address = proxy.text("listen-addr");
+  const bool tls = !proxy.text("cert-file").empty() || !proxy.text("key-file").empty()
+                   || !proxy.text("trusted-ca-file").empty();
+  auto url = (tls ? "https://" : "http://") + std::string{address.starts_with(':') ? "0.0.0.0" : ""}
+             + address;
+  if (!parse_urls(url).problem.empty())
+    throw option_error(1, "--listen-addr must have the form host:port (set to " + address + ")");
+  return url;
+}
+
+/// Translates the flags of `grpc-proxy start` to those of `relay`.
+settings as_relay_settings(const settings& proxy) {
+  settings result{relay_flags()};
+  const auto set = [&](std::string_view name, std::string text) {
+    result.set(*relay_flags().find(name), std::move(text));
+  };
+  for (const auto& [name, which] : proxy.flags())
+    if (relay_flags().find(name) != nullptr)
+      set(name, proxy.text(name));
+  set("endpoints", proxy.text("endpoints"));
+  set("listen-client-urls", proxy_listen_url(proxy));
+  set("advertise-client-urls",
+      proxy.text(proxy.is_set("advertise-client-url") ? "advertise-client-url" : "listen-addr"));
+  set("listen-metrics-urls", proxy.text("metrics-addr"));
+  set("max-request-bytes", proxy.text("max-send-bytes"));
+  set("cipher-suites", proxy.text("listen-cipher-suites"));
+  if (proxy.boolean("debug"))
+    set("log-level", "debug");
+  return result;
+}
+
+} // namespace
+
+relay_options read_relay_command(std::span<const std::string> arguments,
+                                 const environment& variables) {
+  relay_options result;
+  const auto line = read_flags(relay_flags(), arguments, variables, result.notices);
+  result.wanted = line.wanted;
+  if (line.wanted == action::run)
+    add_settings(line.given, result);
+  return result;
+}
+
+relay_options read_grpc_proxy_command(std::span<const std::string> arguments,
+                                      const environment& variables) {
+  const bool starts = !arguments.empty() && arguments.front() == "start";
+  if (!starts && !arguments.empty() && !arguments.front().starts_with('-'))
+    throw option_error(2, "unknown command \"" + arguments.front() + "\" for grpc-proxy");
+  relay_options result;
+  const auto line =
+    read_flags(grpc_proxy_flags(), arguments.subspan(starts ? 1 : 0), variables, result.notices);
+  result.wanted = line.wanted;
+  if (line.wanted == action::run && !starts)
+    throw option_error(2, "grpc-proxy needs the command \"start\"");
+  if (line.wanted == action::run)
+    add_settings(as_relay_settings(line.given), result);
+  return result;
+}
+
+} // namespace troupe::options

@@ -1,0 +1,30 @@
+#pragma once
+
+#include "apps/troupe/server_options.hpp"
+
+#include <span>
+#include <string>
+#include <troupe/relay.hpp>
+#include <vector>
+
+namespace troupe::options {
+
+/// A command line of `troupe relay` or `troupe grpc-proxy start`, with its environment.
+struct relay_options {
+  action wanted = action::run;
+  relay_config relay;
+  log::settings log;
+  std::vector<notice> notices;
+  /// False: the memory budget is the default, which a cgroup limit may lower.
+  bool memory_budget_is_set = false;
+};
+
+/// Reads the arguments that follow `relay`. @throws option_error
+relay_options read_relay_command(std::span<const std::string> arguments,
+                                 const environment& variables);
+
+/// Reads the arguments that follow `grpc-proxy`. @throws option_error
+relay_options read_grpc_proxy_command(std::span<const std::string> arguments,
+                                      const environment& variables);
+
+} // namespace troupe::options
