@@ -65,6 +65,8 @@ void feed_core::read(history_read request, feed_output& out) {
   const auto first = request.window.first;
   auto& answers = out.history.answers;
   if (first < ring_.first()) {
+    // A catch-up can be ahead of the hub, whose progress must not be below a delivered event.
+    request.window.last = std::min(request.window.last, published());
     catch_ups_.add(std::move(request), out.history);
     return;
   }
