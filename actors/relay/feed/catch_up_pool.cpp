@@ -51,7 +51,12 @@ void catch_up_pool::forget_reader(std::uint64_t reader) {
 }
 
 void catch_up_pool::on_events(std::uint64_t id, event_list events, std::int64_t through) {
-  catch_ups_.at(id).buffer.append(std::move(events), through);
+  auto& x = catch_ups_.at(id);
+  if (!events.empty()) {
+    x.newest_event = events.back().change.at.main;
+    x.may_overflow = false;
+  }
+  x.buffer.append(std::move(events), through);
 }
 
 void catch_up_pool::on_compacted(std::uint64_t id, std::int64_t compact_revision,
@@ -98,7 +103,8 @@ bool catch_up_pool::serve(catch_up& x, time_point now, history_output& out) {
 }
 
 // Keeps the newer half of the buffer, because the watcher of a slow client resumes a little before
-// the last part that it has read.
+// the last part that it has read. For the same reason it keeps the newest block of large values, if
+// the pool as a whole has room.
 void catch_up_pool::make_room(catch_up& x, time_point now) {
   if (x.buffer.bytes() <= buffer_bytes_)
     return;
@@ -109,9 +115,12 @@ void catch_up_pool::make_room(catch_up& x, time_point now) {
     for (const auto& [reader, at] : x.readers)
       if (now - at.served < reader_patience)
         keep_from = std::min(keep_from, at.next);
-  x.buffer.trim(buffer_bytes_ / 2, keep_from);
+  x.buffer.trim(buffer_bytes_ / 2, std::min(keep_from, x.newest_event));
+  x.may_overflow = keep_from >= x.newest_event && bytes() <= max_catch_ups_ * buffer_bytes_;
+  if (!x.may_overflow)
+    x.buffer.trim(buffer_bytes_ / 2, keep_from);
   std::erase_if(x.readers, [&](const auto& entry) { return entry.second.next < x.buffer.first(); });
-  if (x.buffer.bytes() <= buffer_bytes_)
+  if (x.may_overflow || x.buffer.bytes() <= buffer_bytes_)
     x.blocked_since.reset();
 }
 
@@ -185,7 +194,8 @@ void catch_up_pool::remove(const history_read& read) {
 }
 
 bool catch_up_pool::is_paused(std::uint64_t id) const {
-  return catch_ups_.at(id).buffer.bytes() > buffer_bytes_;
+  const auto& x = catch_ups_.at(id);
+  return x.buffer.bytes() > buffer_bytes_ && !x.may_overflow;
 }
 
 std::int64_t catch_up_pool::wanted_revision(std::uint64_t id) const {

@@ -89,6 +89,9 @@ private:
     std::map<std::uint64_t, position> readers = {};
     /// Since when the buffer is full while a read waits for later events.
     std::optional<time_point> blocked_since = {};
+    std::int64_t newest_event = 0;
+    /// The newest block alone fills the buffer, and one more response may be added to it.
+    bool may_overflow = false;
   };
 
   /// The prefix, first revision and id of a waiting read.
