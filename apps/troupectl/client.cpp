@@ -292,12 +292,6 @@ void stream::finish() {
     throw call_failed(*impl_->result);
 }
 
-bool stream::expire_token() {
-  bool has_user = false;
-  impl_->owner->run([&] { has_user = impl_->call != nullptr && impl_->call->expire_token(); });
-  return has_user;
-}
-
 client::client(client_options options) {
   // gRPC's log lines would repeat the error text. The user's own setting still applies.
   static std::once_flag silenced;
@@ -344,13 +338,12 @@ void client::call(rpc_method method, const Message& request, Message& response,
     throw call_failed(clients::connection::malformed_response());
 }
 
-std::unique_ptr<stream> client::open(rpc_method method, bool require_leader,
-                                     std::optional<nanoseconds> timeout) {
+std::unique_ptr<stream> client::open(rpc_method method, std::optional<nanoseconds> timeout) {
   const auto deadline = timeout ? impl_->deadline_in(*timeout) : time_point::max();
   impl_->connect(deadline);
   auto it = std::make_unique<stream::impl>();
   it->owner = impl_;
-  impl_->run([&] { it->open(method, {.deadline = deadline, .require_leader = require_leader}); });
+  impl_->run([&] { it->open(method, {.deadline = deadline}); });
   return std::make_unique<stream>(std::move(it));
 }
 

@@ -123,10 +123,6 @@ public:
   /// @throws call_failed unless the server ended the stream without an error.
   void finish();
 
-  /// Makes the client log in before its next call or stream, unless it has a newer token than this
-  /// stream. Returns false if the client has no user.
-  bool expire_token();
-
 private:
   std::unique_ptr<impl> impl_;
 };
@@ -159,10 +155,9 @@ public:
   /// For a call that may take as long as it likes, once there is a connection.
   static constexpr std::chrono::nanoseconds no_timeout = std::chrono::hours{24 * 365};
 
-  /// @param require_leader it ends with status 14 when the member knows no leader.
   /// @param timeout of the whole stream; none: it may last as long as it likes.
   /// @throws call_failed if no endpoint answers within the command's timeout, or `timeout`.
-  std::unique_ptr<stream> open(rpc_method method, bool require_leader = false,
+  std::unique_ptr<stream> open(rpc_method method,
                                std::optional<std::chrono::nanoseconds> timeout = {});
 
   /// Ends every call and stream, those to come too: they fail with status_canceled. From any

@@ -1,8 +1,7 @@
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/holding.hpp"
-#include "apps/troupectl/commands/kv_requests.hpp"
 #include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/watching.hpp"
+#include "apps/troupectl/operation_runner.hpp"
 
 #include <atomic>
 #include <ostream>
@@ -18,103 +17,35 @@ namespace {
 
 constexpr std::int64_t session_ttl_seconds = 60;
 
-/// Follows the leaders of one election and prints each value of each.
-class observer {
-public:
-  observer(context& it, const std::string& name) : it_(it), name_(name) {}
-
-  /// Until the server ends a watch. @throws call_failed, command_failed
-  void run();
-
-private:
-  pb::RangeResponse leader();
-  pb::RangeResponse first_put(std::int64_t from_revision);
-  void follow(const pb::RangeResponse& leader);
-  void print(const pb::RangeResponse& leader);
-
-  context& it_;
-  std::string name_;
-};
-
-void observer::print(const pb::RangeResponse& leader) {
-  it_.display().get(leader);
-  it_.out.flush();
-}
-
-/// As the answer to a read of the key alone.
-pb::RangeResponse answer_of(const pb::ResponseHeader& header, const mvccpb::KeyValue& kv) {
-  pb::RangeResponse result;
-  *result.mutable_header() = header;
-  *result.add_kvs() = kv;
-  return result;
-}
-
-/// Empty if observing is over.
-pb::RangeResponse observer::first_put(std::int64_t from_revision) {
-  pb::WatchCreateRequest request;
-  request.set_key(name_ + "/");
-  request.set_range_end(prefix_end(name_ + "/"));
-  request.set_start_revision(from_revision);
-  watching watch(it_.client(), request);
-  pb::WatchResponse response;
-  while (watch.next(response)) {
-    if (response.canceled() && response.compact_revision() == 0)
-      throw command_failed(exit_error, cancel_reason(response));
-    for (const auto& event : response.events()) {
-      if (event.type() != mvccpb::Event::PUT)
-        continue;
-      auto header = response.header();
-      header.set_revision(event.kv().mod_revision());
-      return answer_of(header, event.kv());
-    }
-  }
-  return {};
-}
-
-pb::RangeResponse observer::leader() {
-  auto response = it_.client().call(first_in_line(name_), client::no_timeout);
-  if (response.kvs().empty())
-    return first_put(response.header().revision());
-  return answer_of(response.header(), response.kvs(0));
-}
-
-/// New values of this leader, until its key is deleted.
-void observer::follow(const pb::RangeResponse& leader) {
-  pb::WatchCreateRequest request;
-  request.set_key(leader.kvs(0).key());
-  request.set_start_revision(leader.header().revision() + 1);
-  watching watch(it_.client(), request);
-  pb::WatchResponse response;
-  while (watch.next(response)) {
-    for (const auto& event : response.events()) {
-      if (event.type() == mvccpb::Event::DELETE)
-        return;
-      print(answer_of(response.header(), event.kv()));
-    }
-  }
-}
-
-void observer::run() {
-  for (;;) {
-    auto now = leader();
-    if (now.kvs().empty())
-      return;
-    print(now);
-    follow(now);
-  }
-}
-
+/// Prints each value of each leader, until a signal comes.
 int observe(context& it) {
-  it.display();
+  auto& display = it.display();
   keep_signals();
   auto& client = it.client();
+  operation_runner runner;
   std::atomic<bool> canceled = false;
   interrupt on_signal([&] {
     canceled = true;
     client.cancel();
+    runner.finish({});
   });
+  const auto print = [&](const pb::RangeResponse& leader) {
+    if (leader.kvs().empty())
+      return;
+    runner.post([&, leader] {
+      display.get(leader);
+      it.out.flush();
+    });
+  };
   try {
-    observer(it, it.arguments[0]).run();
+    // The observer would wait forever for a cluster that cannot be reached.
+    client.call(clients::first_in_queue(it.arguments[0]), client::no_timeout);
+    const auto result = runner.run(client, [&](clients::connection& to) {
+      return clients::observe_queue(to, it.arguments[0], print,
+                                    [&](const auto& status) { runner.finish(status); });
+    });
+    if (!result.ok())
+      throw call_failed(result);
   } catch (const call_failed&) {
     if (!canceled)
       throw;
@@ -127,11 +58,11 @@ int campaign(context& it) {
   it.try_display([](printer& to) { to.get({}); });
   holding hold(it);
   hold.acquire(it.arguments[0], session_ttl_seconds, it.arguments[1]);
-  display.get(hold.line().own());
+  display.get(hold.read_key());
   it.out.flush();
   if (hold.wait_for_end() == holding::end::lost)
     throw command_failed(exit_error, "elect: session expired");
-  hold.line().leave();
+  hold.release();
   return exit_success;
 }
 

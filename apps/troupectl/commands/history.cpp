@@ -1,8 +1,8 @@
+#include "apps/troupectl/blocking_watch.hpp"
 #include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/watching.hpp"
 
 #include <condition_variable>
 #include <iomanip>
@@ -19,7 +19,7 @@ namespace {
 /// Servers before 3.4.25 and 3.5.8 answer too early; the first question leaves them time.
 class asking {
 public:
-  asking(watching& watch, std::chrono::nanoseconds patience)
+  asking(blocking_watch& watch, std::chrono::nanoseconds patience)
       : watch_(watch), patience_(patience), thread_([this] { run(); }) {}
 
   ~asking() {
@@ -52,7 +52,7 @@ private:
     }
   }
 
-  watching& watch_;
+  blocking_watch& watch_;
   std::chrono::nanoseconds patience_;
   std::mutex mutex_;
   std::condition_variable ended_;
@@ -92,7 +92,7 @@ private:
     pb::WatchCreateRequest request;
     request.set_key(key_);
     request.set_start_revision(from);
-    watching watch(it_.client(), request);
+    blocking_watch watch(it_.client(), request);
     asking progress(watch, it_.client().options().command_timeout);
     pb::WatchResponse response;
     while (!done_ && watch.next(response)) {

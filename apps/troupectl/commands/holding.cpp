@@ -1,5 +1,6 @@
 #include "apps/troupectl/commands/holding.hpp"
 
+#include "actors/client/recipes/lease_keeper.hpp"
 #include "apps/troupectl/exit.hpp"
 
 namespace troupe::ctl {
@@ -16,27 +17,25 @@ client& client_behind_signals(context& it) {
 holding::holding(context& it)
     : it_(it), client_(client_behind_signals(it)), interrupt_([this] { note(end::signal); }) {}
 
-// Ends a renewal that waits for the server.
 holding::~holding() {
-  client_.cancel();
+  client_.on_loop([this](clients::connection&) { keeper_.reset(); });
 }
 
 void holding::note(end how) {
   std::lock_guard lock(mutex_);
   if (!end_)
     end_ = how;
-  if (!holds_)
+  if (!holds_) {
     client_.cancel();
+    waiter_.finish({.code = grpc_code::canceled});
+  }
   changed_.notify_all();
 }
 
 void holding::acquire(const std::string& name, std::int64_t ttl_seconds, const std::string& value) {
   try {
-    session_.emplace(client_, ttl_seconds, [this] { note(end::lost); });
-    line_.emplace(client_, name, session_->lease());
-    line_->join(value);
-    if (!line_->wait())
-      note(end::lost);
+    start_lease(ttl_seconds);
+    wait_for_turn(name, value);
     begin_to_hold();
   } catch (const call_failed&) {
     give_back();
@@ -44,10 +43,36 @@ void holding::acquire(const std::string& name, std::int64_t ttl_seconds, const s
     if (end_ == end::lost)
       throw command_failed(exit_error, "mutex: session is expired");
     if (end_ == end::signal)
-      throw line_ ? command_failed(exit_error, "context canceled")
-                  : command_failed(exit_interrupted, "interrupted");
+      throw lease_ ? command_failed(exit_error, "context canceled")
+                   : command_failed(exit_interrupted, "interrupted");
     throw;
   }
+}
+
+void holding::start_lease(std::int64_t ttl_seconds) {
+  pb::LeaseGrantRequest request;
+  request.set_ttl(ttl_seconds);
+  const auto sent = client_.options().loop->get()->now();
+  const auto granted = client_.call(request);
+  lease_ = granted.id();
+  client_.on_loop([&](clients::connection& to) {
+    keeper_ = clients::keep_alive(to, *lease_, sent + std::chrono::seconds{granted.ttl()},
+                                  {.on_lost = [this](const auto&) { note(end::lost); }});
+  });
+}
+
+void holding::wait_for_turn(const std::string& name, const std::string& value) {
+  const auto result = waiter_.run(client_, [&](clients::connection& to) {
+    return clients::wait_for_turn(to, name, *lease_, value,
+                                  [this](const auto& status, const auto& entry) {
+                                    entry_ = entry;
+                                    waiter_.finish(status);
+                                  });
+  });
+  if (result.code == grpc_code::not_found)
+    note(end::lost);
+  if (!result.ok())
+    throw call_failed(result);
 }
 
 void holding::begin_to_hold() {
@@ -59,10 +84,10 @@ void holding::begin_to_hold() {
 
 /// The key goes with its lease, also one of which the answer never came.
 void holding::give_back() {
-  if (!session_)
+  if (!lease_)
     return; // a lease that a canceled call got expires without a key
   pb::LeaseRevokeRequest request;
-  request.set_id(session_->lease());
+  request.set_id(*lease_);
   try {
     it_.client_of(it_.connection().endpoints)->call(request, std::chrono::seconds{1});
   } catch (const call_failed&) {
@@ -72,9 +97,18 @@ void holding::give_back() {
 
 holding::end holding::wait_for_end() {
   std::unique_lock lock(mutex_);
-  while (!end_ && lease_clock::now() < session_->valid_until())
-    changed_.wait_until(lock, session_->valid_until());
-  return end_.value_or(end::lost);
+  changed_.wait(lock, [this] { return end_.has_value(); });
+  return *end_;
+}
+
+pb::RangeResponse holding::read_key() {
+  pb::RangeRequest request;
+  request.set_key(entry_.key);
+  return client_.call(request);
+}
+
+void holding::release() {
+  client_.call(clients::leave_queue(entry_));
 }
 
 } // namespace troupe::ctl

@@ -1,9 +1,9 @@
 #pragma once
 
+#include "actors/client/recipes/wait_queue.hpp"
 #include "apps/troupectl/command.hpp"
-#include "apps/troupectl/commands/waiting_line.hpp"
 #include "apps/troupectl/interrupt.hpp"
-#include "apps/troupectl/keeping_alive.hpp"
+#include "apps/troupectl/operation_runner.hpp"
 
 #include <condition_variable>
 #include <mutex>
@@ -11,15 +11,16 @@
 
 namespace troupe::ctl {
 
-/// A place in the line of a lock or an election, until a signal comes or the lease is lost.
+/// An entry in the queue of a lock or an election, until a signal comes or the lease is lost.
 class holding {
 public:
   /// @throws command_failed
   explicit holding(context& it);
 
+  /// Stops renewing the lease, and leaves it to expire.
   ~holding();
 
-  /// Gets a lease, joins the line and waits for its front. @throws call_failed, and command_failed
+  /// Gets a lease, joins the queue and waits to be first. @throws call_failed, and command_failed
   /// after a signal or the loss of the lease; then neither lease nor key is left.
   void acquire(const std::string& name, std::int64_t ttl_seconds, const std::string& value);
 
@@ -27,13 +28,21 @@ public:
   /// What ends the hold.
   end wait_for_end();
 
-  /// Once acquired.
-  waiting_line& line() {
-    return *line_;
+  /// Valid once acquired.
+  const clients::queue_entry& entry() const {
+    return entry_;
   }
+
+  /// Reads the entry's key. The response has no pairs if it is gone. @throws call_failed
+  pb::RangeResponse read_key();
+
+  /// Deletes the entry's key. @throws call_failed
+  void release();
 
 private:
   void note(end how);
+  void start_lease(std::int64_t ttl_seconds);
+  void wait_for_turn(const std::string& name, const std::string& value);
   void begin_to_hold();
   void give_back();
 
@@ -43,9 +52,11 @@ private:
   std::condition_variable changed_;
   std::optional<end> end_;
   bool holds_ = false;
+  operation_runner waiter_;
   interrupt interrupt_;
-  std::optional<lease_session> session_;
-  std::optional<waiting_line> line_;
+  std::optional<std::int64_t> lease_;
+  clients::operation_ptr keeper_; // loop only
+  clients::queue_entry entry_;
 };
 
 } // namespace troupe::ctl

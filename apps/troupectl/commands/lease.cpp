@@ -1,8 +1,9 @@
+#include "actors/client/recipes/lease_keeper.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/ids.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/keeping_alive.hpp"
+#include "apps/troupectl/operation_runner.hpp"
 
 #include <ostream>
 
@@ -86,24 +87,32 @@ int lease_keep_alive(context& it) {
   auto id = lease_id(only_argument(it, "lease keep-alive command needs lease ID as argument"));
   it.try_display([](printer& to) { to.keep_alive({}); });
   auto& display = it.display();
-  auto& cluster = it.client(); // may wait for a password, so it precedes the deadline below
-  auto print = [&](const pb::LeaseKeepAliveResponse& response) {
-    display.keep_alive(response);
-    it.out.flush();
+  const bool once = it.flags().boolean("once");
+  operation_runner runner;
+  const auto print = [&](const pb::LeaseKeepAliveResponse& response) {
+    runner.post([&, response] {
+      display.keep_alive(response);
+      it.out.flush();
+    });
   };
-  try {
-    if (it.flags().boolean("once")) {
-      print(keep_alive_once(cluster, id));
-      return exit_success;
-    }
-    // Unknown until the first renewal; Go's client gives it this long.
-    auto valid_until = lease_clock::now() + std::chrono::seconds{5};
-    keep_alive(
-      cluster, id, valid_until, [&](const auto& response, auto) { print(response); },
-      [] { return false; });
-  } catch (const call_failed& error) {
-    throw command_failed(exit_bad_connection, error.what());
-  }
+  const auto result = runner.run(it.client(), [&](clients::connection& to) {
+    if (once)
+      return clients::renew_lease(to, id, {}, [&](const auto& status, const auto& response) {
+        if (status.ok())
+          print(response);
+        runner.finish(status);
+      });
+    // The TTL is unknown until the first renewal. Go's client waits this long for it.
+    return clients::keep_alive(to, id, to.loop().now() + std::chrono::seconds{5},
+                               {.on_renewed = [&](const auto& response, auto) { print(response); },
+                                .on_lost = [&](const auto& status) { runner.finish(status); }});
+  });
+  if (result.ok())
+    return exit_success;
+  const bool expired = result.code == grpc_code::not_found
+                       || (result.code == grpc_code::deadline_exceeded && !result.tls_failure);
+  if (once || !expired)
+    throw command_failed(exit_bad_connection, call_failed(result).what());
   if (it.simple())
     it.out << "lease " << go::hex(id, 16) << " expired or revoked.\n";
   return exit_success;

@@ -15,13 +15,13 @@ const std::vector<flag> lock_flags{
 namespace {
 
 /// Runs the program while we hold; its exit code is ours.
-void run_holding(waiting_line& line, const std::vector<std::string>& program) {
-  auto end = run_program(
-    program, {"ETCD_LOCK_KEY=" + line.key(), "ETCD_LOCK_REV=" + std::to_string(line.held_since())});
+void run_holding(holding& hold, const std::vector<std::string>& program) {
+  auto end = run_program(program, {"ETCD_LOCK_KEY=" + hold.entry().key,
+                                   "ETCD_LOCK_REV=" + std::to_string(hold.entry().held_since)});
   if (end.problem.empty())
-    return line.leave();
+    return hold.release();
   try {
-    line.leave();
+    hold.release();
   } catch (const call_failed&) {
     // The program's failure says more, and the key ends with its lease.
   }
@@ -41,17 +41,17 @@ int lock(context& it) {
   holding hold(it);
   hold.acquire(it.arguments[0], it.flags().integer("ttl"), "");
   if (it.arguments.size() > 1) {
-    run_holding(hold.line(), {it.arguments.begin() + 1, it.arguments.end()});
+    run_holding(hold, {it.arguments.begin() + 1, it.arguments.end()});
     return exit_success;
   }
-  auto own = hold.line().own();
+  auto own = hold.read_key();
   if (own.kvs().empty())
     throw command_failed(exit_error, "lock lost on init");
   display.get(own);
   it.out.flush();
   if (hold.wait_for_end() == holding::end::lost)
     throw command_failed(exit_error, "session expired");
-  hold.line().leave();
+  hold.release();
   return exit_success;
 }
 

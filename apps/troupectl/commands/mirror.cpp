@@ -1,9 +1,9 @@
+#include "apps/troupectl/blocking_watch.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/kv_requests.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/password.hpp"
 #include "apps/troupectl/progress.hpp"
-#include "apps/troupectl/watching.hpp"
 
 #include <condition_variable>
 #include <ostream>
@@ -190,7 +190,7 @@ void mirror::copy_changes(std::int64_t revision) {
   request.set_key(prefix_.empty() ? std::string(1, '\0') : prefix_);
   request.set_range_end(prefix_end(prefix_));
   request.set_start_revision(revision + 1);
-  watching watch(source_, request, [this](const std::string& why) {
+  blocking_watch watch(source_, request, [this](const std::string& why) {
     if (!it_.how.as_etcdctl())
       it_.err << "Waiting for a connection: " << it_.for_err(why) << std::endl;
   });

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/client/recipes/range_pager.hpp"
 #include "apps/troupectl/client.hpp"
 
 #include <functional>
@@ -31,25 +32,20 @@ public:
 
   /// What all pages show; 0 before the first.
   std::int64_t revision() const {
-    return request_.revision();
+    return pager_.revision();
   }
 
   /// How many pairs there are in all; 0 before the first page.
   std::int64_t count() const {
-    return count_;
+    return pager_.count();
   }
 
 private:
   pb::RangeResponse read();
 
   client& from_;
-  pb::RangeRequest request_;
-  std::int64_t count_ = 0;
-  bool over_ = false;
+  clients::range_pager pager_;
 };
-
-/// How many pairs to ask for after a page of `pairs` pairs and `bytes` bytes.
-std::int64_t next_limit(std::int64_t pairs, std::size_t bytes);
 
 /// The settings of `options` with a bound for what one answer may take of our memory, unless they
 /// have their own.

@@ -98,7 +98,7 @@ std::string receive(context& it, const std::string& path) {
   });
   saved_file file(path);
   {
-    auto opened = it.client().open(rpc_method::maintenance_snapshot, false, timeout);
+    auto opened = it.client().open(rpc_method::maintenance_snapshot, timeout);
     const std::lock_guard lock{opening};
     parts = std::move(opened);
   }

@@ -1,3 +1,4 @@
+#include "apps/troupectl/blocking_watch.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/dialog.hpp"
 #include "apps/troupectl/commands/kv_requests.hpp"
@@ -5,7 +6,6 @@
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/process.hpp"
-#include "apps/troupectl/watching.hpp"
 
 #include <cstdlib>
 #include <istream>
@@ -89,7 +89,7 @@ pb::WatchResponse end_of_watch() {
 }
 
 /// Prints one watch to its end; `printing` keeps several apart.
-void print_watch(context& it, watching& watch, const std::vector<std::string>& program,
+void print_watch(context& it, blocking_watch& watch, const std::vector<std::string>& program,
                  std::mutex& printing) {
   pb::WatchResponse response;
   for (;;) {
@@ -153,7 +153,7 @@ private:
   context& it_;
   watch_environment environment_;
   std::mutex printing_;
-  std::list<watching> watches_;
+  std::list<blocking_watch> watches_;
 };
 
 void dialog::start(const std::string& line, const std::vector<std::string>& words) {
@@ -216,7 +216,7 @@ int watch(context& it) {
       throw bad_watch("bad number of arguments");
     it.display();
     std::mutex printing;
-    watching one(it.client(), request_of(target, it.flags()), [&](const std::string& why) {
+    blocking_watch one(it.client(), request_of(target, it.flags()), [&](const std::string& why) {
       if (!it.how.as_etcdctl())
         it.err << "Waiting for a connection: " << it.for_err(why) << std::endl;
     });

@@ -272,10 +272,7 @@ TEST(RangeDifference, OrdersKeysByBytes) {
               ElementsAre("a=1>", ">b=1", "\xff=1>"));
 }
 
-TEST(RangePages, AskForAboutFourMebibytes) {
-  EXPECT_EQ(next_limit(100, 100 * 1024), 4096);
-  EXPECT_EQ(next_limit(1, 64 << 20), 1);
-  EXPECT_EQ(next_limit(100, 100), 10'000);
+TEST(RangePages, BoundTheResponseSize) {
   EXPECT_EQ(bounded({}).max_receive_bytes, 64 << 20);
   EXPECT_EQ(bounded({.max_receive_bytes = 5}).max_receive_bytes, 5);
 }

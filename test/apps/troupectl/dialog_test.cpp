@@ -92,13 +92,6 @@ TEST(Lines, EndWithANewline) {
   EXPECT_EQ(read_trimmed_line(in), std::nullopt);
 }
 
-TEST(PrefixEnd, IsTheNextPrefix) {
-  EXPECT_EQ(prefix_end("ab"), "ac");
-  EXPECT_EQ(prefix_end("a\xff\xff"), "b");
-  EXPECT_EQ(prefix_end("\xff"), std::string(1, '\0'));
-  EXPECT_EQ(prefix_end(""), std::string(1, '\0'));
-}
-
 pb::RangeRequest get_of(const std::string& line) {
   return parse_operation("get " + line).request_range();
 }

@@ -163,6 +163,14 @@ class Together(unittest.TestCase):
             self.assertEqual(waiter.process.wait(PATIENCE_SECONDS), 1)
             self.assertEqual((waiter.lines, waiter.err_path.read_text()), ([], "Error: mutex: session is expired\n"))
 
+    def test_a_waiter_ends_when_its_key_is_deleted(self):
+        held = Client(self, TROUPECTL, "lock", "l").wait_lines(1)[0]
+        waiter = Client(self, TROUPECTL, "lock", "l")
+        wait_until(lambda: len(self.keys("l/")) == 2, "the second key")
+        self.run_client("del", next(key for key in self.keys("l/") if key != held))
+        self.assertEqual(waiter.process.wait(PATIENCE_SECONDS), 1)
+        self.assertEqual(waiter.err_path.read_text(), "Error: mutex: session is expired\n")
+
     def test_a_lock_is_given_up_when_its_lease_may_have_expired(self):
         holder = Client(self, TROUPECTL, "lock", "l", "--ttl=3", "--command-timeout=1h")
         holder.wait_lines(1)
@@ -192,6 +200,29 @@ class Together(unittest.TestCase):
                 self.server.start()
                 self.server.wait_ready()
         self.assertEqual(watch.wait_lines(60)[2::3], [str(number) for number in range(20)])
+
+    def test_a_watch_with_a_stalled_reader_buffers_little_and_misses_nothing(self):
+        def put(value):
+            subprocess.run([TROUPECTL, "put", "k"], input=value, env=self.environment, stdout=subprocess.DEVNULL,
+                           check=True, timeout=PATIENCE_SECONDS)
+
+        def peak_bytes():
+            return int(pathlib.Path(f"/proc/{watch.pid}/status").read_text().split("VmHWM:")[1].split()[0]) << 10
+
+        with subprocess.Popen([TROUPECTL, "watch", "k", "--rev=1"], env=self.environment,
+                              stdout=subprocess.PIPE) as watch:
+            try:
+                put(b"first")
+                self.assertEqual(watch.stdout.read(12), b"PUT\nk\nfirst\n")
+                before = peak_bytes()
+                values = [b"%07d" % number * 150_000 for number in range(64)]
+                for value in values:
+                    put(value)
+                self.assertLess(peak_bytes() - before, sum(map(len, values)) // 2)
+                for number, value in enumerate(values):
+                    self.assertTrue(watch.stdout.read(len(value) + 7) == b"PUT\nk\n" + value + b"\n", number)
+            finally:
+                watch.kill()
 
     def test_a_watch_waits_for_a_server_that_is_not_up_yet(self):
         self.server.kill()
