@@ -19,7 +19,7 @@ macro(troupe_find_module name module)
 endmacro()
 
 # Defines the imported targets in the current directory, and sets OUT to the names of the missing packages. As a
-# function, it leaves the caller's variables alone.
+# function, it keeps the variables of the lookups from the caller.
 function(troupe_find_dependencies out)
   set(missing "")
   # The calling project's modules, such as a FindCAF.cmake of its own, may define other targets.
@@ -53,6 +53,10 @@ function(troupe_find_dependencies out)
     list(APPEND missing pkg-config)
   endif()
 
+  # For `troupe --version`.
+  foreach(name CAF OPENSSL Protobuf RocksDB)
+    set(troupe_${name}_VERSION "${${name}_VERSION}" PARENT_SCOPE)
+  endforeach()
   list(JOIN missing ", " missing)
   set(${out} "${missing}" PARENT_SCOPE)
 endfunction()

@@ -1,9 +1,6 @@
 # The targets that other projects link: troupe_NAME is troupe::NAME, in this build and in the installed package.
 set(TROUPE_PUBLIC_TARGETS)
 foreach(name client node node_allocator watch_remote)
-  if(NOT TARGET troupe_${name})
-    continue()
-  endif()
   list(APPEND TROUPE_PUBLIC_TARGETS troupe_${name})
   add_library(troupe::${name} ALIAS troupe_${name})
   set_target_properties(troupe_${name} PROPERTIES EXPORT_NAME ${name})
