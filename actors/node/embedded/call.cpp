@@ -1,5 +1,6 @@
 #include "actors/node/embedded/call.hpp"
 
+#include "actors/api/edge/answer_status.hpp"
 #include "actors/api/edge/client_log.hpp"
 #include "actors/node/embedded/session.hpp"
 
@@ -10,8 +11,6 @@
 namespace troupe::embedded {
 
 clients::call_status status_for(errc error, rpc_method method) {
-  if (error == errc::none)
-    return {};
   const auto row = status_of(error, method);
   return {.code = row.code, .message = std::string{row.text}};
 }
@@ -102,16 +101,15 @@ void call::close(grpc_code code, std::size_t response_bytes) {
 }
 
 void call::on_answer(charged_answer&& received) {
-  auto& answer = received.answer;
+  const auto& answer = received.answer;
   if (answer.has_message)
     session_->server().count_responses(shape_.method, std::max(answer.bundled, 1U));
   if (!answer.ends) {
     on_step(std::move(received), nullptr);
     return;
   }
-  auto status = status_for(answer.error, shape_.method);
-  if (!answer.detail.empty())
-    status.message = std::move(answer.detail);
+  auto [code, text] = status_of(answer, shape_.method);
+  clients::call_status status{.code = code, .message = std::move(text)};
   close(status.code, answer.message.size() + answer.tail.size());
   on_step(std::move(received), &status);
 }
