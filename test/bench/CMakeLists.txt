@@ -11,6 +11,11 @@ target_compile_options(subscribers_node PRIVATE ${TROUPE_WARNINGS})
 target_link_libraries(subscribers_node PRIVATE troupe_node_core troupe_node_allocator)
 set(subscribers --program $<TARGET_FILE:subscribers_node> --load $<TARGET_FILE:troupe-bench>)
 
+# Puts through an embedded client and over gRPC.
+add_executable(embedded_puts embedded_puts.cpp)
+target_compile_options(embedded_puts PRIVATE ${TROUPE_WARNINGS})
+target_link_libraries(embedded_puts PRIVATE troupe_cluster troupe_host_log troupe_node_allocator)
+
 # Smoke tests: the scripts run and their correctness checks pass. No test judges a figure.
 # The data goes on disk because /dev/shm may be small.
 set(on_disk --directory ${CMAKE_CURRENT_BINARY_DIR})
@@ -30,6 +35,10 @@ troupe_python_test(compare_renewals_short SCRIPT compare_renewals ARGUMENTS ${pr
 
 troupe_python_test(subscribers_short SCRIPT subscribers
   ARGUMENTS ${subscribers} ${on_disk} --count 1000 --pairs 1 --seconds 1 --capacity-seconds 1 LABELS long)
+
+add_test(NAME embedded_puts_short COMMAND embedded_puts ${CMAKE_CURRENT_BINARY_DIR} 0.1 1)
+troupe_test_properties(properties long)
+set_tests_properties(embedded_puts_short PROPERTIES ${properties})
 
 troupe_python_test(snapshot_catch_up_short SCRIPT snapshot_catch_up
   ARGUMENTS ${programs} ${on_disk} --mib 32 --pairs 1 --seconds 1 LABELS long)
