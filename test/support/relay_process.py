@@ -21,7 +21,10 @@ class Relay(Server):
         self.upstreams = list(upstreams)
 
     def secure(self, authority, mutual=True):
-        return super().secure(authority, mutual, peers=False)
+        super().secure(authority, mutual, peers=False)
+        if mutual:
+            self.arguments.remove("--client-cert-auth")  # a relay takes no user from a certificate
+        return self
 
     @property
     def endpoints(self):
