@@ -4,7 +4,8 @@ In a `console` block, a line that starts with "$ " is a command, and the lines a
 - "..." in the output matches any text within a line. Ids, durations and remaining TTLs may differ.
 - A command must succeed, unless the next one is `echo $?`.
 - If the output ends with "^C", the command is stopped once it has printed that output.
-In an `sh` block, ./deploy/run and ./deploy/cluster start the built server. Free ports replace the documented ones.
+In an `sh` block, ./deploy/run, ./deploy/cluster and `troupe relay` start the built server. Free ports replace the
+documented ones.
 """
 
 import contextlib
@@ -20,6 +21,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from relay_process import Relay
 from server_process import DIE_WITH_PARENT, READY, Server, free_port, wait_until
 
 CLUSTER_PORTS = (2379, 2380, 2389, 2390, 2399, 2400)
@@ -81,6 +83,11 @@ class Session(unittest.TestCase):
         self.ports = {2379: int(server.address.split(":")[1])}
         self.environment["ETCDCTL_ENDPOINTS"] = server.address
 
+    def start_relay(self, endpoints, url, flags):
+        port = url.rpartition(":")[2]
+        relay = Relay(TROUPE, self.directory / port, [replace_ports(endpoints, self.ports)], flags)
+        self.ports[int(port)] = int(self.servers.enter_context(relay).address.split(":")[1])
+
     def start_cluster(self, size):
         self.servers.close()
         self.ports = free_cluster_ports()
@@ -138,10 +145,10 @@ class Session(unittest.TestCase):
                 os.killpg(shell.pid, signal.SIGKILL)
                 shell.wait()
 
-    def run_page(self, path):
-        """Returns the number of console commands that ran."""
-        count = 0
-        for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```", (ROOT / path).read_text()):
+    def run_page(self, path, until=None):
+        """Runs the page, or its part before the text `until`. Returns the number of console commands that ran."""
+        count, text = 0, (ROOT / path).read_text()
+        for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```", text[: text.index(until) if until else None]):
             if language == "console":
                 steps = console_steps(block)
                 for step, following in itertools.zip_longest(steps, steps[1:]):
@@ -156,6 +163,8 @@ class Session(unittest.TestCase):
                             self.start_node()
                         case ["./deploy/cluster", size]:
                             self.start_cluster(size)
+                        case ["troupe", "relay", "--endpoints", endpoints, "--listen-client-urls", url, *flags]:
+                            self.start_relay(endpoints, url, flags)
                         case ["./test/run"]:
                             pass  # It runs this test.
                         case _:
@@ -178,6 +187,10 @@ class Session(unittest.TestCase):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.start_node()
         self.assertGreater(self.run_page("docs/security.md"), 10)
+
+    def test_relays(self):
+        self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
+        self.assertGreater(self.run_page("docs/watchers.md", until="## Subscribe in the same process"), 7)
 
     def test_only_variable_text_may_differ(self):
         shown = ["lease 286a4d2b21547609 {...} TTL(60s)"]
