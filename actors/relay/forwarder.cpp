@@ -13,8 +13,15 @@ namespace {
 namespace pb = etcdserverpb;
 using clients::connection;
 
-/// What an open call costs beside its request, mostly in gRPC.
-constexpr std::size_t call_overhead_bytes = 4096;
+/// The memory of a running call beside its request, mostly in gRPC.
+constexpr std::size_t running_call_bytes = 20'480;
+/// The same for a call that has a window. The window accounts for it while it runs.
+constexpr std::size_t waiting_call_bytes = 2048;
+/// A backlog of this size, such as a few lease renewals, never ends a stream.
+constexpr std::size_t small_backlog_bytes = 4096;
+
+/// About what gRPC buffers for a stream whose client does not read.
+constexpr std::size_t transfer_buffer_bytes = std::size_t{4} << 20;
 
 struct request_traits {
   bool writes = false;
@@ -90,11 +97,19 @@ rpc_answer answer_for(call_id call, const clients::call_status& status) {
 
 } // namespace
 
+std::size_t forwarder::open_call::fixed_bytes() const {
+  return (window == nullptr ? running_call_bytes : waiting_call_bytes) + start.body.size();
+}
+
 forwarder::forwarder(connection& upstream, endpoint_monitor& endpoints, forwarder_config config,
                      forwarder_handlers handlers)
     : upstream_(upstream), endpoints_(endpoints), config_(std::move(config)),
-      handlers_(std::move(handlers)), points_(512, config_.max_response_bytes / 2),
-      lists_(8, config_.max_response_bytes / 2), transfers_(8, 0) {}
+      handlers_(std::move(handlers)),
+      points_(std::clamp<std::size_t>(config_.max_response_bytes / 2 / running_call_bytes, 16, 512),
+              config_.max_response_bytes / 2),
+      lists_(8, config_.max_response_bytes / 2),
+      transfers_(std::clamp<std::size_t>(config_.max_response_bytes / transfer_buffer_bytes, 2, 8),
+                 0) {}
 
 void forwarder::on(const std::vector<call_event>& events) {
   for (const auto& event : events)
@@ -123,7 +138,9 @@ void forwarder::admit(const call_event& event) {
   // The client can then try another relay, because nothing was executed.
   if (!is_probe && event.metadata->require_leader && !endpoints_.has_ready_endpoint())
     return answers_.push_back(refuse_with(event.call, errc::no_leader));
-  const auto bytes = call_overhead_bytes + event.body.size();
+  open_call fresh{.start = event};
+  classify(fresh);
+  const auto bytes = fresh.fixed_bytes();
   const auto limit = config_.max_held_bytes / 4 * (is_long_lived(event.method) ? 3 : 4);
   if (held_bytes_ > 0 && held_bytes_ + bytes > limit) {
     config_.counters->rejected.add();
@@ -132,14 +149,12 @@ void forwarder::admit(const call_event& event) {
     return answers_.push_back(refuse_with(event.call, errc::too_many_requests));
   }
   remove(event.call);
-  auto& call = calls_[event.call];
-  call.start = event;
+  auto& call = calls_.emplace(event.call, std::move(fresh)).first->second;
   set_held_bytes(call, bytes);
   if (!is_probe) {
     config_.counters->started.add();
     config_.counters->open.add(1);
   }
-  classify(call);
   if (call.window == nullptr)
     return run(call);
   call.place = call.window->waiting.insert(call.window->waiting.end(), event.call);
@@ -230,9 +245,8 @@ void forwarder::update_stream(call_id id, const std::function<void(forwarded_str
   auto& call = found->second;
   step(*call.stream);
   const auto before = call.held_bytes;
-  set_held_bytes(call, call_overhead_bytes + call.start.body.size() + call.stream->held_bytes());
-  // A stream with a small backlog, such as one lease renewal, is never ended for other calls.
-  if (call.held_bytes <= std::max(before, 2 * call_overhead_bytes)
+  set_held_bytes(call, call.fixed_bytes() + call.stream->held_bytes());
+  if (call.held_bytes <= std::max(before, call.fixed_bytes() + small_backlog_bytes)
       || held_bytes_ <= config_.max_held_bytes)
     return;
   config_.counters->rejected.add();

@@ -27,7 +27,7 @@ struct forwarder_counters {
 struct forwarder_config {
   /// The memory of open calls and their requests. A call that needs more is rejected with "too many
   /// requests". Streams, locks and campaigns may fill three quarters of it.
-  std::size_t max_held_bytes = std::size_t{32} << 20;
+  std::size_t max_held_bytes = std::size_t{64} << 20;
   /// The memory for the KV responses that are expected. Further KV calls wait.
   std::size_t max_response_bytes = std::size_t{16} << 20;
   /// See `relay_config`.
@@ -57,6 +57,9 @@ public:
 
 private:
   struct open_call {
+    /// Returns the memory of the call without the backlog of its stream.
+    std::size_t fixed_bytes() const;
+
     call_event start;
     /// Null if the call needs no room in a window.
     call_window* window = nullptr;

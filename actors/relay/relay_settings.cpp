@@ -91,7 +91,7 @@ feed_config feed_config_of(const relay_config& config) {
 }
 
 forwarder_config forwarder_config_of(const relay_config& config) {
-  return {.max_held_bytes = 2 * sixteenth_of(config),
+  return {.max_held_bytes = 4 * sixteenth_of(config),
           .max_response_bytes = sixteenth_of(config),
           .advertise_client_urls = config.advertise_client_urls};
 }

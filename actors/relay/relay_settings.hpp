@@ -10,7 +10,7 @@
 
 /// Derives the settings of a relay's parts from a `relay_config`.
 ///
-/// In sixteenths of the memory budget: the ring 3, output to clients 3, forwarded calls 2, their
+/// In sixteenths of the memory budget: the ring 3, output to clients 3, forwarded calls 4, their
 /// expected responses 1, catch-ups 1, and the feed's backlog 1. The rest is left for requests that
 /// are being received, connections, watchers, gRPC's buffers and the program itself.
 namespace troupe::relays {
