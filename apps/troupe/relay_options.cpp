@@ -34,6 +34,9 @@ command_line read_flags(const flag_set& flags, std::span<const std::string> argu
 
 /// Checks the listener, TLS and logging flags by the server's rules.
 server_options check_as_server(const settings& given) {
+  // The server's error would suggest --auto-tls.
+  if (given.text("cert-file").empty() != given.text("key-file").empty())
+    throw option_error(1, "--cert-file and --key-file must be set together");
   settings server;
   server.set(*find_flag("name"), "relay");
   server.set(*find_flag("listen-client-urls"), given.text("listen-client-urls"));

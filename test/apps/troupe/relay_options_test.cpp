@@ -39,6 +39,7 @@ TEST(relay_options, explains_wrong_flags) {
     {{}, "--endpoints is required"},
     {{"--endpoint=a:1"}, "did you mean --endpoints?"},
     {{"--endpoints=a:1", "--data-dir=d"}, "flag provided but not defined: -data-dir"},
+    {{"--endpoints=a:1", "--cert-file=c"}, "must be set together"},
     {{"--endpoints=a:1", "--user=u"}, "--user requires"},
     {{"--endpoints=a:1", "--password=p"}, "requires --user"},
     {{"--endpoints=a:1", "--user=u", "--password-file=/"}, "cannot be read"},
