@@ -135,7 +135,7 @@ public:
       return call(request);
     const auto held = found->second;
     const auto id = add(kind::call);
-    if (auto& it = entries_.at(held); it.owner != self_->current_sender())
+    if (auto& it = entries_.at(held); it.owner != entries_.at(id).promise.source())
       report_end(held, it, kv::error{kv::error_code::canceled, "another actor released the lease"});
     remove(held);
     runtime->release(held, request.lease, respond_to<kv::done>(id));
@@ -181,7 +181,7 @@ private:
 
   /// Drops the operation and returns false if the request is anonymous.
   bool assign_to_sender(operation_id id) {
-    const auto& sender = self_->current_sender();
+    const auto sender = entries_.at(id).promise.source();
     if (!sender) {
       remove(id);
       return false;
