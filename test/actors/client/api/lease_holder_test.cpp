@@ -1,0 +1,87 @@
+#include "actors/client/api/lease_holder.hpp"
+#include "actors/client/api/requests.hpp"
+#include "test/support/fake_transport.hpp"
+
+#include <gtest/gtest.h>
+
+namespace troupe::clients {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+class holder : public testing::Test {
+protected:
+  void hold(const hold_request& request) {
+    held.emplace(on, request,
+                 hold_handlers{.on_acquired = [this](const auto&, const auto&) { acquired = true; },
+                               .on_extended = [this](time_point until) { valid_until = until; },
+                               .on_end =
+                                 [this](const kv::error& reason, bool) {
+                                   end = reason;
+                                   held.reset();
+                                 }});
+    cluster.loop->run();
+  }
+
+  fake::server_call& last_call() {
+    return *cluster.members[0]->calls.back();
+  }
+
+  void grant() {
+    pb::LeaseGrantResponse response;
+    response.set_id(7);
+    response.set_ttl(10);
+    last_call().respond(response);
+    cluster.loop->run();
+  }
+
+  fake::scripted_cluster cluster;
+  call_context on{*cluster.client, 5s};
+  std::optional<lease_holder> held;
+  bool acquired = false;
+  time_point valid_until;
+  std::optional<kv::error> end;
+};
+
+TEST_F(holder, counts_the_ttl_from_the_request_and_reports_the_loss_by_then) {
+  const auto sent = cluster.loop->now();
+  hold(kv::grant{10s});
+  cluster.loop->advance(2s);
+  grant();
+  EXPECT_TRUE(acquired);
+  EXPECT_EQ(valid_until, sent + 10s);
+  cluster.members[0]->disconnect();
+  cluster.loop->advance(8s - 1ms);
+  EXPECT_FALSE(end);
+  cluster.loop->advance(1ms);
+  EXPECT_EQ(end.value().code(), kv::error_code::unavailable);
+}
+
+TEST_F(holder, revokes_its_lease_before_it_reports_a_refused_lock) {
+  hold(kv::lock{"name"});
+  grant();
+  last_call().fail(errc::permission_denied);
+  cluster.loop->run();
+  ASSERT_EQ(last_call().headers.method, rpc_method::lease_revoke);
+  EXPECT_FALSE(end);
+  last_call().respond(pb::LeaseRevokeResponse{});
+  cluster.loop->run();
+  EXPECT_EQ(end.value().code(), kv::error_code::permission_denied);
+  EXPECT_FALSE(acquired);
+}
+
+TEST_F(holder, write_with_an_unknown_outcome_is_reported_and_not_repeated) {
+  const auto put = start(on, kv::put{"key", "value"}, [this](result_or_error<kv::put_result>&& it) {
+    end = std::get<kv::error>(it);
+  });
+  cluster.loop->run();
+  last_call().end(fake::broken_connection());
+  cluster.loop->advance(1min);
+  EXPECT_EQ(end.value().outcome(), kv::outcome::unknown);
+  EXPECT_EQ(cluster.members[0]->calls.size(), 1);
+}
+
+} // namespace
+
+} // namespace troupe::clients
