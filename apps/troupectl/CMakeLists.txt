@@ -3,11 +3,11 @@ troupe_library(troupe_ctl COLD
   SOURCES blocking_watch.cpp client.cpp completion.cpp context.cpp dispatch.cpp endpoint.cpp flags.cpp globals.cpp
     go_json.cpp go_text.cpp help.cpp interrupt.cpp json_line.cpp key_tree.cpp operation_runner.cpp process.cpp
     progress.cpp put_batch.cpp safe_text.cpp saved_file.cpp commands/added_commands.cpp commands/check.cpp
-    commands/command_table.cpp commands/deleting.cpp commands/diff.cpp commands/elect.cpp commands/endpoint.cpp commands/export.cpp
-    commands/history.cpp commands/holding.cpp commands/ids.cpp commands/import.cpp commands/info.cpp commands/kv.cpp
-    commands/kv_requests.cpp commands/lease.cpp commands/load.cpp commands/lock.cpp commands/maintenance.cpp
-    commands/mirror.cpp commands/range_difference.cpp commands/range_pages.cpp commands/resident_memory.cpp
-    commands/snapshot.cpp commands/tree.cpp commands/txn.cpp commands/watch.cpp
+    commands/command_table.cpp commands/deleting.cpp commands/diff.cpp commands/elect.cpp commands/endpoint.cpp
+    commands/export.cpp commands/history.cpp commands/holding.cpp commands/ids.cpp commands/import.cpp commands/info.cpp
+    commands/kv.cpp commands/kv_requests.cpp commands/lease.cpp commands/load.cpp commands/lock.cpp
+    commands/maintenance.cpp commands/mirror.cpp commands/range_difference.cpp commands/range_pages.cpp
+    commands/resident_memory.cpp commands/snapshot.cpp commands/tree.cpp commands/txn.cpp commands/watch.cpp
     commands/watch_arguments.cpp printers/fields.cpp printers/json.cpp printers/protobuf.cpp printers/rows.cpp
     printers/simple.cpp printers/table.cpp
   ALONE password.cpp commands/auth_commands.cpp commands/dialog.cpp commands/member.cpp
