@@ -14,15 +14,15 @@ namespace {
 /// Completes where a call would be sent.
 class ready_wait final : public operation, private pending_request {
 public:
-  ready_wait(connection_state& owner, time_point deadline, wait_list::callback done)
-      : pending_request{owner, rpc_method::health_check, {.deadline = deadline}},
+  ready_wait(connection_state& state, time_point deadline, wait_list::callback done)
+      : pending_request{state, rpc_method::health_check, {.deadline = deadline}},
         done_{std::move(done)} {
     start();
   }
 
 private:
   void send(channel&) override {
-    deferred_ = owner_.loop->start_timer(owner_.loop->now(), [this] { fail({}); });
+    deferred_ = owner().loop->start_timer(owner().loop->now(), [this] { fail({}); });
   }
 
   void fail(call_status status) override {
@@ -37,28 +37,29 @@ private:
 /// outcome is always the last.
 class retrying_call final : public operation, private pending_request {
 public:
-  retrying_call(connection_state& owner, rpc_method method, blob request, call_options options,
+  retrying_call(connection_state& state, rpc_method method, blob request, call_options options,
                 response_handler done)
-      : pending_request{owner, method, std::move(options)}, request_{std::move(request)},
-        done_{std::move(done)}, caller_requires_leader_{headers_.require_leader} {
+      : pending_request{state, method, std::move(options)}, request_{std::move(request)},
+        done_{std::move(done)}, caller_requires_leader_{headers().require_leader} {
     // A member without a leader then refuses the call at once, and the next one is tried.
     if (can_fail_over() && !caller_requires_leader_)
-      headers_.require_leader = needs_leader(method, request_.view());
+      headers().require_leader = needs_leader(method, request_.view());
     start();
   }
 
 private:
   bool can_fail_over() const {
-    return !pinned_ && owner_.endpoints.size() > 1;
+    return !is_pinned() && owner().endpoints.size() > 1;
   }
 
   void send(channel& to) override {
-    attempt_ = to.call(headers_, request_, [this](const call_status& status, const blob& response) {
-      if (status.ok())
-        std::exchange(done_, nullptr)(status, response);
-      else
-        on_failure(status);
-    });
+    attempt_ =
+      to.call(headers(), request_, [this](const call_status& status, const blob& response) {
+        if (status.ok())
+          std::exchange(done_, nullptr)(status, response);
+        else
+          on_failure(status);
+      });
   }
 
   void fail(call_status status) override {
@@ -68,16 +69,18 @@ private:
   void on_failure(call_status status) {
     attempt_.reset();
     const bool unsent = status.not_executed;
-    const bool read_only = is_read_only(headers_.method, request_.view());
-    status.not_executed = unsent || read_only || is_refusal(headers_.method, status);
+    const bool read_only = is_read_only(headers().method, request_.view());
+    status.not_executed = unsent || read_only || is_refusal(headers().method, status);
     if (status.is_transient())
       leave_endpoint();
     const bool token_retry = expire_refused_token(status);
-    if (status.not_executed && token_retry && token_retries_++ < dial::max_token_retries)
+    if (status.not_executed && token_retry && token_retries_++ < dial::max_token_retries) {
       start();
-    else if (!status.not_executed || !retries_unavailable(status, unsent, read_only))
+      return;
+    }
+    if (!status.not_executed || !retries_unavailable(status, unsent, read_only))
       fail(std::move(status));
-    else if (failures_ % owner_.endpoints.size() == 0)
+    else if (failures_ % owner().endpoints.size() == 0)
       start_after_pause();
     else
       start();
@@ -88,22 +91,23 @@ private:
     if (!dial::is_token_error(status.message))
       return false;
     // A user that a certificate names has no session, and an auth change fails its writes too.
-    return expire_sent_token() || (!has_own_token_ && status.message == dial::auth_old_revision);
+    return expire_sent_token() || (!has_own_token() && status.message == dial::auth_old_revision);
   }
 
   /// Counts an attempt that was not executed, and returns whether to make another.
   bool retries_unavailable(const call_status& status, bool unsent, bool read_only) {
     const bool no_leader = status.message == status_of(errc::no_leader).text;
-    if (status.code != grpc_code::unavailable || pinned_ || !(unsent || read_only || no_leader))
+    if (status.code != grpc_code::unavailable || is_pinned() || !(unsent || read_only || no_leader))
       return false;
     if (++failures_ == 1)
-      retry_until_ = headers_.deadline == time_point::max() ? owner_.after(owner_.connect_timeout)
-                                                            : time_point::max();
-    if (failures_ < owner_.endpoints.size())
+      retry_until_ = headers().deadline == time_point::max()
+                       ? owner().after(owner().connect_timeout)
+                       : time_point::max();
+    if (failures_ < owner().endpoints.size())
       return true;
-    if ((no_leader && caller_requires_leader_) || owner_.loop->now() >= retry_until_)
+    if ((no_leader && caller_requires_leader_) || owner().loop->now() >= retry_until_)
       return false;
-    return owner_.ride_out_outages || (can_fail_over() && (unsent || no_leader));
+    return owner().ride_out_outages || (can_fail_over() && (unsent || no_leader));
   }
 
   const blob request_;
@@ -117,9 +121,9 @@ private:
 
 class routed_stream final : public connection_stream, private pending_request {
 public:
-  routed_stream(connection_state& owner, rpc_method method, call_options options,
+  routed_stream(connection_state& state, rpc_method method, call_options options,
                 stream_handlers handlers)
-      : pending_request{owner, method, std::move(options)}, handlers_{std::move(handlers)} {
+      : pending_request{state, method, std::move(options)}, handlers_{std::move(handlers)} {
     start();
   }
 
@@ -157,14 +161,14 @@ public:
   }
 
   std::optional<std::size_t> endpoint() const override {
-    return endpoint_;
+    return used_endpoint();
   }
 
 private:
   void send(channel& to) override {
-    stream_ = to.open(headers_, {.on_message = std::move(handlers_.on_message),
-                                 .on_end = [this](const call_status& status) { on_end(status); },
-                                 .on_written = std::move(handlers_.on_written)});
+    stream_ = to.open(headers(), {.on_message = std::move(handlers_.on_message),
+                                  .on_end = [this](const call_status& status) { on_end(status); },
+                                  .on_written = std::move(handlers_.on_written)});
     if (paused_)
       stream_->pause();
     for (auto& message : std::exchange(unsent_, {}))

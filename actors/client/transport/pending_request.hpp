@@ -38,7 +38,7 @@ protected:
   void start();
   void start_after_pause();
 
-  /// `headers_` has the token, and `endpoint_` the index of `to`.
+  /// `headers` has the token by then.
   virtual void send(channel& to) = 0;
   /// Nothing was sent since `start`. May destroy this object.
   virtual void fail(call_status status) = 0;
@@ -50,12 +50,27 @@ protected:
   /// Makes the connection prefer another endpoint than the one that was used, if any.
   void leave_endpoint();
 
-  connection_state& owner_;
-  call_headers headers_;
-  const endpoint_selector::pin pinned_;
-  /// The caller has supplied the token.
-  const bool has_own_token_;
-  std::optional<std::size_t> endpoint_;
+  connection_state& owner() const {
+    return owner_;
+  }
+
+  call_headers& headers() {
+    return headers_;
+  }
+
+  bool is_pinned() const {
+    return pinned_.has_value();
+  }
+
+  /// Returns whether the caller has supplied the token.
+  bool has_own_token() const {
+    return has_own_token_;
+  }
+
+  /// Returns the index of the channel that `send` got last.
+  std::optional<std::size_t> used_endpoint() const {
+    return endpoint_;
+  }
 
 private:
   void wait_for_endpoint();
@@ -67,6 +82,11 @@ private:
   void give_up(call_status status);
   void give_up_at(time_point when, call_status status);
 
+  connection_state& owner_;
+  call_headers headers_;
+  const endpoint_selector::pin pinned_;
+  const bool has_own_token_;
+  std::optional<std::size_t> endpoint_;
   auth_session* const session_; // null if none is used
   std::uint64_t token_generation_ = 0;
   operation_ptr wait_, timer_;
