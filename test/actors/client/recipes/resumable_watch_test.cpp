@@ -161,6 +161,35 @@ TEST_F(resumable_watch_test, early_progress_of_old_etcd_does_not_overtake_events
   EXPECT_THAT(seen, ElementsAre("progress 4", "events 6", "progress 6"));
 }
 
+TEST_F(resumable_watch_test, two_probes_confirm_the_progress_of_old_etcd) {
+  start(5);
+  create(10);
+  request_progress_from("3.4.23");
+  send(header(10) + "watch_id: -1");
+  EXPECT_EQ(stream().request<pb::WatchRequest>(2).create_request().start_revision(), -2);
+  send("watch_id: 1 created: true");
+  send("watch_id: 1 canceled: true compact_revision: -1");
+  EXPECT_EQ(stream().request<pb::WatchRequest>(3).cancel_request().watch_id(), 1);
+  send("watch_id: 1 canceled: true");
+  send("watch_id: 2 created: true");
+  EXPECT_THAT(seen, ElementsAre("progress 4"));
+  send("watch_id: 2 canceled: true compact_revision: -1");
+  EXPECT_THAT(seen, ElementsAre("progress 4", "progress 10"));
+  EXPECT_EQ(reconnect(), 11);
+}
+
+TEST_F(resumable_watch_test, events_between_the_probes_void_the_progress_of_old_etcd) {
+  start(5);
+  create(10);
+  request_progress_from("3.4.23");
+  send(header(10) + "watch_id: -1");
+  send("watch_id: 1 canceled: true compact_revision: -1");
+  send_events({6});
+  send("watch_id: 2 canceled: true compact_revision: -1");
+  EXPECT_THAT(seen, ElementsAre("progress 4", "events 6"));
+  EXPECT_EQ(reconnect(), 7);
+}
+
 TEST_F(resumable_watch_test, unverified_progress_is_delivered_but_not_resumed_from) {
   start(5, {}, requested_progress::unverified);
   watch->request_progress();
