@@ -23,6 +23,9 @@ constexpr std::chrono::seconds time_slice{2};
 /// How long a catch-up stays open for stalled readers.
 constexpr std::chrono::seconds catch_up_idle_timeout{10};
 
+/// A smaller pool may still use this much for large values, which slow clients read twice.
+constexpr std::size_t min_pool_bytes = std::size_t{8} << 20;
+
 /// With more readers, their positions are examined only on ticks.
 constexpr std::size_t few_readers = 64;
 
@@ -116,7 +119,8 @@ void catch_up_pool::make_room(catch_up& x, time_point now) {
       if (now - at.served < reader_patience)
         keep_from = std::min(keep_from, at.next);
   x.buffer.trim(buffer_bytes_ / 2, std::min(keep_from, x.newest_event));
-  x.may_overflow = keep_from >= x.newest_event && bytes() <= max_catch_ups_ * buffer_bytes_;
+  x.may_overflow = keep_from >= x.newest_event
+                   && bytes() <= std::max(max_catch_ups_ * buffer_bytes_, min_pool_bytes);
   if (!x.may_overflow)
     x.buffer.trim(buffer_bytes_ / 2, keep_from);
   std::erase_if(x.readers, [&](const auto& entry) { return entry.second.next < x.buffer.first(); });

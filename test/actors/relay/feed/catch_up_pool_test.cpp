@@ -78,11 +78,11 @@ TEST_F(catch_up_pool_test, one_upstream_watch_serves_a_long_history_in_bounded_m
 
 TEST_F(catch_up_pool_test, a_slow_client_can_read_a_large_event_again) {
   read(1, 2);
-  feed(1, 2, 2, 40'000);
+  feed(1, 2, 2, 100'000);
   EXPECT_TRUE(pool.is_paused(1));
   read(1, 3);
   EXPECT_FALSE(pool.is_paused(1));
-  feed(1, 3, 3, 40'000);
+  feed(1, 3, 3, 100'000);
   EXPECT_TRUE(pool.is_paused(1));
   read(1, 2);
   EXPECT_THAT(names_of(out.answers.at(2).found.events), ElementsAre("k@2"));
