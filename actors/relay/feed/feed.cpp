@@ -150,7 +150,8 @@ private:
     for (const auto& next : out.history.started) {
       ++current_.catch_ups_started;
       catch_ups.try_emplace(next.id, upstream_, monitor_, prefixes_.ranges()[next.prefix],
-                            next.first, [this, id = next.id](upstream_watch::update&& news) {
+                            next.first, upstream_watch::fragments::on,
+                            [this, id = next.id](upstream_watch::update&& news) {
                               on_catch_up_update(id, std::move(news));
                             });
     }
@@ -172,7 +173,7 @@ private:
     const auto& ranges = prefixes_.ranges();
     for (std::size_t prefix = 0; prefix < ranges.size(); ++prefix)
       history_->watches.emplace_back(
-        upstream_, monitor_, ranges[prefix], header.revision() + 1,
+        upstream_, monitor_, ranges[prefix], header.revision() + 1, upstream_watch::fragments::off,
         [this, prefix](upstream_watch::update&& news) { on_live_update(prefix, std::move(news)); });
     publish_nothing();
     handlers_.on_ready({history_->link.hub(),

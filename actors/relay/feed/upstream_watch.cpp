@@ -16,11 +16,22 @@ constexpr std::chrono::seconds interruption_grace{1};
 constexpr std::chrono::seconds first_stall_timeout{5};
 constexpr std::chrono::minutes max_stall_timeout{5};
 
+/// Extends the timeout while the stream's own member answers reads. That member is probably busy
+/// with a large response, and would have to begin it again.
+constexpr int responsive_member_factor = 12;
+
 /// A server ignores progress requests while a watch catches up, so they are repeated.
 constexpr std::chrono::milliseconds progress_retry_delay{50};
 
 /// A watch of all keys has an event in every revision, and so rarely needs a progress request.
 constexpr std::chrono::milliseconds all_keys_progress_delay{500};
+
+/// The average size of a response's revisions from which a watch needs fragments.
+constexpr std::size_t large_revision_bytes = std::size_t{16} << 10;
+
+/// etcd is slow to make a fragment of this many events, which are then at most this large.
+constexpr std::size_t many_events = 2000;
+constexpr std::size_t small_event_bytes = 1024;
 
 } // namespace
 
@@ -29,10 +40,11 @@ std::string request_key_of(const mvcc::key_range& keys) {
 }
 
 upstream_watch::upstream_watch(clients::connection& upstream, upstream_monitor& monitor,
-                               mvcc::key_range keys, std::int64_t first,
+                               mvcc::key_range keys, std::int64_t first, fragments initially,
                                std::function<void(update&&)> on_update)
     : upstream_(upstream), monitor_(monitor), keys_(std::move(keys)),
-      on_update_(std::move(on_update)), through_(first - 1), stall_timeout_(first_stall_timeout) {
+      on_update_(std::move(on_update)), through_(first - 1), fragments_(initially),
+      stall_timeout_(first_stall_timeout) {
   open();
 }
 
@@ -42,8 +54,7 @@ void upstream_watch::open() {
   request.set_range_end(keys_.end.value_or(std::string(1, '\0')));
   request.set_start_revision(through_ + 1);
   request.set_prev_kv(true);
-  // Otherwise etcd puts up to 1000 revisions of any size into one message.
-  request.set_fragment(true);
+  request.set_fragment(fragments_ == fragments::on);
   watch_ = clients::start_watch(
     upstream_, std::move(request),
     {.on_response = [this](etcdserverpb::WatchResponse&& response) { on_response(response); },
@@ -63,6 +74,25 @@ void upstream_watch::close(std::string reason, std::chrono::nanoseconds delay) {
   reopen_at_ = upstream_.loop().now() + delay;
 }
 
+void upstream_watch::choose_fragments(const event_list& events) {
+  std::size_t bytes = 0;
+  std::size_t revisions = 0;
+  for (const auto& event : events) {
+    bytes += event.encoded_with_previous.size();
+    revisions += event.change.at.sub == 0 ? 1 : 0;
+  }
+  const bool has_small_events = bytes <= events.size() * small_event_bytes;
+  auto wanted = fragments_;
+  if (!has_small_events && bytes > revisions * large_revision_bytes)
+    wanted = fragments::on;
+  else if (has_small_events && events.size() >= many_events)
+    wanted = fragments::off;
+  if (std::exchange(fragments_, wanted) == wanted)
+    return;
+  was_created_ = false; // The next stream does not count as a reconnect.
+  close("the size of its events calls for a new stream", {});
+}
+
 void upstream_watch::mark_down(std::string reason) {
   if (reason.empty())
     reason = "the stream was lost";
@@ -78,6 +108,7 @@ void upstream_watch::mark_down(std::string reason) {
 void upstream_watch::on_created(const etcdserverpb::ResponseHeader& header) {
   watch_->pause();
   verification_ = monitor_.on_watch_created(header);
+  member_ = header.member_id();
   stalled_since_.reset();
   notify({.reconnected = std::exchange(was_created_, true)});
 }
@@ -93,6 +124,7 @@ void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
   if (events.empty())
     next_progress_request_ = time_point::min();
   monitor_.on_watch_response(response.header(), events);
+  choose_fragments(events);
   notify({.events = std::move(events), .through = through});
 }
 
@@ -136,8 +168,12 @@ void upstream_watch::steer(bool paused, std::int64_t wanted_revision, time_point
   else if (!stalled_since_)
     stalled_since_ = now;
   const auto stalled_for = now - stalled_since_.value_or(now);
-  if (stalled_for >= stall_timeout_) {
-    close("it has not advanced for " + log::show(stall_timeout_), {});
+  const bool is_responsive = behind && member_ == monitor_.header().member_id();
+  const auto timeout = stall_timeout_ * (is_responsive ? responsive_member_factor : 1);
+  if (stalled_for >= timeout) {
+    close("it has not advanced for " + log::show(timeout), {});
+    if (is_responsive)
+      fragments_ = fragments::off;
     stall_timeout_ = std::min<std::chrono::nanoseconds>(2 * stall_timeout_, max_stall_timeout);
     return;
   }

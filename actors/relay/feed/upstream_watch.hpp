@@ -33,9 +33,15 @@ public:
     bool reconnected = false;
   };
 
+  /// Whether to ask for responses in fragments. Without them, etcd puts up to 1000 revisions of any
+  /// size into one message when a watch is behind. With them, it takes time quadratic in the number
+  /// of events: minutes for a transaction that deletes 100,000 keys. So the watch opens a new
+  /// stream when the size of the events, or a long stall, calls for the other choice.
+  enum class fragments : bool { off, on };
+
   /// Starts at revision `first`. `on_update` may destroy the watch.
   upstream_watch(clients::connection& upstream, upstream_monitor& monitor, mvcc::key_range keys,
-                 std::int64_t first, std::function<void(update&&)> on_update);
+                 std::int64_t first, fragments initially, std::function<void(update&&)> on_update);
 
   upstream_watch(const upstream_watch&) = delete;
   upstream_watch& operator=(const upstream_watch&) = delete;
@@ -50,6 +56,7 @@ public:
 private:
   void open();
   void close(std::string reason, std::chrono::nanoseconds delay);
+  void choose_fragments(const event_list& events);
   void mark_down(std::string reason);
   void on_created(const etcdserverpb::ResponseHeader& header);
   void on_response(etcdserverpb::WatchResponse& response);
@@ -61,11 +68,14 @@ private:
   mvcc::key_range keys_;
   std::function<void(update&&)> on_update_;
   std::int64_t through_;
+  fragments fragments_;
   /// Null until `reopen_at_`.
   std::unique_ptr<clients::resumable_watch> watch_;
   time_point reopen_at_;
   /// The monitor's read that verifies the current stream; empty until that is created.
   std::optional<std::uint64_t> verification_;
+  /// The member that created the current stream.
+  std::uint64_t member_ = 0;
   bool was_created_ = false;
   /// Empty while the watch works.
   std::string problem_ = not_connected;

@@ -190,12 +190,36 @@ TEST_F(feed_test, resumes_after_a_lost_connection) {
   EXPECT_EQ(source->statistics().reconnects, 1U);
 }
 
-TEST_F(feed_test, replaces_a_stream_that_delivers_nothing) {
+TEST_F(feed_test, replaces_a_silent_stream_once_reads_go_to_another_member) {
   start();
   upstream.holds_events = true;
   put("a");
   wait(7s);
+  EXPECT_EQ(source->statistics().reconnects, 0U);
+  upstream.member_number = 2;
+  wait(2s);
   EXPECT_EQ(source->statistics().reconnects, 1U);
+}
+
+TEST_F(feed_test, asks_for_fragments_while_events_are_large_and_the_upstream_keeps_up) {
+  const auto has_fragments = [this] {
+    const auto& stream = *upstream.member().streams.back();
+    return stream.request<etcdserverpb::WatchRequest>().create_request().fragment();
+  };
+  start();
+  const auto& seen = subscribe("a");
+  put("a");
+  EXPECT_FALSE(has_fragments());
+  put("a", std::string(20'000, 'v'));
+  put("a");
+  EXPECT_TRUE(has_fragments());
+  EXPECT_THAT(seen, ElementsAre("a@2", "a@3", "a@4"));
+  upstream.holds_events = true;
+  put("a");
+  wait(7s);
+  EXPECT_TRUE(has_fragments());
+  wait(55s);
+  EXPECT_FALSE(has_fragments());
 }
 
 TEST_F(feed_test, reports_a_compacted_start_revision_as_the_upstream_does) {

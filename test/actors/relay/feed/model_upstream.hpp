@@ -61,6 +61,7 @@ public:
   std::vector<mvccpb::Event> log;
   std::int64_t compacted = 0;
   std::uint64_t id = 1;
+  std::uint64_t member_number = 1;
   bool holds_events = false;
   /// If set, all calls and streams fail with it.
   errc refusal = errc::none;
@@ -73,6 +74,7 @@ private:
   Response response() const {
     Response result;
     result.mutable_header()->set_cluster_id(id);
+    result.mutable_header()->set_member_id(member_number);
     result.mutable_header()->set_revision(revision());
     return result;
   }
