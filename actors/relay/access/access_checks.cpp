@@ -54,6 +54,7 @@ void access_core::reset_checks(token& owner) {
   set_verified(owner, std::nullopt);
   owner.checked = {};
   owner.round_start.reset();
+  owner.round_denials = 0;
   owner.search.reset();
 }
 
@@ -129,6 +130,7 @@ bool access_core::begin_round(token& owner, time_point now) {
       owner.checked.remove_cover(cover);
   }
   owner.round_start = now;
+  owner.round_denials = 0;
   owner.round_position.reset();
   return true;
 }
@@ -178,6 +180,7 @@ void access_core::on_result(const running_check& check, errc result, time_point 
   }
 
   if (check.used == lane::recheck) {
+    owner.round_denials += denied ? 1 : 0;
     owner.round_position = ranges.back();
     continue_round(owner, now);
   }

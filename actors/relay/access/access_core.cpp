@@ -17,6 +17,7 @@ constexpr std::size_t max_tokens_with_unused = 10'000;
 constexpr char upstream_unavailable[] =
   "relay: failed to check watch permissions: the upstream is unavailable or overloaded";
 constexpr char token_expired[] = "relay: the auth token of this stream is no longer valid";
+constexpr char permissions_revoked[] = "relay: the user of this stream has lost permissions";
 
 /// Returns the range of the entry that stands for `range`.
 const mvcc::key_range& entry_range(const std::string& token, const mvcc::key_range& range) {
@@ -108,6 +109,8 @@ void access_core::on_checked(check_id id, errc result, time_point now, access_ou
       on_result(check, result, now, waiting);
       for (const auto one : waiting)
         try_to_decide(one, out);
+      if (owner->round_denials > options_.max_denials_per_round)
+        end_streams(*owner, permissions_revoked, out);
     }
     // Ending its last holder may have erased it.
     if (auto* remaining = find_token(text))
@@ -120,7 +123,7 @@ void access_core::on_tick(time_point now, access_output& out) {
   while (!revoked_.empty())
     send_revocation(*revoked_.begin(), holders_.at(*revoked_.begin()), out);
   while (!verified_.empty() && verified_.begin()->first.first + options_.max_unchecked <= now)
-    expire_token(*verified_.begin()->second, out);
+    end_streams(*verified_.begin()->second, upstream_unavailable, out);
   while (!deadlines_.empty() && deadlines_.begin()->first <= now)
     end_holder(deadlines_.begin()->second, errc::unhealthy, upstream_unavailable, out);
   start_checks(now, out);
@@ -248,7 +251,7 @@ void access_core::reject_token(token& owner, errc error, access_output& out) {
   }
 }
 
-void access_core::expire_token(token& owner, access_output& out) {
+void access_core::end_streams(token& owner, const char* detail, access_output& out) {
   reset_checks(owner);
   holder_set all;
   for (const auto& [range, value] : owner.entries)
@@ -257,7 +260,7 @@ void access_core::expire_token(token& owner, access_output& out) {
   // Otherwise the last holder takes the token along.
   erase_if_unused(owner);
   for (const auto id : all)
-    end_holder(id, errc::unhealthy, upstream_unavailable, out);
+    end_holder(id, errc::unhealthy, detail, out);
 }
 
 access_core::token* access_core::find_token(const std::string& text) {

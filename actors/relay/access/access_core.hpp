@@ -137,6 +137,7 @@ private:
     std::optional<time_point> round_start;
     /// The round has checked the ranges up to this one.
     std::optional<mvcc::key_range> round_position;
+    std::size_t round_denials = 0;
     std::optional<prefix_search> search;
     /// The number of uncovered ranges at which the next search starts.
     std::size_t widen_at = 0;
@@ -182,7 +183,7 @@ private:
   static void grant(token& owner, const mvcc::key_range& range, holder_set& waiting);
   void deny(token& owner, entry_ptr denied, errc error, holder_set& waiting);
   void reject_token(token& owner, errc error, access_output& out);
-  void expire_token(token& owner, access_output& out);
+  void end_streams(token& owner, const char* detail, access_output& out);
   token* find_token(const std::string& text);
   /// Erases the token if it has no holds, unless `keep_verified` and there is room to cache it.
   /// @returns whether it was erased.

@@ -46,6 +46,9 @@ struct access_options {
   std::size_t max_logins = 256;
   /// Ranges in one call; the default of the cluster's --max-txn-ops.
   std::size_t max_batch_ranges = 128;
+  /// Each denied range takes a call. A recheck that finds more ends the token's streams, so that
+  /// the remaining ranges do not stay readable while they wait for their turn.
+  std::size_t max_denials_per_round = 1'000;
   /// A token with this many separately checked ranges looks for a prefix that covers them.
   std::size_t widen_from_ranges = 32;
 };

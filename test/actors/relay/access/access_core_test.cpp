@@ -163,6 +163,15 @@ TEST_F(access_core_test, a_limited_user_needs_one_check_for_all_ranges_in_its_pr
   EXPECT_TRUE(updates[id].empty());
 }
 
+TEST_F(access_core_test, ends_the_stream_instead_of_revoking_very_many_ranges_one_by_one) {
+  const auto id = watch("alice", keys("b/", 5'000));
+  grants["alice"].pop_back();
+  EXPECT_LT(checks_within(5s), 1'100U);
+  take(id, update_kind::revoked);
+  EXPECT_EQ(take(id, update_kind::ended).error, errc::unhealthy);
+  EXPECT_EQ(core.token_count(), 0U);
+}
+
 TEST_F(access_core_test, grants_of_single_keys_are_checked_in_batches) {
   grants["bob"] = keys("k", 1280);
   watch("bob", grants["bob"]);
