@@ -1,0 +1,238 @@
+"""Who may watch through a relay, in front of Troupe and of etcd.
+
+Usage: relay_access_test.py TROUPE PRINT_SUBSCRIPTION [unittest arguments]
+"""
+
+import os
+import pathlib
+import queue
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
+
+import subscriber_process
+from auth_client import API, CHEAP_HASHES, OK, Caller, jwt_flag, password_of, prefix
+from etcd_api import Client
+from pki import Authority
+from relay_process import Relay
+from server_process import DIE_WITH_PARENT, ETCD, Server, free_port, wait_until
+
+# isort: split
+import grpc  # after etcd_api, which configures it
+
+DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
+NO_USER = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
+BAD_TOKEN = "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token"
+OUTSIDE = "relay: the watch range is outside the prefixes that this relay serves"
+EXPIRED = "UNAVAILABLE relay: the auth token of this stream is no longer valid"
+UNCHECKED = "UNAVAILABLE relay: failed to check watch permissions: the upstream is unavailable or overloaded"
+AS_ROOT = ["--user=root", f"--password={password_of('root')}"]
+CHECKS = "troupe_relay_auth_checks_total"
+
+
+class WatchStream:
+    def __init__(self, case, server, token):
+        client = Client(server.address)
+        self._requests = queue.Queue()
+        metadata = [("token", token)] if token else []
+        self._call = client.stream("Watch/Watch", iter(self._requests.get, None), metadata, 120)
+        case.addCleanup(client.close)
+        case.addCleanup(self._requests.put, None)
+
+    def send(self, key, range_end=b""):
+        self._requests.put(API.WatchRequest(create_request={"key": key, "range_end": range_end}).SerializeToString())
+
+    def create(self, key, range_end=b""):
+        """Returns [] if the watch runs."""
+        self.send(key, range_end)
+        return self.next()
+
+    def next(self):
+        """The keys of the next response's events, its cancel reason, or the status of the stream."""
+        try:
+            response = API.WatchResponse.FromString(next(self._call))
+        except grpc.RpcError as error:
+            return f"{error.code().name} {error.details()}"
+        return response.cancel_reason if response.canceled else [event.kv.key for event in response.events]
+
+
+class AccessCase(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def start_member(self, binary, *flags, authority=None):
+        """Returns an anonymous caller."""
+        flags = [CHEAP_HASHES, "--heartbeat-interval=20", "--election-timeout=200", *flags]
+        self.member = Server(binary, self.directory / "member", flags)
+        if authority:
+            self.member.secure(authority, peers=False)
+        return self.enterContext(Caller(self.enterContext(self.member)))
+
+    def start_relay(self, *flags, upstream=None):
+        self.port = free_port()
+        flags = [*flags, f"--listen-subscription-urls=http://127.0.0.1:{self.port}", "--log-level=debug"]
+        directory = self.directory / f"relay{self.port}"
+        self.relay = self.enterContext(Relay(TROUPE, directory, [upstream or self.member], flags))
+        return self.relay
+
+    def stream(self, token=None):
+        return WatchStream(self, self.relay, token)
+
+    def watch(self, token, key):
+        stream = self.stream(token)
+        self.assertEqual(stream.create(key), [])
+        return stream
+
+    def subscribe(self, key, **credentials):
+        return self.enterContext(subscriber_process.SubscriberProcess(SUBSCRIBER, self.port, key, **credentials))
+
+    def start_etcdctl_watch(self, user, key):
+        """Returns a queue of the lines that it prints. It starts at revision 1, so it misses no event."""
+        command = [*DIE_WITH_PARENT, "etcdctl", f"--endpoints={self.relay.address}", "--dial-timeout=60s",
+                   f"--user={user}:{password_of(user)}", "watch", "--rev=1", key]
+        process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={**os.environ, "ETCDCTL_API": "3"})
+        self.enterContext(process)
+        self.addCleanup(process.kill)
+        lines = queue.Queue()
+        threading.Thread(target=lambda: [lines.put(line.strip()) for line in process.stdout], daemon=True).start()
+        return lines
+
+    def expect_put(self, lines, value):
+        self.assertEqual([lines.get(timeout=90) for _ in range(3)][::2], ["PUT", value])
+
+
+class AnyUpstream:
+    def test_refuses_what_a_member_refuses_behind_two_relays(self):
+        root = self.start_member(self.binary()).enable_auth()
+        alice = root.add_user("alice", prefix("READ", b"a/"), {"permType": "READ", "key": b"k"}, prefix("WRITE", b"b/"))
+        first = self.start_relay(*AS_ROOT)
+        self.start_relay(*AS_ROOT, "--prefixes=a,b,k", upstream=first)
+        self.assertEqual(self.stream().create(b"a/1"), NO_USER)
+        self.assertEqual(self.stream("forged").create(b"a/1"), BAD_TOKEN)
+        self.assertEqual(self.stream(root.token).create(b"z"), OUTSIDE)
+        stream = self.stream(alice.token)
+        for keys in [(b"b/1",), (b"a/", b"a0"), (b"a/", b"a1"), (b"k",), (b"k", b"l")]:
+            stream.send(*keys)
+        self.assertEqual([stream.next() for _ in range(5)], [DENIED, [], DENIED, [], DENIED])
+        root.call("KV/Put", key=b"b/1")
+        root.call("KV/Put", key=b"a/1")
+        self.assertEqual(stream.next(), [b"a/1"])
+
+        for key, credentials, line in [
+            ("a/1", {}, subscriber_process.UNAUTHENTICATED),
+            ("a/1", {"token": "bad\ntoken"}, subscriber_process.UNAUTHENTICATED),
+            ("a/1", {"user": "alice", "password": "wrong"}, subscriber_process.UNAUTHENTICATED),
+            ("b/1", {"token": alice.token}, subscriber_process.PERMISSION_DENIED),
+            ("z", {"token": root.token}, subscriber_process.MALFORMED),
+        ]:
+            self.assertEqual(self.subscribe(key, **credentials).next(), line, (key, credentials))
+        for relay in (first, self.relay):
+            for secret in (alice.token, root.token, password_of("root")):
+                self.assertNotIn(secret, relay.log_path.read_text())
+
+    def test_never_authorizes_with_the_relays_certificate(self):
+        authority = Authority(self.directory / "ca")
+        self.start_member(self.binary(), authority=authority).enable_auth()
+        certificate = authority.issue("relay", common_name="root")
+        self.start_relay(*certificate.ctl_flags())
+        self.assertEqual(self.stream().create(b"k"), NO_USER)
+        self.assertEqual(self.subscribe("k").next(), subscriber_process.UNAUTHENTICATED)
+
+    def test_recheck_ends_watches_without_permission_or_valid_token(self):
+        root = self.start_member(self.binary()).enable_auth()
+        alice = root.add_user("alice", prefix("READ", b"a/"), prefix("READ", b"b/"))
+        bob = root.add_user("bob", prefix("READ", b"a/"))
+        self.start_relay(*AS_ROOT)
+        revoked, expired = self.watch(alice.token, b"a/1"), self.watch(bob.token, b"a/1")
+        self.assertEqual(revoked.create(b"b/1"), [])
+        subscribers = [self.subscribe("b/1", user="alice", password=password_of("alice")),
+                       self.subscribe("a/1", token=bob.token)]
+        self.assertEqual([each.next() for each in subscribers], ["started 1"] * 2)
+
+        root.call("Auth/RoleRevokePermission", role="alice", key=b"b/", range_end=b"b0")
+        root.call("Auth/UserChangePassword", name="bob", password="new")
+        self.assertEqual([revoked.next(), expired.next()], [DENIED, EXPIRED])
+        self.assertEqual([each.next() for each in subscribers],
+                         [subscriber_process.PERMISSION_DENIED, subscriber_process.DISCONNECTED])
+        self.assertEqual(self.stream(bob.token).create(b"a/1"), BAD_TOKEN)
+        root.call("KV/Put", key=b"b/1")
+        root.call("KV/Put", key=b"a/1")
+        self.assertEqual(revoked.next(), [b"a/1"])
+
+    def test_enabling_auth_ends_anonymous_watches(self):
+        anonymous = self.start_member(self.binary())
+        self.start_relay(*AS_ROOT)
+        stream, subscriber = self.watch(None, b"k"), self.subscribe("k", user="alice", password="ignored")
+        self.assertEqual(subscriber.next(), "started 1")
+        with_token = self.watch(anonymous.enable_auth().token, b"k")
+        self.assertEqual([stream.next(), subscriber.next()], [NO_USER, subscriber_process.UNAUTHENTICATED])
+        anonymous.login("root").call("KV/Put", key=b"k")
+        self.assertEqual(with_token.next(), [b"k"])
+
+    def test_many_ranges_within_a_granted_prefix_need_few_checks(self):
+        root = self.start_member(self.binary()).enable_auth()
+        alice = root.add_user("alice", prefix("READ", b"a/"))
+        self.start_relay(*AS_ROOT)
+        stream = self.stream(alice.token)
+        for number in range(500):
+            self.assertEqual(stream.create(b"a/%d" % number), [])
+        self.assertLess(self.relay.metric(CHECKS), 100)
+        self.assertEqual(stream.create(b"a0"), DENIED)
+
+    def test_authorizes_while_the_cluster_is_over_its_quota(self):
+        root = self.start_member(self.binary(), "--quota-backend-bytes=200000").enable_auth()
+        alice = root.add_user("alice", prefix("READ", b"a/"))
+        wait_until(lambda: root.status("KV/Put", key=b"k", value=os.urandom(50_000)) != OK, "NOSPACE")
+        self.start_relay(*AS_ROOT)
+        stream = self.watch(alice.token, b"a/1")
+        self.assertEqual(stream.create(b"b/1"), DENIED)
+
+    def test_etcdctl_resumes_when_its_jwt_is_outdated(self):
+        anonymous = self.start_member(self.binary(), jwt_flag(self.directory))
+        anonymous.enable_auth().add_user("alice", prefix("READ", b"a/"))
+        self.start_relay(*AS_ROOT)
+        lines = self.start_etcdctl_watch("alice", "a/1")
+        anonymous.login("root").call("KV/Put", key=b"a/1", value=b"before")
+        self.expect_put(lines, "before")
+        # Its token is younger, so its recheck comes after etcdctl's.
+        younger = self.watch(anonymous.login("alice").token, b"a/1")
+        anonymous.login("root").call("Auth/RoleAdd", name="outdates all tokens")
+        self.assertEqual(younger.next(), EXPIRED)
+        anonymous.login("root").call("KV/Put", key=b"a/1", value=b"after")
+        self.expect_put(lines, "after")
+
+
+class OnTroupe(AnyUpstream, AccessCase):
+    def binary(self):
+        return TROUPE
+
+
+class OnEtcd(AnyUpstream, AccessCase):
+    def binary(self):
+        return ETCD
+
+
+class Outage(AccessCase):
+    def test_streams_end_as_unavailable_while_checks_fail(self):
+        root = self.start_member(TROUPE).enable_auth()
+        self.start_relay(*AS_ROOT)
+        stream, subscriber = self.watch(root.token, b"k"), self.subscribe("k", token=root.token)
+        self.assertEqual(subscriber.next(), "started 1")
+        self.member.signal(signal.SIGSTOP)
+        self.assertEqual([stream.next(), subscriber.next()], [UNCHECKED, subscriber_process.DISCONNECTED])
+        self.assertEqual(self.stream(root.token).create(b"k"), UNCHECKED)
+        self.member.signal(signal.SIGCONT)
+        self.relay.wait_ready()
+        stream = self.watch(root.token, b"k")
+        root.call("KV/Put", key=b"k")
+        self.assertEqual(stream.next(), [b"k"])
+
+
+if __name__ == "__main__":
+    TROUPE, SUBSCRIBER = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
+    unittest.main()
