@@ -6,7 +6,7 @@ target_link_libraries(troupe_log PRIVATE spdlog::spdlog fmt::fmt nlohmann_json::
 troupe_library(troupe_protobuf_log SOURCES protobuf_log.cpp LINKS troupe_log)
 target_link_libraries(troupe_protobuf_log PRIVATE protobuf::libprotobuf)
 
-# <troupe/log.hpp>. Every public target links it.
+# <troupe/log.hpp>. It comes with troupe::client and troupe::node.
 troupe_library(troupe_host_log COLD SOURCES host_log.cpp LINKS troupe_log troupe_protobuf_log)
 target_link_libraries(troupe_host_log PRIVATE PkgConfig::troupe_grpc++)
 
