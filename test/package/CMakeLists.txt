@@ -1,0 +1,23 @@
+# Troupe as other projects use it.
+include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
+
+troupe_test(host_program_test ACTORS SOURCES host_program_test.cpp LINKS troupe::node ISOLATED WAITS)
+
+# The examples use no precompiled header, which would hide a missing include.
+set(examples_directory ${PROJECT_SOURCE_DIR}/apps/examples)
+add_subdirectory(${examples_directory} ${PROJECT_BINARY_DIR}/apps/examples)
+get_directory_property(examples DIRECTORY ${examples_directory} BUILDSYSTEM_TARGETS)
+foreach(example IN LISTS examples)
+  target_compile_options(${example} PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
+  troupe_python_test(example_${example} SCRIPT example_test.py
+    ARGUMENTS ${examples_directory}/${example}.cpp $<TARGET_FILE:${example}>)
+endforeach()
+
+if(TROUPE_SANITIZE OR NOT TROUPE_INSTALL)
+  return()
+endif()
+set(arguments ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_COMMAND} ${CMAKE_CXX_COMPILER})
+troupe_python_test(package_installed SCRIPT package_test.py ARGUMENTS ${arguments} Installed TIMEOUT 900 COST 60)
+troupe_python_test(package_subdirectory SCRIPT package_test.py ARGUMENTS ${arguments} Subdirectory)
+troupe_python_test(package_fetch_content SCRIPT package_test.py ARGUMENTS ${arguments} Fetched
+  LABELS long SERIAL TIMEOUT 7200)

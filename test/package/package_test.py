@@ -1,0 +1,159 @@
+"""Builds other projects against Troupe: installed, as a subdirectory, and through FetchContent.
+
+Usage: package_test.py ROOT BUILD_DIRECTORY CMAKE COMPILER [TEST...]
+"""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from example_test import check_example
+from server_process import DIE_WITH_PARENT, free_port
+
+HERE = pathlib.Path(__file__).resolve().parent
+INTERNAL_HEADER = re.compile(r"rocksdb|raft|protobuf|\.pb\.h|grpc")
+
+
+def run(*command, **options):
+    done = subprocess.run(list(map(str, command)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          **options)
+    if done.returncode != 0:
+        raise AssertionError(f"{command} ended with status {done.returncode}:\n{done.stdout}")
+    return done.stdout
+
+
+class Project(unittest.TestCase):
+    """Helpers for projects outside the checkout."""
+
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.build = self.directory / "build"
+
+    def configure(self, project, *options):
+        source = shutil.copytree(project, self.directory / "source", dirs_exist_ok=True)
+        return run(CMAKE, "-S", source, "-B", self.build, "-G", "Ninja", f"-DCMAKE_CXX_COMPILER={COMPILER}", *options)
+
+    def commands(self, target):
+        """The commands that would build a target."""
+        return run("ninja", "-C", self.build, "-t", "commands", target)
+
+    def check_clashing_names(self):
+        link = self.commands("program").splitlines()[-1]
+        self.assertIn(" libnode.a", link)
+        self.assertIn(" libwatch_remote.a", link)
+        self.assertIn("jemalloc", link)
+        self.assertNotIn("libtroupe_", link)
+        link = self.commands("troupe_user").splitlines()[-1]
+        self.assertIn("libtroupe_client.a", link)
+        self.assertIn("libsystemd", link)
+
+    def check_consumer(self):
+        client = self.build / "client_only"
+        self.assertIn("grpc", run("ldd", client))
+        self.assertNotIn("rocksdb", run("ldd", client))
+
+        port = free_port()
+        command = [*DIE_WITH_PARENT, self.build / "released_api", self.directory / "data", port, free_port()]
+        node = self.enterContext(subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, text=True))
+        self.addCleanup(node.kill)
+        self.assertEqual(node.stdout.readline(), "ready\n")
+        run(client, f"127.0.0.1:{port}", "services/web", "10.0.0.1")
+        self.assertEqual(node.communicate(timeout=60)[0], "local 10.0.0.1\nremote 10.0.0.1\n")
+        self.assertEqual(node.returncode, 0)
+
+
+class Installed(Project):
+    @classmethod
+    def setUpClass(cls):
+        directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        run(CMAKE, "--install", BUILD, "--prefix", "/unused", "--component", "development",
+            env={**os.environ, "DESTDIR": str(directory)})
+        cls.prefix = (directory / "unused").rename(directory / "moved prefix")
+        cls.find_it = f"-DCMAKE_PREFIX_PATH={cls.prefix}"
+
+    def test_has_no_programs_and_no_paths_of_the_build(self):
+        self.assertFalse((self.prefix / "bin").exists())
+        self.assertEqual(os.listdir(self.prefix / "include"), ["troupe"])
+        for file in self.prefix.rglob("*.cmake"):
+            for path in (ROOT, BUILD, "/unused"):
+                self.assertNotIn(f"{path}/", file.read_text(), file)
+
+    def test_each_public_header_compiles_alone_without_internal_headers(self):
+        include = self.prefix / "include"
+        names = sorted(header.name for header in (ROOT / "actors/include/troupe").iterdir())
+        self.assertIn("troupe.hpp", names)
+        for name in names:
+            with self.subTest(name):
+                listing = run(COMPILER, "-std=gnu++20", "-fsyntax-only", "-H", "-Wall", "-Wextra", "-Werror",
+                              "-Wno-missing-field-initializers", "-I", include, "-I", include / "troupe/detail",
+                              "-xc++", "-", input=f"#include <troupe/{name}>\n").replace(str(include), "")
+                self.assertEqual([line for line in listing.splitlines() if INTERNAL_HEADER.search(line)], [])
+                if name == "troupe.hpp":
+                    self.assertEqual([other for other in names if f"/troupe/{other}" not in listing], [])
+
+    def test_example_builds_and_runs(self):
+        self.configure(ROOT / "apps/examples", self.find_it, "-DCMAKE_BUILD_TYPE=Debug")
+        run(CMAKE, "--build", self.build, "--target", "three_node_cluster")
+        check_example(self, ROOT / "apps/examples/three_node_cluster.cpp", self.build / "three_node_cluster")
+
+    def test_released_api_and_client_without_rocksdb(self):
+        self.configure(HERE / "consumer", self.find_it)
+        run(CMAKE, "--build", self.build, "--parallel", 1)
+        self.check_consumer()
+
+    def test_leaves_names_and_settings_to_the_project(self):
+        self.configure(HERE / "clashing", self.find_it)
+        self.check_clashing_names()
+
+    def test_names_a_missing_dependency(self):
+        with self.assertRaisesRegex(AssertionError, "Troupe needs these libraries: RocksDB"):
+            self.configure(HERE / "consumer", self.find_it, "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON")
+
+
+class Subdirectory(Project):
+    def test_leaves_names_and_settings_to_the_project(self):
+        self.configure(HERE / "clashing", f"-DTROUPE_SOURCE={ROOT}")
+        self.check_clashing_names()
+
+        # The project links only the client, so nothing else is built.
+        commands = self.commands("all")
+        for unwanted in ("-Werror", "ccache", "-fuse-ld", "rocksdb", "troupe_raft", "troupe_sim", "/apps/", "gtest"):
+            self.assertNotIn(unwanted, commands.replace(str(ROOT), ""))
+        own = next(line for line in commands.splitlines() if "-o uses_troupe/CMakeFiles/troupe_user" in line)
+        self.assertRegex(own, r"-std=\w+\+\+20")
+        self.assertNotRegex(own, r" -w | -fpch| -fPIC")
+
+        self.assertFalse((self.build / "compile_commands.json").exists())
+        self.assertIn("Total Tests: 0", run(pathlib.Path(CMAKE).with_name("ctest"), "--test-dir", self.build, "-N"))
+        run(CMAKE, "--install", self.build, "--prefix", self.directory / "prefix")
+        self.assertFalse((self.directory / "prefix").exists())
+
+
+class Fetched(Project):
+    def test_builds_and_runs_from_a_git_url(self):
+        # A repository of the working tree, which may have uncommitted changes or come from an archive.
+        repository = self.directory / "repository"
+        for name in ("actors", "apps", "deploy", "messages", "storage"):
+            shutil.copytree(ROOT / name, repository / name)
+        shutil.copy(ROOT / "CMakeLists.txt", repository)
+        git = ["git", "-C", repository, "-c", "user.name=test", "-c", "user.email=test@localhost"]
+        run(*git, "init", "--initial-branch=main")
+        run(*git, "add", ".")
+        run(*git, "commit", "--no-gpg-sign", "--message=snapshot")
+
+        self.configure(HERE / "consumer", f"-DTROUPE_GIT_URL={repository.as_uri()}", "-DCMAKE_BUILD_TYPE=Release")
+        run(CMAKE, "--build", self.build, "--parallel", os.environ.get("JOBS") or len(os.sched_getaffinity(0)))
+        self.check_consumer()
+        check_example(self, ROOT / "apps/examples/three_node_cluster.cpp", self.build / "three_node_cluster")
+
+
+if __name__ == "__main__":
+    ROOT, BUILD = (pathlib.Path(sys.argv.pop(1)).resolve() for _ in range(2))
+    CMAKE, COMPILER = (sys.argv.pop(1) for _ in range(2))
+    unittest.main()
