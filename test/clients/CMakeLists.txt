@@ -4,6 +4,10 @@ troupe_python_test(live_clients SCRIPT live_clients_test.py ARGUMENTS $<TARGET_F
   LABELS long TIMEOUT 900)
 troupe_python_test(go_client SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:troupe> --rounds 50
   LABELS long TIMEOUT 900)
-troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS $<TARGET_FILE:troupe>
+troupe_python_test(go_client_relay SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:troupe> --rounds 20 --relays
   LABELS long TIMEOUT 900)
-set_tests_properties(kube_apiserver PROPERTIES SKIP_RETURN_CODE 77)
+troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS $<TARGET_FILE:troupe> Kubernetes
+  LABELS long TIMEOUT 900)
+troupe_python_test(kube_apiserver_relay SCRIPT kube_apiserver_test.py ARGUMENTS $<TARGET_FILE:troupe> BehindRelay
+  LABELS long TIMEOUT 900)
+set_tests_properties(kube_apiserver kube_apiserver_relay PROPERTIES SKIP_RETURN_CODE 77)

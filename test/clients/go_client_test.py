@@ -2,7 +2,7 @@
 """etcd's own Go client with three endpoints keeps working while leaders are killed.
 
 Usage:
-    go_client_test.py build/apps/troupe/troupe [--rounds 50]
+    go_client_test.py build/apps/troupe/troupe [--rounds 50] [--relays]
 
 Builds leader_kills.go with what Debian's golang-etcd-server-dev ships, without a network. Each
 round: kill -9 of the leader, writes go on, the member comes back. Exit status: 0 nothing that was
@@ -24,6 +24,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
 
 from etcd_api import Client, EtcdApi
+from relay_process import Relay
 from server_process import DIE_WITH_PARENT, ServerFailed, founding
 
 GO_SOURCES = "/usr/share/gocode"
@@ -126,16 +127,17 @@ def leader_of(api, members):
     raise ServerFailed("nobody leads")
 
 
-def run(api, program, binary, rounds, directory):
+def run(api, program, binary, rounds, directory, behind_relays):
     """What is broken."""
     members = founding(3, binary, directory, [ELECTION_TIMEOUT])
+    relays = [Relay(binary, directory / name, members) for name in ("r1", "r2") if behind_relays]
     client = None
     try:
-        for member in members:
-            member.start()
-        for member in members:
-            member.wait_ready()
-        client, outages = GoClient(program, members), []
+        for server in members + relays:
+            server.start()
+        for server in members + relays:
+            server.wait_ready()
+        client, outages = GoClient(program, relays or members), []
         for _ in range(rounds):
             client.await_writes(WRITES_BETWEEN_KILLS)
             leader = leader_of(api, members)
@@ -154,8 +156,8 @@ def run(api, program, binary, rounds, directory):
     finally:
         if client:
             client.kill()
-        for member in members:
-            member.kill()
+        for server in members + relays:
+            server.kill()
 
 
 def main():
@@ -164,6 +166,7 @@ def main():
     )
     parser.add_argument("troupe")
     parser.add_argument("--rounds", type=int, default=50)
+    parser.add_argument("--relays", action="store_true", help="the client's endpoints are two relays")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as directory:
         directory = pathlib.Path(directory)
@@ -174,6 +177,7 @@ def main():
                 os.path.abspath(arguments.troupe),
                 arguments.rounds,
                 directory,
+                arguments.relays,
             )
         except ServerFailed as failure:
             broken = [str(failure)]

@@ -1,6 +1,7 @@
 """Runs kube-apiserver on three members with mutual TLS, and kills their leader.
 
-Usage: kube_apiserver_test.py TROUPE. Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
+Usage: kube_apiserver_test.py TROUPE [Kubernetes|BehindRelay]
+Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
 """
 
 import http.client
@@ -16,6 +17,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from etcd_api import Client, EtcdApi
 from pki import CLIENT, SERVER, Authority
+from relay_process import Relay
 from server_process import DIE_WITH_PARENT, founding, free_port, wait_until
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
@@ -84,10 +86,13 @@ class Kubernetes(unittest.TestCase):
             member.start()
         for member in self.members:
             member.wait_ready()
-        self.server = ApiServer(directory, ca, self.members)
+        self.server = ApiServer(directory, ca, self.endpoints(directory, ca))
         self.addCleanup(self.server.kill)
         self.wait_for("GET", "/readyz")
         self.wait_for("GET", "/api/v1/namespaces/default")
+
+    def endpoints(self, _directory, _ca):
+        return self.members
 
     def wait_for(self, method, path, body=None, statuses=(200,)):
         wait_until(lambda: self.server.request(method, path, body)[0] in statuses, self.server.log_tail, 300)
@@ -149,6 +154,12 @@ class Kubernetes(unittest.TestCase):
         stored = api.RangeRequest(key=b"/registry/configmaps/default/a", range_end=b"/registry/configmaps/default/c")
         answer = client.call("KV/Range", stored.SerializeToString())
         self.assertEqual(api.RangeResponse.FromString(answer.payload).count, len(before + after) - 1, answer)
+
+
+class BehindRelay(Kubernetes):
+    def endpoints(self, directory, ca):
+        flags = ["--watch-progress-notify-interval=5s", *self.members[0].tls.ctl_flags()]
+        return [self.enterContext(Relay(PROGRAM, directory / "relay", self.members, flags).secure(ca))]
 
 
 if __name__ == "__main__":

@@ -29,3 +29,11 @@ troupe_python_test(auth_judge_cluster SCRIPT auth_judge.py
   ARGUMENTS --right $<TARGET_FILE:troupe> --nodes 3 --seed 7 --seeds 2)
 troupe_python_test(auth_judge_long SCRIPT auth_judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seed 1000 --seeds 300
   LABELS long TIMEOUT 1800)
+
+# A relay answers as the member behind it does.
+set(behind_relay --right $<TARGET_FILE:troupe> --relay $<TARGET_FILE:troupe>)
+troupe_python_test(service_judge_relay SCRIPT service_judge.py ARGUMENTS ${behind_relay} --seed 3 --seeds 2 --calls 150)
+troupe_python_test(service_judge_relay_long SCRIPT service_judge.py ARGUMENTS ${behind_relay} --seed 1000 --seeds 30
+  LABELS long TIMEOUT 1800)
+troupe_python_test(judge_relay_long SCRIPT judge.py ARGUMENTS ${behind_relay} --seeds 20 --steps 400
+  LABELS long TIMEOUT 1800)

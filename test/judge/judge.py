@@ -146,13 +146,13 @@ class Judge:
         return not found
 
 
-def judge_seed(api, comparison, tally, commands, seed, steps, directory, alter=None, nodes=1):
+def judge_seed(api, comparison, tally, commands, seed, steps, directory, alter=None, nodes=1, relay=None):
     """Runs one seed on two fresh servers; raises ServerFailed if one does not answer any more."""
     work = pathlib.Path(tempfile.mkdtemp(prefix="judge-", dir=directory))
     try:
         pace = FAST_START if nodes == 1 else ()  # nobody may change the leader on a busy machine
         with Server(commands[0], work / "left", FAST_START) as left, Nodes(
-            commands[1], work / "right", nodes, seed % nodes, pace
+            commands[1], work / "right", nodes, seed % nodes, pace, relay
         ) as right:
             judge = Judge(api, comparison, tally, left.address, right.address, alter)
             judge.run(seed, steps)
@@ -178,6 +178,7 @@ def parse_arguments():
     parser.add_argument("--seeds", type=int, default=50, help="how many")
     parser.add_argument("--steps", type=int, default=400, help="calls per seed")
     parser.add_argument("--nodes", type=int, default=1, help="members of the server under test")
+    parser.add_argument("--relay", metavar="TROUPE", help="puts a relay in front of the server under test")
     parser.add_argument(
         "--directory", default=memory_directory(), help="where the servers' data lies"
     )
@@ -211,6 +212,7 @@ def main():
                 arguments.steps,
                 arguments.directory,
                 nodes=arguments.nodes,
+                relay=arguments.relay,
             )
     except ServerFailed as failure:
         print(f"SERVER FAILED: {failure}")

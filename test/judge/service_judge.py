@@ -147,14 +147,14 @@ def _shown(value):
     return judge.shorten(repr(value))
 
 
-def judge_seed(api, comparison, tally, commands, seed, calls, kinds, directory, nodes=1):
+def judge_seed(api, comparison, tally, commands, seed, calls, kinds, directory, nodes=1, relay=None):
     """Runs one seed on two fresh servers, or clusters; raises ServerFailed if one does not answer
     any more.
     """
     work = pathlib.Path(tempfile.mkdtemp(prefix="judge-", dir=directory))
     try:
         with Nodes(commands[0], work / "left", nodes, seed % nodes) as left, Nodes(
-            commands[1], work / "right", nodes, seed % nodes
+            commands[1], work / "right", nodes, seed % nodes, relay=relay
         ) as right:
             Seed(api, comparison, tally, (left, right), seed, kinds).run(
                 calls, seed % EXPIRY_EVERY == 0
@@ -178,6 +178,7 @@ def parse_arguments():
         "--calls", type=int, default=400, help="calls per seed that are not of KV, at least"
     )
     parser.add_argument("--nodes", type=int, default=1, help="members of either side")
+    parser.add_argument("--relay", metavar="TROUPE", help="puts a relay in front of the server under test")
     parser.add_argument("--kinds", default=",".join(KINDS), help="which of these to send")
     parser.add_argument(
         "--directory", default=judge.memory_directory(), help="where the servers' data lies"
@@ -204,6 +205,7 @@ def main():
                 arguments.kinds.split(","),
                 arguments.directory,
                 arguments.nodes,
+                arguments.relay,
             )
     except ServerFailed as failure:
         print(f"SERVER FAILED: {failure}")
