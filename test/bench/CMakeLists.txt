@@ -42,3 +42,6 @@ set_tests_properties(embedded_puts_short PROPERTIES ${properties})
 
 troupe_python_test(snapshot_catch_up_short SCRIPT snapshot_catch_up
   ARGUMENTS ${programs} ${on_disk} --mib 32 --pairs 1 --seconds 1 LABELS long)
+
+troupe_python_test(relays_short SCRIPT relays
+  ARGUMENTS fanout million ${programs} ${on_disk} --scale 0.01 --rounds 1 --rate 500 --seconds 1 LABELS long)
