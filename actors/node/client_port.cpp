@@ -5,6 +5,7 @@
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/node_metrics.hpp"
 #include "actors/api/metrics/tls_families.hpp"
+#include "actors/node/message_limit.hpp"
 #include "actors/node/node_config.hpp"
 #include "actors/runtime/port/port_system_config.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
@@ -22,11 +23,10 @@ namespace troupe {
 namespace {
 
 edge_config edge_config_of(const node_config& config, std::uint32_t number) {
-  constexpr std::size_t grpc_overhead_bytes = 512 * 1024;
   edge_config result;
   result.number = number;
   result.edges = std::max(config.threads.edge_systems, 1U);
-  result.limits.max_message_bytes = config.max_request_bytes + grpc_overhead_bytes;
+  result.limits.max_message_bytes = max_client_message_bytes(config.max_request_bytes);
   // A message as JSON: base64 takes four bytes for three. Whoever sends somewhat more is told by
   // the gateway, and not by a connection that ends under its hands.
   result.limits.max_http_body_bytes =

@@ -1,5 +1,6 @@
 #include "actors/node/core_settings.hpp"
 
+#include "actors/node/message_limit.hpp"
 #include "actors/node/seed.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
@@ -15,9 +16,6 @@
 namespace troupe {
 
 namespace {
-
-/// What a message of the client port may have beyond a proposal, as in etcd.
-constexpr std::size_t grpc_overhead_bytes = 512 * 1024;
 
 /// Raft's time runs in ticks of half a heartbeat: election timeouts differ by enough steps.
 struct raft_pace {
@@ -141,7 +139,7 @@ snapshot::sender_core sender_core_of(const node_config& config, const opened_dat
 
 watch::watch_service_config watch_config_of(const node_config& config, const opened_data& data) {
   return {.identity = {data.identity.cluster, data.identity.member},
-          .fragment_bytes = config.max_request_bytes + grpc_overhead_bytes,
+          .fragment_bytes = max_client_message_bytes(config.max_request_bytes),
           .progress_interval = config.watch_progress_notify_interval,
           .leader_loss = 3 * election_timeout(config),
           .seed = seed_of(config, data)};

@@ -1,6 +1,7 @@
 #include "actors/node/embedded_edge.hpp"
 
 #include "actors/node/core_settings.hpp"
+#include "actors/node/message_limit.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/actor_config.hpp>
@@ -35,10 +36,9 @@ private:
 std::shared_ptr<embedded::edge>
 open_embedded_edge(caf::actor_system& system, const node_config& config, const core_actors& actors,
                    metrics::node_metrics& metrics, std::shared_ptr<const clock> time) {
-  constexpr std::size_t grpc_overhead_bytes = 512 * 1024;
   embedded::edge_settings settings{
     .number = embedded_edge,
-    .limits = {.max_message_bytes = config.max_request_bytes + grpc_overhead_bytes,
+    .limits = {.max_message_bytes = max_client_message_bytes(config.max_request_bytes),
                .slow_call_duration = config.warning_unary_request_duration},
     .time = std::move(time),
     .output = actors.output,

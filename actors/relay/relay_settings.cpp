@@ -2,6 +2,7 @@
 
 #include "actors/client/transport/grpc_channel.hpp"
 #include "actors/node/config_check.hpp"
+#include "actors/node/message_limit.hpp"
 #include "actors/watch/remote/remote_port.hpp"
 
 #include <algorithm>
@@ -106,7 +107,7 @@ std::size_t request_bytes_of(const relay_config& config) {
 }
 
 std::size_t max_message_bytes_of(const relay_config& config) {
-  return std::size_t{config.max_request_bytes} + (std::size_t{512} << 10);
+  return max_client_message_bytes(config.max_request_bytes);
 }
 
 std::vector<upstream_endpoint> endpoints_of(const relay_config& config,
