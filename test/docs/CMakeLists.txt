@@ -5,17 +5,29 @@ troupe_python_test(docs_citations SCRIPT citations_test.py ARGUMENTS ${PROJECT_S
 troupe_python_test(docs_sessions SCRIPT sessions_test.py
   ARGUMENTS ${PROJECT_SOURCE_DIR} $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 
-# The programs of docs/watchers.md. They use no precompiled header, which would hide a missing include.
-set(page ${PROJECT_SOURCE_DIR}/docs/watchers.md)
-foreach(example embedded_node remote_subscriber)
-  set(source ${CMAKE_CURRENT_BINARY_DIR}/${example}.cpp)
-  add_custom_command(OUTPUT ${source}
-    COMMAND ${TROUPE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/extract_example.py ${page} ${source}
-    DEPENDS ${page} extract_example.py
-    VERBATIM)
-  add_executable(${example} ${source})
-  target_compile_options(${example} PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
+# Builds the programs that a page shows. They use no precompiled header, which would hide a missing include.
+function(add_page_programs page)
+  foreach(example IN LISTS ARGN)
+    set(source ${CMAKE_CURRENT_BINARY_DIR}/${example}.cpp)
+    add_custom_command(OUTPUT ${source}
+      COMMAND ${TROUPE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/extract_example.py ${page} ${source}
+      DEPENDS ${page} extract_example.py
+      VERBATIM)
+    add_executable(${example} ${source})
+    target_compile_options(${example} PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
+  endforeach()
+endfunction()
+
+set(page ${PROJECT_SOURCE_DIR}/docs/library.md)
+add_page_programs(${page} hello tour actor_tour)
+foreach(example hello tour actor_tour)
+  target_link_libraries(${example} PRIVATE troupe::node)
 endforeach()
+troupe_python_test(docs_library SCRIPT library_test.py WAITS
+  ARGUMENTS ${page} $<TARGET_FILE:hello> $<TARGET_FILE:tour> $<TARGET_FILE:actor_tour>)
+
+set(page ${PROJECT_SOURCE_DIR}/docs/watchers.md)
+add_page_programs(${page} embedded_node remote_subscriber)
 target_link_libraries(embedded_node PRIVATE troupe_node troupe_node_allocator)
 target_link_libraries(remote_subscriber PRIVATE troupe_watch_remote)
 troupe_python_test(docs_subscriptions SCRIPT subscriptions_test.py

@@ -1,0 +1,19 @@
+"""Runs the programs of docs/library.md and compares their output with the page. Usage: library_test.py PAGE PROGRAM..."""
+
+import pathlib
+import re
+import subprocess
+import sys
+import unittest
+
+
+class Programs(unittest.TestCase):
+    def test_each_program_prints_what_the_page_shows(self):
+        shown = dict(re.findall(r"(?ms)^\$ build/(\w+)\n(.*?)^```", PAGE.read_text()))
+        printed = {program.name: subprocess.check_output(program, text=True, timeout=120) for program in PROGRAMS}
+        self.assertEqual(printed, shown)
+
+
+if __name__ == "__main__":
+    PAGE, *PROGRAMS = map(pathlib.Path, sys.argv[1:])
+    unittest.main(argv=sys.argv[:1])
