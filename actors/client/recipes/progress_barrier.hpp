@@ -48,14 +48,15 @@ public:
 
   /// Takes a response that the barrier `owns`. Returns the revision that it confirms, or 0.
   std::int64_t on_response(const pb::WatchResponse& response) {
-    if (revision_ == 0 || !response.canceled())
+    if (revision_ == 0 || (response.created() && !response.canceled()))
       return 0;
     if (response.created()) {
       // Only versions that order their notifications refuse a negative start revision.
       const auto revision = std::exchange(revision_, 0);
       return response.cancel_reason().ends_with("has been compacted") ? revision : 0;
     }
-    if (response.watch_id() != probe_id() || response.compact_revision() == 0)
+    // After a compaction at revision 0, etcd sets neither `canceled` nor `compact_revision`.
+    if (response.watch_id() != probe_id())
       return 0;
     cancel_probe();
     if (std::exchange(is_second_probe_, true))

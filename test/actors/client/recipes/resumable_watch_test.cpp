@@ -178,6 +178,20 @@ TEST_F(resumable_watch_test, two_probes_confirm_the_progress_of_old_etcd) {
   EXPECT_EQ(reconnect(), 11);
 }
 
+TEST_F(resumable_watch_test, probes_confirm_progress_after_a_compaction_at_revision_zero) {
+  start(5);
+  create(10);
+  request_progress_from("3.4.23");
+  send(header(10) + "watch_id: -1");
+  send("watch_id: 1 created: true");
+  send("watch_id: 1");
+  send("watch_id: 1 canceled: true");
+  send("watch_id: 2 created: true");
+  EXPECT_THAT(seen, ElementsAre("progress 4"));
+  send("watch_id: 2");
+  EXPECT_THAT(seen, ElementsAre("progress 4", "progress 10"));
+}
+
 TEST_F(resumable_watch_test, events_between_the_probes_void_the_progress_of_old_etcd) {
   start(5);
   create(10);
