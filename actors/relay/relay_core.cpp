@@ -59,11 +59,12 @@ void relay_core::on(call_event event, relay_output& out) {
     on_health_call(event, out);
   else if (event.method != rpc_method::watch_watch)
     out.forwarded.push_back(std::move(event));
+  else if (begins && event.metadata->require_leader && !problem_.empty())
+    out.answers.push_back(refuse_with(event.call, errc::no_leader));
   else if (has_watch_service_)
     out.watches.push_back(std::move(event));
   else if (begins)
-    out.answers.push_back(event.metadata->require_leader ? refuse_with(event.call, errc::no_leader)
-                                                         : unhealthy(event.call));
+    out.answers.push_back(unhealthy(event.call));
 }
 
 void relay_core::set_state(std::string problem, bool has_watch_service, relay_output& out) {

@@ -61,5 +61,17 @@ TEST(relay_core, refuses_watches_until_the_feed_is_ready) {
   EXPECT_EQ(route(core, rpc_method::watch_watch, {}).watches.size(), 1U);
 }
 
+// A relay behind this one would take each created watch as a sign that its upstream works.
+TEST(relay_core, refuses_watches_that_require_a_leader_while_it_is_unhealthy) {
+  relay_core core{own_id, 9};
+  relay_output ignored;
+  core.set_state("the upstream refuses the relay's user", true, ignored);
+  const auto out = route(core, rpc_method::watch_watch, {.require_leader = true});
+  EXPECT_TRUE(out.watches.empty());
+  EXPECT_EQ(out.answers.at(0).error, errc::no_leader);
+  core.set_state("", true, ignored);
+  EXPECT_EQ(route(core, rpc_method::watch_watch, {.require_leader = true}).watches.size(), 1U);
+}
+
 } // namespace
 } // namespace troupe::relays
