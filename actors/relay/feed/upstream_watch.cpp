@@ -20,6 +20,9 @@ constexpr std::chrono::minutes max_stall_timeout{5};
 /// with a large response, and would have to begin it again.
 constexpr int responsive_member_factor = 12;
 
+/// A watch that is behind and does not advance for this long is reported as not working.
+constexpr std::chrono::seconds max_silence{30};
+
 /// A server ignores progress requests while a watch catches up, so they are repeated.
 constexpr std::chrono::milliseconds progress_retry_delay{50};
 
@@ -120,6 +123,7 @@ void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
     return;
   through_ = through;
   stalled_since_.reset();
+  silent_since_.reset();
   stall_timeout_ = first_stall_timeout;
   if (events.empty())
     next_progress_request_ = time_point::min();
@@ -160,6 +164,11 @@ void upstream_watch::steer(bool paused, std::int64_t wanted_revision, time_point
   else
     watch_->pause();
 
+  if (paused || through_ >= wanted_revision)
+    silent_since_.reset();
+  else if (!silent_since_)
+    silent_since_ = now;
+
   const bool behind = verified && !paused && through_ < wanted_revision;
   // While reads fail too, another stream would not do better.
   const bool stalled = (behind || !verification_) && monitor_.problem().empty();
@@ -186,11 +195,13 @@ void upstream_watch::steer(bool paused, std::int64_t wanted_revision, time_point
 }
 
 std::string upstream_watch::problem(time_point now) const {
-  if (problem_.empty() || now < report_problem_at_)
-    return {};
   if (problem_ == not_connected)
     return problem_;
-  return "cannot watch the prefix \"" + keys_.begin + "\" upstream: " + problem_;
+  const bool is_down = !problem_.empty() && now >= report_problem_at_;
+  if (!is_down && now - silent_since_.value_or(now) < max_silence)
+    return {};
+  return "cannot watch the prefix \"" + keys_.begin + "\" upstream: "
+         + (is_down ? problem_ : "it is behind and has not advanced for " + log::show(max_silence));
 }
 
 } // namespace troupe::relays

@@ -82,6 +82,8 @@ private:
   time_point report_problem_at_ = time_point::min();
   /// Since when the watch should have advanced and has not.
   std::optional<time_point> stalled_since_;
+  /// The same, but a new stream does not reset it.
+  std::optional<time_point> silent_since_;
   std::chrono::nanoseconds stall_timeout_;
   time_point next_progress_request_ = time_point::min();
 };

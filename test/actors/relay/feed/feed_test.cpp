@@ -201,6 +201,23 @@ TEST_F(feed_test, replaces_a_silent_stream_once_reads_go_to_another_member) {
   EXPECT_EQ(source->statistics().reconnects, 1U);
 }
 
+TEST_F(feed_test, is_unhealthy_while_no_stream_delivers_the_events_that_reads_show) {
+  start();
+  wait(35s);
+  upstream.holds_events = true;
+  put("a");
+  wait(25s);
+  EXPECT_TRUE(has_leader);
+  wait(10s);
+  EXPECT_THAT(source->statistics().problem, HasSubstr("has not advanced"));
+  wait(30s);
+  EXPECT_EQ(source->statistics().reconnects, 1U);
+  EXPECT_FALSE(has_leader);
+  upstream.holds_events = false;
+  settle();
+  EXPECT_TRUE(has_leader);
+}
+
 TEST_F(feed_test, asks_for_fragments_while_events_are_large_and_the_upstream_keeps_up) {
   const auto has_fragments = [this] {
     const auto& stream = *upstream.member().streams.back();
