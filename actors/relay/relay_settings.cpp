@@ -113,11 +113,12 @@ std::size_t max_message_bytes_of(const relay_config& config) {
 std::vector<upstream_endpoint> endpoints_of(const relay_config& config,
                                             const std::shared_ptr<clients::event_loop>& loop) try {
   const auto addresses = addresses_of(config);
-  clients::grpc_options options{
-    .keepalive_time =
-      std::max(config.upstream_keepalive_time, clients::grpc_options{}.keepalive_time),
-    .keepalive_timeout = config.upstream_keepalive_timeout,
-    .max_request_bytes = static_cast<int>(max_message_bytes_of(config))};
+  clients::grpc_options options{.keepalive_time = std::max(config.upstream_keepalive_time,
+                                                           clients::grpc_options{}.keepalive_time),
+                                .keepalive_timeout = config.upstream_keepalive_timeout,
+                                .max_request_bytes = static_cast<int>(max_message_bytes_of(config)),
+                                // A paused upstream watch holds this much in gRPC's buffers.
+                                .stream_window_bytes = 1 << 20};
   if (auto flags = tls_flags_of(config.upstream_tls);
       flags.any() || std::ranges::any_of(addresses, &dial::address::tls))
     options.credentials = std::make_shared<dial::tls_credentials>(std::move(flags));

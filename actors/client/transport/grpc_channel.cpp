@@ -68,6 +68,10 @@ grpc::ChannelArguments channel_arguments(const dial::address& to, const grpc_opt
   result.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   // Clients in one process share no TCP connection: `troupectl check perf` depends on that.
   result.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
+  if (options.stream_window_bytes > 0) {
+    result.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+    result.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, options.stream_window_bytes);
+  }
   if (to.tls && !to.unix_path.empty())
     result.SetSslTargetNameOverride(to.server_name());
   return result;

@@ -22,6 +22,9 @@ struct grpc_options {
   int max_request_bytes = 0;
   /// 0: 2 GiB - 1.
   int max_receive_bytes = 0;
+  /// How much a server may send to a stream that is not being read. 0: gRPC grows the window with
+  /// the bandwidth, to tens of MiB.
+  int stream_window_bytes = 0;
   /// Precedes "cacert" in the diagnosis of a plain endpoint that expects TLS.
   std::string tls_flag_prefix = "--";
 };
