@@ -8,7 +8,8 @@ namespace troupe::relays {
 namespace {
 
 void set_keys(etcdserverpb::RangeRequest& request, const mvcc::key_range& range) {
-  request.set_key(range.begin);
+  // A subscription may begin at the empty key, which requests cannot name and no event has.
+  request.set_key(range.begin.empty() ? std::string(1, '\0') : range.begin);
   if (!range.single())
     request.set_range_end(range.end.value_or(std::string(1, '\0')));
 }

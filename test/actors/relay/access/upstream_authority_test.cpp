@@ -56,6 +56,13 @@ TEST_F(upstream_authority_test, checks_with_a_transaction_that_executes_nothing)
   EXPECT_EQ(calls.size(), 2U);
 }
 
+TEST_F(upstream_authority_test, checks_a_range_from_the_empty_key_from_the_least_valid_key) {
+  const auto holder = ask({.token = "t"}, {{"", std::nullopt}, {"", "b"}});
+  EXPECT_EQ(last_call().request<etcdserverpb::TxnRequest>().ShortDebugString(),
+            R"(failure { request_range { key: "\000" range_end: "\000" } } )"
+            R"(failure { request_range { key: "\000" range_end: "b" } })");
+}
+
 TEST_F(upstream_authority_test, never_checks_as_the_relay) {
   const auto holder = ask({});
   ASSERT_EQ(calls.size(), 1U);
