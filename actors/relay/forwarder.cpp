@@ -141,14 +141,19 @@ void forwarder::admit(const call_event& event) {
   open_call fresh{.start = event};
   classify(fresh);
   const auto bytes = fresh.fixed_bytes();
-  const auto limit = config_.max_held_bytes / 4 * (is_long_lived(event.method) ? 3 : 4);
-  if (held_bytes_ > 0 && held_bytes_ + bytes > limit) {
+  const bool long_lived = is_long_lived(event.method);
+  const auto limit = config_.max_held_bytes / 4 * (long_lived ? 3 : 4);
+  const bool lacks_stream = long_lived && long_lived_calls_ >= config_.max_long_lived_calls;
+  if (lacks_stream || (held_bytes_ > 0 && held_bytes_ + bytes > limit)) {
     config_.counters->rejected.add();
-    log::warn("rejected a call: too many forwarded calls are open; raise --memory-budget-bytes",
-              {{"remote", event.metadata->remote}, {"open-calls", calls_.size()}});
+    log::warn("rejected a call: too many forwarded calls are open",
+              {{"remote", event.metadata->remote},
+               {"open-calls", calls_.size()},
+               {"hint", lacks_stream ? "add relays" : "raise --memory-budget-bytes"}});
     return answers_.push_back(refuse_with(event.call, errc::too_many_requests));
   }
   remove(event.call);
+  long_lived_calls_ += long_lived ? 1 : 0;
   auto& call = calls_.emplace(event.call, std::move(fresh)).first->second;
   set_held_bytes(call, bytes);
   if (!is_probe) {
@@ -303,6 +308,7 @@ void forwarder::remove(call_id id) {
     call.window->waiting.erase(call.place);
   if (call.start.method != rpc_method::health_check)
     config_.counters->open.add(-1);
+  long_lived_calls_ -= is_long_lived(call.start.method) ? 1 : 0;
   set_held_bytes(call, 0);
   calls_.erase(found);
 }

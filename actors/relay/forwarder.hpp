@@ -30,6 +30,10 @@ struct forwarder_config {
   std::size_t max_held_bytes = std::size_t{64} << 20;
   /// The memory for the KV responses that are expected. Further KV calls wait.
   std::size_t max_response_bytes = std::size_t{16} << 20;
+  /// Open streams, locks and campaigns. One more is rejected with "too many requests". All calls to
+  /// an endpoint share one HTTP/2 connection, on which Troupe allows 20,000. Beyond that, gRPC
+  /// would queue permission checks and the Unlock that the others wait for.
+  std::size_t max_long_lived_calls = 16'000;
   /// See `relay_config`.
   std::vector<std::string> advertise_client_urls = {};
   std::shared_ptr<forwarder_counters> counters = std::make_shared<forwarder_counters>();
@@ -97,6 +101,7 @@ private:
   call_window points_, lists_, transfers_;
   std::map<call_id, open_call> calls_;
   std::size_t held_bytes_ = 0;
+  std::size_t long_lived_calls_ = 0;
   std::vector<rpc_answer> answers_;
   bool is_flush_posted_ = false;
 };

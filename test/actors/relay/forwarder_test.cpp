@@ -109,6 +109,19 @@ TEST_F(forwarder_test, rejects_calls_beyond_its_memory_without_sending_them) {
   EXPECT_EQ(upstream.calls().size(), 3U);
 }
 
+TEST_F(forwarder_test, long_lived_calls_leave_upstream_streams_for_other_calls) {
+  start({.max_long_lived_calls = 2});
+  for (const auto stream : {1, 2, 3})
+    request(rpc_method::lock_lock, stream);
+  EXPECT_EQ(upstream.calls().size(), 2U);
+  EXPECT_EQ(answers.at(0).error, errc::too_many_requests);
+  request(rpc_method::lock_unlock, 4);
+  EXPECT_EQ(upstream.calls().size(), 3U);
+  send(event_kind::cancel, rpc_method::lock_lock, 1);
+  request(rpc_method::lock_lock, 5);
+  EXPECT_EQ(upstream.calls().size(), 4U);
+}
+
 TEST_F(forwarder_test, large_list_responses_lower_the_concurrency_of_lists_only) {
   start({.max_response_bytes = 1 << 20});
   etcdserverpb::RangeRequest list;
