@@ -79,14 +79,20 @@ std::vector<flag> relay_listener_flags() {
 
 std::vector<flag> relay_tls_flags() {
   return with_flags_of(
-    server_flags(),
-    {"client-crl-file", "client-cert-allowed-cn", "client-cert-allowed-hostname", "cipher-suites",
-     "tls-min-version", "tls-max-version"},
+    server_flags(), {"client-crl-file", "client-cert-allowed-cn", "client-cert-allowed-hostname"},
     {{"cert-file", text, "", honoured, "Path to the certificate for the relay's TLS listeners."},
      {"key-file", text, "", honoured, "Path to the private key for --cert-file."},
      {"trusted-ca-file", text, "", honoured,
       "Path to the CA certificates that verify clients. If set, clients need a certificate. It "
-      "names no user: with auth enabled, they need a token too."}});
+      "names no user: with auth enabled, they need a token too."},
+     {"cipher-suites", list, "", honoured,
+      "Comma-separated IANA names of the TLS 1.2 cipher suites that clients may use. If empty, "
+      "ECDHE with AES-GCM or ChaCha20."},
+     {"tls-min-version", text, "TLS1.2", honoured,
+      "Minimum TLS version of the listeners: TLS1.2 or TLS1.3. It does not apply to the "
+      "endpoints."},
+     {"tls-max-version", text, "", honoured,
+      "Maximum TLS version of the listeners: TLS1.2 or TLS1.3. If empty, TLS1.3."}});
 }
 
 constexpr std::string_view no_registration = "a relay does not register itself in the cluster";

@@ -2,8 +2,10 @@
 
 #include "apps/troupe/relay_flags.hpp"
 
+#include <algorithm>
 #include <fstream>
 #include <limits>
+#include <string_view>
 #include <utility>
 
 namespace troupe::options {
@@ -48,15 +50,31 @@ server_options check_as_server(const settings& given) {
   return check(server);
 }
 
+/// Returns the first line, without a UTF-8 byte order mark and without the line ending.
+std::string read_password(const std::string& path) {
+  const auto fail = [&](const std::string& why) {
+    return option_error(1, "--password-file " + path + ": " + why);
+  };
+  std::string line;
+  if (std::ifstream file{path}; !std::getline(file, line))
+    throw fail("the file is empty or cannot be read");
+  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") || line.find('\0') != line.npos)
+    throw fail("the file is UTF-16 or binary; save it as UTF-8");
+  if (constexpr std::string_view mark = "\xef\xbb\xbf"; line.starts_with(mark))
+    line.erase(0, mark.size());
+  line.resize(std::min(line.size(), line.find('\r')));
+  if (line.empty())
+    throw fail("the first line is empty");
+  return line;
+}
+
 std::string password_of(const settings& given) {
   const auto path = given.text("password-file");
   auto password = given.text("password");
   if (!path.empty() && !password.empty())
     throw option_error(1, "--password and --password-file are mutually exclusive");
-  if (std::ifstream file{path}; !path.empty() && !std::getline(file, password))
-    throw option_error(1, "--password-file " + path + ": the file is empty or cannot be read");
-  if (!path.empty() && password.ends_with('\r'))
-    password.pop_back();
+  if (!path.empty())
+    password = read_password(path);
   if (given.text("user").empty() && !password.empty())
     throw option_error(1, "a password requires --user");
   if (!given.text("user").empty() && password.empty())
@@ -77,6 +95,11 @@ void add_upstream(const settings& given, relay_config& relay) {
   relay.endpoints = given.list("endpoints");
   if (relay.endpoints.empty())
     throw option_error(1, "--endpoints is required: the client URLs of the cluster");
+  // The error for a malformed endpoint would write the password to the log.
+  for (const auto& endpoint : relay.endpoints)
+    if (endpoint.find('@') != endpoint.npos && !endpoint.starts_with("unix"))
+      throw option_error(1, "--endpoints must not contain a user or password; use --user and "
+                            "--password-file");
   relay.prefixes = given.list("prefixes");
   relay.user = given.text("user");
   relay.password = password_of(given);
@@ -88,6 +111,15 @@ void add_upstream(const settings& given, relay_config& relay) {
   relay.upstream_keepalive_timeout = given.duration("dial-keepalive-timeout");
   if (relay.upstream_keepalive_timeout.count() <= 0)
     throw option_error(1, "--dial-keepalive-timeout must be positive");
+}
+
+/// A member only warns. A relay would let every client past the cluster's check of certificates.
+void require_tls_for_trusted_ca(const settings& given, const relay_config& relay) {
+  if (!given.text("trusted-ca-file").empty()
+      && std::ranges::none_of(relay.listen_client, &listen_address::tls)
+      && std::ranges::none_of(relay.listen_metrics, &listen_address::tls))
+    throw option_error(1, "--trusted-ca-file requires an https or unixs URL in "
+                          "--listen-client-urls: without TLS, no client is verified");
 }
 
 void add_listeners(const node_config& node, relay_config& relay) {
@@ -114,6 +146,7 @@ void add_settings(const settings& given, relay_options& result) {
   auto& relay = result.relay;
   add_upstream(given, relay);
   add_listeners(server.node, relay);
+  require_tls_for_trusted_ca(given, relay);
   relay.advertise_client_urls = given.list("advertise-client-urls");
   relay.max_catch_ups = positive_count(given, "max-catch-ups");
   relay.memory_budget_bytes = given.bytes("memory-budget-bytes");
@@ -134,6 +167,21 @@ std::string proxy_listen_url(const settings& proxy) {
   return url;
 }
 
+/// Flags of `grpc-proxy start`, and the flags of `relay` that take their values unchanged.
+constexpr std::pair<std::string_view, std::string_view> renamed_flags[] = {
+  {"metrics-addr", "listen-metrics-urls"},
+  {"max-send-bytes", "max-request-bytes"},
+  {"listen-cipher-suites", "cipher-suites"}};
+
+/// Makes an error name the flags that the user of `grpc-proxy start` has set.
+option_error with_proxy_flag_names(const option_error& error) {
+  std::string text = error.what();
+  for (const auto& [of_proxy, of_relay] : renamed_flags)
+    if (const auto at = text.find("--" + std::string{of_relay}); at != text.npos)
+      text.replace(at + 2, of_relay.size(), of_proxy);
+  return {error.exit_code, text};
+}
+
 /// Translates the flags of `grpc-proxy start` to those of `relay`.
 settings as_relay_settings(const settings& proxy) {
   settings result{relay_flags()};
@@ -147,9 +195,8 @@ settings as_relay_settings(const settings& proxy) {
   set("listen-client-urls", proxy_listen_url(proxy));
   set("advertise-client-urls",
       proxy.text(proxy.is_set("advertise-client-url") ? "advertise-client-url" : "listen-addr"));
-  set("listen-metrics-urls", proxy.text("metrics-addr"));
-  set("max-request-bytes", proxy.text("max-send-bytes"));
-  set("cipher-suites", proxy.text("listen-cipher-suites"));
+  for (const auto& [of_proxy, of_relay] : renamed_flags)
+    set(of_relay, proxy.text(of_proxy));
   if (proxy.boolean("debug"))
     set("log-level", "debug");
   return result;
@@ -162,8 +209,12 @@ relay_options read_relay_command(std::span<const std::string> arguments,
   relay_options result;
   const auto line = read_flags(relay_flags(), arguments, variables, result.notices);
   result.wanted = line.wanted;
-  if (line.wanted == action::run)
-    add_settings(line.given, result);
+  if (line.wanted != action::run)
+    return result;
+  add_settings(line.given, result);
+  for (const auto& url : result.relay.advertise_client_urls)
+    if (const auto problem = parse_urls(url).problem; !problem.empty())
+      throw option_error(1, "--advertise-client-urls: " + problem);
   return result;
 }
 
@@ -176,10 +227,15 @@ relay_options read_grpc_proxy_command(std::span<const std::string> arguments,
   const auto line =
     read_flags(grpc_proxy_flags(), arguments.subspan(starts ? 1 : 0), variables, result.notices);
   result.wanted = line.wanted;
-  if (line.wanted == action::run && !starts)
+  if (line.wanted != action::run)
+    return result;
+  if (!starts)
     throw option_error(2, "grpc-proxy needs the command \"start\"");
-  if (line.wanted == action::run)
+  try {
     add_settings(as_relay_settings(line.given), result);
+  } catch (const option_error& error) {
+    throw with_proxy_flag_names(error);
+  }
   return result;
 }
 

@@ -1,10 +1,12 @@
 #include "apps/troupe/relay_flags.hpp"
 #include "apps/troupe/relay_options.hpp"
 
+#include <filesystem>
 #include <fstream>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sstream>
+#include <unistd.h>
 
 namespace troupe::options {
 namespace {
@@ -43,6 +45,9 @@ TEST(relay_options, explains_wrong_flags) {
     {{"--endpoints=a:1", "--user=u"}, "--user requires"},
     {{"--endpoints=a:1", "--password=p"}, "requires --user"},
     {{"--endpoints=a:1", "--user=u", "--password-file=/"}, "cannot be read"},
+    {{"--endpoints=http://u:p@a:1"}, "must not contain a user or password"},
+    {{"--endpoints=a:1", "--trusted-ca-file=ca"}, "no client is verified"},
+    {{"--endpoints=a:1", "--advertise-client-urls=relay"}, "--advertise-client-urls: "},
     {{"--endpoints=a:1", "--max-catch-ups=0"}, "--max-catch-ups must be between 1"},
     {{"--endpoints=a:1", "--memory-budget-bytes=1M"}, "at least 16M"},
     {{"--endpoints=a:1", "--listen-client-urls=https://127.0.0.1:1"}, "--cert-file"},
@@ -50,6 +55,43 @@ TEST(relay_options, explains_wrong_flags) {
   for (const auto& [arguments, text] : cases)
     EXPECT_THAT([&arguments = arguments] { read_relay_command(arguments, {}); },
                 testing::ThrowsMessage<option_error>(testing::HasSubstr(text)));
+}
+
+class password_file : public testing::Test {
+protected:
+  ~password_file() override {
+    std::filesystem::remove(path_);
+  }
+
+  /// Returns the password that a file with `content` gives, or the error.
+  std::string read(const std::string& content) const try {
+    std::ofstream{path_} << content;
+    const argument_list arguments{"--endpoints=a:1", "--user=u", "--password-file=" + path_};
+    return read_relay_command(arguments, {}).relay.password;
+  } catch (const option_error& error) {
+    return error.what();
+  }
+
+private:
+  std::string path_ = testing::TempDir() + "troupe-password-" + std::to_string(::getpid());
+};
+
+TEST_F(password_file, ignores_a_byte_order_mark_and_any_line_ending) {
+  for (const std::string mark : {"", "\xef\xbb\xbf"})
+    for (const std::string ending : {"", "\n", "\r\n", "\r", "\nsecond\n", "\rsecond\r"})
+      EXPECT_EQ(read(mark + " p w " + ending), " p w ");
+}
+
+TEST_F(password_file, explains_utf16_and_an_empty_first_line) {
+  EXPECT_THAT(read({"\xff\xfep\0\n\0", 6}), testing::HasSubstr("save it as UTF-8"));
+  EXPECT_THAT(read("\r\npassword\r\n"), testing::HasSubstr("the first line is empty"));
+}
+
+TEST(grpc_proxy_options, errors_name_the_flags_of_etcd) {
+  for (const std::string given : {"--max-send-bytes=0", "--listen-cipher-suites=none"})
+    EXPECT_THAT(
+      ([&] { read_grpc_proxy_command(argument_list{"start", given}, {}); }),
+      testing::ThrowsMessage<option_error>(testing::HasSubstr(given.substr(0, given.find('=')))));
 }
 
 TEST(grpc_proxy_options, translates_the_flags_of_etcd) {
