@@ -12,7 +12,7 @@ client::client(std::shared_ptr<clients::client_runtime> runtime) : runtime_{std:
 
 template <class Request>
 typename Request::result client::call(const Request& request) const {
-  return clients::call_and_wait(*runtime_, request);
+  return clients::call_and_wait(*clients::checked(runtime_), request);
 }
 
 template kv::put_result client::call(const kv::put&) const;
@@ -33,7 +33,8 @@ template kv::done client::call(const kv::promote_member&) const;
 template kv::done client::call(const kv::move_leader&) const;
 
 std::int64_t client::put(std::string key, std::string value, lease_id lease) const {
-  return clients::call_and_wait(*runtime_, kv::put{std::move(key), std::move(value), lease})
+  return clients::call_and_wait(*clients::checked(runtime_),
+                                kv::put{std::move(key), std::move(value), lease})
     .revision;
 }
 
@@ -45,7 +46,8 @@ std::int64_t client::for_each(kv::key_range keys,
                               const std::function<void(const kv::entry&)>& visit) const {
   clients::range_pager pager{clients::to_proto(kv::range{std::move(keys)})};
   while (!pager.done()) {
-    auto [status, page] = clients::call_and_wait(*runtime_, clients::read_page{pager.request()});
+    auto [status, page] =
+      clients::call_and_wait(*clients::checked(runtime_), clients::read_page{pager.request()});
     if (!status.ok()) {
       if (!pager.shrink_after(status.code))
         throw clients::read_error_of(status);

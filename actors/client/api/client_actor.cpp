@@ -2,6 +2,7 @@
 
 #include <caf/actor_cast.hpp>
 #include <caf/actor_system.hpp>
+#include <caf/sec.hpp>
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -331,11 +332,13 @@ client_service::behavior_type client_behavior(client_service::stateful_pointer<c
 namespace troupe {
 
 kv::error kv::to_error(const caf::error& failure) {
+  if (failure && failure.category() == caf::atom("system"))
+    return error{failure == caf::sec::request_timeout ? error_code::timeout : error_code::other,
+                 "CAF: " + caf::to_string(static_cast<caf::sec>(failure.code())), outcome::unknown};
   const auto& context = failure ? failure.context() : caf::message{};
   if (!failure || failure.category() != clients::error_category
       || !context.match_elements<std::string, bool>())
-    return error{failure == caf::sec::request_timeout ? error_code::timeout : error_code::other,
-                 caf::to_string(failure), outcome::unknown};
+    return error{error_code::other, caf::to_string(failure), outcome::unknown};
   return error{static_cast<error_code>(failure.code()), context.get_as<std::string>(0),
                context.get_as<bool>(1) ? outcome::unknown : outcome::not_executed};
 }

@@ -24,6 +24,12 @@ client_runtime::~client_runtime() {
 }
 
 client client_runtime::make(backend parts, const client_options& options) {
+  if (options.timeout.count() <= 0)
+    throw kv::error{kv::error_code::invalid_argument,
+                    "client_options::timeout must be positive; kv::forever is no limit"};
+  // An embedded client would be trusted, although its caller expects permission checks.
+  if (options.user.empty() && !options.password.empty())
+    throw kv::error{kv::error_code::invalid_argument, "client_options has a password but no user"};
   return client{std::make_shared<client_runtime>(std::move(parts), options)};
 }
 
@@ -38,6 +44,9 @@ void client_runtime::hold(operation_id id, hold_request request, hold_handlers h
   handlers.on_end = [this, id, on_end = std::move(handlers.on_end)](const kv::error& reason,
                                                                     bool contended) {
     on_end(reason, contended);
+    // The lease of a deleted lock may have further keys, which would stay for a whole TTL.
+    if (reason.code() == kv::error_code::lock_lost)
+      start_call(new_id(), kv::release{holds_.at(id).lease()}, [](const auto&) {});
     holds_.erase(id);
   };
   loop_->post([this, id, request = std::move(request), handlers = std::move(handlers)]() mutable {
@@ -54,6 +63,14 @@ void client_runtime::release(operation_id id, lease_id lease, completion<kv::don
     else
       start_call(new_id(), kv::release{lease}, std::move(done));
   });
+}
+
+void client_runtime::end_hold_of(lease_id lease) {
+  if (lease == lease_id{})
+    return;
+  for (auto& [id, holder] : holds_)
+    if (holder.lease() == lease)
+      return holder.end(kv::error{kv::error_code::canceled, "the lease was released"});
 }
 
 void client_runtime::cancel(operation_id id) {

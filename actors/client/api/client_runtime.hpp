@@ -10,12 +10,22 @@
 #include <map>
 #include <memory>
 #include <troupe/client.hpp>
+#include <type_traits>
 #include <utility>
 
 namespace troupe::clients {
 
 /// Names a call, subscription or lease of one client.
 using operation_id = strong_number<struct operation_id_tag>;
+
+/// Returns the state of a public handle. @throws kv::error if the handle has been moved from.
+template <class State>
+const std::shared_ptr<State>& checked(const std::shared_ptr<State>& state) {
+  if (state == nullptr)
+    throw kv::error{kv::error_code::invalid_argument,
+                    "this client, subscription or lease has been moved from"};
+  return state;
+}
 
 /// What both faces of a client share: it owns the connection, and runs operations on the event
 /// loop. Thread-safe. Callbacks run on the loop. They must not block or own the runtime.
@@ -29,10 +39,11 @@ public:
   client_runtime(const client_runtime&) = delete;
   client_runtime& operator=(const client_runtime&) = delete;
 
+  /// @throws kv::error if the options are not valid.
   static client make(backend parts, const client_options& options);
 
   static const std::shared_ptr<client_runtime>& of(const client& store) {
-    return store.runtime_;
+    return checked(store.runtime_);
   }
 
   operation_id new_id() {
@@ -48,9 +59,11 @@ public:
   void call(operation_id id, Request request, completion<typename Request::result> done) {
     loop_->post([this, id, request = std::move(request), done = std::move(done)]() mutable {
       if (calls_.size() >= max_calls)
-        done(kv::error{kv::error_code::overloaded, "the client has too many requests in progress"});
-      else
-        start_call(id, request, std::move(done));
+        return done(
+          kv::error{kv::error_code::overloaded, "the client has too many requests in progress"});
+      if constexpr (std::is_same_v<Request, kv::release>)
+        end_hold_of(request.lease);
+      start_call(id, request, std::move(done));
     });
   }
 
@@ -85,6 +98,9 @@ private:
   call_context context() {
     return {*connection_, timeout_};
   }
+
+  /// Reports the loss of `lease` to its holder, if this client has one.
+  void end_hold_of(lease_id lease);
 
   template <class Request>
   void start_call(operation_id id, const Request& request,

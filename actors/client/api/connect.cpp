@@ -3,10 +3,29 @@
 #include "actors/client/transport/grpc_channel.hpp"
 
 #include <algorithm>
+#include <charconv>
+#include <cstdint>
 #include <limits>
 #include <troupe/client.hpp>
 
 namespace troupe {
+
+namespace {
+
+/// gRPC would look a malformed endpoint up in the DNS, and cut a large port number to 16 bits.
+bool is_well_formed(const dial::address& endpoint) {
+  if (!endpoint.unix_path.empty())
+    return true;
+  if (endpoint.host.empty() || endpoint.host.find_first_of("/,@[] \t\r\n") != std::string::npos)
+    return false;
+  if (endpoint.port.empty())
+    return endpoint.tls; // gRPC uses port 443.
+  const char* const last = endpoint.port.data() + endpoint.port.size();
+  std::uint16_t port = 0;
+  return std::from_chars(endpoint.port.data(), last, port).ptr == last && port != 0;
+}
+
+} // namespace
 
 client client::connect(const client_options& options) try {
   if (options.endpoints.empty() || std::ranges::any_of(options.endpoints, &std::string::empty))
@@ -15,6 +34,11 @@ client client::connect(const client_options& options) try {
   const dial::tls_flags files{
     .ca = options.ca_file, .certificate = options.cert_file, .key = options.key_file};
   const auto addresses = dial::parse_addresses(options.endpoints, files.any());
+  for (std::size_t i = 0; i < addresses.size(); ++i)
+    if (!is_well_formed(addresses[i]))
+      throw kv::error{kv::error_code::invalid_argument,
+                      "the endpoint \"" + options.endpoints[i]
+                        + "\" is neither host:port nor an http, https, unix or unixs URL"};
   // The server enforces its own limit, which the client cannot know.
   clients::grpc_options settings{.max_request_bytes = std::numeric_limits<int>::max()};
   if (files.any() || std::ranges::any_of(addresses, &dial::address::tls))

@@ -17,7 +17,7 @@ public:
   /// @throws kv::error
   static std::shared_ptr<held_lease> acquire(const std::shared_ptr<client_runtime>& runtime,
                                              hold_request request) {
-    const auto id = runtime->new_id();
+    const auto id = checked(runtime)->new_id();
     const auto state = std::make_shared<shared_state>();
     runtime->hold(id, std::move(request),
                   {.on_acquired =
@@ -126,39 +126,52 @@ private:
 
 namespace kv {
 
+namespace {
+
+void throw_if_moved_from(const lease& handle) {
+  static_cast<void>(handle.id());
+}
+
+} // namespace
+
 lease::lease(std::shared_ptr<clients::held_lease> state) : state_{std::move(state)} {}
 
 lease_id lease::id() const {
-  return state_->place().lease;
+  return clients::checked(state_)->place().lease;
 }
 
 bool lease::alive() const {
-  return state_->alive();
+  return state_ != nullptr && state_->alive();
 }
 
 bool lease::wait_until_lost(std::chrono::milliseconds timeout) const {
-  return state_->wait_until_lost(timeout);
+  return state_ == nullptr || state_->wait_until_lost(timeout);
 }
 
 void lease::release() {
-  state_->release();
+  if (state_ != nullptr)
+    state_->release();
 }
 
 held_lock::held_lock(std::shared_ptr<clients::held_lease> state) : lease{std::move(state)} {}
 
 const std::string& held_lock::key() const {
+  throw_if_moved_from(*this);
   return state().place().key;
 }
 
 std::int64_t held_lock::fencing_token() const {
+  throw_if_moved_from(*this);
   return state().place().fencing_token;
 }
 
 condition held_lock::guard() const {
+  throw_if_moved_from(*this);
   return state().place().guard();
 }
 
 void held_lock::proclaim(std::string value) {
+  throw_if_moved_from(*this);
   clients::call_and_wait(state().runtime(), kv::proclaim{state().place(), std::move(value)});
 }
 

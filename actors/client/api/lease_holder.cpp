@@ -10,6 +10,13 @@ namespace troupe::clients {
 
 lease_holder::lease_holder(const call_context& on, hold_request request, hold_handlers handlers)
     : on_{on}, request_{std::move(request)}, handlers_{std::move(handlers)} {
+  // An empty name would make every key under "/" a contender.
+  if (request_.queue && request_.queue->empty()) {
+    step_ = on_.start_timer({}, [this] {
+      end(kv::error{kv::error_code::invalid_argument, "a lock or an election needs a name"});
+    });
+    return;
+  }
   pb::LeaseGrantRequest grant;
   grant.set_ttl(request_.ttl.count());
   step_ = on_.to.call(grant, on_.options(),
@@ -24,7 +31,22 @@ lease_holder::lease_holder(const call_context& on, hold_request request, hold_ha
 
 void lease_holder::on_granted(const pb::LeaseGrantResponse& response, time_point sent) {
   lease_ = {.id = {response.id()}, .ttl = std::chrono::seconds{response.ttl()}};
-  const auto valid_until = sent + bounded(lease_.ttl);
+  const auto now = on_.to.loop().now();
+  if (now - sent <= bounded(lease_.ttl) / 3)
+    return start_holding(sent);
+  // The grant has waited for a connection or a leader. Counted from `sent`, the lease could be lost
+  // before the caller gets it.
+  step_ = renew_lease(on_.to, lease_.id.value, on_.options(),
+                      [this, now](const call_status& status, const auto&) {
+                        if (status.ok())
+                          start_holding(now);
+                        else
+                          end(read_error_of(status));
+                      });
+}
+
+void lease_holder::start_holding(time_point renewed) {
+  const auto valid_until = renewed + bounded(lease_.ttl);
   handlers_.on_extended(valid_until);
   renewals_ = keep_alive(
     on_.to, lease_.id.value, valid_until,

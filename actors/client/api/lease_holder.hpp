@@ -51,21 +51,26 @@ public:
     return lease_.id;
   }
 
+  /// Calls `on_end`.
+  void end(const kv::error& reason, bool contended = false);
+
 private:
   void on_granted(const pb::LeaseGrantResponse& response, time_point sent);
+  /// `renewed` is when the grant or the last renewal was sent.
+  void start_holding(time_point renewed);
   void on_turn(const call_status& status, const queue_entry& entry);
   void on_lease_lost(const call_status& status);
   void check_for_other_holder();
   /// Revokes the lease, which leaves the queue, and then ends.
   void give_up(const kv::error& reason, bool contended = false);
-  void end(const kv::error& reason, bool contended = false);
 
   call_context on_;
   hold_request request_;
   hold_handlers handlers_;
   kv::granted lease_;
   operation_ptr renewals_;
-  /// The grant, the wait for the turn, the wait for the key's deletion, or the revocation.
+  /// The grant, its first renewal, the wait for the turn, the wait for the key's deletion, or the
+  /// revocation.
   operation_ptr step_;
   /// The timer for `max_wait`, or the read that follows it.
   operation_ptr wait_limit_;

@@ -30,6 +30,12 @@ public:
     flush();
   }
 
+  /// Ends the subscription in a later task. Call it in place of starting a source.
+  void refuse(const char* reason) {
+    start_error = kv::error{kv::error_code::invalid_argument, reason};
+    start_timer_ = on.start_timer({}, [this] { end(start_error); });
+  }
+
 protected:
   void mark_started() {
     if (std::exchange(start_timer_, nullptr))
@@ -229,7 +235,13 @@ private:
 feed_ptr start_feed(const call_context& on, const kv::watch& request,
                     feed_handlers<kv::changes> handlers) {
   auto feed = std::make_unique<watch_feed>(on, std::move(handlers));
-  feed->watch(request);
+  // A server accepts an empty key, which never changes, and calls a negative revision compacted.
+  if (request.keys.key.empty() && request.keys.range_end.empty())
+    feed->refuse("a watch needs a key; kv::prefix(\"\") names all keys");
+  else if (request.start_revision < 0)
+    feed->refuse("the start revision of a watch must not be negative");
+  else
+    feed->watch(request);
   return feed;
 }
 

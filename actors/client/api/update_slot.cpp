@@ -96,17 +96,17 @@ subscription<Update>::subscription(std::shared_ptr<clients::update_slot<Update>>
 
 template <class Update>
 Update subscription<Update>::next() {
-  return slot_->next(forever).value();
+  return clients::checked(slot_)->next(forever).value();
 }
 
 template <class Update>
 std::optional<Update> subscription<Update>::next(std::chrono::milliseconds timeout) {
-  return slot_->next(timeout);
+  return clients::checked(slot_)->next(timeout);
 }
 
 template <class Update>
 void subscription<Update>::cancel() {
-  slot_->cancel();
+  clients::checked(slot_)->cancel();
 }
 
 template class subscription<changes>;
@@ -119,7 +119,7 @@ template <class Request>
 kv::subscription<typename Request::update> client::subscribe(const Request& request) const {
   using update = typename Request::update;
   return kv::subscription<update>{
-    std::make_shared<clients::update_slot<update>>(runtime_, request)};
+    std::make_shared<clients::update_slot<update>>(clients::checked(runtime_), request)};
 }
 
 template kv::subscription<kv::changes> client::subscribe(const kv::watch&) const;

@@ -57,6 +57,7 @@ TEST_F(actors, errors_keep_their_code_and_outcome) {
   const auto timeout = kv::to_error(caf::sec::request_timeout);
   EXPECT_EQ(timeout.code(), kv::error_code::timeout);
   EXPECT_EQ(timeout.outcome(), kv::outcome::unknown);
+  EXPECT_STREQ(timeout.what(), "CAF: request_timeout");
 }
 
 TEST_F(actors, get_the_next_update_only_after_handling_the_last) {

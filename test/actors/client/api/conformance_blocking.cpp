@@ -179,6 +179,17 @@ TEST_F(keys, write_at_a_cut_off_leader_has_an_unknown_outcome) {
   }
   cluster.heal();
   EXPECT_LE(store.get(key())->version, 2);
+  // A member can know the leader before its own link to it is back. Until then it fails writes with
+  // "leader changed", which the next tests would meet.
+  const auto end = std::chrono::steady_clock::now() + deadline;
+  for (std::size_t i = 0; i < cluster.size();) {
+    try {
+      cluster.connect(i, default_options()).put(key("healed"), "");
+      ++i;
+    } catch (const kv::error& error) {
+      ASSERT_LT(std::chrono::steady_clock::now(), end) << error.what();
+    }
+  }
 }
 
 TEST_F(watches, deliver_events_in_order_and_transactions_whole) {
@@ -285,7 +296,17 @@ TEST_F(members, added_and_removed_member_is_observed) {
 TEST(remote_client, reports_bad_options_and_unreachable_endpoints) {
   using enum kv::error_code;
   EXPECT_THAT([] { client::connect({}); }, fails_with(invalid_argument));
-  EXPECT_THAT([] { client::connect({.endpoints = {"127.0.0.1:0"}, .ca_file = "/missing/ca.pem"}); },
+  EXPECT_THAT(
+    [] { client::connect({.endpoints = {"unix:/missing/socket"}, .ca_file = "/missing/ca.pem"}); },
+    fails_with(invalid_argument));
+  for (const char* endpoint : {"http://", "unix:", "ftp://127.0.0.1:1", "127.0.0.1", "127.0.0.1:x",
+                               "127.0.0.1:65537", "127.0.0.1:1,127.0.0.1:2"})
+    EXPECT_THAT([&] { client::connect({{endpoint}}); }, fails_with(invalid_argument)) << endpoint;
+  // No call is made, so nothing connects.
+  EXPECT_NO_THROW(client::connect({{"localhost:1", "http://[::1]:1/", "https://localhost"}}));
+  EXPECT_THAT([] { client::connect({.endpoints = {"unix:/missing/socket"}, .timeout = 0s}); },
+              fails_with(invalid_argument));
+  EXPECT_THAT([] { client::connect({.endpoints = {"unix:/missing/socket"}, .password = "p"}); },
               fails_with(invalid_argument));
   const auto store = client::connect({.endpoints = {"unix:/missing/socket"}, .timeout = 300ms});
   EXPECT_THAT([&] { store.put("key", "value"); }, fails_with(unavailable));

@@ -1,6 +1,7 @@
 #include "test/actors/client/api/conformance.hpp"
 
 #include <future>
+#include <tuple>
 
 namespace troupe::conformance {
 
@@ -42,6 +43,31 @@ TEST_F(leases, report_a_revocation_by_another_client) {
   EXPECT_NO_THROW(lease.release());
 }
 
+TEST_F(leases, end_at_once_when_their_client_releases_them_by_id) {
+  const auto lease = store.grant(600s);
+  store.put(key(), "", lease.id());
+  store.call(kv::release{lease.id()});
+  EXPECT_FALSE(lease.alive());
+}
+
+// NOLINTBEGIN(bugprone-use-after-move,clang-analyzer-cplusplus.Move)
+TEST_F(locks, handles_that_were_moved_from_do_not_crash) {
+  auto lock = store.lock(key());
+  auto watch = store.watch(key());
+  const auto kept = std::tuple{std::move(lock), std::move(watch), std::move(store)};
+  EXPECT_FALSE(lock.alive());
+  EXPECT_TRUE(lock.wait_until_lost());
+  lock.release();
+  EXPECT_TRUE(std::get<0>(kept).alive());
+  const auto is_refused = fails_with(kv::error_code::invalid_argument);
+  EXPECT_THAT([&] { lock.guard(); }, is_refused);
+  EXPECT_THAT([&] { watch.next(); }, is_refused);
+  EXPECT_THAT([&] { store.get(key()); }, is_refused);
+  EXPECT_THAT([&] { store.watch(key()); }, is_refused);
+  EXPECT_THAT([&] { return store.grant(); }, is_refused);
+}
+// NOLINTEND(bugprone-use-after-move,clang-analyzer-cplusplus.Move)
+
 TEST_F(locks, exclude_each_other_with_growing_tokens) {
   store.put(key("tokens"), "0");
   const auto work = [&, name = key("lock"), tokens = key("tokens")] {
@@ -74,8 +100,10 @@ TEST_F(locks, try_lock_leaves_no_key_behind) {
 
 TEST_F(locks, fence_off_a_holder_whose_key_is_deleted) {
   auto lock = store.lock(key("lock"), 600s);
+  store.put(key("leased"), "", lock.id());
   store.erase(lock.key());
   EXPECT_TRUE(lock.wait_until_lost(deadline));
+  EXPECT_TRUE(store.call(kv::wait_barrier{key("leased"), deadline}));
   EXPECT_FALSE(store.commit(kv::txn{}.when(lock.guard())).succeeded);
   EXPECT_THAT([&] { lock.proclaim("late"); }, fails_with(kv::error_code::lock_lost));
   EXPECT_GT(store.lock(key("lock")).fencing_token(), lock.fencing_token());

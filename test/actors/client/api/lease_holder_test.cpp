@@ -58,6 +58,28 @@ TEST_F(holder, counts_the_ttl_from_the_request_and_reports_the_loss_by_then) {
   EXPECT_EQ(end.value().code(), kv::error_code::unavailable);
 }
 
+TEST_F(holder, renews_a_lease_whose_grant_was_slow_before_it_reports_it) {
+  on.timeout = 1min;
+  hold(kv::grant{10s});
+  cluster.loop->advance(11s);
+  grant();
+  EXPECT_FALSE(acquired);
+  ASSERT_FALSE(end);
+  pb::LeaseKeepAliveResponse renewal;
+  renewal.set_ttl(10);
+  cluster.members[0]->streams.at(0)->respond(renewal);
+  cluster.loop->run();
+  EXPECT_TRUE(acquired);
+  EXPECT_FALSE(end);
+  EXPECT_EQ(valid_until, cluster.loop->now() + 10s);
+}
+
+TEST_F(holder, refuses_a_lock_without_a_name) {
+  hold(kv::lock{""});
+  EXPECT_EQ(end.value().code(), kv::error_code::invalid_argument);
+  EXPECT_TRUE(cluster.members[0]->calls.empty());
+}
+
 TEST_F(holder, revokes_its_lease_before_it_reports_a_refused_lock) {
   hold(kv::lock{"name"});
   grant();

@@ -113,6 +113,15 @@ TEST_F(feed, names_the_cause_if_it_cannot_start) {
   EXPECT_STREQ(end.value().what(), "no endpoint is reachable: connection refused");
 }
 
+TEST_F(feed, refuses_an_empty_key_and_a_negative_revision) {
+  for (const auto& request : {kv::watch{""}, kv::watch{"key", -1}}) {
+    end.reset();
+    subscribe(request);
+    EXPECT_EQ(end.value().code(), kv::error_code::invalid_argument);
+  }
+  EXPECT_TRUE(cluster.members[0]->streams.empty());
+}
+
 TEST_F(feed, asks_for_progress_while_it_is_quiet) {
   subscribe(kv::watch{"key"});
   create_watch();
