@@ -33,7 +33,10 @@ client client::connect(const client_options& options) try {
                     "client_options::endpoints needs at least one endpoint, and no empty one"};
   const dial::tls_flags files{
     .ca = options.ca_file, .certificate = options.cert_file, .key = options.key_file};
-  const auto addresses = dial::parse_addresses(options.endpoints, files.any());
+  auto addresses = dial::parse_addresses(options.endpoints, files.any());
+  // With TLS files, an endpoint without a scheme does not follow a plaintext one before it.
+  for (std::size_t i = 0; files.any() && i < addresses.size(); ++i)
+    addresses[i] = dial::parse_addresses({&options.endpoints[i], 1}, true).front();
   for (std::size_t i = 0; i < addresses.size(); ++i)
     if (!is_well_formed(addresses[i]))
       throw kv::error{kv::error_code::invalid_argument,
