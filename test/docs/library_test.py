@@ -1,4 +1,7 @@
-"""Runs the programs of docs/library.md and compares their output with the page. Usage: library_test.py PAGE PROGRAM..."""
+"""Runs the programs of docs/library.md and compares their output with the page.
+
+Usage: library_test.py PAGE PROGRAM...
+"""
 
 import pathlib
 import re
