@@ -88,6 +88,7 @@ feed_config feed_config_of(const relay_config& config) {
           .ring_bytes = 3 * sixteenth_of(config),
           .max_catch_ups = config.max_catch_ups,
           .catch_up_bytes = sixteenth_of(config) / config.max_catch_ups,
+          .catch_up_response_bytes = 2 * sixteenth_of(config),
           .backlog_bytes = sixteenth_of(config) / 2};
 }
 

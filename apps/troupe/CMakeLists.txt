@@ -16,7 +16,7 @@ add_custom_target(troupe_git_commit
   BYPRODUCTS ${version_source}
   VERBATIM)
 
-add_executable(troupe main.cpp serve.cpp ${version_source})
+add_executable(troupe allocator.cpp main.cpp serve.cpp ${version_source})
 add_dependencies(troupe troupe_git_commit)
 target_compile_options(troupe PRIVATE ${TROUPE_WARNINGS})
 target_link_libraries(troupe PRIVATE troupe_options troupe_node_core troupe_node_allocator troupe_host_log troupe_relay

@@ -2,6 +2,7 @@
 
 #include "actors/node/node.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "apps/troupe/allocator.hpp"
 #include "apps/troupe/memory_budget.hpp"
 #include "apps/troupe/version.hpp"
 #include "messages/version.hpp"
@@ -270,6 +271,8 @@ int serve(const options::relay_options& wanted) {
                                         {"memory-budget-bytes", config.memory_budget_bytes}});
   for (const auto& one : wanted.notices)
     log::write(one.at, one.message, one.with);
+  // Events pass through a relay quickly. Freed pages that it kept would exceed its budget.
+  set_allocator_decay(std::chrono::milliseconds{200});
   auto running = relay::launch(config);
   log::info("relay is listening",
             {{"endpoints", config.endpoints},

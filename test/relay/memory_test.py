@@ -93,7 +93,7 @@ class Overload(unittest.TestCase):
             readers = watches[::len(watches) // READERS]
             with concurrent.futures.ThreadPoolExecutor(len(readers)) as pool:
                 list(pool.map(lambda reader: self.read_all(*reader), readers))
-        self.assertGreater(self.relay.metric("troupe_relay_catch_ups_total"), self.max_catch_ups)
+        self.assertGreater(self.relay.metric("troupe_relay_catch_ups_total"), 1)
         return peaks
 
 
@@ -121,8 +121,8 @@ class ResidentSet(Overload):
         print(f"peak RSS {self.peak_mib():.0f} MiB, idle {idle:.0f} MiB, budget {budget_mib} MiB, {load}")
         self.assertLessEqual(self.peak_mib() - idle, budget_mib)
 
-    def test_large_values_with_default_settings(self):
-        self.check(budget_mib=256, max_catch_ups=8, stalled=20, puts=500, value_bytes=1_000_000)
+    def test_values_of_a_128th_of_the_budget(self):
+        self.check(budget_mib=128, max_catch_ups=8, stalled=20, puts=500, value_bytes=1_000_000)
 
     def test_many_stalled_subscribers(self):
         self.check(budget_mib=128, max_catch_ups=4, stalled=100, puts=2500, value_bytes=100_000)

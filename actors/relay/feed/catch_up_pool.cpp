@@ -26,6 +26,10 @@ constexpr std::chrono::seconds catch_up_idle_timeout{10};
 /// A smaller pool may still use this much for large values, which slow clients read twice.
 constexpr std::size_t min_pool_bytes = std::size_t{8} << 20;
 
+/// A catch-up holds about this many responses beyond its buffer: the one that filled it, one that
+/// may overflow it, and one in gRPC's buffers.
+constexpr std::size_t responses_per_catch_up = 3;
+
 /// With more readers, their positions are examined only on ticks.
 constexpr std::size_t few_readers = 64;
 
@@ -33,7 +37,22 @@ constexpr std::size_t few_readers = 64;
 
 catch_up_pool::catch_up_pool(const feed_config& config)
     : max_catch_ups_(std::max<std::size_t>(config.max_catch_ups, 1)),
-      buffer_bytes_(config.catch_up_bytes), max_waiting_(config.max_waiting_reads) {}
+      pool_bytes_(max_catch_ups_ * config.catch_up_bytes),
+      response_bytes_(std::max(config.catch_up_response_bytes, min_pool_bytes)),
+      max_waiting_(config.max_waiting_reads) {}
+
+std::size_t catch_up_pool::slots() const {
+  return std::clamp<std::size_t>(response_bytes_ / (responses_per_catch_up * largest_response_ + 1),
+                                 1, max_catch_ups_);
+}
+
+std::size_t catch_up_pool::buffer_bytes() const {
+  return pool_bytes_ / slots();
+}
+
+void catch_up_pool::note_response_size(std::size_t bytes) {
+  largest_response_ = std::max(largest_response_, bytes);
+}
 
 void catch_up_pool::add(history_read read, history_output& out) {
   if (waiting_.size() >= max_waiting_) {
@@ -41,7 +60,7 @@ void catch_up_pool::add(history_read read, history_output& out) {
     return;
   }
   forget_reader(read.reader);
-  if (catch_ups_.size() < max_catch_ups_ && !has_catch_up(read))
+  if (catch_ups_.size() < slots() && !has_catch_up(read))
     must_schedule_ = true;
   const auto id = read.id;
   by_revision_.emplace(read.prefix, read.window.first, id);
@@ -59,7 +78,9 @@ void catch_up_pool::on_events(std::uint64_t id, event_list events, std::int64_t 
     x.newest_event = events.back().change.at.main;
     x.may_overflow = false;
   }
+  const auto before = x.buffer.bytes();
   x.buffer.append(std::move(events), through);
+  note_response_size(x.buffer.bytes() - before);
 }
 
 void catch_up_pool::on_compacted(std::uint64_t id, std::int64_t compact_revision,
@@ -85,6 +106,11 @@ void catch_up_pool::advance(time_point now, bool is_tick, history_output& out) {
       make_room(x, now);
     }
   }
+  // The readers of the newest catch-ups queue again.
+  while (catch_ups_.size() > slots())
+    stop(catch_ups_.rbegin()->first, out);
+  if (is_tick && catch_ups_.empty())
+    largest_response_ -= largest_response_ / 256;
   if (std::exchange(must_schedule_, false) || is_tick)
     schedule(now, out);
 }
@@ -109,7 +135,8 @@ bool catch_up_pool::serve(catch_up& x, time_point now, history_output& out) {
 // the last part that it has read. For the same reason it keeps the newest block of large values, if
 // the pool as a whole has room.
 void catch_up_pool::make_room(catch_up& x, time_point now) {
-  if (x.buffer.bytes() <= buffer_bytes_)
+  const auto limit = buffer_bytes();
+  if (x.buffer.bytes() <= limit)
     return;
   if (!x.blocked_since)
     x.blocked_since = now;
@@ -118,13 +145,12 @@ void catch_up_pool::make_room(catch_up& x, time_point now) {
     for (const auto& [reader, at] : x.readers)
       if (now - at.served < reader_patience)
         keep_from = std::min(keep_from, at.next);
-  x.buffer.trim(buffer_bytes_ / 2, std::min(keep_from, x.newest_event));
-  x.may_overflow = keep_from >= x.newest_event
-                   && bytes() <= std::max(max_catch_ups_ * buffer_bytes_, min_pool_bytes);
+  x.buffer.trim(limit / 2, std::min(keep_from, x.newest_event));
+  x.may_overflow = keep_from >= x.newest_event && bytes() <= std::max(pool_bytes_, min_pool_bytes);
   if (!x.may_overflow)
-    x.buffer.trim(buffer_bytes_ / 2, keep_from);
+    x.buffer.trim(limit / 2, keep_from);
   std::erase_if(x.readers, [&](const auto& entry) { return entry.second.next < x.buffer.first(); });
-  if (x.may_overflow || x.buffer.bytes() <= buffer_bytes_)
+  if (x.may_overflow || x.buffer.bytes() <= limit)
     x.blocked_since.reset();
 }
 
@@ -138,7 +164,7 @@ void catch_up_pool::schedule(time_point now, history_output& out) {
       first_waiting(read.prefix, read.window.first - join_distance + 1, read.window.first)
         ->window.first;
     catch_ups_.emplace(++last_id_, catch_up{.prefix = read.prefix,
-                                            .buffer = event_ring{first, buffer_bytes_},
+                                            .buffer = event_ring{first, buffer_bytes()},
                                             .started_for = id,
                                             .started = now,
                                             .last_used = now});
@@ -148,7 +174,7 @@ void catch_up_pool::schedule(time_point now, history_output& out) {
 
 // Prefers a catch-up whose readers are all stalled, then the oldest that has had its turn.
 bool catch_up_pool::free_slot(time_point now, history_output& out) {
-  if (catch_ups_.size() < max_catch_ups_)
+  if (catch_ups_.size() < slots())
     return true;
   auto victim = std::ranges::find_if(catch_ups_, [&](const auto& entry) {
     return now - entry.second.last_used >= reader_patience && next_read_of(entry.second) == nullptr;
@@ -199,7 +225,7 @@ void catch_up_pool::remove(const history_read& read) {
 
 bool catch_up_pool::is_paused(std::uint64_t id) const {
   const auto& x = catch_ups_.at(id);
-  return x.buffer.bytes() > buffer_bytes_ && !x.may_overflow;
+  return x.buffer.bytes() > buffer_bytes() && !x.may_overflow;
 }
 
 std::int64_t catch_up_pool::wanted_revision(std::uint64_t id) const {

@@ -49,6 +49,9 @@ public:
   /// Takes the next events of a catch-up, which are complete up to `through`.
   void on_events(std::uint64_t id, event_list events, std::int64_t through);
 
+  /// Records the size of an upstream response, or of a live event that a catch-up may replay.
+  void note_response_size(std::size_t bytes);
+
   /// Ends a catch-up, and all reads that begin below `compact_revision`.
   void on_compacted(std::uint64_t id, std::int64_t compact_revision, history_output& out);
 
@@ -108,9 +111,16 @@ private:
   bool free_slot(time_point now, history_output& out);
   void schedule(time_point now, history_output& out);
   void stop(std::uint64_t id, history_output& out);
+  /// Returns how many catch-ups may run with responses of the recent size.
+  std::size_t slots() const;
+  /// Returns the buffer size of one catch-up.
+  std::size_t buffer_bytes() const;
 
   std::size_t max_catch_ups_;
-  std::size_t buffer_bytes_;
+  std::size_t pool_bytes_;
+  std::size_t response_bytes_;
+  /// The largest recent response. It decays while no catch-up runs.
+  std::size_t largest_response_ = 0;
   std::size_t max_waiting_;
   std::map<std::uint64_t, catch_up> catch_ups_;
   std::uint64_t last_id_ = 0;

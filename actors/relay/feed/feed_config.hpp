@@ -19,6 +19,9 @@ struct feed_config {
   std::size_t max_catch_ups = 4;
   /// The buffer of each catch-up. Its upstream watch is paused while the buffer is full.
   std::size_t catch_up_bytes = std::size_t{16} << 20;
+  /// What catch-ups may hold in upstream responses beyond their buffers. If responses are large,
+  /// fewer catch-ups run, and they share the buffers of all.
+  std::size_t catch_up_response_bytes = std::size_t{64} << 20;
   /// Watches that wait for a catch-up. One more is canceled with "too many requests".
   std::size_t max_waiting_reads = 250'000;
   /// Events that the hub has not sent yet; also events that wait for the progress of another

@@ -42,7 +42,9 @@ void feed_core::publish(feed_output& out) {
   next.events.reserve(events.size());
   for (const auto& event : events) {
     next.events.push_back(event.change);
-    unsent_bytes_ += footprint_of(event);
+    const auto bytes = footprint_of(event);
+    unsent_bytes_ += bytes;
+    catch_ups_.note_response_size(bytes);
   }
   ring_.append(std::move(events), through);
   ring_.trim(ring_bytes_);

@@ -124,6 +124,24 @@ TEST_F(catch_up_pool_test, busy_catch_ups_take_turns_with_queued_reads) {
   EXPECT_THAT(starts(), ElementsAre(10'000, 20'000, 30'000, 10'001));
 }
 
+TEST_F(catch_up_pool_test, runs_fewer_catch_ups_while_responses_are_large) {
+  read(1, 10'000, 10'001);
+  read(2, 20'000, 20'000);
+  feed(1, 10'000, 10'000, 6'000'000);
+  EXPECT_THAT(out.stopped, ElementsAre(2));
+  EXPECT_EQ(pool.running(), 1U);
+
+  read(1, 10'001, 10'001);
+  feed(1, 10'001, 10'001);
+  EXPECT_THAT(starts(), ElementsAre(10'000, 20'000, 20'000));
+  feed(3, 20'000, 20'000);
+  for (int tick = 0; tick < 600; ++tick)
+    wait(100ms);
+  read(3, 30'000);
+  read(4, 40'000);
+  EXPECT_EQ(pool.running(), 2U);
+}
+
 TEST_F(catch_up_pool_test, closes_the_catch_up_of_a_stalled_reader) {
   read(1, 10);
   feed(1, 10, 11);
