@@ -125,6 +125,7 @@ std::vector<upstream_endpoint> endpoints_of(const relay_config& config,
     options.credentials = std::make_shared<dial::tls_credentials>(std::move(flags));
   auto channels = clients::make_grpc_channels(loop, addresses, options);
   std::vector<upstream_endpoint> result;
+  result.reserve(channels.size());
   for (std::size_t i = 0; i < channels.size(); ++i)
     result.push_back({addresses[i].name(), std::move(channels[i])});
   return result;

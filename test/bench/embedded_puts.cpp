@@ -157,7 +157,8 @@ void run(const char* directory, double seconds, int rounds) {
 int main(int argc, char** argv) try {
   const double seconds = argc > 2 ? std::strtod(argv[2], nullptr) : 2;
   const auto rounds = argc > 3 ? std::strtol(argv[3], nullptr, 10) : 3;
-  if (argc < 2 || argc > 4 || !(seconds >= 0.01 && seconds <= 3600) || rounds < 1 || rounds > 100) {
+  const bool valid_seconds = seconds >= 0.01 && seconds <= 3600;
+  if (argc < 2 || argc > 4 || !valid_seconds || rounds < 1 || rounds > 100) {
     std::fputs("usage: embedded_puts DIRECTORY [SECONDS (0.01 to 3600) [ROUNDS (1 to 100)]]\n",
                stderr);
     return 2;

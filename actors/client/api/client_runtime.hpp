@@ -24,7 +24,7 @@ const std::shared_ptr<State>& checked(const std::shared_ptr<State>& state) {
   if (state == nullptr)
     throw kv::error{kv::error_code::invalid_argument,
                     "this client, subscription or lease has been moved from"};
-  return state;
+  return state; // NOLINT(bugprone-return-const-ref-from-parameter): always a member of the handle.
 }
 
 /// What both faces of a client share: it owns the connection, and runs operations on the event

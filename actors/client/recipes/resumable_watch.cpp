@@ -128,8 +128,8 @@ private:
   void receive(const blob& bytes) {
     pb::WatchResponse response;
     if (!connection::parse(bytes, response))
-      finish(connection::malformed_response(), {});
-    else if (attempt_.barrier && attempt_.barrier->owns(response))
+      return finish(connection::malformed_response(), {});
+    if (attempt_.barrier && attempt_.barrier->owns(response))
       receive_probe(response);
     else if (response.canceled())
       canceled(response);

@@ -164,6 +164,7 @@ TEST_F(embedded_client, shutdown_lets_an_open_write_finish) {
   EXPECT_TRUE(eventually([&] { return port->look_up().current == nullptr; }));
   disk->stalled = false;
   EXPECT_EQ(put.get(), 2);
+  shutdown.get();
 }
 
 TEST_F(embedded_client, shutdown_without_drain_leaves_an_open_write_unknown) {
@@ -172,6 +173,7 @@ TEST_F(embedded_client, shutdown_without_drain_leaves_an_open_write_unknown) {
   auto shutdown = std::async(std::launch::async, [&] { member->shutdown(0ms); });
   put.wait();
   disk->stalled = false;
+  shutdown.get();
   const auto error = error_of([&] { put.get(); });
   EXPECT_EQ(error.code(), kv::error_code::unavailable);
   EXPECT_EQ(error.outcome(), kv::outcome::unknown);

@@ -48,6 +48,7 @@ inline watch::watch_interest interest_in(std::string_view key, std::string_view 
 /// Returns "key@revision" for each event.
 inline std::vector<std::string> names_of(const watch::watch_events& events) {
   std::vector<std::string> names;
+  names.reserve(events.size());
   for (std::size_t i = 0; i < events.size(); ++i)
     names.push_back(events[i].change.kv.key + "@" + std::to_string(events[i].change.at.main));
   return names;
