@@ -73,14 +73,12 @@ void put_in_sequence(caf::event_based_actor* self, const troupe::client_actor& s
 
 void put_from_actor(caf::actor_system& system, const troupe::client& store, workload& work,
                     int in_flight) {
-  const auto face = troupe::spawn_client(system, store);
-  const auto caller = system.spawn([&](caf::event_based_actor* self) {
+  const auto body = [&](caf::event_based_actor* self, const troupe::client_actor& face) {
     for (int i = 0; i < in_flight; ++i)
       put_in_sequence(self, face, &work);
-  });
-  caf::scoped_actor {
-    system
-  } -> wait_for(caller);
+  };
+  const caf::scoped_actor waiter{system};
+  waiter->wait_for(system.spawn(body, troupe::spawn_client(system, store)));
 }
 
 struct scenario {

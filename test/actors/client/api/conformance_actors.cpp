@@ -41,13 +41,15 @@ protected:
 };
 
 TEST_F(actors, request_then_from_an_event_based_actor) {
-  system.spawn(
-    [store = handle, name = key(), test = caf::actor{self}](caf::event_based_actor* user) {
-      user->request(store, caf::infinite, kv::put{name, "1"}).then([=](const kv::put_result& put) {
-        user->request(store, caf::infinite, kv::get{name, put.revision})
-          .then([=](const kv::get_result& get) { user->send(test, get.found.value().value); });
-      });
+  // CAF binds a null reference if it spawns a function without arguments, which UBSan reports.
+  const auto body = [store = handle, name = key()](caf::event_based_actor* user,
+                                                   const caf::actor& test) {
+    user->request(store, caf::infinite, kv::put{name, "1"}).then([=](const kv::put_result& put) {
+      user->request(store, caf::infinite, kv::get{name, put.revision})
+        .then([=](const kv::get_result& get) { user->send(test, get.found.value().value); });
     });
+  };
+  system.spawn(body, caf::actor{self});
   EXPECT_EQ(receive<std::string>(self), "1");
 }
 
