@@ -136,9 +136,17 @@ class RelayRun(contextlib.ExitStack):
             pass
 
     def compact_while_subscriber_stalls(self):
+        """Repeats if the subscriber is served all the same, as it is from a catch-up that still has its events."""
         subscriber = self._subscribers[0]
-        with self._expecting_compaction(subscriber), self._stalled(subscriber):
-            self._compact(self._revision())
+        before = subscriber.seen["permanent watches compacted"]
+        for _ in range(5):
+            with self._stalled(subscriber):
+                self._compact(self._revision())
+            self.await_delivery()
+            if subscriber.seen["permanent watches compacted"] > before:
+                return
+            print("the stalled subscriber was served despite the compaction", flush=True)
+        raise ServerFailed("no stalled watch ended as compacted in 5 attempts")
 
     def compact(self):
         self._compact(self._revision() - self._random.randrange(100))
