@@ -1,3 +1,5 @@
+include(support/PythonTest.cmake)
+
 # Mirrors the source tree. Each directory registers its own tests; docs/testing.md explains the labels.
 foreach(directory support messages storage actors apps preload fuzz sim)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
@@ -14,7 +16,6 @@ if(TARGET troupe)
   endforeach()
 endif()
 
-include(support/PythonTest.cmake)
 troupe_python_test(arrows SCRIPT arrows_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} LABELS unit)
 troupe_python_test(report_self_test SCRIPT support/report_test.py LABELS unit)
 

@@ -1,5 +1,3 @@
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
-
 set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 troupe_python_test(auth_access SCRIPT access_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 15)
 troupe_python_test(auth_advisories SCRIPT advisories_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

@@ -1,5 +1,3 @@
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
-
 # The state machine alone; by hand, storage/format.md quotes it.
 add_executable(mvcc_bench mvcc_bench.cpp)
 target_compile_options(mvcc_bench PRIVATE ${TROUPE_WARNINGS})

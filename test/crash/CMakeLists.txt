@@ -1,5 +1,3 @@
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
-
 # Without the preload library where a sanitizer's runtime has to come first.
 set(power_cuts --power-cuts 5 --preload $<TARGET_FILE:unsynced>)
 set(power_cuts_long --power-cuts 20 --preload $<TARGET_FILE:unsynced>)

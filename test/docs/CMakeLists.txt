@@ -1,5 +1,3 @@
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
-
 troupe_python_test(docs_pages SCRIPT pages_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} LABELS unit)
 troupe_python_test(docs_citations SCRIPT citations_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} LABELS unit)
 troupe_python_test(docs_sessions SCRIPT sessions_test.py

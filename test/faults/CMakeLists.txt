@@ -1,5 +1,3 @@
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
-
 add_executable(check_history check_history.cpp)
 target_compile_options(check_history PRIVATE ${TROUPE_WARNINGS})
 target_link_libraries(check_history PRIVATE troupe_history_check)

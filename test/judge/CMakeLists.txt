@@ -1,5 +1,3 @@
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
-
 troupe_python_test(judge_self_test SCRIPT judge_test.py LABELS long)
 troupe_python_test(judge SCRIPT judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seeds 15 --steps 400 COST 20)
 troupe_python_test(judge_more_seeds SCRIPT judge.py

@@ -1,5 +1,4 @@
 # Troupe as other projects use it.
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 
 troupe_test(host_program_test ACTORS SOURCES host_program_test.cpp LINKS troupe::node ISOLATED WAITS)
 

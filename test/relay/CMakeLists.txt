@@ -1,5 +1,3 @@
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
-
 add_executable(check_watches check_watches.cpp)
 target_compile_options(check_watches PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
 target_link_libraries(check_watches PRIVATE troupe_watch_validator)

@@ -44,7 +44,6 @@ troupe_test(corruption_test SOURCES corruption_test.cpp LINKS engine_machine tab
   15)
 
 # A server process on corrupt files, on a full disk, and during maintenance.
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 troupe_python_test(corrupt_table SCRIPT corrupt_table_test.py ARGUMENTS ${programs} $<TARGET_FILE:split_tables>)
 troupe_python_test(corrupt_table_full_size SCRIPT corrupt_table_test.py ARGUMENTS ${programs} LABELS long TIMEOUT 300)

@@ -1,5 +1,3 @@
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
-
 set(programs --troupe $<TARGET_FILE:troupe> --troupectl $<TARGET_FILE:troupectl>)
 troupe_python_test(old_data SCRIPT old_data_test.py ARGUMENTS ${programs} WAITS)
 

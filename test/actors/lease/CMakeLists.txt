@@ -11,7 +11,6 @@ troupe_test(lease_permissions_test SOURCES lease_permissions_test.cpp LINKS trou
 troupe_test(lease_manager_test ACTORS SOURCES lease_manager_test.cpp LINKS troupe_lease_manager troupe_read)
 
 if(TARGET troupe)
-  include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
   troupe_python_test(leases SCRIPT leases_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
   troupe_python_test(leases_on_a_follower SCRIPT leases_test.py ARGUMENTS $<TARGET_FILE:troupe> MEMBERS 3
     WAITS COST 25)

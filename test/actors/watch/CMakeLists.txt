@@ -27,7 +27,6 @@ target_link_libraries(print_subscription PRIVATE troupe_watch_remote)
 # The same on threads.
 troupe_test(watch_workers_test ACTORS SOURCES watch_workers_test.cpp LINKS troupe_watch_hub troupe_watch_session)
 
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(unsent_output SCRIPT unsent_output_test.py ARGUMENTS $<TARGET_FILE:troupe> TIMEOUT 240)
 troupe_python_test(remote_subscription SCRIPT remote_subscription_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:print_subscription>)

@@ -1,6 +1,5 @@
 troupe_test(troupe_bench_test SOURCES figures_test.cpp settings_test.cpp LINKS troupe_bench_parts)
 
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 set(programs $<TARGET_FILE:troupe-bench> $<TARGET_FILE:troupe> ${ETCD_PROGRAM})
 troupe_python_test(troupe_bench_with_troupe SCRIPT program_test.py ARGUMENTS ${programs} Troupe Usage)
 troupe_python_test(troupe_bench_with_etcd SCRIPT program_test.py ARGUMENTS ${programs} Etcd LABELS long)

@@ -7,7 +7,6 @@ target_compile_definitions(troupe_options_test PRIVATE
   ETCD_FLAGS="${CMAKE_CURRENT_SOURCE_DIR}/etcd_flags.tsv"
   CONFIGURATION_PAGE="${PROJECT_SOURCE_DIR}/docs/configuration.md")
 
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(troupe_watch SCRIPT watch_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_watch_on_a_follower SCRIPT watch_test.py ARGUMENTS $<TARGET_FILE:troupe> MEMBERS 3
   WAITS COST 15)

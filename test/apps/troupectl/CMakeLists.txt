@@ -3,7 +3,6 @@ troupe_test(troupectl_test
   ALONE auth_test.cpp dispatch_test.cpp
   LINKS troupe_ctl)
 
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(troupectl_tour SCRIPT tour_test.py ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM} LABELS long)
 troupe_python_test(troupectl_tour_of_node SCRIPT tour_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>
   COST 25)

@@ -18,7 +18,6 @@ troupe_test(edge_broker_test ACTORS
 
 troupe_test(edge_tls_test SOURCES tls_handshakes_test.cpp LINKS troupe_edge_tls peer_stand_in)
 
-include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
 troupe_python_test(edge_clients_test SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:edge_echo_server> SERIAL)
 troupe_python_test(edge_client_log SCRIPT client_log_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(edge_http2 SCRIPT http2_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

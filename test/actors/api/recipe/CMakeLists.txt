@@ -8,7 +8,6 @@ troupe_test(recipe_service_test ACTORS
   LINKS troupe_recipe)
 
 if(TARGET troupe)
-  include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
   troupe_python_test(recipes SCRIPT recipes_test.py ARGUMENTS $<TARGET_FILE:troupe> ${ETCD_PROGRAM} WAITS COST 10)
   troupe_python_test(recipes_on_a_follower SCRIPT recipes_test.py ARGUMENTS $<TARGET_FILE:troupe> ${ETCD_PROGRAM}
     MEMBERS 3 WAITS COST 20)

@@ -15,7 +15,6 @@ troupe_test(http_pages_test ACTORS
   LINKS troupe_http_pages)
 
 if(TARGET troupe)
-  include(${PROJECT_SOURCE_DIR}/test/support/PythonTest.cmake)
   troupe_python_test(require_leader_calls SCRIPT require_leader_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
   troupe_python_test(service_log SCRIPT service_log_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 15)
 endif()
