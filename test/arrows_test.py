@@ -19,7 +19,7 @@ LAYERS = ["messages", "storage", "actors", "apps"]
 FOLDERS = {
     "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "auth", "requests"],
     "actors": ["runtime", "auth", "raft", "peer", "snapshot", "storage", "lease", "watch", "read", "apply", "api",
-               "client", "node", "relay", "cluster", "include", "sim"],
+               "client", "node", "relay", "cluster", "include", "sim", "lab"],
 }
 RELEASED_HEADERS = ["actors/node/node.hpp", "actors/node/node_config.hpp", "actors/watch/subscription.hpp",
                     "actors/watch/remote_subscription.hpp", "messages/subscription.hpp"]

@@ -70,7 +70,7 @@ void cluster::look_at(sim_node& node) {
   };
   trace_.line(now(), text);
   trace_.event(
-    [&] { return trace_event{trace_event::type::role, now(), now(), node.number(), 0, text()}; });
+    [&] { return trace_event{trace_event::type::note, now(), now(), node.number(), 0, text()}; });
 }
 
 void cluster::compare_states(sim_node& node, entry_id applied) {

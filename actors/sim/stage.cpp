@@ -1,8 +1,5 @@
 #include "actors/sim/stage.hpp"
 
-#include "messages/ensure.hpp"
-#include "messages/type_ids.hpp"
-
 #include <algorithm>
 #include <caf/actor_registry.hpp>
 #include <caf/atom.hpp>
@@ -23,16 +20,20 @@ caf::scheduled_actor* actor_of(caf::resumable* job) {
 
 } // namespace
 
-stage_config::stage_config() {
+stage_config::stage_config(const configure_system& configure) {
   set("scheduler.policy", caf::atom("testing"));
   set("logger.verbosity", caf::atom("quiet"));
-  register_messages(*this);
+  module_factories.emplace_back([](caf::actor_system& system) -> caf::actor_system::module* {
+    return new stage_scheduler{system};
+  });
+  if (configure)
+    configure(*this);
 }
 
-stage::stage(std::uint64_t seed)
-    : system_(config_),
-      scheduler_(dynamic_cast<caf::scheduler::test_coordinator&>(system_.scheduler())),
-      random_(seed), start_(scheduler_.clock().current_time) {}
+stage::stage(std::uint64_t seed, const configure_system& configure)
+    : config_(configure), system_(config_),
+      scheduler_(dynamic_cast<stage_scheduler&>(system_.scheduler())), random_(seed),
+      start_(scheduler_.clock().current_time) {}
 
 stage::~stage() {
   events_.clear();
@@ -59,6 +60,8 @@ void stage::run_job(std::size_t which, node_number node, caf::actor_id id) {
   std::swap(jobs.front(), jobs[which]);
   trains_.erase(jobs.front());
   waited_ = nullptr;
+  if (before_step)
+    before_step(node, actor_of(jobs.front()));
   const auto waiting = jobs.size() - 1;
   scheduler_.try_run_once();
   ++steps_;
@@ -68,6 +71,15 @@ void stage::run_job(std::size_t which, node_number node, caf::actor_id id) {
       trains_[jobs[i]] = node;
   if (after_step)
     after_step(node, id);
+}
+
+void stage::for_each_ready(const std::function<void(node_number, caf::scheduled_actor&)>& visit) {
+  for (auto* job : scheduler_.jobs)
+    if (auto* actor = actor_of(job))
+      visit(owner(job, actor), *actor);
+  for (const auto& held : held_)
+    if (auto* actor = actor_of(held.job))
+      visit(held.node, *actor);
 }
 
 void stage::hold(std::size_t which, node_number node, std::uint64_t ticket) {

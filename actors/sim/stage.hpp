@@ -17,8 +17,22 @@
 
 namespace troupe::sim {
 
+using configure_system = std::function<void(caf::actor_system_config&)>;
+
 struct stage_config : caf::actor_system_config {
-  stage_config();
+  explicit stage_config(const configure_system& configure);
+};
+
+/// CAF's test scheduler with a clock that can be replaced for a step.
+class stage_scheduler final : public caf::scheduler::test_coordinator {
+public:
+  using test_coordinator::test_coordinator;
+
+  caf::detail::test_actor_clock& clock() noexcept override {
+    return step_clock != nullptr ? *step_clock : test_coordinator::clock();
+  }
+
+  caf::detail::test_actor_clock* step_clock = nullptr;
 };
 
 /// Runs the actors of a whole cluster in the calling thread: the seed says who takes its next
@@ -26,7 +40,7 @@ struct stage_config : caf::actor_system_config {
 /// Knows which actor belongs to which node, so that a node can stand still or end alone.
 class stage {
 public:
-  explicit stage(std::uint64_t seed);
+  explicit stage(std::uint64_t seed, const configure_system& configure = {});
 
   /// Ends whoever still runs.
   ~stage();
@@ -76,8 +90,20 @@ public:
   /// Called before an actor takes a message: how long it has to wait for that; 0: not at all.
   std::function<sim_time(node_number, caf::scheduled_actor&)> delay_step;
 
+  /// Called before each step. The actor is null for a job that is not an actor.
+  std::function<void(node_number, caf::scheduled_actor*)> before_step;
+
   /// Called after each step.
   std::function<void(node_number, caf::actor_id)> after_step;
+
+  /// Gives actors this clock for `now`, timeouts and delayed messages. The caller advances it, and
+  /// resets it to null before the stage advances the time.
+  void use_clock(caf::detail::test_actor_clock* clock) {
+    scheduler_.step_clock = clock;
+  }
+
+  /// Calls `visit` for each actor that is waiting for a step, including paused ones.
+  void for_each_ready(const std::function<void(node_number, caf::scheduled_actor&)>& visit);
 
   /// Runs until then, or until `stop` says so after a step or an event.
   void run_until(sim_time end, const std::function<bool()>& stop);
@@ -109,7 +135,7 @@ private:
 
   stage_config config_;
   caf::actor_system system_;
-  caf::scheduler::test_coordinator& scheduler_;
+  stage_scheduler& scheduler_;
   std::mt19937_64 random_;
   event_queue events_;
   sim_time now_{0};

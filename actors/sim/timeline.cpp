@@ -83,8 +83,7 @@ public:
     }
     case trace_event::type::fault:
       return mark(what, "#c22");
-    case trace_event::type::role:
-    case trace_event::type::client:
+    default:
       return mark(what, "#282");
     }
   }

@@ -8,20 +8,50 @@
 #include <ostream>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace troupe::sim {
 
-/// One thing that happened, for the timeline: a message between two nodes, or a mark on one.
+/// An event in the timeline. Events are recorded in the order in which they become known.
 struct trace_event {
-  enum class type : std::uint8_t { delivered, lost, fault, role, client };
+  enum class type : std::uint8_t {
+    /// A message from `from` to `to`, sent at `sent`. It arrived or was lost at `at`.
+    delivered,
+    lost,
+    /// A fault lasts from `sent` to `at`, which may be after the end of the run. `from` is its one
+    /// node, or 0.
+    fault,
+    /// The faults have stopped.
+    healed,
+    // The rest happens on the node `from`.
+    /// `text` is its new state.
+    state,
+    crashed,
+    restarted,
+    paused,
+    resumed,
+    timer,
+    /// A line of the protocol, such as a change of the Raft role.
+    note,
+    /// A client operation from `sent` to `at`.
+    operation,
+    /// `from` may be 0.
+    violation,
+  };
 
   type kind = type::delivered;
   sim_time sent{0};
-  /// When it arrived or happened.
   sim_time at{0};
   node_number from = 0;
   node_number to = 0;
   std::string text;
+  /// Why a message was lost, or the explanation of a violation.
+  std::string detail = {};
+  /// The directed links that a fault cuts.
+  std::vector<std::pair<node_number, node_number>> cut = {};
+  /// Routine traffic that a picture may leave out.
+  bool background = false;
 };
 
 /// What happened in a run, line by line: the same for the same seed. Text costs more than what it
@@ -78,7 +108,7 @@ public:
 
 private:
   static constexpr std::size_t kept_lines = 200;
-  static constexpr std::size_t kept_events = 4000;
+  static constexpr std::size_t kept_events = 200'000;
 
   void add_line(sim_time now, std::string_view text);
   void add_event(trace_event what);
