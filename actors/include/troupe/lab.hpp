@@ -1,0 +1,13 @@
+#pragma once
+
+// The protocol lab: runs CAF actors under simulated faults and checks them. See docs/lab.md.
+
+#include <troupe/lab/disk.hpp>
+#include <troupe/lab/experiment.hpp>
+#include <troupe/lab/faults.hpp>
+#include <troupe/lab/fields.hpp>
+#include <troupe/lab/linearizability.hpp>
+#include <troupe/lab/node.hpp>
+#include <troupe/lab/report.hpp>
+#include <troupe/lab/store.hpp>
+#include <troupe/lab/world.hpp>

@@ -1,0 +1,112 @@
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <troupe/lab/faults.hpp>
+#include <troupe/lab/linearizability.hpp>
+#include <troupe/lab/node_type.hpp>
+#include <troupe/lab/report.hpp>
+#include <troupe/lab/world.hpp>
+#include <utility>
+#include <vector>
+
+namespace troupe::lab {
+
+namespace detail {
+
+struct definition;
+
+} // namespace detail
+
+struct experiment_options {
+  /// The kinds of faults to draw from.
+  std::vector<std::string> faults = {"loss",        "delay",     "duplication",       "reordering",
+                                     "partition",   "crash",     "one_way_partition", "pause",
+                                     "clock_drift", "torn_write"};
+  /// A run has up to this many faults.
+  unsigned max_faults = 8;
+  /// Simulated time with faults, and then without. At most 10 minutes each.
+  std::chrono::milliseconds fault_period{5000};
+  std::chrono::milliseconds recovery_period{5000};
+};
+
+struct node_options {
+  /// Random faults do not crash or pause these nodes, or change their clocks.
+  bool reliable = false;
+};
+
+/// A protocol, its faults and its properties. The functions that define it throw
+/// `std::invalid_argument` for a bad name or number.
+///
+/// Runs are parallel, so nodes must not share mutable data. Each run has its own copy of each
+/// checker, so a `mutable` lambda can remember earlier states.
+class experiment {
+public:
+  using predicate = std::function<bool(const world&)>;
+  using history_checker = std::function<std::optional<history_violation>(const history&)>;
+
+  explicit experiment(std::string name, experiment_options options = {});
+  experiment(experiment&&) noexcept;
+  experiment& operator=(experiment&&) noexcept;
+  ~experiment();
+
+  /// Adds `count` nodes with the next ids. Each is called `name` followed by its id; a single one
+  /// is called `name`. `behavior` runs at each start and restart of a node, and has the form
+  /// `I::behavior_type(I::stateful_pointer<State> self, lab::node<I> me)`.
+  template <class Function>
+  void add_nodes(std::string name, unsigned count, Function behavior, node_options options = {}) {
+    add_group(std::move(name), count, detail::make_node_type(std::function{std::move(behavior)}),
+              options);
+  }
+
+  /// Adds a Troupe cluster, which nodes reach with `lab::connect`. Faults hit its members too.
+  void add_troupe(unsigned members = 3, node_options options = {});
+
+  /// Adds a kind of fault, and draws from it too.
+  void add_fault(fault_kind kind);
+
+  /// Adds the flag --NAME, which nodes read with `enabled(name)`.
+  void add_switch(std::string name, std::string help);
+
+  /// `holds` must be true after every step of every run.
+  void always(std::string name, predicate holds);
+
+  /// `holds` must be true at some step of at least one run.
+  void sometimes(std::string name, predicate holds);
+
+  /// `holds` must be true at some time in the recovery period of every run.
+  void eventually(std::string name, predicate holds);
+
+  /// `check` judges the recorded operations at the end of every run.
+  void check_history(std::string name, history_checker check);
+
+  /// The operations of `invoke<Model>` must be linearizable, starting from `initial`.
+  template <class Model>
+  void linearizable(std::string name, Model initial = {}) {
+    check_history(std::move(name), [initial](const history& recorded) {
+      return check_linearizability(recorded, initial);
+    });
+  }
+
+  /// Simulates the seeds, and shrinks the first failure.
+  /// @throws std::invalid_argument for bad options, std::runtime_error if a file cannot be written.
+  report run(const run_options& options = {}) const;
+
+  /// Runs the command line; see --help. Returns the exit status.
+  int main(int argc, char** argv) const;
+
+  /// Internal.
+  const detail::definition& definition() const {
+    return *definition_;
+  }
+
+private:
+  void add_group(std::string name, unsigned count, detail::node_type type, node_options options);
+
+  std::unique_ptr<detail::definition> definition_;
+};
+
+} // namespace troupe::lab
