@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <fstream>
 #include <iterator>
+#include <stdexcept>
 
 namespace troupe::sim {
 
@@ -131,8 +133,27 @@ private:
 
 } // namespace
 
-std::string draw_timeline(const std::deque<trace_event>& events, unsigned nodes, sim_time span,
-                          const std::string& title) {
+std::optional<timeline_format> timeline_format_of(std::string_view path) {
+  if (path.ends_with(".svg"))
+    return timeline_format::svg;
+  if (path.ends_with(".html"))
+    return timeline_format::html;
+  return std::nullopt;
+}
+
+void write_timeline(const timeline& run, const std::string& path) {
+  const auto format = timeline_format_of(path);
+  if (!format)
+    throw std::runtime_error{"the name of a timeline must end in .svg or .html: " + path};
+  std::ofstream file{path};
+  if (!(file << draw_timeline(run, *format)).flush())
+    throw std::runtime_error{path + " cannot be written"};
+}
+
+std::string draw_timeline(const timeline& run, timeline_format format) {
+  const auto& [title, lanes, events] = run;
+  const auto nodes = static_cast<unsigned>(lanes.size());
+  const sim_time span = std::chrono::seconds{2};
   auto end = events.empty() ? sim_time{0} : events.back().at;
   auto begin = std::max(end - span, events.empty() ? sim_time{0} : events.front().sent);
   drawing result{begin, end, nodes};
@@ -141,7 +162,7 @@ std::string draw_timeline(const std::deque<trace_event>& events, unsigned nodes,
   for (const auto& each : events)
     if (each.sent >= begin)
       result.add(each);
-  return result.finish();
+  return (format == timeline_format::html ? "<!DOCTYPE html>\n" : "") + result.finish();
 }
 
 } // namespace troupe::sim

@@ -2,16 +2,38 @@
 
 #include "actors/sim/trace.hpp"
 
+#include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace troupe::sim {
 
-/// Draws what happened last as an SVG: a lane for each node, time from top to bottom, an arrow for
-/// each message (red and broken off if it was lost), faults and roles as marks. Who points at an
-/// arrow is shown what it carries.
-/// @param span how much of the time before the last event is drawn.
-std::string draw_timeline(const std::deque<trace_event>& events, unsigned nodes, sim_time span,
-                          const std::string& title);
+/// A run to draw as a message sequence chart. Its texts may hold any bytes.
+struct timeline {
+  std::string title;
+  /// `lanes[n - 1]` names the node `n`. A node without a name is called "n1", "n2" and so on.
+  std::vector<std::string> lanes;
+  std::deque<trace_event> events;
+};
+
+enum class timeline_format : std::uint8_t {
+  /// An image of the events that lead to the violation, or else of those around the first fault.
+  svg,
+  /// A self-contained page that opens at the same events and steps through the whole run.
+  html,
+};
+
+/// Returns the format for a path that ends in .svg or .html.
+std::optional<timeline_format> timeline_format_of(std::string_view path);
+
+/// Returns the contents of the file. The same run gives the same bytes.
+std::string draw_timeline(const timeline& run, timeline_format format);
+
+/// Draws the run in the format that the path's extension names.
+/// @throws std::runtime_error if the extension is unknown or the file cannot be written.
+void write_timeline(const timeline& run, const std::string& path);
 
 } // namespace troupe::sim

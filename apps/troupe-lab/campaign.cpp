@@ -13,7 +13,6 @@ namespace troupe::lab {
 
 namespace {
 
-constexpr std::chrono::milliseconds drawn_span{2000};
 constexpr std::size_t shown_lines = 25;
 
 std::ofstream open(const std::string& path) {
@@ -96,10 +95,12 @@ void write_files(const settings& chosen, std::uint64_t seed) {
       sim::write_line(file, each);
   }
   if (!chosen.timeline.empty())
-    open(chosen.timeline) << sim::draw_timeline(
-      report.last_events, chosen.nodes, drawn_span,
-      fmt::format("{} nodes, seed {}: {}", chosen.nodes, seed,
-                  report.failure.empty() ? "nothing violated" : report.failure));
+    sim::write_timeline(
+      {.title = fmt::format("{} nodes, seed {}: {}", chosen.nodes, seed,
+                            report.failure.empty() ? "nothing violated" : report.failure),
+       .lanes = std::vector<std::string>(chosen.nodes),
+       .events = std::move(report.last_events)},
+      chosen.timeline);
 }
 
 std::string summary(const settings& chosen, const campaign& done) {

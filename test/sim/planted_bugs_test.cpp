@@ -115,7 +115,8 @@ TEST(planted_bugs, shrink_to_the_faults_they_need) {
   auto report = simulate(plan);
   EXPECT_NE(report.failure, "");
   EXPECT_EQ(report.last_lines.back().substr(13), "violated: " + report.failure + "\n");
-  auto drawing = draw_timeline(report.last_events, 3, 2s, "seed " + std::to_string(plan.seed));
+  auto drawing =
+    draw_timeline({"shrunk", {"n1", "n2", "n3"}, report.last_events}, timeline_format::svg);
   for (const char* part : {"<svg", ">n3</text>", "marker-end", "append_reply", "</svg>"})
     EXPECT_NE(drawing.find(part), drawing.npos) << part;
 }

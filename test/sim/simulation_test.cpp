@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <fstream>
 #include <gtest/gtest.h>
 #include <optional>
 #include <sstream>
@@ -32,7 +31,8 @@ std::string explain(simulation_plan plan, const simulation_report& failed) {
   plan.faults = shrink(plan, failed.faults, nullptr);
   const auto drawing = std::filesystem::absolute("simulation-" + std::to_string(plan.nodes) + "-"
                                                  + std::to_string(plan.seed) + ".svg");
-  std::ofstream{drawing} << draw_timeline(simulate(plan).last_events, plan.nodes, 2s, command);
+  write_timeline({command, std::vector<std::string>(plan.nodes), simulate(plan).last_events},
+                 drawing.string());
   return command + "\nfails with these faults alone, as " + drawing.string() + " shows:\n"
          + print(*plan.faults);
 }
