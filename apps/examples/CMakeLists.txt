@@ -11,3 +11,5 @@ foreach(example config_fan_out leader_election service_discovery three_node_clus
   add_executable(${example} ${example}.cpp)
   target_link_libraries(${example} PRIVATE troupe::node troupe::node_allocator)
 endforeach()
+
+add_subdirectory(lab)

@@ -36,6 +36,11 @@ function(troupe_find_dependencies out)
   troupe_find_package(RocksDB::rocksdb-shared RocksDB CONFIG)
   troupe_find_package(spdlog::spdlog spdlog CONFIG)
 
+  # Optional: of the libraries, only troupe::lab needs it.
+  if(NOT TARGET Boost::program_options)
+    find_package(Boost 1.74 CONFIG QUIET COMPONENTS program_options)
+  endif()
+
   find_package(PkgConfig QUIET)
   if(PKG_CONFIG_FOUND)
     # pkgconf 1.8 walks every path through Abseil's modules, which takes over 10 s. This depth reaches all of them.

@@ -1,6 +1,11 @@
 # The targets that other projects link: troupe_NAME is troupe::NAME, in this build and in the installed package.
 set(TROUPE_PUBLIC_TARGETS)
-foreach(name client node node_allocator watch_remote)
+set(public_names client node node_allocator watch_remote)
+# The lab is left out if Boost.Program_options is missing.
+if(TARGET troupe_lab)
+  list(APPEND public_names lab)
+endif()
+foreach(name IN LISTS public_names)
   list(APPEND TROUPE_PUBLIC_TARGETS troupe_${name})
   add_library(troupe::${name} ALIAS troupe_${name})
   set_target_properties(troupe_${name} PROPERTIES EXPORT_NAME ${name})

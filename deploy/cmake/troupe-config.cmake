@@ -1,4 +1,4 @@
-# find_package(troupe): defines troupe::node, troupe::client, troupe::node_allocator and troupe::watch_remote.
+# find_package(troupe): defines troupe::node, troupe::client, troupe::lab, troupe::node_allocator and troupe::watch_remote.
 
 if(CMAKE_VERSION VERSION_LESS 3.25)
   set(troupe_FOUND FALSE)
@@ -22,6 +22,10 @@ else()
       set(troupe_NOT_FOUND_MESSAGE "Troupe has no component ${troupe_component}.")
     endif()
   endforeach()
+  if(troupe_FIND_REQUIRED_lab AND NOT TARGET Boost::program_options)
+    set(troupe_FOUND FALSE)
+    set(troupe_NOT_FOUND_MESSAGE "Troupe's component lab needs Boost.Program_options.")
+  endif()
 endif()
 unset(troupe_missing)
 cmake_policy(POP)
