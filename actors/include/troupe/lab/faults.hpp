@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -86,8 +87,18 @@ struct fault_source {
   /// All nodes, and those that were not added as reliable.
   std::vector<node_id> nodes;
   std::vector<node_id> unreliable;
+  /// The length of the fault period.
+  std::chrono::milliseconds period{0};
+
+  /// Returns a number from `first` to `last`. Unlike the standard distributions, it is the same
+  /// with every standard library. @pre 0 <= first <= last
+  std::int64_t between(std::int64_t first, std::int64_t last);
+
+  /// Returns `count` of the candidates, or all if there are fewer, in ascending order.
+  std::vector<node_id> choose(std::vector<node_id> candidates, std::size_t count);
 };
 
+/// A kind of fault, for `experiment::add_fault`. Its functions are called from several threads.
 struct fault_kind {
   /// Lowercase letters, digits and underscores.
   std::string name = {};
@@ -100,6 +111,14 @@ struct fault_kind {
   std::function<void(const fault&, conditions&)> apply = {};
   /// Chooses the nodes by their states when a fault without nodes starts. Optional.
   std::function<std::vector<node_id>(const world&)> target = {};
+  /// Returns what is wrong with the `nodes` or `amount` of a fault in a script, such as "needs
+  /// nodes", or an empty string. The second argument is the number of nodes. Optional; without it,
+  /// the shrinker leaves both fields as they are.
+  std::function<std::string(const fault&, node_id)> check = {};
+  /// Returns a few words for the timeline, such as "30 % loss". Optional; the default is `name`.
+  std::function<std::string(const fault&)> label = {};
+  /// Faults of this kind last `fault::forever`.
+  bool permanent = false;
 };
 
 } // namespace troupe::lab
