@@ -27,6 +27,7 @@ struct operation {
   std::uint64_t completed = never;
   /// For example "read -> 3".
   std::string text = {};
+  std::string client_name = {};
 };
 
 /// The operations of a run in the order of their invocation, without the canceled ones.
@@ -36,6 +37,8 @@ struct history_violation {
   std::string explanation;
   /// The index of the operation that the timeline marks.
   std::size_t operation = 0;
+  /// The checker gave up, so the history may be correct.
+  bool undecided = false;
 };
 
 namespace detail {
