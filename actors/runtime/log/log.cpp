@@ -2,6 +2,7 @@
 
 #include "actors/runtime/log/log_sink.hpp"
 #include "actors/runtime/log/repeat_limiter.hpp"
+#include "actors/runtime/log/thread_mute.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
 #include "actors/runtime/sigpipe_guard.hpp"
 
@@ -182,6 +183,8 @@ std::atomic<std::shared_ptr<outputs>>& current() {
   return instance;
 }
 
+thread_local unsigned thread_mutes = 0;
+
 /// `count` units of 10^digits as a decimal number without trailing zeros.
 std::string decimal(std::uint64_t count, int digits) {
   std::uint64_t unit = 1;
@@ -224,20 +227,28 @@ std::string to_text(const value& x) {
   return to_json(x);
 }
 
+thread_mute::thread_mute() {
+  ++thread_mutes;
+}
+
+thread_mute::~thread_mute() {
+  --thread_mutes;
+}
+
 bool enabled(level at) {
-  return at >= current().load()->least.load();
+  return thread_mutes == 0 && at >= current().load()->least.load();
 }
 
 void write_unlimited(level at, std::string_view message, const std::vector<field>& with,
                      place from) {
   const auto to = current().load();
-  if (at >= to->least)
+  if (thread_mutes == 0 && at >= to->least)
     to->write(at, message, with, from);
 }
 
 void write(level at, std::string_view message, std::vector<field> with, place from) {
   auto to = current().load();
-  if (at < to->least)
+  if (thread_mutes > 0 || at < to->least)
     return;
   if (to->least > level::debug) {
     const std::scoped_lock lock{to->repeats_mutex};

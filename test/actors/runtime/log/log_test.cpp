@@ -1,4 +1,5 @@
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/log/thread_mute.hpp"
 
 #include <filesystem>
 #include <fstream>
@@ -78,6 +79,20 @@ TEST_F(log_file, bytes_of_a_client_cannot_break_a_line) {
   info("x", {{"key", std::string{"\"}\n\x00\xff{", 6}}});
   ASSERT_EQ(lines().size(), 1U);
   EXPECT_EQ(json::parse(lines()[0])["key"], (std::string{"\"}\n\x00", 4} + "\xef\xbf\xbd{"));
+}
+
+TEST_F(log_file, a_mute_silences_only_its_thread_and_scope) {
+  log_here(level::info, format::json);
+  {
+    const thread_mute mute;
+    EXPECT_FALSE(enabled(level::error));
+    error("muted");
+    std::thread{[] { info("other thread"); }}.join();
+  }
+  info("afterwards");
+  ASSERT_EQ(lines().size(), 2U);
+  EXPECT_EQ(json::parse(lines()[0])["msg"], "other thread");
+  EXPECT_EQ(json::parse(lines()[1])["msg"], "afterwards");
 }
 
 TEST_F(log_file, what_is_below_the_level_is_not_written) {
