@@ -6,13 +6,17 @@ troupe_library(troupe_sim_stage ACTORS SOURCES stage.cpp LINKS CAF::core troupe_
 troupe_library(troupe_sim_trace SOURCES network.cpp timeline.cpp trace.cpp LINKS fmt::fmt)
 
 # A cluster of real cores on simulated machines.
+troupe_library(troupe_sim_cluster ACTORS
+  SOURCES bug_engines.cpp bug_seams.cpp bug_ways.cpp cluster.cpp cluster_checks.cpp cluster_faults.cpp
+    cluster_letters.cpp doors.cpp fault_script.cpp letters.cpp planted_bugs.cpp raft_oracle.cpp sim_node.cpp
+  LINKS fmt::fmt troupe_messages_proto troupe_node_core troupe_sim_disk troupe_sim_stage troupe_storage_auth)
+set_target_properties(troupe_sim_cluster PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+
+# Troupe's own scenario on that cluster: clients, administrators and their checkers.
 troupe_library(troupe_sim ACTORS
-  SOURCES administrator.cpp bug_engines.cpp bug_seams.cpp bug_ways.cpp clients.cpp cluster.cpp cluster_checks.cpp
-    cluster_faults.cpp cluster_letters.cpp doors.cpp fault_script.cpp handover.cpp kv_wire.cpp letters.cpp
-    planted_bugs.cpp raft_oracle.cpp sim_node.cpp simulation.cpp watch_clients.cpp
-    auth_administrator.cpp permission_oracle.cpp
-  LINKS fmt::fmt troupe_history_check troupe_messages_proto troupe_node_core troupe_sim_disk troupe_sim_stage
-    troupe_storage_auth troupe_watch_validator)
+  SOURCES administrator.cpp auth_administrator.cpp clients.cpp handover.cpp kv_wire.cpp permission_oracle.cpp
+    simulation.cpp watch_clients.cpp
+  LINKS troupe_history_check troupe_sim_cluster troupe_watch_validator)
 
 # What watch clients were promised, judged from the outside.
 troupe_library(troupe_watch_validator SOURCES watch_validator.cpp LINKS troupe_messages troupe_messages_proto

@@ -53,8 +53,16 @@ node_config config_of(const cluster_config& config, node_number number) {
 } // namespace
 
 cluster::cluster(const cluster_config& config, trace& log)
-    : config_(config), trace_(log), random_(config.seed ^ 0x636c7573746572), stage_(config.seed),
-      network_(config.seed ^ 0x6e6574776f726b),
+    : cluster(config, log, nullptr, nullptr) {}
+
+cluster::cluster(const cluster_config& config, trace& log, sim::stage& on, network& links)
+    : cluster(config, log, &on, &links) {}
+
+cluster::cluster(const cluster_config& config, trace& log, sim::stage* on, network* links)
+    : config_(config), trace_(log), random_(config.seed ^ 0x636c7573746572),
+      own_stage_(on ? nullptr : std::make_unique<sim::stage>(config.seed)),
+      own_network_(links ? nullptr : std::make_unique<network>(config.seed ^ 0x6e6574776f726b)),
+      stage_(on ? *on : *own_stage_), network_(links ? *links : *own_network_),
       ways_(
         config.bug, config.nodes,
         [this](node_number number) {

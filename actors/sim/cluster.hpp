@@ -64,6 +64,11 @@ class cluster {
 public:
   /// The members have founded their cluster and run.
   cluster(const cluster_config& config, trace& log);
+
+  /// The same on a stage and a network that outlive the cluster and may have further machines after
+  /// its own. Sets the stage's `delay_step` and `after_step`, which must see no step of those.
+  cluster(const cluster_config& config, trace& log, sim::stage& on, network& links);
+
   ~cluster();
 
   cluster(const cluster&) = delete;
@@ -78,6 +83,16 @@ public:
   /// @returns whether nothing was violated.
   bool run_until(
     sim_time end, const std::function<bool()>& stop = [] { return false; });
+
+  /// Cuts a member's power. It stays down until `restore`.
+  void power_off(node_number number);
+
+  /// Cuts a running member's power within the disk access after `accesses` more. It then stays down
+  /// until `restore`.
+  void tear_after(node_number number, std::uint64_t accesses);
+
+  /// Cancels `tear_after`, and starts the member if it is down.
+  void restore(node_number number);
 
   /// Everything that was broken works again: nodes start, links and clocks are as they should be.
   void heal();
@@ -203,6 +218,8 @@ private:
     features_v1 features;
   };
 
+  cluster(const cluster_config& config, trace& log, sim::stage* on, network* links);
+
   void start(node_number number);
   void refuse_to_start(sim_node& node, const std::string& why, bool excused);
   void stop(node_number number, const std::optional<crash_options>& options, std::size_t lost);
@@ -256,8 +273,11 @@ private:
   cluster_config config_;
   trace& trace_;
   std::mt19937_64 random_;
-  sim::stage stage_;
-  network network_;
+  /// Null if they are borrowed.
+  std::unique_ptr<sim::stage> own_stage_;
+  std::unique_ptr<network> own_network_;
+  sim::stage& stage_;
+  network& network_;
   bug_ways ways_;
   raft_oracle oracle_;
   std::vector<std::unique_ptr<sim_node>> nodes_;

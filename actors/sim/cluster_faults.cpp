@@ -14,6 +14,28 @@ void cluster::power_cut(const fault& what) {
   stop(what.node, options, static_cast<std::size_t>(what.lost));
 }
 
+void cluster::power_off(node_number number) {
+  node(number).in_service = false;
+  power_cut({.node = number});
+}
+
+void cluster::tear_after(node_number number, std::uint64_t accesses) {
+  auto& node = this->node(number);
+  node.in_service = false;
+  node.may_fail = true;
+  node.disk.fail_after(accesses, disk_fault::io_error);
+  torn_[number] = {.kind = fault_kind::torn_write, .node = number};
+}
+
+void cluster::restore(node_number number) {
+  auto& node = this->node(number);
+  torn_.erase(number);
+  node.disk.fail_after(std::nullopt);
+  node.in_service = !is_removed(node.id());
+  if (node.in_service && !node.is_up() && failure_.empty())
+    start(number);
+}
+
 void cluster::for_links(const fault& what, const std::function<void(link_weather&)>& change) {
   for (node_number from = 1; from <= size(); ++from)
     for (node_number to = 1; to <= size(); ++to)

@@ -15,7 +15,7 @@ using namespace std::chrono_literals;
 using etcdserverpb::WatchRequest;
 using etcdserverpb::WatchResponse;
 
-constexpr sim_time way = 100us;
+constexpr sim_time stream_delay = 100us;
 
 bool same(const mvcc::event& a, const mvcc::event& b) {
   return a.kind == b.kind && a.at == b.at && a.kv.key == b.kv.key && a.kv.value == b.kv.value
@@ -103,11 +103,11 @@ void watch_clients::say(stream& on, call_event::what kind, std::string body) {
                    blob{std::move(body)},
                    cluster_.metadata_of("root")};
   // One way for all of a stream: what is said first comes first.
-  cluster_.stage().after(
-    way, [this, to = on.node, life = cluster_.node(on.node).life(), event = std::move(event)] {
-      if (cluster_.node(to).is_up() && cluster_.node(to).life() == life)
-        cluster_.call(to, {{event}});
-    });
+  cluster_.stage().after(stream_delay, [this, to = on.node, life = cluster_.node(on.node).life(),
+                                        event = std::move(event)] {
+    if (cluster_.node(to).is_up() && cluster_.node(to).life() == life)
+      cluster_.call(to, {{event}});
+  });
 }
 
 void watch_clients::answered(node_number from, const rpc_answers& answers) {
