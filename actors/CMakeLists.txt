@@ -14,6 +14,7 @@ add_subdirectory(node)
 add_subdirectory(relay)
 add_subdirectory(cluster)
 add_subdirectory(sim)
+add_subdirectory(lab)
 
 # The public target for programs that launch nodes.
 troupe_library(troupe_node LINKS troupe_client troupe_cluster troupe_node_client troupe_node_core troupe_relay)

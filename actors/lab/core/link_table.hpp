@@ -48,7 +48,8 @@ private:
 
   struct requester {
     caf::strong_actor_ptr actor;
-    caf::message_id response;
+    /// The id under which the actor expects the message.
+    caf::message_id id;
   };
 
   caf::actor_system& system_;

@@ -53,9 +53,12 @@ public:
   /// The state as text; empty if there is none.
   std::string describe_state() const;
 
+  /// Makes an exception that leaves one of the actor's handlers a failure of the node.
+  void report_exceptions_of(caf::scheduled_actor& actor);
+
   // -- For lab::node and lab::disk
 
-  void attach(caf::scheduled_actor& self, const void* state);
+  bool attach(caf::scheduled_actor& self, const void* state);
   node_id sender() const;
   void set_timer(const std::string& name, duration delay, bool repeats,
                  std::function<void()> callback);

@@ -77,7 +77,8 @@ public:
   /// `holds` must be true at some step of at least one run.
   void sometimes(std::string name, predicate holds);
 
-  /// `holds` must be true at some time in the recovery period of every run.
+  /// `holds` must be true at some time in the second half of every run's recovery period. The first
+  /// half does not count, because a state left over from the faults may satisfy it by accident.
   void eventually(std::string name, predicate holds);
 
   /// `check` judges the recorded operations at the end of every run.

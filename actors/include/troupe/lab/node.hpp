@@ -57,7 +57,7 @@ public:
   bool enabled(std::string_view name) const;
 
   /// Writes a line to the trace and the timeline.
-  void note(std::string text) const;
+  void note(const std::string& text) const;
 
   /// Records the start of a client operation for `experiment::linearizable<Model>`.
   template <class Model>

@@ -1,0 +1,150 @@
+#include "actors/lab/core/link_table.hpp"
+
+#include <algorithm>
+#include <caf/actor_system.hpp>
+#include <caf/binary_deserializer.hpp>
+#include <caf/binary_serializer.hpp>
+#include <caf/detail/pretty_type_name.hpp>
+#include <caf/make_actor.hpp>
+#include <caf/monitorable_actor.hpp>
+#include <caf/uniform_type_info_map.hpp>
+#include <string_view>
+#include <utility>
+
+namespace troupe::lab::detail {
+
+namespace {
+
+class link_actor final : public caf::monitorable_actor {
+public:
+  link_actor(caf::actor_config& config, link_table* table, node_id remote)
+      : monitorable_actor{config}, table_{table}, remote_{remote} {}
+
+  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit*) override {
+    table_->send(remote_, *element);
+  }
+
+private:
+  link_table* table_;
+  node_id remote_;
+};
+
+/// Returns the name of a user's type without its namespaces and template arguments.
+std::string short_name(const std::type_info& type) {
+  auto name = caf::detail::pretty_type_name(type);
+  name.resize(std::min(name.size(), name.find('<')));
+  return name.substr(name.find_last_of(".:") + 1);
+}
+
+std::string element_text(const caf::actor_system& system, const caf::message& content,
+                         std::size_t index) {
+  if (content.match_element<caf::atom_value>(index))
+    return to_string(content.get_as<caf::atom_value>(index));
+  if (content.match_element<caf::error>(index))
+    return system.render(content.get_as<caf::error>(index));
+  auto text = content.stringify(index);
+  const auto* type = content.type(index).second;
+  if (type == nullptr)
+    return text;
+  const auto name = short_name(*type);
+  if (text == "<unprintable>")
+    return name;
+  // An `inspect` without `caf::meta::type_name` prints only the fields.
+  const bool is_named = text == name || (text.ends_with(')') && text.front() != '(');
+  return is_named ? text : with_arguments(name, text);
+}
+
+} // namespace
+
+std::string label_of(const caf::actor_system& system, packet_kind kind,
+                     const caf::message& content) {
+  const bool has_name = content.size() > 1 && content.match_element<caf::atom_value>(0);
+  std::string text;
+  for (std::size_t i = has_name ? 1 : 0; i < content.size(); ++i)
+    text += (text.empty() ? "" : ", ") + element_text(system, content, i);
+  if (has_name)
+    text = with_arguments(element_text(system, content, 0), text);
+  const bool is_anonymous =
+    content.empty()
+    || (content.type(0).second == nullptr && !content.match_element<caf::atom_value>(0));
+  if (is_anonymous)
+    return with_arguments(kind == packet_kind::response ? "response" : "message", text);
+  return text;
+}
+
+link_table::link_table(caf::actor_system& system, node_host& host, node_id local, node_id nodes,
+                       std::uint64_t first_request)
+    : system_{system}, host_{host}, local_{local}, next_request_{first_request} {
+  for (node_id remote = 1; remote <= nodes; ++remote) {
+    caf::actor_config config;
+    links_.push_back(caf::make_actor<link_actor, caf::strong_actor_ptr>(
+      system.next_actor_id(), system.node(), &system, config, this, remote));
+  }
+}
+
+void link_table::set_receiver(caf::strong_actor_ptr receiver) {
+  // Actors may end with their last handle, which must not happen under the lock.
+  decltype(requests_) dropped;
+  const std::scoped_lock lock{mutex_};
+  if (!receiver)
+    dropped.swap(requests_);
+  receiver_.swap(receiver);
+}
+
+node_id link_table::node_of(const caf::strong_actor_ptr& actor) const {
+  const auto found = std::find(links_.begin(), links_.end(), actor);
+  return found == links_.end() ? 0 : static_cast<node_id>(found - links_.begin() + 1);
+}
+
+void link_table::send(node_id remote, caf::mailbox_element& element) {
+  packet outgoing{.from = local_, .to = remote};
+  {
+    decltype(requests_)::node_type oldest;
+    const std::scoped_lock lock{mutex_};
+    if (!receiver_)
+      return;
+    if (element.mid.is_response()) {
+      outgoing.kind = packet_kind::response;
+      outgoing.request = element.mid.request_id().integer_value();
+    } else if (element.mid.is_request() && element.sender) {
+      outgoing.kind = packet_kind::request;
+      outgoing.request = next_request_++;
+      requests_[outgoing.request] = {element.sender, element.mid.response_id()};
+      if (requests_.size() > max_requests)
+        oldest = requests_.extract(requests_.begin());
+    }
+  }
+  auto content = element.move_content_to_message();
+  const auto& types = system_.types();
+  for (std::size_t i = 0; i < content.size(); ++i)
+    if (types.portable_name(content.type(i)) == types.default_type_name())
+      return host_.fail("cannot send " + short_name(*content.type(i).second)
+                        + ": it has no inspect, or is in no node's interface");
+  caf::binary_serializer sink{system_, outgoing.payload};
+  if (const auto error = sink(content))
+    return host_.fail("cannot serialize " + label_of(system_, outgoing.kind, content) + ": "
+                      + system_.render(error));
+  host_.send(std::move(outgoing), content);
+}
+
+void link_table::receive(const packet& incoming) {
+  requester target;
+  {
+    const std::scoped_lock lock{mutex_};
+    if (incoming.kind != packet_kind::response)
+      target = {receiver_,
+                caf::make_message_id(incoming.kind == packet_kind::request ? incoming.request : 0)};
+    else if (auto found = requests_.extract(incoming.request))
+      target = std::move(found.mapped());
+  }
+  if (!target.actor)
+    return;
+  caf::message content;
+  caf::binary_deserializer source{system_, incoming.payload};
+  if (const auto error = source(content))
+    return host_.fail("cannot read a message from node " + std::to_string(incoming.from) + ": "
+                      + system_.render(error));
+  target.actor->enqueue(link_to(incoming.from), target.id, std::move(content), nullptr);
+}
+
+} // namespace troupe::lab::detail

@@ -1,0 +1,346 @@
+#include "actors/lab/core/simulation.hpp"
+
+#include "actors/lab/core/simulated_node.hpp"
+#include "actors/lab/core/state_checker.hpp"
+
+#include <algorithm>
+#include <exception>
+#include <fmt/format.h>
+#include <map>
+#include <memory>
+#include <utility>
+
+namespace troupe::lab::detail {
+
+namespace {
+
+using event_kind = sim::trace_event::type;
+
+/// Steps and messages of the user's nodes per simulated second, beyond which a run fails.
+constexpr std::uint64_t max_work_per_second = 200'000;
+
+std::uint64_t seed_of_node(std::uint64_t seed, node_id id) {
+  auto mixed = (seed * 0x9e3779b97f4a7c15) + (id * 0xd1b54a32d192ed03);
+  mixed = (mixed ^ (mixed >> 31)) * 0xbf58476d1ce4e5b9;
+  return mixed ^ (mixed >> 29);
+}
+
+/// One run: the user's nodes and the Troupe cluster on one stage and network, under a fault script.
+class simulation final : node_surroundings {
+public:
+  simulation(const definition& experiment, const run_plan& plan, sim::trace& trace)
+      : experiment_{experiment}, plan_{plan}, trace_{trace},
+        stage_{plan.seed, [&](auto& config) { experiment.register_messages(config); }},
+        network_{~plan.seed}, log_{experiment, trace, stage_.now()}, checker_{experiment, log_},
+        conditions_{experiment.size()} {
+    if (experiment.store)
+      store_ = experiment.store->simulate(stage_, network_, trace, plan.seed);
+    for (node_id id = 1; id <= experiment.nodes.size(); ++id) {
+      nodes_.push_back(std::make_unique<simulated_node>(
+        experiment, stage_, log_, static_cast<node_surroundings&>(*this),
+        runtime_settings{
+          .id = id, .seed = seed_of_node(plan.seed, id), .switches = plan.switches}));
+      slots_.push_back({.type = experiment.at(id).type->state});
+    }
+    hook_steps();
+  }
+
+  ~simulation() override {
+    log_.close();
+    is_over_ = true;
+    for (auto& node : nodes_)
+      node->crash();
+    store_.reset();
+  }
+
+  simulation(const simulation&) = delete;
+  simulation& operator=(const simulation&) = delete;
+
+  run_result run() {
+    const auto& options = experiment_.options;
+    for (std::size_t index = 0; index < plan_.faults.size(); ++index)
+      stage_.at(plan_.faults[index].at, [this, index] { guarded([&] { begin_fault(index); }); });
+    stage_.at(options.fault_period, [this] { log_.add(event_kind::healed, 0, "the faults stop"); });
+    stage_.at(checker_.recovery_check_begin(), [this] { check_states(0); });
+    apply_faults();
+    run_until(options.fault_period + options.recovery_period);
+    for (node_id id = 1; id <= nodes_.size(); ++id)
+      guarded([&] { log_.mark(id, node(id).runtime().describe_state()); });
+    if (!log_.found())
+      guarded([this] { log_.check_history(); });
+    checker_.finish(stage_.now());
+    return {log_.found(), checker_.reached(), trace_.hash(), stage_.steps(), messages_};
+  }
+
+private:
+  simulated_node& node(node_id id) {
+    return *nodes_[id - 1];
+  }
+
+  /// Returns 0 for a machine that is not one of the user's nodes.
+  node_id node_on(sim::node_number machine) const {
+    const auto members = static_cast<node_id>(experiment_.members.size());
+    return machine > members ? machine - members : 0;
+  }
+
+  void run_until(duration end) {
+    const auto has_failed = [this] { return log_.found().has_value(); };
+    if (!store_)
+      return stage_.run_until(end, has_failed);
+    store_->run_until(end, has_failed);
+    if (auto failure = store_->failure(); !failure.empty())
+      log_.violate({"error in the Troupe cluster", std::move(failure), stage_.now()}, 0);
+  }
+
+  /// Runs a user's function that is not part of a node.
+  template <class Work>
+  void guarded(Work work) {
+    try {
+      work();
+    } catch (const std::exception& error) {
+      log_.violate({"error in a checker or fault", error.what(), stage_.now()}, 0);
+    }
+  }
+
+  // -- Steps
+
+  void hook_steps() {
+    stage_.before_step = [this](sim::node_number machine, caf::scheduled_actor* actor) {
+      if (const auto id = node_on(machine))
+        enter(id, actor);
+    };
+    stage_.after_step = [this, of_members = std::move(stage_.after_step)](sim::node_number machine,
+                                                                          caf::actor_id actor) {
+      if (const auto id = node_on(machine)) {
+        leave(id);
+        count_work();
+        check_states(id);
+      } else if (of_members) {
+        of_members(machine, actor);
+      }
+    };
+    if (stage_.delay_step)
+      stage_.delay_step = [this, of_members = std::move(stage_.delay_step)](
+                            sim::node_number machine, caf::scheduled_actor& actor) {
+        return node_on(machine) != 0 ? duration{0} : of_members(machine, actor);
+      };
+  }
+
+  void run_as(node_id id, const std::function<void()>& work) override {
+    enter(id, nullptr);
+    work();
+    leave(id);
+  }
+
+  void enter(node_id id, caf::scheduled_actor* actor) {
+    running_ = id;
+    fetch_messages_of_others();
+    node(id).before_step(actor);
+  }
+
+  void leave(node_id id) {
+    guarded([&] { node(id).after_step(); });
+    if (const auto receiver = fetch_messages_of_others())
+      report_bypass("sent a message straight to an actor of " + experiment_.at(receiver).name);
+    if (stage_.system().detached_actors() != 0)
+      log_.violate({"the run is not deterministic",
+                    experiment_.at(id).name
+                      + " spawned a detached or blocking actor, which has a thread of its own",
+                    stage_.now()},
+                   id);
+    running_ = 0;
+  }
+
+  /// Moves new messages from the inboxes of the other nodes' actors to their queues. Returns a node
+  /// that had some, or 0. The network delivers only between steps.
+  node_id fetch_messages_of_others() {
+    node_id receiver = 0;
+    stage_.for_each_ready([&](sim::node_number machine, caf::scheduled_actor& actor) {
+      const auto id = node_on(machine);
+      if (id != 0 && id != running_ && !actor.mailbox().closed() && actor.mailbox().fetch_more())
+        receiver = id;
+    });
+    return receiver;
+  }
+
+  void report_bypass(const std::string& what) {
+    log_.violate({"a send bypassed the simulated network",
+                  fmt::format("{} {}; send through node::link or node::send, and pass node ids "
+                              "instead of actor handles",
+                              experiment_.at(running_).name, what),
+                  stage_.now()},
+                 running_);
+  }
+
+  void count_work() {
+    if (const auto second = std::chrono::floor<std::chrono::seconds>(stage_.now());
+        second != work_second_) {
+      work_second_ = second;
+      work_ = 0;
+    }
+    if (++work_ > max_work_per_second)
+      log_.violate({"message storm",
+                    fmt::format("more than {} steps and messages in one simulated second; look for "
+                                "handlers that answer each other without end",
+                                max_work_per_second),
+                    stage_.now()},
+                   0);
+  }
+
+  world states() {
+    for (node_id id = 1; id <= nodes_.size(); ++id)
+      slots_[id - 1].state = node(id).is_up() ? node(id).runtime().state() : nullptr;
+    return {slots_, stage_.now()};
+  }
+
+  void check_states(node_id stepped) {
+    if (is_over_ || is_applying_faults_ || log_.found()
+        || std::ranges::any_of(nodes_, &simulated_node::is_starting))
+      return;
+    guarded([&] { checker_.check(states(), stepped); });
+  }
+
+  // -- The network
+
+  simulated_store* store() override {
+    return store_.get();
+  }
+
+  void transmit(packet outgoing, const caf::message& content) override {
+    const auto from = outgoing.from;
+    const auto to = outgoing.to;
+    if (running_ != 0 && running_ != from)
+      return report_bypass("used a link of " + experiment_.at(from).name);
+    ++messages_;
+    count_work();
+    log_.mark(to, {outgoing.payload.data(), outgoing.payload.size()});
+    const auto& link = conditions_.link(from, to);
+    sim::trace_event event{.sent = stage_.now(), .at = stage_.now(), .from = from, .to = to};
+    if (log_.is_traced() || !link.drop.empty())
+      event.text = label_of(stage_.system(), outgoing.kind, content);
+    const auto arrivals = link.drop.contains(event.text.substr(0, event.text.find('(')))
+                            ? std::vector<duration>{}
+                            : network_.send(experiment_.machine_of(from),
+                                            experiment_.machine_of(to), stage_.now(), false);
+    if (arrivals.empty()) {
+      event.kind = event_kind::lost;
+      event.detail = link.cut ? "partition" : "loss";
+      return log_.add(std::move(event));
+    }
+    const auto shared = std::make_shared<const std::pair<packet, sim::trace_event>>(
+      std::move(outgoing), std::move(event));
+    for (const auto arrival : arrivals)
+      stage_.at(arrival, [this, shared] { deliver(shared->first, shared->second); });
+  }
+
+  void deliver(const packet& incoming, const sim::trace_event& sent) {
+    auto& receiver = node(incoming.to);
+    if (log_.is_traced()) {
+      auto event = sent;
+      event.at = stage_.now();
+      if (!receiver.is_up()) {
+        event.kind = event_kind::lost;
+        event.detail = "receiver is down";
+      }
+      log_.add(std::move(event));
+    }
+    if (receiver.is_up())
+      receiver.runtime().receive(incoming);
+  }
+
+  // -- Faults
+
+  void begin_fault(std::size_t index) {
+    auto started = plan_.faults[index];
+    const auto& kind = *experiment_.find_fault_kind(started.kind);
+    if (kind.target && started.nodes.empty())
+      started.nodes = kind.target(states());
+    const auto& options = experiment_.options;
+    const auto end = started.lasts == fault::forever
+                       ? options.fault_period + options.recovery_period
+                       : started.at + std::min(started.lasts, options.fault_period - started.at);
+    if (log_.is_traced())
+      log_.add(event_of(kind, started, end));
+    if (started.lasts != fault::forever)
+      stage_.at(end, [this, index] {
+        active_.erase(index);
+        guarded([this] { apply_faults(); });
+      });
+    active_[index] = std::move(started);
+    apply_faults();
+  }
+
+  sim::trace_event event_of(const fault_kind& kind, const fault& started, duration end) const {
+    sim::trace_event event{.kind = event_kind::fault,
+                           .sent = stage_.now(),
+                           .at = end,
+                           .from = started.nodes.size() == 1 ? started.nodes.front() : 0,
+                           .text = kind.label ? kind.label(started) : kind.name};
+    for (const auto id : started.nodes)
+      event.text += " " + experiment_.at(id).name;
+    conditions alone{experiment_.size()};
+    kind.apply(started, alone);
+    for (node_id from = 1; from <= alone.size(); ++from)
+      for (node_id to = 1; to <= alone.size(); ++to)
+        if (from != to && alone.link(from, to).cut)
+          event.cut.emplace_back(from, to);
+    return event;
+  }
+
+  void apply_faults() {
+    conditions next{experiment_.size()};
+    for (const auto& [index, active] : active_)
+      experiment_.find_fault_kind(active.kind)->apply(active, next);
+    conditions_ = std::move(next);
+    for (node_id from = 1; from <= conditions_.size(); ++from) {
+      conditions_.link(from, from) = {};
+      for (node_id to = 1; to <= conditions_.size(); ++to) {
+        const auto& link = conditions_.link(from, to);
+        network_.link(experiment_.machine_of(from),
+                      experiment_.machine_of(to)) = {.cut = link.cut,
+                                                     .drop_percent = link.loss_percent,
+                                                     .duplicate_percent = link.duplicate_percent,
+                                                     .delay = std::max(link.delay, duration{0}),
+                                                     .jitter = std::max(link.jitter, duration{0}),
+                                                     .reorders = link.reorder};
+      }
+    }
+    is_applying_faults_ = true;
+    for (node_id id = 1; id <= conditions_.size(); ++id)
+      if (id <= nodes_.size())
+        node(id).set_condition(conditions_.node(id));
+      else
+        store_->set_condition(experiment_.machine_of(id), conditions_.node(id));
+    is_applying_faults_ = false;
+    check_states(0);
+  }
+
+  const definition& experiment_;
+  const run_plan& plan_;
+  sim::trace& trace_;
+  sim::stage stage_;
+  sim::network network_;
+  run_log log_;
+  state_checker checker_;
+  conditions conditions_;
+  std::unique_ptr<simulated_store> store_;
+  std::vector<std::unique_ptr<simulated_node>> nodes_;
+  std::vector<world::slot> slots_;
+  /// By their index in the plan.
+  std::map<std::size_t, fault> active_;
+  /// The node whose code is running, or 0.
+  node_id running_ = 0;
+  std::uint64_t messages_ = 0;
+  std::chrono::seconds work_second_{0};
+  std::uint64_t work_ = 0;
+  bool is_applying_faults_ = false;
+  bool is_over_ = false;
+};
+
+} // namespace
+
+run_result simulate(const definition& experiment, const run_plan& plan, sim::trace& trace) {
+  return simulation{experiment, plan, trace}.run();
+}
+
+} // namespace troupe::lab::detail
