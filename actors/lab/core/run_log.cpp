@@ -1,5 +1,6 @@
 #include "actors/lab/core/run_log.hpp"
 
+#include <algorithm>
 #include <fmt/format.h>
 #include <functional>
 #include <iterator>
@@ -103,6 +104,8 @@ void run_log::complete(std::size_t index, std::any output, const std::string& te
   entry.recorded.output = std::move(output);
   entry.recorded.completed = ++position_;
   entry.recorded.text += " -> " + text;
+  if (std::ranges::count(completed_models_, entry.recorded.model) == 0)
+    completed_models_.push_back(entry.recorded.model);
   mark(entry.recorded.client, text);
   add_operation(entry, "");
 }

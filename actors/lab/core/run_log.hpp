@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <typeinfo>
 #include <vector>
 
 namespace troupe::lab::detail {
@@ -51,6 +52,11 @@ public:
   void complete(std::size_t index, std::any output, const std::string& text);
   void cancel(std::size_t index);
 
+  /// The models of which an operation has completed.
+  const std::vector<const std::type_info*>& completed_models() const {
+    return completed_models_;
+  }
+
   /// Runs the history checkers. @pre the run has ended.
   void check_history();
 
@@ -71,6 +77,7 @@ private:
   std::optional<violation> violation_;
   bool is_closed_ = false;
   std::vector<timed_operation> operations_;
+  std::vector<const std::type_info*> completed_models_;
   std::uint64_t position_ = 0;
   bool has_added_unfinished_ = false;
 };

@@ -190,7 +190,7 @@ private:
   world states() {
     for (node_id id = 1; id <= nodes_.size(); ++id)
       slots_[id - 1].state = node(id).is_up() ? node(id).runtime().state() : nullptr;
-    return {slots_, stage_.now()};
+    return {slots_, stage_.now(), log_.completed_models()};
   }
 
   void check_states(node_id stepped) {

@@ -84,12 +84,14 @@ public:
   /// `check` judges the recorded operations at the end of every run.
   void check_history(std::string name, history_checker check);
 
-  /// The operations of `invoke<Model>` must be linearizable, starting from `initial`.
+  /// The operations of `invoke<Model>` must be linearizable, starting from `initial`. An empty
+  /// history always is, so this also adds a `sometimes` that one of them completes.
   template <class Model>
   void linearizable(std::string name, Model initial = {}) {
-    check_history(std::move(name), [initial](const history& recorded) {
+    check_history(name, [initial](const history& recorded) {
       return check_linearizability(recorded, initial);
     });
+    sometimes(std::move(name) + ": an operation completes", &world::has_completed<Model>);
   }
 
   /// Simulates the seeds, and shrinks the first failure.

@@ -31,7 +31,9 @@ public:
     const void* state = nullptr;
   };
 
-  world(std::span<const slot> nodes, duration now) : nodes_{nodes}, now_{now} {}
+  world(std::span<const slot> nodes, duration now,
+        std::span<const std::type_info* const> completed_models = {})
+      : nodes_{nodes}, now_{now}, completed_models_{completed_models} {}
 
   /// The true time since the start of the run.
   duration now() const {
@@ -67,11 +69,19 @@ public:
     return result;
   }
 
+  /// Whether an operation of `node::invoke<Model>` has completed in this run.
+  template <class Model>
+  bool has_completed() const {
+    return std::ranges::any_of(completed_models_,
+                               [](const auto* model) { return *model == typeid(Model); });
+  }
+
 private:
   void require_type(const std::type_info& type) const;
 
   std::span<const slot> nodes_;
   duration now_;
+  std::span<const std::type_info* const> completed_models_;
 };
 
 } // namespace troupe::lab
