@@ -6,7 +6,6 @@
 #include "actors/watch/remote/remote_port.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 namespace troupe::relays {
@@ -23,16 +22,8 @@ dial::tls_flags tls_flags_of(const upstream_tls_config& tls) {
 }
 
 std::vector<dial::address> addresses_of(const relay_config& config) {
-  return dial::parse_addresses(config.endpoints, tls_flags_of(config.upstream_tls).any());
-}
-
-bool is_complete(const dial::address& address) {
-  std::uint16_t port = 0;
-  const auto* last = address.port.data() + address.port.size();
-  const bool has_port = std::from_chars(address.port.data(), last, port).ptr == last && port != 0;
-  return !address.unix_path.empty()
-         || (has_port && !address.host.empty()
-             && address.host.find_first_of("/@ ") == std::string::npos);
+  return dial::parse_addresses(config.endpoints, tls_flags_of(config.upstream_tls).any(),
+                               dial::after_http::keep_default);
 }
 
 void require(bool condition, const std::string& otherwise) {
@@ -46,7 +37,7 @@ void check_config(const relay_config& config) {
   require(!config.endpoints.empty(), "relay_config::endpoints must not be empty");
   const auto addresses = addresses_of(config);
   for (std::size_t i = 0; i < addresses.size(); ++i)
-    require(is_complete(addresses[i]),
+    require(addresses[i].is_well_formed(),
             "endpoint \"" + config.endpoints[i]
               + "\" must have the form http://host:port, https://host:port or unix://path");
   require(!config.listen_client.empty(), "relay_config::listen_client must not be empty");

@@ -60,6 +60,17 @@ class Command(RelayCase):
         member.kill()
         expect(NOT_SERVING)
 
+    def test_an_endpoint_without_a_scheme_uses_tls_after_an_http_one(self):
+        first, second = (self.enterContext(socket.create_server(("127.0.0.1", 0))) for _ in range(2))
+        endpoints = [f"http://127.0.0.1:{first.getsockname()[1]}", f"127.0.0.1:{second.getsockname()[1]}"]
+        self.relay("relay", endpoints, "--insecure-skip-tls-verify").start()
+        http2_preface, tls_handshake = b"P", b"\x16"
+        for listener, first_byte in (first, http2_preface), (second, tls_handshake):
+            listener.settimeout(60)
+            with listener.accept()[0] as connection:
+                connection.settimeout(60)
+                self.assertEqual(connection.recv(1), first_byte)
+
     def test_metrics_listener_shows_the_relay_and_no_raft(self):
         url = f"http://127.0.0.1:{free_port()}"
         relay = self.ready_relay("relay", [self.member()], f"--listen-metrics-urls={url}")

@@ -3,29 +3,10 @@
 #include "actors/client/transport/grpc_channel.hpp"
 
 #include <algorithm>
-#include <charconv>
-#include <cstdint>
 #include <limits>
 #include <troupe/client.hpp>
 
 namespace troupe {
-
-namespace {
-
-/// gRPC would look a malformed endpoint up in the DNS, and cut a large port number to 16 bits.
-bool is_well_formed(const dial::address& endpoint) {
-  if (!endpoint.unix_path.empty())
-    return true;
-  if (endpoint.host.empty() || endpoint.host.find_first_of("/,@[] \t\r\n") != std::string::npos)
-    return false;
-  if (endpoint.port.empty())
-    return endpoint.tls; // gRPC uses port 443.
-  const char* const last = endpoint.port.data() + endpoint.port.size();
-  std::uint16_t port = 0;
-  return std::from_chars(endpoint.port.data(), last, port).ptr == last && port != 0;
-}
-
-} // namespace
 
 client client::connect(const client_options& options) try {
   if (options.endpoints.empty() || std::ranges::any_of(options.endpoints, &std::string::empty))
@@ -33,12 +14,10 @@ client client::connect(const client_options& options) try {
                     "client_options::endpoints needs at least one endpoint, and no empty one"};
   const dial::tls_flags files{
     .ca = options.ca_file, .certificate = options.cert_file, .key = options.key_file};
-  auto addresses = dial::parse_addresses(options.endpoints, files.any());
-  // With TLS files, an endpoint without a scheme does not follow a plaintext one before it.
-  for (std::size_t i = 0; files.any() && i < addresses.size(); ++i)
-    addresses[i] = dial::parse_addresses({&options.endpoints[i], 1}, true).front();
+  const auto addresses =
+    dial::parse_addresses(options.endpoints, files.any(), dial::after_http::keep_default);
   for (std::size_t i = 0; i < addresses.size(); ++i)
-    if (!is_well_formed(addresses[i]))
+    if (!addresses[i].is_well_formed())
       throw kv::error{kv::error_code::invalid_argument,
                       "the endpoint \"" + options.endpoints[i]
                         + "\" is neither host:port nor an http, https, unix or unixs URL"};

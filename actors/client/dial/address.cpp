@@ -1,6 +1,7 @@
 #include "actors/client/dial/address.hpp"
 
 #include <array>
+#include <charconv>
 #include <optional>
 #include <string_view>
 
@@ -54,7 +55,21 @@ std::string address::server_name() const {
                            : split_host_port(unix_path.substr(unix_path.rfind('/') + 1)).host;
 }
 
-std::vector<address> parse_addresses(std::span<const std::string> endpoints, bool tls_by_default) {
+bool address::is_well_formed() const {
+  if (!unix_path.empty())
+    return true;
+  if (host.empty() || host.find_first_of("/,@[] \t\r\n") != host.npos)
+    return false;
+  if (port.empty())
+    return tls;
+  const char* const last = port.data() + port.size();
+  std::uint16_t number = 0;
+  return std::from_chars(port.data(), last, number).ptr == last && number != 0;
+}
+
+std::vector<address> parse_addresses(std::span<const std::string> endpoints, bool tls_by_default,
+                                     after_http rule) {
+  const bool follows_first = !tls_by_default || rule == after_http::plaintext;
   std::vector<address> result;
   for (std::string_view text : endpoints) {
     const auto found = scheme_of(text);
@@ -64,7 +79,8 @@ std::vector<address> parse_addresses(std::span<const std::string> endpoints, boo
     else
       result.push_back(
         split_host_port(found.prefix.empty() ? text : text.substr(0, text.find('/'))));
-    result.back().tls = found.tls.value_or(result.size() > 1 ? result[0].tls : tls_by_default);
+    result.back().tls =
+      found.tls.value_or(follows_first && result.size() > 1 ? result[0].tls : tls_by_default);
   }
   return result;
 }

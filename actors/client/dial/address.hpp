@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <vector>
@@ -20,14 +21,26 @@ struct address {
   /// name without a ":port" suffix, as in etcd's Go client.
   std::string server_name() const;
 
+  /// Whether this is a Unix socket, or a host with a port from 1 to 65535. With TLS the port may be
+  /// missing, and is 443. gRPC would look anything else up in the DNS, or cut the port to 16 bits.
+  bool is_well_formed() const;
+
   bool operator==(const address&) const = default;
+};
+
+/// Whether a first http endpoint turns `tls_by_default` off for the endpoints after it.
+enum class after_http : std::uint8_t {
+  /// It does, as in etcdctl.
+  plaintext,
+  keep_default,
 };
 
 /// Parses endpoints such as "host:port", "https://host:port", "unix:path" and "unixs:///path".
 /// Does not validate hosts or ports.
 ///
 /// https and unixs use TLS, and http does not. Any other endpoint follows the first one if that
-/// has one of these three schemes, and `tls_by_default` otherwise.
-std::vector<address> parse_addresses(std::span<const std::string> endpoints, bool tls_by_default);
+/// has one of these three schemes, subject to `rule`, and `tls_by_default` otherwise.
+std::vector<address> parse_addresses(std::span<const std::string> endpoints, bool tls_by_default,
+                                     after_http rule = after_http::plaintext);
 
 } // namespace troupe::dial
