@@ -5,6 +5,7 @@
 
 #include <any>
 #include <caf/fwd.hpp>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -49,7 +50,7 @@ public:
   virtual void disk_failed(const std::string& reason) = 0;
 
   /// Returns a new `client_actor`. @pre the experiment has a Troupe cluster.
-  virtual caf::strong_actor_ptr connect_store() = 0;
+  virtual caf::strong_actor_ptr connect_store(std::chrono::milliseconds timeout) = 0;
 
   /// See `pending_operation`. The host sets `client` and the positions.
   virtual std::size_t invoke(operation invoked) = 0;

@@ -182,8 +182,8 @@ void simulated_node::disk_failed(const std::string& reason) {
   });
 }
 
-caf::strong_actor_ptr simulated_node::connect_store() {
-  return run_.store()->connect(machine_);
+caf::strong_actor_ptr simulated_node::connect_store(std::chrono::milliseconds timeout) {
+  return run_.store()->connect(machine_, timeout);
 }
 
 std::size_t simulated_node::invoke(operation invoked) {

@@ -64,7 +64,7 @@ public:
   storage::file_system& files() override;
   std::string directory() const override;
   void disk_failed(const std::string& reason) override;
-  caf::strong_actor_ptr connect_store() override;
+  caf::strong_actor_ptr connect_store(std::chrono::milliseconds timeout) override;
   std::size_t invoke(operation invoked) override;
   void complete(std::size_t index, std::any output, const std::string& text) override;
   void cancel(std::size_t index) override;

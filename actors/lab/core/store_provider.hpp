@@ -5,6 +5,7 @@
 #include "actors/sim/trace.hpp"
 
 #include <caf/fwd.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -33,7 +34,8 @@ public:
   /// Returns a `client_actor`. Called in a step of the user's node on `machine`, so actors that it
   /// spawns belong to that node: they pause and crash with it, and `system.clock()` is the node's
   /// clock in their steps. Their steps must not send to an actor of another of the user's nodes.
-  virtual caf::strong_actor_ptr connect(sim::node_number machine) = 0;
+  virtual caf::strong_actor_ptr connect(sim::node_number machine,
+                                        std::chrono::milliseconds timeout) = 0;
 
   /// Called when the user's node on `machine` crashes, before its actors end.
   virtual void disconnect(sim::node_number machine) = 0;
@@ -50,7 +52,8 @@ public:
 
   /// Returns a `client_actor` for a real cluster.
   virtual caf::strong_actor_ptr connect(caf::actor_system& system,
-                                        const std::vector<std::string>& endpoints) const = 0;
+                                        const std::vector<std::string>& endpoints,
+                                        std::chrono::milliseconds timeout) const = 0;
 };
 
 } // namespace troupe::lab::detail

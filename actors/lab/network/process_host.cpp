@@ -174,8 +174,8 @@ void process_host::disk_failed(const std::string& reason) {
   fail("disk error: " + reason);
 }
 
-caf::strong_actor_ptr process_host::connect_store() {
-  return experiment_.store->connect(*system_, settings_.endpoints);
+caf::strong_actor_ptr process_host::connect_store(std::chrono::milliseconds timeout) {
+  return experiment_.store->connect(*system_, settings_.endpoints, timeout);
 }
 
 std::size_t process_host::invoke(operation invoked) {
