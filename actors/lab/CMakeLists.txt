@@ -1,7 +1,9 @@
 add_subdirectory(core)
 add_subdirectory(disk)
+add_subdirectory(faults)
 add_subdirectory(linearizability)
 add_subdirectory(network)
 
 # The public target of the protocol lab.
-troupe_library(troupe_lab LINKS troupe_lab_core troupe_lab_disk troupe_lab_linearizability troupe_lab_network)
+troupe_library(troupe_lab LINKS troupe_lab_core troupe_lab_disk troupe_lab_faults troupe_lab_linearizability
+  troupe_lab_network)
