@@ -1,6 +1,7 @@
 #pragma once
 
 #include <caf/allowed_unsafe_message_type.hpp>
+#include <caf/detail/type_traits.hpp> // The next header needs it.
 #include <caf/make_type_erased_value.hpp>
 #include <caf/type_nr.hpp>
 #include <functional>
