@@ -14,7 +14,9 @@ add_subdirectory(node)
 add_subdirectory(relay)
 add_subdirectory(cluster)
 add_subdirectory(sim)
-add_subdirectory(lab)
+if(TARGET Boost::program_options)
+  add_subdirectory(lab)
+endif()
 
 # The public target for programs that launch nodes.
 troupe_library(troupe_node LINKS troupe_client troupe_cluster troupe_node_client troupe_node_core troupe_relay)
