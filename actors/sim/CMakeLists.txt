@@ -8,14 +8,15 @@ troupe_library(troupe_sim_trace SOURCES network.cpp timeline.cpp trace.cpp LINKS
 # A cluster of real cores on simulated machines.
 troupe_library(troupe_sim_cluster ACTORS
   SOURCES bug_engines.cpp bug_seams.cpp bug_ways.cpp cluster.cpp cluster_checks.cpp cluster_faults.cpp
-    cluster_letters.cpp doors.cpp fault_script.cpp letters.cpp planted_bugs.cpp raft_oracle.cpp sim_node.cpp
+    cluster_letters.cpp cluster_recorder.cpp doors.cpp fault_script.cpp letters.cpp planted_bugs.cpp raft_oracle.cpp
+    sim_node.cpp
   LINKS fmt::fmt troupe_messages_proto troupe_node_core troupe_sim_disk troupe_sim_stage troupe_storage_auth)
 set_target_properties(troupe_sim_cluster PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 
 # Troupe's own scenario on that cluster: clients, administrators and their checkers.
 troupe_library(troupe_sim ACTORS
   SOURCES administrator.cpp auth_administrator.cpp clients.cpp handover.cpp kv_wire.cpp permission_oracle.cpp
-    simulation.cpp watch_clients.cpp
+    run_timeline.cpp simulation.cpp watch_clients.cpp
   LINKS troupe_history_check troupe_sim_cluster troupe_watch_validator)
 
 # What watch clients were promised, judged from the outside.

@@ -130,6 +130,7 @@ void cluster::start(node_number number) {
                        node.life(), found.hard.boot.value, found.hard.term.value,
                        show(node.data().log->last()), show(found.applied));
   });
+  recorder_.started(number);
   // It has read and checked all of its log that it needs.
   node.may_fail = node.rotten = false;
   seen_applied_[number] = found.applied;
@@ -146,6 +147,7 @@ void cluster::refuse_to_start(sim_node& node, const std::string& why, bool excus
   if (!excused)
     return report(fmt::format("{} does not start: {}", name_of(node.number()), why));
   trace_.line(now(), [&] { return fmt::format("{} refuses: {}", name_of(node.number()), why); });
+  recorder_.note(node.number(), "refuses to start: " + why);
   node.in_service = !node.rotten && !is_removed(node.id());
   damaged_ += node.rotten ? 1 : 0;
 }
@@ -191,6 +193,7 @@ std::string cluster::join(node_number number) {
   node.in_service = true;
   node.rotten = false;
   node.returns = 0;
+  recorder_.note(number, "joins the cluster");
   start(number);
   return {};
 }
@@ -251,6 +254,7 @@ void cluster::stop(node_number number, const std::optional<crash_options>& optio
     left_with_[number] = view.state->voters();
   stage_.resume(number);
   node.crash(options, lost);
+  recorder_.stopped(number, options ? "lost power" : "stopped");
   shown_roles_.erase(number);
   for (auto* users : users_)
     users->ended(number);
@@ -266,6 +270,7 @@ void cluster::begin_anew(node_number number) {
            + (sick ? " takes its state for wrong: " + sick->reason
                    : " goes on with the state of another");
   });
+  recorder_.note(number, sick ? "quarantined its state: " + sick->reason : "installed a snapshot");
   if (sick && !spoiled_)
     report(name_of(number) + " takes its state for wrong: " + sick->reason);
 }
@@ -274,6 +279,7 @@ void cluster::begin_anew(node_number number) {
 void cluster::leave(node_number number) {
   auto& node = this->node(number);
   trace_.line(now(), [&] { return name_of(number) + " ends: it was removed"; });
+  recorder_.note(number, "was removed from the cluster");
   departed_.insert(node.id());
   stop(number, std::nullopt, 0);
   node.in_service = node.returns++ == 0;
@@ -283,6 +289,7 @@ void cluster::leave(node_number number) {
 void cluster::end_failed(node_number number) {
   auto& node = this->node(number);
   trace_.line(now(), [&] { return fmt::format("{} ends: {}", name_of(number), node.failure()); });
+  recorder_.note(number, "failed: " + node.failure());
   if (!node.may_fail)
     report(name_of(number) + " ended by itself: " + node.failure());
   auto torn = torn_.extract(number);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/sim/bug_ways.hpp"
+#include "actors/sim/cluster_recorder.hpp"
 #include "actors/sim/fault_script.hpp"
 #include "actors/sim/letters.hpp"
 #include "actors/sim/raft_oracle.hpp"
@@ -93,6 +94,10 @@ public:
 
   /// Cancels `tear_after`, and starts the member if it is down.
   void restore(node_number number);
+
+  /// Keeps a member's actors from running until `resume` or its next crash. Both are idempotent.
+  void pause(node_number number);
+  void resume(node_number number);
 
   /// Everything that was broken works again: nodes start, links and clocks are as they should be.
   void heal();
@@ -278,6 +283,7 @@ private:
   std::unique_ptr<network> own_network_;
   sim::stage& stage_;
   network& network_;
+  cluster_recorder recorder_{trace_, stage_.now()};
   bug_ways ways_;
   raft_oracle oracle_;
   std::vector<std::unique_ptr<sim_node>> nodes_;

@@ -58,19 +58,23 @@ void cluster::look_at(sim_node& node) {
   role_actors_[node.number()] = view.actor;
   if (!view.state)
     return;
+  if (trace_.keeps_events())
+    recorder_.state(
+      node.number(),
+      {.role = view.role,
+       .term = view.state->term(),
+       .leader = view.state->leader() == member_id{} ? 0 : number_of(view.state->leader()),
+       .commit = view.state->commit_index()});
   guard([&] { oracle_.stepped(node.id(), *view.state, view.role); });
   auto& shown = shown_roles_[node.number()];
   if (shown == view.role)
     return;
   shown = view.role;
   constexpr const char* names[] = {"follows", "asks around", "campaigns", "leads", "learns"};
-  auto text = [&] {
+  trace_.line(now(), [&] {
     return fmt::format("n{} {} in term {}", node.number(),
                        names[static_cast<std::size_t>(view.role)], view.state->term().value);
-  };
-  trace_.line(now(), text);
-  trace_.event(
-    [&] { return trace_event{trace_event::type::note, now(), now(), node.number(), 0, text()}; });
+  });
 }
 
 void cluster::compare_states(sim_node& node, entry_id applied) {

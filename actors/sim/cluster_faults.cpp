@@ -36,6 +36,16 @@ void cluster::restore(node_number number) {
     start(number);
 }
 
+void cluster::pause(node_number number) {
+  stage_.pause(number);
+  recorder_.paused(number);
+}
+
+void cluster::resume(node_number number) {
+  stage_.resume(number);
+  recorder_.resumed(number);
+}
+
 void cluster::for_links(const fault& what, const std::function<void(link_weather&)>& change) {
   for (node_number from = 1; from <= size(); ++from)
     for (node_number to = 1; to <= size(); ++to)
@@ -90,8 +100,8 @@ void cluster::strand(const fault& what) {
   strike_links(cut);
   std::swap(cut.node, cut.peer);
   strike_links(cut);
-  stage_.pause(leader);
-  stage_.after(what.lasts, [this, leader] { stage_.resume(leader); });
+  pause(leader);
+  stage_.after(what.lasts, [this, leader] { resume(leader); });
 }
 
 void cluster::rot(const fault& what) {
@@ -107,9 +117,10 @@ void cluster::rot(const fault& what) {
 
 void cluster::announce(const fault& what) {
   trace_.line(now(), [&] { return "fault: " + print(what); });
-  trace_.event([&] {
-    return trace_event{trace_event::type::fault, now(), now(), what.node, what.peer, print(what)};
-  });
+  auto shown = what;
+  if (what.kind == fault_kind::strand)
+    shown.node = leader();
+  recorder_.injected(shown, size());
 }
 
 void cluster::inflict(const fault& what) {
@@ -142,8 +153,8 @@ void cluster::inflict(const fault& what) {
   case fault_kind::bit_rot:
     return rot(what);
   case fault_kind::pause:
-    stage_.pause(what.node);
-    return stage_.after(what.lasts, [this, what] { stage_.resume(what.node); });
+    pause(what.node);
+    return stage_.after(what.lasts, [this, what] { resume(what.node); });
   case fault_kind::stall_disk:
     node.disk_ready = std::max(node.disk_ready, now() + what.lasts);
     return;
@@ -174,6 +185,7 @@ void cluster::inflict(const fault& what) {
 
 void cluster::heal() {
   trace_.line(now(), [] { return "everything heals"; });
+  recorder_.healed();
   healed_ = true;
   network_.heal();
   torn_.clear();
@@ -181,7 +193,7 @@ void cluster::heal() {
     node->clock.set_rate(node_clock::true_rate);
     node->disk_ready = node->applier_ready = node->store_ready = now();
     node->disk.fail_after(std::nullopt);
-    stage_.resume(node->number());
+    resume(node->number());
     // Whose log has rotted is to notice.
     if (node->rotten)
       stop(node->number(), std::nullopt, 0);

@@ -56,9 +56,9 @@ void cluster::send(node_number from, member_id to, letter what) {
   const auto arrivals = network_.send(from, number, now(), once);
   if (arrivals.empty()) {
     trace_.line(now(), [&] { return fmt::format("n{} -x n{} {}", from, number, describe(what)); });
-    trace_.event([&] {
-      return trace_event{trace_event::type::lost, now(), now(), from, number, describe(what)};
-    });
+    using enum cluster_recorder::fate;
+    recorder_.message(from, number, now(), what,
+                      network_.link(from, number).cut ? link_cut : dropped);
     return;
   }
   const auto* peers = node.peers();
@@ -78,10 +78,9 @@ void cluster::deliver(const route& way, sim_time sent, const letter& what) {
   trace_.line(now(), [&] {
     return fmt::format("n{} {} n{} {}", way.from, arrives ? "->" : "-|", way.to, describe(what));
   });
-  trace_.event([&] {
-    const auto kind = arrives ? trace_event::type::delivered : trace_event::type::lost;
-    return trace_event{kind, sent, now(), way.from, way.to, describe(what)};
-  });
+  using enum cluster_recorder::fate;
+  const auto if_lost = peers ? refused : receiver_down;
+  recorder_.message(way.from, way.to, sent, what, arrives ? delivered : if_lost);
   if (!arrives)
     return;
   meet(node, way);

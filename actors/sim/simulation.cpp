@@ -4,8 +4,10 @@
 #include "actors/sim/auth_administrator.hpp"
 #include "actors/sim/clients.hpp"
 #include "actors/sim/cluster.hpp"
+#include "actors/sim/drop_unneeded.hpp"
 #include "actors/sim/lease_check.hpp"
 #include "actors/sim/linearizability.hpp"
+#include "actors/sim/run_timeline.hpp"
 #include "actors/sim/watch_clients.hpp"
 
 #include <algorithm>
@@ -32,6 +34,14 @@ bool uses_auth(const simulation_plan& plan) {
   if (plan.bug != planted_bug::none)
     return plan.bug == planted_bug::skip_apply_check || plan.bug == planted_bug::skip_read_check;
   return (plan.seed * 0xd1b54a32d192ed03 >> 32) % 4 == 0;
+}
+
+std::string title_of(const simulation_plan& plan) {
+  auto title = fmt::format("Troupe, {} nodes, seed {}", plan.nodes, plan.seed);
+  for (const auto& each : planted_bugs())
+    if (each.bug == plan.bug)
+      title += fmt::format(", planted bug {}", each.name);
+  return title;
 }
 
 fault_script faults_of(const simulation_plan& plan) {
@@ -221,8 +231,9 @@ private:
     report_.hash = trace_.hash();
     report_.lines = trace_.lines();
     report_.last_lines = trace_.last_lines();
-    report_.last_events = trace_.last_events();
     report_.history = clients_.recorded();
+    if (plan_.with_timeline)
+      report_.timeline = timeline_of(cluster_, report_.history, title_of(plan_));
     report_.steps = cluster_.stage().steps();
     const auto& seen = cluster_.oracle().seen();
     report_.elections = seen.elections;
@@ -260,11 +271,11 @@ private:
 } // namespace
 
 simulation_report simulate(const simulation_plan& plan) {
-  if (plan.trace)
-    return run{plan, sim::trace{plan.trace}}.take();
+  if (plan.trace || plan.with_timeline)
+    return run{plan, sim::trace{plan.trace, plan.with_timeline}}.take();
   auto report = run{plan, sim::trace{}}.take();
   // The same again, and this time somebody looks.
-  return report.failure.empty() ? report : run{plan, sim::trace{nullptr}}.take();
+  return report.failure.empty() ? report : run{plan, sim::trace{nullptr, false}}.take();
 }
 
 void keep_memory() {
@@ -282,20 +293,7 @@ fault_script shrink(simulation_plan plan, fault_script faults,
     plan.faults = script;
     return !run{plan, sim::trace{}}.take().failure.empty();
   };
-  for (auto chunk = std::max<std::size_t>(faults.size() / 2, 1);; chunk /= 2) {
-    for (std::size_t first = 0; first < faults.size();) {
-      auto fewer = faults;
-      auto begin = fewer.begin() + static_cast<std::ptrdiff_t>(first);
-      auto end = fewer.begin() + static_cast<std::ptrdiff_t>(std::min(first + chunk, fewer.size()));
-      fewer.erase(begin, end);
-      if (fails(fewer))
-        faults = std::move(fewer);
-      else
-        first += chunk;
-    }
-    if (chunk <= 1)
-      return faults;
-  }
+  return drop_unneeded(std::move(faults), fails);
 }
 
 } // namespace troupe::sim

@@ -3,7 +3,7 @@
 #include "actors/sim/fault_script.hpp"
 #include "actors/sim/history.hpp"
 #include "actors/sim/planted_bugs.hpp"
-#include "actors/sim/trace.hpp"
+#include "actors/sim/timeline.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -36,6 +36,8 @@ struct simulation_plan {
   std::optional<bool> auth = {};
   /// Gets the trace; may be null.
   std::ostream* trace = nullptr;
+  /// Fills `simulation_report::timeline`, which takes megabytes.
+  bool with_timeline = false;
 };
 
 struct simulation_report {
@@ -48,6 +50,7 @@ struct simulation_report {
   std::uint64_t lines = 0;
   std::deque<std::string> last_lines;
   std::deque<trace_event> last_events;
+  sim::timeline timeline;
   sim::history history;
 
   // How often what should happen did happen.

@@ -63,7 +63,13 @@ public:
   trace() = default;
 
   /// @param sink gets every line, too; may be null. Outlives the trace.
-  explicit trace(std::ostream* sink) : looked_at_(true), sink_(sink) {}
+  /// @param with_events also keeps the events of a timeline.
+  explicit trace(std::ostream* sink, bool with_events = true)
+      : looked_at_(true), keeps_events_(with_events), sink_(sink) {}
+
+  bool keeps_events() const {
+    return keeps_events_;
+  }
 
   bool is_looked_at() const {
     return looked_at_;
@@ -76,10 +82,10 @@ public:
       add_line(now, text());
   }
 
-  /// @param what called for the event, if somebody looks.
+  /// @param what called for the event, if events are kept.
   template <class Event>
   void event(const Event& what) {
-    if (looked_at_)
+    if (keeps_events_)
       add_event(what());
   }
 
@@ -114,6 +120,7 @@ private:
   void add_event(trace_event what);
 
   bool looked_at_ = false;
+  bool keeps_events_ = false;
   std::ostream* sink_ = nullptr;
   std::uint64_t hash_ = 14695981039346656037U;
   std::uint64_t lines_ = 0;
