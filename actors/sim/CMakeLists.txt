@@ -3,7 +3,14 @@ troupe_library(troupe_sim_disk SOURCES simulated_disk.cpp LINKS troupe_storage_l
 
 # Virtual time, the scheduler and the network, which the protocol lab uses too.
 troupe_library(troupe_sim_stage ACTORS SOURCES stage.cpp LINKS CAF::core troupe_sim_trace)
-troupe_library(troupe_sim_trace SOURCES network.cpp timeline.cpp trace.cpp LINKS fmt::fmt)
+troupe_library(troupe_sim_trace
+  SOURCES network.cpp timeline.cpp trace.cpp chart/image.cpp chart/page.cpp chart/painter.cpp chart/sequence.cpp
+    chart/text.cpp chart/window.cpp ${CMAKE_CURRENT_BINARY_DIR}/chart_assets.cpp
+  LINKS fmt::fmt)
+set_target_properties(troupe_sim_trace PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+add_custom_command(OUTPUT chart_assets.cpp
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=chart_assets.cpp -P ${CMAKE_CURRENT_SOURCE_DIR}/chart/embed.cmake
+  DEPENDS chart/embed.cmake chart/chart.css chart/page.css chart/page.html chart/page.js VERBATIM)
 
 # A cluster of real cores on simulated machines.
 troupe_library(troupe_sim_cluster ACTORS

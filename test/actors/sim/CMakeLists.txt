@@ -3,3 +3,4 @@ troupe_test(watch_validator_test SOURCES watch_validator_test.cpp LINKS troupe_w
 troupe_test(history_check_test
   SOURCES history_builder.cpp history_test.cpp lease_check_test.cpp linearizability_test.cpp
   LINKS troupe_history_check COST 15)
+troupe_test(timeline_test SOURCES timeline_test.cpp LINKS troupe_sim_trace expat)

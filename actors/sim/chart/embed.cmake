@@ -1,0 +1,25 @@
+# Writes the definitions for assets.hpp. Usage: cmake -DOUTPUT=assets.cpp -P embed.cmake
+
+function(hex_to_base64 out hex)
+  set(alphabet ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/)
+  set(result "")
+  # A SHA-256 digest has 256 bits: 43 digits of 6 bits, the last one padded with zeros.
+  foreach(digit RANGE 42)
+    math(EXPR first "${digit} * 6 / 4")
+    string(SUBSTRING "${hex}0" ${first} 2 byte)
+    math(EXPR value "(0x${byte} >> (2 - ${digit} * 6 % 4)) & 63")
+    string(SUBSTRING ${alphabet} ${value} 1 character)
+    string(APPEND result ${character})
+  endforeach()
+  set(${out} "${result}=" PARENT_SCOPE)
+endfunction()
+
+set(source "#include \"actors/sim/chart/assets.hpp\"\n\nnamespace troupe::sim::chart::assets {\n")
+foreach(name chart.css page.css page.html page.js)
+  file(READ ${CMAKE_CURRENT_LIST_DIR}/${name} text)
+  string(SHA256 hex "${text}")
+  hex_to_base64(digest ${hex})
+  string(MAKE_C_IDENTIFIER ${name} identifier)
+  string(APPEND source "constinit const file ${identifier}{R\"asset(${text})asset\", \"${digest}\"};\n")
+endforeach()
+file(WRITE ${OUTPUT} "${source}}\n")

@@ -1,0 +1,196 @@
+#include "actors/sim/chart/text.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <fmt/format.h>
+
+namespace troupe::sim::chart {
+
+namespace {
+
+struct character {
+  /// 0 if the bytes are not valid UTF-8.
+  char32_t code = 0;
+  std::size_t bytes = 1;
+};
+
+character first_character(std::string_view text) {
+  const auto lead = static_cast<unsigned char>(text.front());
+  if (lead < 0x80)
+    return {lead, 1};
+  const std::size_t bytes = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
+  if (lead < 0xc0 || lead > 0xf4 || text.size() < bytes)
+    return {};
+  char32_t code = lead & (0x7fU >> bytes);
+  for (const char next : text.substr(1, bytes - 1)) {
+    if ((static_cast<unsigned char>(next) & 0xc0U) != 0x80)
+      return {};
+    code = code << 6U | (static_cast<unsigned char>(next) & 0x3fU);
+  }
+  constexpr std::array<char32_t, 3> lowest{0x80, 0x800, 0x10000};
+  if (code < lowest.at(bytes - 2) || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
+    return {};
+  return {code, bytes};
+}
+
+bool is_printable(char32_t code) {
+  const bool control = (code < 0x20 && code != '\n') || (code >= 0x7f && code < 0xa0);
+  const bool changes_direction =
+    (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+  return !control && !changes_direction && code != 0xfffe && code != 0xffff;
+}
+
+/// East Asian scripts and emoji take two columns.
+int columns_of(character shown) {
+  return shown.code >= 0x2e80 ? 2 : 1;
+}
+
+/// Returns the length in bytes of the longest prefix that fits.
+std::size_t fitting_bytes(std::string_view text, int columns) {
+  std::size_t bytes = 0;
+  while (bytes < text.size()) {
+    const auto next = first_character(text.substr(bytes));
+    columns -= columns_of(next);
+    if (columns < 0)
+      break;
+    bytes += next.bytes;
+  }
+  return bytes;
+}
+
+/// Returns the position of the first `wanted` outside of brackets and quotes.
+std::size_t find_unnested(std::string_view text, char wanted) {
+  int depth = 0;
+  bool quoted = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char next = text[i];
+    if (next == '"')
+      quoted = !quoted;
+    else if (quoted)
+      i += next == '\\' ? 1 : 0;
+    else if (next == wanted && depth == 0)
+      return i;
+    else if (next == '(' || next == '[' || next == '{')
+      ++depth;
+    else if (next == ')' || next == ']' || next == '}')
+      --depth;
+  }
+  return std::string_view::npos;
+}
+
+} // namespace
+
+std::string printable(std::string_view text) {
+  std::string result;
+  while (!text.empty()) {
+    const auto next = first_character(text);
+    const auto bytes = text.substr(0, next.bytes);
+    if (is_printable(next.code)) {
+      result += bytes;
+    } else {
+      for (const char byte : bytes)
+        result += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
+    }
+    text.remove_prefix(next.bytes);
+  }
+  return result;
+}
+
+std::string escape_markup(std::string_view text) {
+  std::string result;
+  for (const char next : printable(text)) {
+    if (next == '<')
+      result += "&lt;";
+    else if (next == '>')
+      result += "&gt;";
+    else if (next == '&')
+      result += "&amp;";
+    else
+      result += next;
+  }
+  return result;
+}
+
+int columns_of(std::string_view text) {
+  int columns = 0;
+  while (!text.empty()) {
+    const auto next = first_character(text);
+    columns += columns_of(next);
+    text.remove_prefix(next.bytes);
+  }
+  return columns;
+}
+
+std::string shorten(std::string_view text, int columns) {
+  auto line = printable(text);
+  std::ranges::replace(line, '\n', ' ');
+  if (fitting_bytes(line, columns) == line.size())
+    return line;
+  return line.substr(0, fitting_bytes(line, columns - 1)) + "…";
+}
+
+std::vector<std::string> wrap(std::string_view text, int columns, std::size_t max_lines) {
+  const auto whole = printable(text);
+  std::vector<std::string> lines;
+  std::string_view rest = whole;
+  while (!rest.empty() && lines.size() + 1 < max_lines) {
+    auto end = std::min(fitting_bytes(rest, columns), rest.find('\n'));
+    if (end < rest.size() && rest[end] != '\n') {
+      if (const auto space = rest.rfind(' ', end); space != std::string_view::npos && space > 0)
+        end = space;
+    }
+    lines.emplace_back(rest.substr(0, end));
+    rest.remove_prefix(end);
+    if (rest.starts_with(' ') || rest.starts_with('\n'))
+      rest.remove_prefix(1);
+  }
+  if (!rest.empty())
+    lines.push_back(shorten(rest, columns));
+  return lines;
+}
+
+std::vector<std::string_view> split_fields(std::string_view state) {
+  if (const auto open = state.find_first_of("(= "); open < state.size() && state[open] == '(') {
+    const auto inside = state.substr(open + 1);
+    if (inside.size() > 1 && find_unnested(inside, ')') == inside.size() - 1)
+      state = inside.substr(0, inside.size() - 1);
+  }
+  std::vector<std::string_view> fields;
+  while (!state.empty()) {
+    const auto end = std::min(find_unnested(state, ','), state.size());
+    fields.push_back(state.substr(0, end));
+    state.remove_prefix(std::min(state.find_first_not_of(", ", end), state.size()));
+  }
+  return fields;
+}
+
+std::vector<std::string_view> changed_fields(std::string_view before, std::string_view after) {
+  const auto old_fields = split_fields(before);
+  auto fields = split_fields(after);
+  if (old_fields.size() != fields.size())
+    return fields;
+  std::vector<std::string_view> changed;
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    if (fields[i] != old_fields[i])
+      changed.push_back(fields[i]);
+  }
+  return changed;
+}
+
+std::string_view message_name(std::string_view label) {
+  return label.substr(0, label.find_first_of("( "));
+}
+
+std::string format_time(sim_time at) {
+  const auto milliseconds = at / std::chrono::milliseconds{1};
+  return fmt::format("{}.{:03} s", milliseconds / 1000, milliseconds % 1000);
+}
+
+std::string format_span(sim_time span) {
+  if (span < std::chrono::seconds{1})
+    return fmt::format("{} ms", std::chrono::ceil<std::chrono::milliseconds>(span).count());
+  return fmt::format("{:.1f} s", std::chrono::duration<double>(span).count());
+}
+
+} // namespace troupe::sim::chart
