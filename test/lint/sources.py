@@ -12,6 +12,7 @@ LANGUAGES = {
     **dict.fromkeys((".cpp", ".hpp", ".cc", ".cxx"), "c++"),
     **dict.fromkeys((".c", ".h"), "c"),
     **dict.fromkeys((".sh", ".bash"), "shell"),
+    ".js": "javascript",
     ".py": "python",
 }
 
