@@ -2,7 +2,8 @@
 
 The folders of storage/ and actors/ are in the order of FOLDERS, and no folders at any depth form a cycle.
 Also: no CAF in what must stay free of it, not even by a detour; RocksDB in storage only; Boost.Program_options in apps
-only. A public header, <troupe/...>, may be included from actors/client on, and counts as the headers that it includes.
+and the lab's command line only. A public header, <troupe/...>, may be included from actors/client on, and counts as the
+headers that it includes.
 
 Usage: arrows_test.py ROOT
 """
@@ -29,7 +30,7 @@ PUBLIC = "actors/include/"
 HOST_LOG = ("actors/runtime/log/host_log.cpp", "troupe/log.hpp")
 CORE = "actors/raft/core/"
 CAF_IN_MESSAGES = "messages/type_ids."
-ONLY_IN = {"rocksdb/": "storage/", "boost/program_options": "apps/"}
+ONLY_IN = {"rocksdb/": ("storage/",), "boost/program_options": ("apps/", "actors/lab/run/")}
 
 
 def includes(root):
@@ -120,9 +121,9 @@ def direct_violations(name, included):
             yield f"{name}: {layer} must not see {path}"
         elif is_quoted and name.startswith(CORE) and not path.startswith(("messages/", CORE)):
             yield f"{name}: raft/core must not see {path}"
-        for library, home in ONLY_IN.items():
-            if path.startswith(library) and not name.startswith(home):
-                yield f"{name}: <{path}> belongs to {home} alone"
+        for library, homes in ONLY_IN.items():
+            if path.startswith(library) and not name.startswith(homes):
+                yield f"{name}: <{path}> belongs to {' and '.join(homes)} alone"
 
 
 def violations(root):
@@ -206,6 +207,8 @@ class CanFail(unittest.TestCase):
     def test_libraries_stay_at_home(self):
         self.assertEqual(len(self.broken(actors__a='#include <rocksdb/db.h>')), 1)
         self.assertEqual(len(self.broken(actors__a='#include <boost/program_options.hpp>')), 1)
+        self.assertEqual(len(self.broken(actors__lab__core__a='#include <boost/program_options.hpp>')), 1)
+        self.assertEqual(self.broken(actors__lab__run__a='#include <boost/program_options.hpp>'), [])
         self.assertEqual(len(self.broken(storage__a='#include <boost/program_options/cmdline.hpp>')), 1)
 
     def test_public_headers_start_at_the_client(self):

@@ -1,0 +1,290 @@
+#include "actors/lab/core/definition.hpp"
+#include "actors/lab/network/serve.hpp"
+#include "actors/lab/run/campaign.hpp"
+#include "actors/lab/run/flag_parser.hpp"
+#include "actors/lab/run/replay.hpp"
+
+#include <algorithm>
+#include <boost/program_options/value_semantic.hpp>
+#include <cerrno>
+#include <filesystem>
+#include <fmt/format.h>
+#include <fstream>
+#include <iostream>
+#include <limits>
+#include <sstream>
+#include <system_error>
+
+namespace troupe::lab::detail {
+
+namespace {
+
+using boost::program_options::options_description;
+
+constexpr int exit_failed = 1;
+constexpr int exit_error = 2;
+
+/// The flags of an experiment, in the groups that --help shows.
+struct flag_groups {
+  static constexpr unsigned line_width = 100;
+  static constexpr unsigned description_width = 65;
+
+  options_description switches{"Switches of this experiment", line_width, description_width};
+  options_description simulation{"Simulation", line_width, description_width};
+  options_description process{"Real processes", line_width, description_width};
+  /// The three groups and --help.
+  options_description all;
+};
+
+flag_groups describe_flags(const definition& experiment) {
+  namespace po = boost::program_options;
+  const auto text = [](const char* name) { return po::value<std::string>()->value_name(name); };
+  flag_groups flags;
+  auto add = flags.simulation.add_options();
+  add("seeds", text("FIRST-LAST"), "Seeds to run, one run each. Default: 1-1000.");
+  add("seed", text("N"), "Run only this seed.");
+  add("jobs", text("N"), "Number of runs in parallel. Default: one per CPU.");
+  add("faults", text("KIND,...|none"), "Draw faults of these kinds only.");
+  add("script", text("TEXT"), "Inject these faults instead of random ones.");
+  add("script-file", text("FILE"), "Read the text of --script from FILE.");
+  add("no-shrink", "Report a failed run with all of its faults.");
+  add("trace", text("FILE"), "Write every event of the failed or else the last run to FILE.");
+  add("timeline", po::value<std::vector<std::string>>()->value_name("FILE"),
+      "Draw that run as an image (FILE.svg) or an interactive page (FILE.html). Repeatable.");
+  auto add_process = flags.process.add_options();
+  add_process("serve", text("NODE"),
+              "Run this node (name or id) as a real process. Its port has no authentication or "
+              "encryption: use a trusted network.");
+  const auto peers = fmt::format("Addresses of all nodes in id order. Default: 127.0.0.1, with "
+                                 "ports from {}.",
+                                 first_default_port);
+  add_process("peers", text("HOST:PORT,..."), peers.c_str());
+  add_process("data-dir", text("DIR"), "The node's disk. Default: EXPERIMENT-NODE.lab.");
+  add_process("endpoints", text("HOST:PORT,..."),
+              "Client addresses of the Troupe cluster, if the experiment has one.");
+  flags.all.add(flags.simulation).add(flags.process).add_options()("help", "");
+  for (const auto& [name, help] : experiment.switches) {
+    if (flags.all.find_nothrow(name, false) != nullptr)
+      throw usage_error{"the switch '" + name
+                        + "' clashes with a built-in flag; give add_switch another name"};
+    // Boost rejects a description with two tabs.
+    auto description = help;
+    std::ranges::replace(description, '\t', ' ');
+    flags.switches.add_options()(name.c_str(), description.c_str());
+  }
+  flags.all.add(flags.switches);
+  return flags;
+}
+
+void print_properties(std::ostream& out, std::string_view kind, const auto& properties) {
+  for (const auto& each : properties)
+    out << fmt::format("  {:<12}{}\n", kind, each.name);
+}
+
+void print_help(std::ostream& out, const definition& experiment, const flag_groups& flags,
+                const std::string& command) {
+  const auto& options = experiment.options;
+  out << fmt::format(R"(Simulates {0} under random faults and checks its properties.
+A seed determines a run, so a failure comes with a command that replays it.
+
+Usage: {1} [flags]
+
+Examples:
+  # Run 1000 seeds, and draw the first failure
+  {1} --timeline run.html
+  # Run more seeds, with crashes and partitions only
+  {1} --seeds 1-10000 --faults crash,partition
+  # Run one seed with a fault of your choice, and write its trace
+  {1} --seed 7 --script '100 crash nodes={2} lasts=500' --trace run.txt
+  # Run one node as a real process; start the others in the same way
+  {1} --serve {2}
+
+)",
+                     experiment.name, command,
+                     experiment.nodes.empty() ? "NODE" : experiment.nodes.front().name);
+  if (!experiment.switches.empty())
+    out << flags.switches << '\n';
+  out << flags.simulation << '\n' << flags.process << "\nNodes:\n";
+  for (node_id id = 1; id <= experiment.size(); ++id) {
+    const auto& node = experiment.at(id);
+    out << fmt::format("  {:<4}{}{}{}\n", id, node.name, node.type ? "" : " (Troupe member)",
+                       node.reliable ? " (reliable)" : "");
+  }
+  out << "\nProperties:\n";
+  print_properties(out, "always", experiment.always);
+  print_properties(out, "sometimes", experiment.sometimes);
+  print_properties(out, "eventually", experiment.eventually);
+  print_properties(out, "history", experiment.history_checks);
+  out << "\nKinds of faults (* is drawn by default):\n";
+  for (const auto& kind : experiment.fault_kinds) {
+    const bool drawn = std::ranges::find(options.faults, kind.name) != options.faults.end();
+    out << fmt::format("  {} {:<18} {}\n", drawn ? '*' : ' ', kind.name, kind.description);
+  }
+  out << fmt::format(R"(
+A run has up to {} faults in its first {} ms, and then {} ms to recover.
+Newlines or ';' separate the faults of a script:
+  MILLISECONDS KIND [nodes=NAME,...] [lasts=MILLISECONDS|forever] [amount=N]
+
+Exit status: 0 if all runs passed, 1 if a property or the served node failed, 2 on a usage or I/O
+error.
+)",
+                     options.max_faults, options.fault_period.count(),
+                     options.recovery_period.count());
+}
+
+/// Empty if the flag is not given.
+std::string flag_text(const flag_values& values, const std::string& flag) {
+  if (!values.contains(flag))
+    return {};
+  const auto& text = values[flag].as<std::string>();
+  // An empty script has no faults. Any other empty value is likely an unset shell variable.
+  if (text.empty() && flag != "script")
+    throw usage_error{"--" + flag + " needs a value"};
+  return text;
+}
+
+std::vector<std::string> flag_list(const flag_values& values, const std::string& flag) {
+  std::vector<std::string> result;
+  if (!values.contains(flag))
+    return result;
+  std::istringstream items{flag_text(values, flag) + ","};
+  for (std::string item; std::getline(items, item, ',');) {
+    if (item.empty())
+      throw usage_error{"--" + flag + " must be a comma-separated list without empty items"};
+    result.push_back(item);
+  }
+  return result;
+}
+
+void reject_flags(const flag_values& values, const options_description& group,
+                  const std::string& reason) {
+  for (const auto& flag : group.options())
+    if (values.contains(flag->long_name()))
+      throw usage_error{"--" + flag->long_name() + " " + reason};
+}
+
+void reject_both(const flag_values& values, const std::string& one, const std::string& other) {
+  if (values.contains(one) && values.contains(other))
+    throw usage_error{"--" + one + " cannot be used with --" + other};
+}
+
+std::set<std::string> read_switches(const definition& experiment, const flag_values& values) {
+  std::set<std::string> result;
+  for (const auto& [name, help] : experiment.switches)
+    if (values.contains(name))
+      result.insert(name);
+  return result;
+}
+
+std::string read_script_file(const std::string& path) {
+  constexpr std::size_t max_bytes = 1 << 20;
+  std::ifstream file{path};
+  std::string text(max_bytes + 1, '\0');
+  file.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (!file.is_open() || file.bad())
+    throw std::system_error{errno, std::generic_category(), "cannot read " + path};
+  if (!file.eof())
+    throw usage_error{"the script " + path + " is larger than 1 MiB"};
+  text.resize(static_cast<std::size_t>(file.gcount()));
+  return text;
+}
+
+run_options read_run_options(const definition& experiment, const flag_values& values) {
+  reject_both(values, "seed", "seeds");
+  reject_both(values, "script", "script-file");
+  reject_both(values, "faults", "script");
+  reject_both(values, "faults", "script-file");
+  run_options result{.switches = read_switches(experiment, values),
+                     .shrink = !values.contains("no-shrink"),
+                     .trace = flag_text(values, "trace")};
+  if (values.contains("seeds")) {
+    const auto seeds = read_seeds(values, "seeds");
+    result.first_seed = seeds.first;
+    result.last_seed = seeds.last;
+  }
+  if (values.contains("seed"))
+    result.first_seed = result.last_seed =
+      read_number(values, "seed", 0, std::numeric_limits<std::uint64_t>::max());
+  if (values.contains("jobs"))
+    result.jobs = static_cast<unsigned>(read_number(values, "jobs", 0, 256));
+  if (flag_text(values, "faults") == "none")
+    result.faults.emplace();
+  else if (values.contains("faults"))
+    result.faults = flag_list(values, "faults");
+  if (values.contains("script"))
+    result.script = flag_text(values, "script");
+  if (values.contains("script-file"))
+    result.script = read_script_file(flag_text(values, "script-file"));
+  if (values.contains("timeline"))
+    result.timelines = values["timeline"].as<std::vector<std::string>>();
+  return result;
+}
+
+int simulate_seeds(const definition& experiment, const flag_values& values,
+                   const std::string& program) {
+  const auto options = read_run_options(experiment, values);
+  const auto result = run_campaign(experiment, options, [&](const run_options& replayed) {
+    return replay_command(program, replayed);
+  });
+  std::cout << result;
+  if (result.failure && !result.failure->unreached && options.timelines.empty())
+    std::cout << "Add --timeline run.html to step through the run, or run.svg for an image.\n";
+  return result.passed() ? 0 : exit_failed;
+}
+
+int serve_node(const definition& experiment, const flag_values& values,
+               const std::string& command) {
+  const serve_options options{.node = flag_text(values, "serve"),
+                              .peers = flag_list(values, "peers"),
+                              .data_dir = flag_text(values, "data-dir"),
+                              .endpoints = flag_list(values, "endpoints"),
+                              .switches = read_switches(experiment, values)};
+  try {
+    serve(experiment, options, std::cout);
+    return 0;
+  } catch (const std::runtime_error& error) {
+    std::cerr << command << ": " << error.what() << '\n';
+    return exit_failed;
+  }
+}
+
+int run_command(const definition& experiment, const std::string& program,
+                const std::string& command, std::vector<std::string> arguments) {
+  const auto flags = describe_flags(experiment);
+  if (arguments == std::vector<std::string>{"-h"})
+    arguments = {"--help"};
+  const auto values = parse_flags(arguments, flags.all, command);
+  if (values.contains("help")) {
+    print_help(std::cout, experiment, flags, command);
+    return 0;
+  }
+  if (values.contains("serve")) {
+    reject_flags(values, flags.simulation, "cannot be used with --serve");
+    return serve_node(experiment, values, command);
+  }
+  reject_flags(values, flags.process, "needs --serve");
+  return simulate_seeds(experiment, values, program);
+}
+
+} // namespace
+
+} // namespace troupe::lab::detail
+
+namespace troupe::lab {
+
+int experiment::main(int argc, char** argv) const {
+  const std::string program = argc > 0 ? argv[0] : definition_->name;
+  const auto command = std::filesystem::path{program}.filename().string();
+  try {
+    const int status =
+      detail::run_command(*definition_, program, command, {argv + std::min(argc, 1), argv + argc});
+    if (!std::cout.flush())
+      throw std::runtime_error{"cannot write to standard output"};
+    return status;
+  } catch (const std::exception& error) {
+    std::cerr << command << ": " << error.what() << '\n';
+    return detail::exit_error;
+  }
+}
+
+} // namespace troupe::lab

@@ -1,0 +1,77 @@
+#include "actors/lab/run/replay.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace troupe::lab::detail {
+
+namespace {
+
+std::string shell_word(std::string_view text) {
+  constexpr std::string_view plain =
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,/";
+  if (!text.empty() && text.find_first_not_of(plain) == std::string_view::npos)
+    return std::string{text};
+  std::string result = "'";
+  for (const char c : text)
+    result += c == '\'' ? std::string{"'\\''"} : std::string{c};
+  return result + "'";
+}
+
+std::string string_literal(std::string_view text) {
+  std::string result = "\"";
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (c == '"' || c == '\\')
+      result += {'\\', c};
+    else if (byte < ' ' || byte > '~')
+      result += fmt::format("\\{:03o}", byte);
+    else
+      result += c;
+  }
+  return result + '"';
+}
+
+template <class Strings>
+std::string literal_list(const Strings& strings) {
+  std::string result;
+  for (const auto& text : strings)
+    result += (result.empty() ? "" : ", ") + string_literal(text);
+  return "{" + result + "}";
+}
+
+} // namespace
+
+std::string replay_command(std::string_view program, const run_options& options) {
+  auto result = shell_word(program);
+  for (const auto& name : options.switches)
+    result += " " + shell_word("--" + name);
+  result += options.first_seed == options.last_seed
+              ? fmt::format(" --seed {}", options.first_seed)
+              : fmt::format(" --seeds {}-{}", options.first_seed, options.last_seed);
+  if (options.script && !options.script->empty())
+    result += " --script " + shell_word(*options.script);
+  else if (options.script || (options.faults && options.faults->empty()))
+    result += " --faults none";
+  else if (options.faults)
+    result += " --faults " + shell_word(fmt::to_string(fmt::join(*options.faults, ",")));
+  if (!options.shrink)
+    result += " --no-shrink";
+  return result;
+}
+
+std::string replay_call(const run_options& options) {
+  auto fields =
+    fmt::format(".first_seed = {}, .last_seed = {}", options.first_seed, options.last_seed);
+  if (!options.switches.empty())
+    fields += ", .switches = " + literal_list(options.switches);
+  if (options.faults)
+    fields += ", .faults = std::vector<std::string>" + literal_list(*options.faults);
+  if (options.script)
+    fields += ", .script = " + string_literal(*options.script);
+  if (!options.shrink)
+    fields += ", .shrink = false";
+  return "run({" + fields + "})";
+}
+
+} // namespace troupe::lab::detail

@@ -1,0 +1,81 @@
+#include <fmt/format.h>
+#include <ostream>
+#include <troupe/lab/report.hpp>
+
+namespace troupe::lab {
+
+namespace {
+
+/// Escapes control characters and indents further lines, so that a user's text can neither drive
+/// the terminal nor pass for a heading.
+std::string printable_text(std::string_view text) {
+  std::string result;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (c == '\n')
+      result += "\n  ";
+    else if (byte < ' ' || byte == 0x7f)
+      result += fmt::format("\\x{:02x}", byte);
+    else
+      result += c;
+  }
+  return result;
+}
+
+std::string counted(std::uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+void print_section(std::ostream& out, std::string_view heading,
+                   const std::vector<std::string>& lines) {
+  if (lines.empty())
+    return;
+  out << heading << ":\n";
+  for (const auto& line : lines)
+    out << "  " << printable_text(line) << '\n';
+}
+
+void print_passed(std::ostream& out, const report& result) {
+  out << fmt::format("PASSED {}: {}, {}, {}, {}", printable_text(result.name),
+                     counted(result.runs, "run"), counted(result.faults, "fault"),
+                     counted(result.messages, "message"), counted(result.steps, "step"));
+  std::string_view separator = "; with one seed or a script, not judged: ";
+  for (const auto& name : result.not_judged) {
+    out << separator << '"' << printable_text(name) << '"';
+    separator = ", ";
+  }
+  out << '\n';
+}
+
+void print_failed(std::ostream& out, const report& result, const failure& found) {
+  const auto where = found.unreached ? "in " + counted(result.runs, "run")
+                                     : fmt::format("with seed {} at {:.3f} s", found.seed,
+                                                   std::chrono::duration<double>{found.at}.count());
+  out << fmt::format("FAILED {}: \"{}\" {}\n", printable_text(result.name),
+                     printable_text(found.property), where);
+  if (!found.explanation.empty())
+    out << "  " << printable_text(found.explanation) << '\n';
+  if (!found.unreached) {
+    const auto heading = found.faults.size() < found.original_faults
+                           ? fmt::format("Faults (shrunk from {})", found.original_faults)
+                           : "Faults";
+    print_section(out, heading,
+                  found.faults.empty() ? std::vector<std::string>{"none"} : found.faults);
+  }
+  print_section(out, "Last events", found.events);
+  print_section(out, "States", found.states);
+  // The replay text is quoted already, and must stay exact.
+  out << "Replay:\n  " << found.replay << '\n';
+}
+
+} // namespace
+
+std::ostream& operator<<(std::ostream& out, const report& result) {
+  if (result.failure)
+    print_failed(out, result, *result.failure);
+  else
+    print_passed(out, result);
+  return out;
+}
+
+} // namespace troupe::lab
