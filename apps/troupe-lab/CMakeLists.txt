@@ -1,7 +1,7 @@
 # The protocol lab. Everything but main() is a library, so that tests reach it.
 troupe_library(troupe_lab_parts COLD
   SOURCES campaign.cpp settings.cpp
-  LINKS troupe_sim troupe_options Threads::Threads)
+  LINKS troupe_lab_flags troupe_sim troupe_sim_seeds)
 target_link_libraries(troupe_lab_parts PRIVATE Boost::program_options fmt::fmt)
 
 add_executable(troupe-lab main.cpp)

@@ -1,13 +1,12 @@
 #include "apps/troupe-lab/campaign.hpp"
 
+#include "actors/sim/seed_loop.hpp"
 #include "actors/sim/timeline.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <fmt/format.h>
 #include <fstream>
 #include <mutex>
-#include <thread>
 
 namespace troupe::lab {
 
@@ -48,27 +47,18 @@ sim::simulation_plan plan_of(const settings& chosen, std::uint64_t seed) {
 campaign run_all(const settings& chosen, const campaign_progress& progress) {
   campaign result;
   std::mutex mutex;
-  std::atomic<std::uint64_t> next{chosen.first_seed};
-  std::atomic<bool> enough{false};
-  const auto total = chosen.last_seed - chosen.first_seed + 1;
-  auto work = [&] {
-    for (auto seed = next++; seed <= chosen.last_seed && !enough; seed = next++) {
-      auto report = sim::simulate(plan_of(chosen, seed));
-      const std::lock_guard lock{mutex};
-      count(result, report);
-      if (!report.failure.empty()) {
-        result.findings.push_back({seed, std::move(report)});
-        enough = !chosen.keep_going;
-      }
-      if (progress)
-        progress(result, total);
-    }
-  };
-  std::vector<std::jthread> others;
-  for (unsigned i = 1; i < std::min<std::uint64_t>(chosen.jobs, total); ++i)
-    others.emplace_back(work);
-  work();
-  others.clear();
+  const sim::seed_range seeds{chosen.first_seed, chosen.last_seed};
+  sim::for_each_seed(seeds, chosen.jobs, [&](std::uint64_t seed) {
+    auto report = sim::simulate(plan_of(chosen, seed));
+    const bool passed = report.failure.empty();
+    const std::lock_guard lock{mutex};
+    count(result, report);
+    if (!passed)
+      result.findings.push_back({seed, std::move(report)});
+    if (progress)
+      progress(result, seeds.size());
+    return passed || chosen.keep_going;
+  });
   std::ranges::sort(result.findings, {}, &finding::seed);
   if (!chosen.keep_going && result.findings.size() > 1)
     result.findings.resize(1);
@@ -122,15 +112,6 @@ std::string summary(const settings& chosen, const campaign& done) {
                       done.runs, chosen.nodes, done.findings.size(), done.steps, done.elections,
                       done.restarts, done.committed, done.changes, done.calls, done.watch_events);
   return text;
-}
-
-std::string progress_line(std::uint64_t done, std::uint64_t total, double seconds) {
-  constexpr std::uint64_t width = 30;
-  const auto whole = std::max<std::uint64_t>(total, 1);
-  const auto share = std::min(done, whole);
-  return fmt::format("[{:<{}}] {:3} %  {} of {}  {:.1f}/s", std::string(share * width / whole, '#'),
-                     width, share * 100 / whole, done, total,
-                     seconds > 0 ? static_cast<double>(done) / seconds : 0.0);
 }
 
 } // namespace troupe::lab

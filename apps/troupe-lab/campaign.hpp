@@ -50,7 +50,4 @@ void write_files(const settings& chosen, std::uint64_t seed);
 /// For people: what was found and in how many runs.
 std::string summary(const settings& chosen, const campaign& done);
 
-/// "[#####     ]  50 %  500 of 1000  3.2/s"
-std::string progress_line(std::uint64_t done, std::uint64_t total, double seconds);
-
 } // namespace troupe::lab

@@ -1,10 +1,9 @@
 #include "actors/runtime/log/log.hpp"
+#include "actors/sim/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 
-#include <chrono>
 #include <cstdio>
 #include <exception>
-#include <unistd.h>
 
 namespace {
 
@@ -17,41 +16,19 @@ void list_bugs() {
                 std::string{each.what}.c_str());
 }
 
-/// One line on a terminal; nothing where stderr is none.
-class progress_bar {
-public:
-  ~progress_bar() {
-    if (shown_)
-      std::fputs("\r\x1b[K", stderr);
-  }
-
-  void show(const std::string& text) const {
-    if (!shown_)
-      return;
-    std::fprintf(stderr, "\r\x1b[K%s", text.c_str());
-    std::fflush(stderr);
-  }
-
-private:
-  bool shown_ = isatty(STDERR_FILENO) == 1;
-};
-
 sim::fault_script shrink(const settings& chosen, const finding& found) {
-  const progress_bar bar;
+  sim::progress_bar bar;
   return sim::shrink(plan_of(chosen, found.seed), found.report.faults, [&](std::size_t faults) {
     bar.show("shrinking: a run with " + std::to_string(faults) + " faults");
   });
 }
 
 int run(settings chosen) {
-  const auto begin = std::chrono::steady_clock::now();
   campaign done;
   {
-    const progress_bar bar;
-    done = run_all(chosen, [&](const campaign& so_far, std::uint64_t total) {
-      const std::chrono::duration<double> passed = std::chrono::steady_clock::now() - begin;
-      bar.show(progress_line(so_far.runs, total, passed.count()));
-    });
+    sim::progress_bar bar;
+    done = run_all(
+      chosen, [&](const campaign& so_far, std::uint64_t total) { bar.show(so_far.runs, total); });
   }
   std::fputs(summary(chosen, done).c_str(), stdout);
   if (chosen.shrink && !done.findings.empty()) {

@@ -1,10 +1,10 @@
 #include "apps/troupe-lab/settings.hpp"
 
-#include "apps/troupe/nearest.hpp"
+#include "actors/lab/run/flag_parser.hpp"
+#include "actors/runtime/text/nearest.hpp"
 
 #include <algorithm>
 #include <boost/program_options.hpp>
-#include <charconv>
 #include <fstream>
 #include <iterator>
 #include <sstream>
@@ -100,70 +100,6 @@ std::string help_text() {
   return result.str();
 }
 
-[[noreturn]] void refuse_unknown(const std::string& given) {
-  const auto name = given.substr(std::min(given.find_first_not_of('-'), given.size()));
-  const auto known = describe_run();
-  std::vector<std::string_view> names;
-  for (const auto& each : known.options())
-    names.push_back(each->long_name());
-  const auto close = options::nearest(name, names);
-  refuse("unknown flag " + given
-         + (close.empty() ? "; 'troupe-lab run --help' lists them"
-                          : "; did you mean --" + std::string{close} + "?"));
-}
-
-po::variables_map parse(std::span<const std::string> arguments) {
-  using style = po::command_line_style::style_t;
-  const auto known = describe_run();
-  try {
-    po::variables_map values;
-    po::store(po::command_line_parser(std::vector(arguments.begin(), arguments.end()))
-                .options(known)
-                .positional({})
-                .style(style::allow_long | style::long_allow_adjacent | style::long_allow_next)
-                .run(),
-              values);
-    return values;
-  } catch (const po::unknown_option& error) {
-    refuse_unknown(error.get_option_name());
-  } catch (const po::too_many_positional_options_error&) {
-    refuse("unexpected argument: run takes only flags, which start with '--'");
-  } catch (const po::multiple_occurrences& error) {
-    refuse(error.get_option_name() + " is given twice");
-  } catch (const po::invalid_command_line_syntax& error) {
-    const bool missing = error.kind() == po::invalid_syntax::missing_parameter
-                         || error.kind() == po::invalid_syntax::empty_adjacent_parameter;
-    refuse(missing ? error.get_option_name() + " needs a value" : error.what());
-  } catch (const po::error& error) {
-    refuse(error.what());
-  }
-}
-
-bool read_number(std::string_view text, std::uint64_t& to) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), to);
-  return error == std::errc{} && end == text.data() + text.size();
-}
-
-std::uint64_t number(const po::variables_map& values, const std::string& name, std::uint64_t least,
-                     std::uint64_t most) {
-  const auto& text = values[name].as<std::string>();
-  std::uint64_t result = 0;
-  if (!read_number(text, result) || result < least || result > most)
-    refuse("--" + name + " must be an integer from " + std::to_string(least) + " to "
-           + std::to_string(most) + ", not '" + text + "'");
-  return result;
-}
-
-void read_seeds(const std::string& text, settings& to) {
-  const auto dash = text.find('-');
-  bool good = read_number(std::string_view{text}.substr(0, dash), to.first_seed);
-  to.last_seed = to.first_seed;
-  if (good && dash != text.npos)
-    good = read_number(std::string_view{text}.substr(dash + 1), to.last_seed);
-  if (!good || to.last_seed < to.first_seed)
-    refuse("--seeds must be a number, or FIRST-LAST with FIRST <= LAST, not '" + text + "'");
-}
-
 std::set<sim::fault_kind> read_kinds(const std::string& text) {
   if (text == "all")
     return sim::all_fault_kinds();
@@ -186,12 +122,14 @@ sim::fault_script read_script(const std::string& path) {
 
 void read_run(const po::variables_map& values, settings& to) {
   auto text = [&](const char* name) { return values[name].as<std::string>(); };
-  to.nodes = static_cast<unsigned>(number(values, "nodes", 1, 9));
-  read_seeds(text("seeds"), to);
-  to.jobs = static_cast<unsigned>(number(values, "jobs", 0, 256));
+  to.nodes = static_cast<unsigned>(detail::read_number(values, "nodes", 1, 9));
+  const auto seeds = detail::read_seeds(values, "seeds");
+  to.first_seed = seeds.first;
+  to.last_seed = seeds.last;
+  to.jobs = static_cast<unsigned>(detail::read_number(values, "jobs", 0, 256));
   if (to.jobs == 0)
     to.jobs = std::max(std::thread::hardware_concurrency(), 1U);
-  to.span = std::chrono::seconds{number(values, "seconds", 3, 100'000)};
+  to.span = std::chrono::seconds{detail::read_number(values, "seconds", 3, 100'000)};
   try {
     to.kinds = read_kinds(text("faults"));
     if (!text("script").empty())
@@ -236,7 +174,7 @@ settings read_settings(std::span<const std::string> arguments) {
     result.wanted = command::bugs;
     return result;
   }
-  const auto values = parse(arguments.subspan(1));
+  const auto values = detail::parse_flags(arguments.subspan(1), describe_run(), "troupe-lab run");
   if (values["help"].as<bool>()) {
     result.help_text = help_text();
     return result;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/lab/run/usage_error.hpp"
 #include "actors/sim/fault_script.hpp"
 #include "actors/sim/planted_bugs.hpp"
 
@@ -8,7 +9,6 @@
 #include <optional>
 #include <set>
 #include <span>
-#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -38,11 +38,6 @@ struct settings {
   std::string trace;
   std::string history;
   std::string timeline;
-};
-
-/// The command line is wrong; the text is one line and says what would be right.
-struct usage_error : std::runtime_error {
-  using std::runtime_error::runtime_error;
 };
 
 /// @param arguments after the program's name.

@@ -1,5 +1,6 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/sim/handover.hpp"
+#include "actors/sim/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 
 #include <algorithm>
@@ -56,7 +57,7 @@ TEST_P(long_simulation, keeps_every_promise) {
     if (steady_clock::now() - told < 30s)
       return;
     told = steady_clock::now();
-    std::cout << lab::progress_line(so_far.runs, total, seconds_since(begin)) << std::endl;
+    std::cout << sim::progress_line(so_far.runs, total, seconds_since(begin)) << std::endl;
   });
   std::cout << lab::summary(chosen, done) << "in " << seconds_since(begin) << " s on "
             << chosen.jobs << " processors" << std::endl;

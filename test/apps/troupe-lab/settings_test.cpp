@@ -1,3 +1,4 @@
+#include "actors/sim/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 #include "apps/troupe-lab/settings.hpp"
 
@@ -87,7 +88,8 @@ TEST(lab_campaign, stops_at_the_first_that_fails_and_shows_it) {
 }
 
 TEST(lab_progress, says_how_far_and_how_fast) {
-  EXPECT_EQ(progress_line(50, 100, 10), "[###############               ]  50 %  50 of 100  5.0/s");
+  EXPECT_EQ(sim::progress_line(50, 100, 10),
+            "[###############               ]  50 %  50 of 100  5.0/s");
 }
 
 } // namespace
