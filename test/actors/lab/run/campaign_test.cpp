@@ -66,7 +66,7 @@ TEST_F(lab_run, result_does_not_depend_on_jobs) {
 TEST_F(lab_run, shrinks_to_the_fault_that_matters) {
   run_options options{.switches = {"strict"},
                       .script =
-                        "10 pause nodes=n2 lasts=20;" + cut_script + "; 900 crash nodes=n2"};
+                        "10 pause nodes=n2 lasts=20;" + cut_script + "; 900 pause nodes=n1"};
   const auto result = make_tickers().run(options);
   ASSERT_FALSE(result.passed());
   EXPECT_THAT(result.failure->faults, ElementsAre(HasSubstr("partition")));
