@@ -12,6 +12,9 @@ add_custom_command(OUTPUT chart_assets.cpp
   COMMAND ${CMAKE_COMMAND} -DOUTPUT=chart_assets.cpp -P ${CMAKE_CURRENT_SOURCE_DIR}/chart/embed.cmake
   DEPENDS chart/embed.cmake chart/chart.css chart/page.css chart/page.html chart/page.js VERBATIM)
 
+# The seed loop and the progress bar of troupe-lab and of the protocol lab.
+troupe_library(troupe_sim_seeds SOURCES progress_bar.cpp seed_loop.cpp LINKS fmt::fmt Threads::Threads)
+
 # A cluster of real cores on simulated machines.
 troupe_library(troupe_sim_cluster ACTORS
   SOURCES bug_engines.cpp bug_seams.cpp bug_ways.cpp cluster.cpp cluster_checks.cpp cluster_faults.cpp

@@ -1,6 +1,3 @@
-# The seed loop and the progress bar, which troupe-lab shares.
-troupe_library(troupe_sim_seeds SOURCES ../../sim/progress_bar.cpp ../../sim/seed_loop.cpp LINKS fmt::fmt Threads::Threads)
-
 # Flag parsing, which troupe-lab shares.
 troupe_library(troupe_lab_flags COLD SOURCES flag_parser.cpp LINKS troupe_sim_seeds)
 target_link_libraries(troupe_lab_flags PRIVATE Boost::program_options)
