@@ -11,6 +11,11 @@ foreach(example IN LISTS examples)
   troupe_python_test(example_${example} SCRIPT example_test.py
     ARGUMENTS ${examples_directory}/${example}.cpp $<TARGET_FILE:${example}>)
 endforeach()
+get_directory_property(examples DIRECTORY ${examples_directory}/lab BUILDSYSTEM_TARGETS)
+foreach(example IN LISTS examples)
+  target_compile_options(${example} PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
+  troupe_python_test(lab_example_${example} SCRIPT lab_examples_test.py ARGUMENTS $<TARGET_FILE:${example}>)
+endforeach()
 
 if(TROUPE_SANITIZE OR NOT TROUPE_INSTALL)
   return()

@@ -1,0 +1,119 @@
+"""Runs an example of the protocol lab: its correct variant must pass, and each broken one must be caught.
+
+Usage: lab_examples_test.py PROGRAM [TEST...]
+"""
+
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+import typing
+import unittest
+from xml.etree import ElementTree
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from server_process import DIE_WITH_PARENT
+
+
+class Bug(typing.NamedTuple):
+    flags: str
+    violates: str
+    # A pattern that one of the shrunk faults must match.
+    fault: str
+    # The name of a message that the picture must show as an arrow.
+    message: str
+
+
+class Example(typing.NamedTuple):
+    correct_flags: str
+    bugs: list[Bug]
+
+
+EXAMPLES = {
+    "bully_election": Example("--faults none", [
+        Bug("", "at most one leader", "partition", "elect"),
+    ]),
+    "lease_lock": Example("", [
+        Bug("--no-fencing", "no holder overwrites a later one", "pause nodes=worker", "update"),
+    ]),
+    "paxos": Example("", [
+        Bug("--ignore-promised-value", "agreement", "", "proposal"),
+        Bug("--no-sync", "agreement", "crash|torn_write", "proposal"),
+    ]),
+    "quorum_register": Example("", [
+        Bug("--skip-write-back", "the register is linearizable", "", "query"),
+    ]),
+    "two_phase_commit": Example("", [
+        Bug("--faults crash_stop", "no participant is in doubt", "crash_stop nodes=coordinator", "inquire"),
+    ]),
+}
+
+
+def run(command, status, directory=None):
+    """Runs a shell command, checks its exit status and returns its output."""
+    done = subprocess.run([*DIE_WITH_PARENT, "sh", "-c", f"exec {command}"], cwd=directory, capture_output=True,
+                          text=True)
+    if done.returncode != status:
+        raise AssertionError(f"{command} ended with status {done.returncode}:\n{done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def section(report, heading):
+    return [line.strip() for line in re.search(rf"(?m)^{heading}.*:\n((?:  .*\n)+)", report)[1].splitlines()]
+
+
+def check_bug(test, program, bug, directory):
+    """Checks that a bug is found, shrunk, drawn and replayed. Writes its files to `directory`."""
+    search = f"{shlex.quote(str(program))} {bug.flags} --seeds 1-1000"
+    report = run(f"{search} --jobs 1 --trace found.txt --timeline found.svg", 1, directory)
+    verdict = report.splitlines()[0]
+    test.assertRegex(verdict, rf'^FAILED .*: "{re.escape(bug.violates)}" with seed \d+ ')
+
+    faults = section(report, "Faults")
+    test.assertLessEqual(len(faults), 5, report)
+    test.assertRegex("\n".join(faults), bug.fault or ".", report)
+
+    picture = ElementTree.parse(directory / "found.svg").getroot()
+    arrow_labels = [text.text or "" for text in picture.findall(".//{*}path[@marker-end]/../{*}text")]
+    test.assertRegex("\n".join(arrow_labels), rf"(?m)^{bug.message}\b")
+    test.assertIn(bug.violates, "".join(picture.itertext()))
+
+    trace = (directory / "found.txt").read_bytes()
+    test.assertIn(bug.message.encode(), trace)
+    (replay,) = section(report, "Replay")
+    for command in (replay, f"{search} --jobs 3"):
+        test.assertEqual(run(f"{command} --trace again.txt", 1, directory).splitlines()[0], verdict)
+        test.assertTrue((directory / "again.txt").read_bytes() == trace, f"{command} wrote another trace")
+        (directory / "again.txt").unlink()
+
+
+class LabExample(unittest.TestCase):
+    def setUp(self):
+        self.assertIn(PROGRAM.name, EXAMPLES, "add the example to the table")
+        self.example = EXAMPLES[PROGRAM.name]
+        self.correct = f"{shlex.quote(str(PROGRAM))} {self.example.correct_flags}"
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_correct_variant_passes_1000_seeds(self):
+        self.assertRegex(run(f"{self.correct} --seeds 1-1000", 0), r"^PASSED .*: 1000 runs,")
+
+    def test_each_bug_is_found_shrunk_drawn_and_replayed(self):
+        for bug in self.example.bugs:
+            with self.subTest(bug.flags):
+                check_bug(self, PROGRAM, bug, self.directory)
+
+    def test_seed_determines_the_trace(self):
+        def trace(seed):
+            run(f"{self.correct} --seed {seed} --trace trace.txt", 0, self.directory)
+            return (self.directory / "trace.txt").read_bytes()
+
+        first, other, again = trace(1), trace(2), trace(1)
+        self.assertTrue(first == again, "seed 1 wrote two different traces")
+        self.assertTrue(first != other, "seeds 1 and 2 wrote the same trace")
+
+
+if __name__ == "__main__":
+    PROGRAM = pathlib.Path(sys.argv.pop(1)).resolve()
+    unittest.main()
