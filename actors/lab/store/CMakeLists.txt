@@ -1,0 +1,5 @@
+# A Troupe cluster inside a run, and the client's simulated back end.
+troupe_library(troupe_lab_store ACTORS COLD
+  SOURCES actor_loop.cpp call_labels.cpp client_connection.cpp cluster_log.cpp member_channel.cpp simulated_cluster.cpp
+    store.cpp tcp_connection.cpp
+  LINKS fmt::fmt troupe_client troupe_embedded troupe_lab_core troupe_sim_cluster)
