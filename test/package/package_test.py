@@ -14,10 +14,12 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from example_test import check_example
+from lab_examples_test import EXAMPLES, check_bug
 from server_process import DIE_WITH_PARENT, free_port
 
 HERE = pathlib.Path(__file__).resolve().parent
 INTERNAL_HEADER = re.compile(r"rocksdb|raft|protobuf|\.pb\.h|grpc")
+NO_PROGRAM_OPTIONS = "-DCMAKE_DISABLE_FIND_PACKAGE_boost_program_options=ON"
 
 
 def run(*command, **options):
@@ -52,6 +54,15 @@ class Project(unittest.TestCase):
         link = self.commands("troupe_user").splitlines()[-1]
         self.assertIn("libtroupe_client.a", link)
         self.assertIn("libsystemd", link)
+        link = self.commands("lab_user").splitlines()[-1]
+        self.assertIn("libtroupe_lab_core.a", link)
+        self.assertIn("boost_program_options", link)
+
+    def check_lab_example(self, program):
+        check_bug(self, program, EXAMPLES[program.name].bugs[0], self.directory)
+        libraries = run("ldd", program)
+        self.assertIn("libcaf_core", libraries)
+        self.assertNotRegex(libraries, "rocksdb|grpc")
 
     def check_consumer(self):
         client = self.build / "client_only"
@@ -86,24 +97,29 @@ class Installed(Project):
 
     def test_each_public_header_compiles_alone_without_internal_headers(self):
         include = self.prefix / "include"
-        names = sorted(header.name for header in (ROOT / "actors/include/troupe").iterdir())
-        self.assertIn("troupe.hpp", names)
+        public = ROOT / "actors/include/troupe"
+        names = sorted(str(header.relative_to(public)) for header in public.rglob("*.hpp"))
+        lab = [name for name in names if name.startswith("lab")]
+        umbrellas = {"lab.hpp": lab, "troupe.hpp": [name for name in names if name not in lab]}
+        self.assertLessEqual({*umbrellas, "lab/node.hpp"}, set(names))
         for name in names:
             with self.subTest(name):
-                listing = run(COMPILER, "-std=gnu++20", "-fsyntax-only", "-H", "-Wall", "-Wextra", "-Werror",
+                # The examples compile the umbrella headers, so preprocessing is enough for them.
+                mode = ["-E", "-o", os.devnull] if name in umbrellas else ["-fsyntax-only"]
+                listing = run(COMPILER, "-std=gnu++20", *mode, "-H", "-Wall", "-Wextra", "-Werror",
                               "-Wno-missing-field-initializers", "-I", include, "-I", include / "troupe/detail",
                               "-xc++", "-", input=f"#include <troupe/{name}>\n").replace(str(include), "")
                 self.assertEqual([line for line in listing.splitlines() if INTERNAL_HEADER.search(line)], [])
-                if name == "troupe.hpp":
-                    self.assertEqual([other for other in names if f"/troupe/{other}" not in listing], [])
+                self.assertEqual([part for part in umbrellas.get(name, []) if f"/troupe/{part}" not in listing], [])
 
-    def test_example_builds_and_runs(self):
+    def test_examples_build_and_run(self):
         self.configure(ROOT / "apps/examples", self.find_it, "-DCMAKE_BUILD_TYPE=Debug")
-        run(CMAKE, "--build", self.build, "--target", "three_node_cluster")
+        run(CMAKE, "--build", self.build, "--parallel", 1, "--target", "three_node_cluster", "bully_election")
         check_example(self, ROOT / "apps/examples/three_node_cluster.cpp", self.build / "three_node_cluster")
+        self.check_lab_example(self.build / "lab/bully_election")
 
     def test_released_api_and_client_without_rocksdb(self):
-        self.configure(HERE / "consumer", self.find_it)
+        self.configure(HERE / "consumer", self.find_it, NO_PROGRAM_OPTIONS)
         run(CMAKE, "--build", self.build, "--parallel", 1)
         self.check_consumer()
 
@@ -115,6 +131,10 @@ class Installed(Project):
         with self.assertRaisesRegex(AssertionError, "Troupe needs these libraries: RocksDB"):
             self.configure(HERE / "consumer", self.find_it, "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON")
 
+    def test_component_lab_needs_program_options(self):
+        with self.assertRaisesRegex(AssertionError, "component lab needs Boost.Program_options"):
+            self.configure(HERE / "clashing", self.find_it, NO_PROGRAM_OPTIONS)
+
 
 class Subdirectory(Project):
     def test_leaves_names_and_settings_to_the_project(self):
@@ -123,7 +143,8 @@ class Subdirectory(Project):
 
         # The project links only the client, so nothing else is built.
         commands = self.commands("all")
-        for unwanted in ("-Werror", "ccache", "-fuse-ld", "rocksdb", "troupe_raft", "troupe_sim", "/apps/", "gtest"):
+        for unwanted in ("-Werror", "ccache", "-fuse-ld", "rocksdb", "troupe_raft", "troupe_sim", "troupe_lab",
+                         "/apps/", "gtest"):
             self.assertNotIn(unwanted, commands.replace(str(ROOT), ""))
         own = next(line for line in commands.splitlines() if "-o uses_troupe/CMakeFiles/troupe_user" in line)
         self.assertRegex(own, r"-std=\w+\+\+20")
@@ -133,6 +154,11 @@ class Subdirectory(Project):
         self.assertIn("Total Tests: 0", run(pathlib.Path(CMAKE).with_name("ctest"), "--test-dir", self.build, "-N"))
         run(CMAKE, "--install", self.build, "--prefix", self.directory / "prefix")
         self.assertFalse((self.directory / "prefix").exists())
+
+    def test_leaves_out_the_lab_without_program_options(self):
+        self.configure(HERE / "clashing", f"-DTROUPE_SOURCE={ROOT}", NO_PROGRAM_OPTIONS)
+        self.assertIn("libtroupe_client.a", self.commands("troupe_user"))
+        self.assertNotIn("lab_user", run("ninja", "-C", self.build, "-t", "targets", "all"))
 
 
 class Fetched(Project):
@@ -151,6 +177,7 @@ class Fetched(Project):
         run(CMAKE, "--build", self.build, "--parallel", os.environ.get("JOBS") or len(os.sched_getaffinity(0)))
         self.check_consumer()
         check_example(self, ROOT / "apps/examples/three_node_cluster.cpp", self.build / "three_node_cluster")
+        self.check_lab_example(self.build / "bully_election")
 
 
 if __name__ == "__main__":
