@@ -226,7 +226,7 @@ private:
       return;
     }
     std::string explanation =
-      "No run reached this 'sometimes' property, so the other properties may hold only because "
+      "No run reached this 'sometimes' property, so the other properties may hold only because\n"
       "the runs do too little. Try more seeds or other faults, or check the predicate.";
     for (const auto& name : missed | std::views::drop(1))
       explanation += fmt::format("\nNo run reached \"{}\" either.", name);

@@ -22,11 +22,10 @@ std::string_view line_at(std::string_view text, std::size_t offset) {
   return text.empty() ? "(the trace ends)" : text.substr(0, text.find('\n'));
 }
 
-/// A trace line starts with its time in seconds. Returns `duration::max()` for other text.
+/// A trace line starts with its time in seconds. Returns `duration::max()` for the end of a trace.
 duration time_of_line(std::string_view line) {
   double seconds = 0;
-  if (std::from_chars(line.data(), line.data() + line.size(), seconds).ec != std::errc{}
-      || !(seconds >= 0 && seconds < 1e6))
+  if (std::from_chars(line.data(), line.data() + line.size(), seconds).ec != std::errc{})
     return duration::max();
   return std::chrono::round<duration>(std::chrono::duration<double>{seconds});
 }
