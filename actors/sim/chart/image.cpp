@@ -14,6 +14,9 @@ namespace {
 /// A time is emphasized if this much has passed since the line above.
 constexpr std::chrono::milliseconds noticeable_gap{50};
 
+/// The names of the lanes are repeated after this many lines, so that each screen shows them.
+constexpr std::size_t lines_per_screen = 36;
+
 /// Stacks strips from the top down.
 class image_body {
 public:
@@ -26,7 +29,7 @@ public:
 
   void add(const strip& part, const scene& behind, std::optional<sim_time> at = {}) {
     auto svg = parts_.draw_scene(behind, part.height) + part.svg;
-    if (at) {
+    if (at && (!last_time_ || shown_time(*at) != shown_time(*last_time_))) {
       const bool jumps = !last_time_ || *at - *last_time_ >= noticeable_gap;
       svg += fmt::format("<text class='time{}' x='{}' y='15'>{}</text>", jumps ? " jump" : "",
                          painter::left - 12, format_time(*at));
@@ -63,9 +66,12 @@ std::vector<row_range> lines_of(const sequence& run, const window& shown) {
 std::string describe_window(const sequence& run, row_range rows) {
   if (run.rows.empty())
     return "The run has no events.";
-  auto text = fmt::format("Shows {} to {} of {}, in the order of events and not to scale.",
-                          format_time(run.rows[rows.begin].at),
-                          format_time(run.rows[rows.end - 1].at), format_time(run.rows.back().at));
+  auto text =
+    rows.end - rows.begin == run.rows.size()
+      ? std::string{"The whole run"}
+      : fmt::format("From {} to {} of a run of {}", format_time(run.rows[rows.begin].at),
+                    format_time(run.rows[rows.end - 1].at), format_time(run.rows.back().at));
+  text += ". Time runs down, not to scale.";
   std::size_t background = 0;
   for (auto i = rows.begin; i < rows.end; ++i)
     background += run.rows[i].event->background ? 1 : 0;
@@ -100,7 +106,15 @@ std::string make_image(std::string_view title, const sequence& run, const window
   body.add(parts.draw_states(shown.rows.begin), opening);
   for (const auto* fault : opening.faults)
     body.add(parts.draw_ongoing(*fault), opening);
-  for (const auto& line : lines) {
+  auto next_reminder = lines_per_screen;
+  for (std::size_t i = 0; i < lines.size(); ++i) {
+    const auto& line = lines[i];
+    // The reminder must not separate a state from its cause.
+    if (i >= next_reminder && i + 10 < lines.size()
+        && run.rows[line.begin].at - run.rows[line.begin - 1].at >= instant) {
+      body.add(parts.draw_names(true), run.scene_before(line.begin));
+      next_reminder = i + lines_per_screen;
+    }
     const bool folded = line.end - line.begin > 1;
     body.add(folded ? parts.draw_fold(line) : parts.draw_row(line.begin),
              run.scene_before(line.end), run.rows[line.begin].at);

@@ -97,9 +97,8 @@ private:
     const auto type = intern(type_names.at(static_cast<std::size_t>(event.kind)));
     const auto text = each.is(event_type::state) ? intern_state(event.text) : intern(event.text);
     const auto name = intern(each.is_message() ? message_name(event.text) : "");
-    return fmt::format("[{},{},{},{},{},{},{},{},{}]", drawn, type,
-                       each.at / std::chrono::milliseconds{1}, event.from, event.to, text,
-                       intern(detail), name, event.background ? 1 : 0);
+    return fmt::format("[{},{},{},{},{},{},{},{},{}]", drawn, type, shown_time(each.at).count(),
+                       event.from, event.to, text, intern(detail), name, event.background ? 1 : 0);
   }
 
   const sequence& run_;

@@ -152,11 +152,12 @@ function drawLines() {
   // The strips are markup in which page.cpp has escaped the user's text.
   chart.innerHTML = lines.slice(first, end).map((line, offset) => {
     const index = first + offset;
-    const jumps = index === 0 || line.at - lines[index - 1].at >= NOTICEABLE_GAP_MS;
+    const gap = index === 0 ? Infinity : line.at - lines[index - 1].at;
+    const time = `<text class="time${gap >= NOTICEABLE_GAP_MS ? " jump" : ""}" x="${run.left - 12}" y="15">`
+      + `${formatTime(line.at)}</text>`;
     return `<g class="line${index === current ? " current" : ""}" data-index="${index}" data-type="${line.type}"
       transform="translate(0 ${tops[index] - tops[first]})">${line.scene}
-      <rect class="hit" x="1" width="${run.width - 2}" height="${line.height}"/>${line.drawing}
-      <text class="time${jumps ? " jump" : ""}" x="${run.left - 12}" y="15">${formatTime(line.at)}</text></g>`;
+      <rect class="hit" x="1" width="${run.width - 2}" height="${line.height}"/>${line.drawing}${gap > 0 ? time : ""}</g>`;
   }).join("");
 }
 

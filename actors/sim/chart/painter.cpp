@@ -51,8 +51,9 @@ std::string vertical(std::string_view style, int x, int height) {
 }
 
 std::string arrow(bool lost, std::string_view path) {
-  return fmt::format("<path class='{0}' d='{1}' marker-end='url(#{0})'/>", lost ? "lost" : "arrow",
-                     path);
+  return fmt::format(
+    "<path class='{0}' d='{1}' marker-start='url(#sender)' marker-end='url(#{0})'/>",
+    lost ? "lost" : "arrow", path);
 }
 
 std::string clock_face(int x, int y) {
@@ -135,7 +136,9 @@ std::string_view painter::definitions() {
          "refX='8' refY='4' orient='auto'><path class='arrowhead' d='M0 .5L9 4L0 7.5z'/></marker>"
          "<marker id='lost' markerUnits='userSpaceOnUse' markerWidth='10' markerHeight='10' "
          "refX='5' refY='5'><path class='cross' d='M1 1l8 8M9 1l-8 8'/></marker>"
-         "</defs>";
+         "<marker id='sender' markerUnits='userSpaceOnUse' markerWidth='5' markerHeight='5' "
+         "refX='2.5' refY='2.5'><circle class='arrowhead' cx='2.5' cy='2.5' "
+         "r='2.2'/></marker></defs>";
 }
 
 strip painter::draw_row(std::size_t index) const {
@@ -192,8 +195,10 @@ strip painter::draw_message(const row& message) const {
   const int direction = event.to < event.from ? -1 : 1;
   const int to = x_of(event.to) - direction * (lost ? 16 : 1);
   const bool loops = event.from == event.to;
-  auto svg =
-    arrow(lost, loops ? fmt::format("M{} 14h24v5h-23", from) : fmt::format("M{} 16H{}", from, to));
+  // The cross of a lost message must stay clear of the label.
+  const bool tall = loops || (lost && length + 20 > std::abs(to - from));
+  auto svg = arrow(lost, loops ? fmt::format("M{} 15h24v5h-23", from)
+                               : fmt::format("M{} {}H{}", from, tall ? 19 : 16, to));
   // A label starts at its sender if the arrow has room for it.
   const int offset = std::min(std::abs(to - from), length + 20) / 2;
   svg += fmt::format("<text class='label' x='{}' y='11'>{}",
@@ -204,7 +209,7 @@ strip painter::draw_message(const row& message) const {
                        escape_markup(short_remark));
   svg += "</text>";
   const bool whole = label == event.text && short_remark == remark;
-  return {loops ? 24 : 20, whole ? svg : with_tooltip(svg, event.text + remark)};
+  return {tall ? 24 : 20, whole ? svg : with_tooltip(svg, event.text + remark)};
 }
 
 strip painter::draw_timer(const trace_event& timer) const {
@@ -287,13 +292,14 @@ strip painter::draw_box(node_number node, std::string_view style,
           with_tooltip(svg, fmt::format("{}", fmt::join(fields, "\n")))};
 }
 
-strip painter::draw_names() const {
+strip painter::draw_names(bool faint) const {
   strip result{28, {}};
   for (node_number node = 1; node <= run_.nodes(); ++node) {
     const auto name = shorten(run_.names[node], columns_in(lane_width_ - 16, 12));
     result.svg +=
-      with_tooltip(rectangle("lane", x_of(node) - lane_width_ / 2 + 4, 4, lane_width_ - 8, 22, 3)
-                     + text_at(x_of(node), 19, "name", name),
+      with_tooltip(rectangle(faint ? "reminder" : "lane", x_of(node) - lane_width_ / 2 + 4, 4,
+                             lane_width_ - 8, 22, 3)
+                     + text_at(x_of(node), 19, faint ? "name faint" : "name", name),
                    run_.names[node]);
   }
   return result;
@@ -472,9 +478,9 @@ strip painter::draw_legend(const std::vector<std::size_t>& rows, bool folds) con
     std::string_view meaning;
   };
   const std::array<entry, 11> entries{{
-    {has(event_type::delivered), arrow(false, "M0 8h24"), "message arrives"},
-    {has(event_type::lost), arrow(true, "M0 8h20"), "message is lost"},
-    {has(event_type::timer), clock_face(18, 8), "timer fires"},
+    {has(event_type::delivered), arrow(false, "M2 8h22"), "message"},
+    {has(event_type::lost), arrow(true, "M2 8h18"), "lost message"},
+    {has(event_type::timer), clock_face(18, 8), "timer"},
     {has(event_type::state), rectangle("state", 0, 2, 24, 12, 6), "new state"},
     {has(event_type::note), rectangle("note", 0, 2, 24, 12), "note"},
     {has(event_type::operation), vertical("busy", 20, 16), "client operation"},
@@ -482,7 +488,7 @@ strip painter::draw_legend(const std::vector<std::size_t>& rows, bool folds) con
     {has_fault(true), rectangle("cut-off", 0, 0, 24, 16) + vertical("wall", 24, 16), "cut off"},
     {has_status(node_status::down), vertical("down", 18, 16), "node is down"},
     {has_status(node_status::paused), vertical("paused", 18, 16), "node is paused"},
-    {folds, rectangle("fold", 0, 2, 24, 12), "folded events"},
+    {folds, rectangle("fold", 0, 2, 24, 12), "folded"},
   }};
   strip result;
   int x = right_margin;

@@ -40,7 +40,7 @@ public:
   /// Draws the lanes and the faults in effect, to go behind a strip.
   std::string draw_scene(const scene& shown, int height) const;
 
-  strip draw_names() const;
+  strip draw_names(bool faint = false) const;
 
   /// Draws the state of every node before a row.
   strip draw_states(std::size_t end) const;

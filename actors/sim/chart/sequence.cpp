@@ -113,7 +113,7 @@ sequence::sequence(const timeline& run) : names{names_of(run)}, initial_states(n
       next.previous_state = std::exchange(states[event.from], event.text);
       if (next.previous_state == event.text)
         continue;
-      if (next.at == sim_time{0} && initial_states[event.from].empty()) {
+      if (next.at < instant && initial_states[event.from].empty()) {
         initial_states[event.from] = event.text;
         continue;
       }

@@ -2,6 +2,7 @@
 
 #include "actors/sim/timeline.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -11,6 +12,9 @@
 namespace troupe::sim::chart {
 
 using event_type = trace_event::type;
+
+/// A simulated step takes microseconds. Events that are closer than this count as simultaneous.
+inline constexpr std::chrono::milliseconds instant{1};
 
 enum class node_status : std::uint8_t { running, down, paused };
 
@@ -66,7 +70,7 @@ struct sequence {
 
   /// Indexed by node number. The name of 0 is empty.
   std::vector<std::string> names;
-  /// The states at time 0, which have no rows.
+  /// The states at the start, which have no rows.
   std::vector<std::string_view> initial_states;
   std::vector<row> rows;
   std::vector<scene> scenes;

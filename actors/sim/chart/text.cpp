@@ -182,8 +182,12 @@ std::string_view message_name(std::string_view label) {
   return label.substr(0, label.find_first_of("( "));
 }
 
+std::chrono::milliseconds shown_time(sim_time at) {
+  return std::chrono::round<std::chrono::milliseconds>(at);
+}
+
 std::string format_time(sim_time at) {
-  const auto milliseconds = at / std::chrono::milliseconds{1};
+  const auto milliseconds = shown_time(at).count();
   return fmt::format("{}.{:03} s", milliseconds / 1000, milliseconds % 1000);
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/sim/event_queue.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -33,6 +34,9 @@ std::vector<std::string_view> changed_fields(std::string_view before, std::strin
 
 /// Returns "vote" for "vote(term=2)" and for "vote term=2".
 std::string_view message_name(std::string_view label);
+
+/// Rounds a time as `format_time` does.
+std::chrono::milliseconds shown_time(sim_time at);
 
 /// Returns "1.204 s".
 std::string format_time(sim_time at);

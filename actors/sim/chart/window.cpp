@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <tuple>
 
@@ -13,18 +14,29 @@ namespace troupe::sim::chart {
 
 namespace {
 
-// A row's cost is its weight times its distance from the focus. The cheapest rows are shown.
+// The cheapest rows are shown. Before a violation, a row's cost grows with its weight and with its
+// distance from the violation or a fault. Without one, only the distance from the focus counts.
 using cost = std::uint64_t;
 constexpr cost never_shown = std::numeric_limits<cost>::max();
 
+constexpr cost beyond_window = never_shown - 1;
+
 constexpr cost milestone_weight = 1;
 constexpr cost state_weight = 3;
+constexpr cost loss_weight = 4;
 constexpr cost message_weight = 6;
 constexpr cost timer_weight = 12;
 constexpr cost familiar_weight = 18;
 
 /// Enough for the start, the effect and the end of five faults.
 constexpr std::size_t kept_fault_rows = 16;
+
+constexpr std::size_t max_rows_to_cause = 16;
+constexpr std::chrono::microseconds max_time_to_cause{100};
+
+/// A run that is much longer than the window starts no further before its first kept fault, unless
+/// that leaves the window half empty.
+constexpr cost max_lead_in = 16;
 
 /// Folding fewer rows saves no space.
 constexpr std::size_t shortest_fold = 2;
@@ -37,7 +49,7 @@ std::size_t find_focus(const std::vector<row>& rows) {
       - rows.begin());
   };
   const auto after_start = [&](event_type kind) {
-    return first([&](const row& each) { return each.is(kind) && each.at > sim_time{0}; });
+    return first([&](const row& each) { return each.is(kind) && each.at >= instant; });
   };
   for (const auto index :
        {first([](const row& each) { return each.is(event_type::violation); }),
@@ -56,8 +68,8 @@ public:
     const auto& event = *next.event;
     if (event.background)
       return never_shown;
-    if (next.is_fault())
-      since_fault_.clear();
+    if (next.is_fault() || next.is(event_type::operation))
+      copies_.clear();
     if (!next.is_message() && !next.is(event_type::timer) && !next.is(event_type::note)) {
       since_change_.clear();
       return next.is(event_type::state) ? state_weight : milestone_weight;
@@ -65,53 +77,57 @@ public:
     const auto name =
       next.is(event_type::note) ? std::string_view{event.text} : message_name(event.text);
     const bool repeats = !since_change_.emplace(event.kind, event.from, event.to, name).second;
-    const auto copies = since_fault_[{event.kind, event.from, event.to, event.text}]++;
+    const auto copies = copies_[{event.kind, event.from, event.to, event.text}]++;
     if (next.is(event_type::note))
       return repeats ? never_shown : milestone_weight;
     if (repeats || copies > 1)
       return never_shown;
     if (copies == 1)
       return familiar_weight;
-    return next.is(event_type::timer) ? timer_weight : message_weight;
+    if (next.is(event_type::timer))
+      return timer_weight;
+    return next.is(event_type::lost) ? loss_weight : message_weight;
   }
 
 private:
   using signature = std::tuple<event_type, node_number, node_number, std::string_view>;
 
+  /// By name, since anything but a message, timer or note.
   std::set<signature> since_change_;
-  std::map<signature, unsigned> since_fault_;
+  /// By full text, since the last fault or client operation.
+  std::map<signature, unsigned> copies_;
 };
 
 struct rank {
   cost weight = never_shown;
-  /// Counts only the rows that can be shown, and a cause together with its effects.
+  /// Counts only the rows that can be shown. A cause has the position of its effect.
   cost position = 0;
 };
 
-/// Returns the node on which the row runs a handler, or 0.
-node_number handler_of(const row& cause) {
+/// Returns the node that handles a message or timer.
+std::optional<node_number> receiver_of(const row& cause) {
   if (cause.is(event_type::delivered))
     return cause.event->to;
-  return cause.is(event_type::timer) ? cause.event->from : 0;
+  return cause.is(event_type::timer) ? std::optional{cause.event->from} : std::nullopt;
 }
 
 std::vector<rank> rank_rows(const std::vector<row>& rows) {
   std::vector<rank> ranks(rows.size());
   novelty seen;
   cost position = 0;
-  auto cause = rows.size();
   for (std::size_t i = 0; i < rows.size(); ++i) {
-    const auto& next = rows[i];
-    const auto weight = seen.weigh(next);
-    const bool is_effect = cause < i && weight <= state_weight && rows[cause].at == next.at
-                           && handler_of(rows[cause]) == next.event->from;
-    if (weight != never_shown && !(is_effect && ranks[cause].weight <= state_weight))
-      ++position;
+    const auto weight = seen.weigh(rows[i]);
+    position += weight == never_shown ? 0 : 1;
     ranks[i] = {weight, position};
-    if (is_effect && !rows[cause].event->background)
-      ranks[cause] = {state_weight, position};
-    if (handler_of(next) != 0)
-      cause = i;
+    if (weight > state_weight || rows[i].is_fault())
+      continue;
+    // The messages and timers that the node has just received may have caused this row.
+    for (auto j = i; j-- > 0 && i - j <= max_rows_to_cause;) {
+      if (rows[i].at - rows[j].at > max_time_to_cause)
+        break;
+      if (receiver_of(rows[j]) == rows[i].event->from && !rows[j].event->background)
+        ranks[j] = {std::min(ranks[j].weight, weight), position};
+    }
   }
   return ranks;
 }
@@ -124,20 +140,29 @@ std::vector<cost> costs_of(const std::vector<row>& rows, std::size_t focus) {
     if (rows[i].is_fault() && !rows[i].event->background)
       faults.push_back(i);
   }
+  cost start = 0;
+  if (const auto end = ranks[focus].position; !faults.empty() && end > window::max_lines * 3 / 2) {
+    const auto first_fault = ranks[faults.back()].position;
+    start = std::min(first_fault - std::min(first_fault, max_lead_in), end - window::max_lines / 2);
+  }
   std::vector<cost> costs(rows.size(), never_shown);
   for (std::size_t i = 0; i < rows.size(); ++i) {
     if (ranks[i].weight == never_shown)
       continue;
     const auto distance_to = [&](std::size_t other) {
       const auto [low, high] = std::minmax(ranks[i].position, ranks[other].position);
-      return high - low;
+      return high - low + 1;
     };
-    // A violation is explained by what precedes it, and a fault by what follows it.
-    auto distance = distance_to(focus) * ((i > focus) == violated ? 8 : 1);
-    for (const auto fault : faults)
-      distance = std::min(distance, 8 + 3 * distance_to(fault));
-    // Only the way to a violation is thinned out by weight.
-    costs[i] = (distance + 1) * (violated && i < focus ? ranks[i].weight : message_weight);
+    if (!violated) {
+      costs[i] = distance_to(focus) * (i < focus ? 8 : 1);
+    } else if (i > focus || ranks[i].position < start) {
+      costs[i] = beyond_window;
+    } else {
+      auto distance = distance_to(focus);
+      for (const auto fault : faults)
+        distance = std::min(distance, 4 + 3 * distance_to(fault));
+      costs[i] = distance * distance * ranks[i].weight;
+    }
   }
   for (const auto fault : faults)
     costs[fault] = 0;
@@ -184,7 +209,7 @@ window choose_window(const sequence& run) {
   const auto focus = find_focus(run.rows);
   const auto costs = costs_of(run.rows, focus);
   auto limits = costs;
-  std::erase(limits, never_shown);
+  std::erase_if(limits, [](cost each) { return each >= beyond_window; });
   std::ranges::sort(limits);
   limits.resize(std::min(limits.size(), window::max_lines));
   std::size_t lines = 0;

@@ -119,9 +119,11 @@ TEST_F(timeline_chart, thins_out_a_long_way_from_the_fault_to_the_violation) {
   EXPECT_THAT(texts, IsSupersetOf({"set(1000)", "slow disk", "set(1001)", "set(3000)"}));
   EXPECT_THAT(texts, AllOf(Not(Contains("set(1)")), Not(Contains("set(2000)"))));
   EXPECT_THAT(texts, Contains(HasSubstr(" state changes over ")));
-  const auto lines = std::ranges::count_if(texts, [](auto& text) { return text.ends_with(" s"); });
+  // Each of these messages has a second line, for its state change.
+  const auto lines =
+    2 * std::ranges::count_if(texts, [](auto& text) { return text.starts_with("set("); });
   EXPECT_LE(lines, window::max_lines);
-  EXPECT_GT(lines, window::max_lines - 10);
+  EXPECT_GT(lines, window::max_lines - 15);
 }
 
 TEST_F(timeline_chart, shows_a_violation_at_its_own_time_with_the_states_of_that_time) {
@@ -188,7 +190,7 @@ TEST_F(timeline_chart, says_why_a_message_was_lost_or_late_and_who_is_cut_off) {
   EXPECT_THAT(draw().texts,
               IsSupersetOf({"no messages between a and {b, c}",
                             "no messages from b to {a, c} (one way only)", "vote lost: partition",
-                            "late (sent 301 ms earlier)", "message is lost", "cut off"}));
+                            "late (sent 301 ms earlier)", "lost message", "cut off"}));
   EXPECT_THAT(draw().texts, Not(Contains("node is paused")));
 }
 

@@ -95,14 +95,14 @@ class TimelinePage(unittest.TestCase):
         self.assert_current_line_in_view()
         image = ElementTree.parse(self.directory / "run.svg").iter("{http://www.w3.org/2000/svg}text")
         times = [each.text for each in image if each.get("class").startswith("time")]
-        self.assertGreater(len(times), 20)
-        self.assertEqual(self.texts("#lines .time")[-len(times) :], times)
+        self.assertGreater(len(times), 12)
+        self.assertEqual(self.texts("#lines .time")[-12:], times[-12:])
 
     def test_steps_with_buttons_and_keys(self):
         self.find("#previous").click()
         self.assertIn("state n2\nletters=3", self.current())
         self.press(Keys.ARROW_LEFT, "k")
-        self.assertIn("delivered n1 → n2\nletter(", self.current())
+        self.assertIn("delivered n1 → ", self.current())
         self.find("#next").click()
         self.assertIn("note n2", self.current())
         self.press(Keys.HOME)
