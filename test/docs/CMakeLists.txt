@@ -24,6 +24,12 @@ endforeach()
 troupe_python_test(docs_library SCRIPT library_test.py WAITS
   ARGUMENTS ${page} $<TARGET_FILE:hello> $<TARGET_FILE:tour> $<TARGET_FILE:actor_tour>)
 
+set(page ${PROJECT_SOURCE_DIR}/docs/lab.md)
+add_page_programs(${page} vote vote_fixed)
+target_link_libraries(vote PRIVATE troupe::lab)
+target_link_libraries(vote_fixed PRIVATE troupe::lab)
+troupe_python_test(docs_lab SCRIPT lab_test.py ARGUMENTS ${page} $<TARGET_FILE:vote> $<TARGET_FILE:vote_fixed>)
+
 set(page ${PROJECT_SOURCE_DIR}/docs/watchers.md)
 add_page_programs(${page} embedded_node remote_subscriber)
 target_link_libraries(embedded_node PRIVATE troupe_node troupe_node_allocator)
