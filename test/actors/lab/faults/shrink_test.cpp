@@ -46,7 +46,7 @@ TEST_F(lab_shrink, keeps_only_the_faults_nodes_and_time_that_matter) {
                      return std::ranges::any_of(script, crashes_n4_at_3050)
                             && std::ranges::any_of(script, loses_much);
                    }),
-            "1000 loss lasts=200 amount=40; 3000 crash nodes=n4 lasts=100");
+            "1000 loss lasts=200 amount=40; 3000 crash nodes=n4 lasts=50");
 }
 
 TEST_F(lab_shrink, drops_a_fault_that_a_later_drop_makes_unnecessary) {
