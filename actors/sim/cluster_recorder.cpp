@@ -19,8 +19,9 @@ std::string fault_label(const fault& what) {
       : fmt::format("from {} to {}", lane_or(what.node, "all"), lane_or(what.peer, "all"));
   switch (what.kind) {
   case fault_kind::cut:
+    return "cut " + links;
   case fault_kind::flap:
-    return fmt::format("{} {}", name(what.kind), links);
+    return fmt::format("flap every {} ms {}", what.amount, links);
   case fault_kind::drop:
   case fault_kind::duplicate:
     return fmt::format("{} {} % {}", name(what.kind), what.amount, links);

@@ -14,8 +14,8 @@ namespace troupe::sim {
 
 namespace {
 
-/// Routine messages right before a violation are shown, since one of them may be its cause.
-constexpr int last_messages_shown = 10;
+/// A node's last routine events before its violation are shown, since one may be the cause.
+constexpr int last_events_shown = 8;
 
 /// Returns the node that `text` names first, as in "n2 does not start", or 0.
 node_number first_node_in(std::string_view text, unsigned machines) {
@@ -94,9 +94,9 @@ void add_violation(timeline& run, cluster& ended, const history& calls) {
   add_cited_calls(run, calls, ended.failure(), violation);
   int shown = 0;
   for (auto& event : run.events | std::views::reverse) {
-    const bool is_message =
-      event.kind == trace_event::type::delivered || event.kind == trace_event::type::lost;
-    if (is_message && event.at <= violation.at && shown++ < last_messages_shown)
+    const bool is_on_node =
+      violation.from == 0 || event.from == violation.from || event.to == violation.from;
+    if (is_on_node && event.at <= violation.at && shown++ < last_events_shown)
       event.background = false;
   }
   run.events.push_back(std::move(violation));
@@ -108,6 +108,7 @@ timeline timeline_of(cluster& ended, const history& calls, std::string title) {
   timeline run{.title = std::move(title), .lanes = {}, .events = ended.log().last_events()};
   for (node_number node = 1; node <= ended.size(); ++node)
     run.lanes.push_back(fmt::format("n{}", node));
+  // Healing ends the faults that were to last longer.
   const auto healed = std::ranges::find(run.events, trace_event::type::healed, &trace_event::kind);
   if (healed != run.events.end())
     for (auto& event : std::ranges::subrange{run.events.begin(), healed})

@@ -49,7 +49,6 @@ struct simulation_report {
   std::uint64_t hash = 0;
   std::uint64_t lines = 0;
   std::deque<std::string> last_lines;
-  std::deque<trace_event> last_events;
   sim::timeline timeline;
   sim::history history;
 

@@ -4,9 +4,11 @@
 #include "actors/sim/timeline.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <fmt/format.h>
 #include <fstream>
 #include <mutex>
+#include <system_error>
 
 namespace troupe::lab {
 
@@ -66,16 +68,28 @@ campaign run_all(const settings& chosen, const campaign_progress& progress) {
   return result;
 }
 
+void check_writable(const settings& chosen) {
+  const auto check = [](const char* flag, const std::string& path) {
+    if (!path.empty() && !std::ofstream{path, std::ios::app})
+      throw usage_error{
+        fmt::format("{}: cannot write {}: {}", flag, path, std::generic_category().message(errno))};
+  };
+  check("--trace", chosen.trace);
+  check("--history", chosen.history);
+  for (const auto& path : chosen.timelines)
+    check("--timeline", path);
+}
+
 void write_files(const settings& chosen, std::uint64_t seed) {
-  if (chosen.trace.empty() && chosen.history.empty() && chosen.timeline.empty())
+  if (chosen.trace.empty() && chosen.history.empty() && chosen.timelines.empty())
     return;
   auto plan = plan_of(chosen, seed);
-  // A run records the timeline's events only while it is traced. Without --trace, the stream stays
-  // closed and discards the lines.
+  plan.with_timeline = !chosen.timelines.empty();
   std::ofstream trace;
-  if (!chosen.trace.empty())
+  if (!chosen.trace.empty()) {
     trace = open(chosen.trace);
-  plan.trace = &trace;
+    plan.trace = &trace;
+  }
   auto report = sim::simulate(plan);
   if (!chosen.history.empty()) {
     auto file = open(chosen.history);
@@ -84,13 +98,8 @@ void write_files(const settings& chosen, std::uint64_t seed) {
     for (const auto& each : report.history.leases)
       sim::write_line(file, each);
   }
-  if (!chosen.timeline.empty())
-    sim::write_timeline(
-      {.title = fmt::format("{} nodes, seed {}: {}", chosen.nodes, seed,
-                            report.failure.empty() ? "nothing violated" : report.failure),
-       .lanes = std::vector<std::string>(chosen.nodes),
-       .events = std::move(report.last_events)},
-      chosen.timeline);
+  for (const auto& path : chosen.timelines)
+    sim::write_timeline(report.timeline, path);
 }
 
 std::string summary(const settings& chosen, const campaign& done) {

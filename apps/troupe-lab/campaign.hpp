@@ -44,6 +44,10 @@ using campaign_progress = std::function<void(const campaign& so_far, std::uint64
 /// @param progress may be null.
 campaign run_all(const settings& chosen, const campaign_progress& progress);
 
+/// Creates the output files that are missing, and leaves the contents of the others.
+/// @throws usage_error
+void check_writable(const settings& chosen);
+
 /// Writes the files that were asked for, of one run. @throws std::runtime_error
 void write_files(const settings& chosen, std::uint64_t seed);
 

@@ -24,6 +24,7 @@ sim::fault_script shrink(const settings& chosen, const finding& found) {
 }
 
 int run(settings chosen) {
+  check_writable(chosen);
   campaign done;
   {
     sim::progress_bar bar;

@@ -2,6 +2,7 @@
 
 #include "actors/lab/run/flag_parser.hpp"
 #include "actors/runtime/text/nearest.hpp"
+#include "actors/sim/timeline.hpp"
 
 #include <algorithm>
 #include <boost/program_options.hpp>
@@ -57,8 +58,9 @@ po::options_description describe_run() {
   add("trace", path(), "Write every message and step of a run to FILE, one per line.");
   add("history", path(),
       "Write the client requests and responses of a run to FILE, as JSON lines.");
-  add("timeline", path(),
-      "Draw the messages of the last 2 simulated seconds of a run to FILE, as SVG.");
+  add("timeline", po::value<std::vector<std::string>>()->value_name("FILE"),
+      "Draw a run. FILE.svg shows the events before the violation, or else around the first fault "
+      "or election. FILE.html is a page that steps through the whole run. May be repeated.");
   add("help", po::bool_switch(), "Print this help and exit.");
   return result;
 }
@@ -72,7 +74,7 @@ Examples:
   troupe-lab run --seeds 1-20
   # 5 members, with power cuts, partitions and reordered messages only
   troupe-lab run --nodes 5 --seeds 1-10 --faults power_cut,cut,reorder
-  # Replay one seed and draw its last messages
+  # Replay one seed and draw it
   troupe-lab run --seeds 17 --timeline run.svg
   # Plant a bug, find it and minimize the faults that expose it (exit status 1)
   troupe-lab run --bug skip_sync --shrink
@@ -82,7 +84,8 @@ Examples:
 )";
 
 constexpr const char* usage = R"(
---trace, --history and --timeline record the first failed run, or the last run if none fails.
+--trace, --history and --timeline record the first failed run, or the last run if none fails. With
+--shrink they record the shrunk run.
 
 Usage: troupe-lab COMMAND [flags]
 
@@ -146,7 +149,11 @@ void read_run(const po::variables_map& values, settings& to) {
   to.keep_going = values["keep-going"].as<bool>();
   to.trace = text("trace");
   to.history = text("history");
-  to.timeline = text("timeline");
+  if (values.contains("timeline"))
+    to.timelines = values["timeline"].as<std::vector<std::string>>();
+  for (const auto& path : to.timelines)
+    if (!sim::timeline_format_of(path))
+      refuse("--timeline must end in .svg or .html, not '" + path + "'");
 }
 
 } // namespace

@@ -37,7 +37,7 @@ struct settings {
   /// Paths; empty: not wanted. Of the first run that fails, else of the last one.
   std::string trace;
   std::string history;
-  std::string timeline;
+  std::vector<std::string> timelines;
 };
 
 /// @param arguments after the program's name.

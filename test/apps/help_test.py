@@ -10,6 +10,7 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from xml.etree import ElementTree
 
 PROGRAMS = {Path(path).name: Path(path).resolve() for path in sys.argv[1:5]}
 
@@ -52,11 +53,14 @@ class Help(unittest.TestCase):
             done = run([*words, "--version"])
             self.assertEqual((done.returncode, done.stderr), (0, ""), words)
 
-    def test_timeline_example_draws_messages(self):
+    def test_timeline_example_draws_an_election_and_faults(self):
         (words,) = (words for words in examples_of("troupe-lab") if "--timeline" in words)
         with tempfile.TemporaryDirectory() as directory:
             self.assertEqual(run(words, directory).returncode, 0)
-            self.assertIn("marker-end", Path(directory, words[words.index("--timeline") + 1]).read_text())
+            picture = ElementTree.parse(Path(directory, words[words.index("--timeline") + 1]))
+        labels = " ".join("".join(text.itertext()) for text in picture.iterfind(".//{*}text"))
+        for label in ("request_vote", "role=leader", "FAULT"):
+            self.assertIn(label, labels)
 
     def test_planted_bug_example_finds_the_bug(self):
         (words,) = (words for words in examples_of("troupe-lab") if "--bug" in words)

@@ -1,6 +1,7 @@
 # Whole clusters in simulation; 'troupe-lab run' takes more seeds.
 troupe_test(simulation_test
-  SOURCES fault_script_test.cpp permission_oracle_test.cpp second_bootstrap_test.cpp simulation_test.cpp
+  SOURCES fault_script_test.cpp permission_oracle_test.cpp run_timeline_test.cpp second_bootstrap_test.cpp
+    simulation_test.cpp
   LINKS troupe_sim
   ISOLATED LONG_CASES *many_seeds*_from_??? COST 15)
 troupe_test(planted_bugs_test SOURCES planted_bugs_test.cpp LINKS troupe_sim ISOLATED)

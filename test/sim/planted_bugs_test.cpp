@@ -112,12 +112,12 @@ TEST(planted_bugs, shrink_to_the_faults_they_need) {
   auto few = shrink(plan, failed->faults, nullptr);
   EXPECT_LT(few.size(), failed->faults.size());
   plan.faults = few;
+  plan.with_timeline = true;
   auto report = simulate(plan);
   EXPECT_NE(report.failure, "");
   EXPECT_EQ(report.last_lines.back().substr(13), "violated: " + report.failure + "\n");
-  auto drawing =
-    draw_timeline({"shrunk", {"n1", "n2", "n3"}, report.last_events}, timeline_format::svg);
-  for (const char* part : {"<svg", ">n3</text>", "marker-end", "append_reply", "</svg>"})
+  auto drawing = draw_timeline(report.timeline, timeline_format::svg);
+  for (const char* part : {"<svg", ">n3</text>", "committed before", "</svg>"})
     EXPECT_NE(drawing.find(part), drawing.npos) << part;
 }
 

@@ -31,8 +31,8 @@ std::string explain(simulation_plan plan, const simulation_report& failed) {
   plan.faults = shrink(plan, failed.faults, nullptr);
   const auto drawing = std::filesystem::absolute("simulation-" + std::to_string(plan.nodes) + "-"
                                                  + std::to_string(plan.seed) + ".svg");
-  write_timeline({command, std::vector<std::string>(plan.nodes), simulate(plan).last_events},
-                 drawing.string());
+  plan.with_timeline = true;
+  write_timeline(simulate(plan).timeline, drawing.string());
   return command + "\nfails with these faults alone, as " + drawing.string() + " shows:\n"
          + print(*plan.faults);
 }
@@ -280,6 +280,7 @@ TEST_F(simulation, a_run_is_the_same_whether_somebody_looks_or_not) {
   simulation_plan plan{.nodes = 3, .seed = 4, .span = 3s};
   auto unseen = simulate(plan);
   plan.trace = &trace;
+  plan.with_timeline = true;
   auto seen = simulate(plan);
   EXPECT_EQ(unseen.hash, seen.hash);
   EXPECT_EQ(unseen.steps, seen.steps);

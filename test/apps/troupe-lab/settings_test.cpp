@@ -57,6 +57,14 @@ TEST(lab_settings, what_is_wrong_is_told_with_what_would_be_right) {
   EXPECT_EQ(refusal({"bugs", "all"}), "'troupe-lab bugs' takes no flags, not 'all'");
 }
 
+TEST(lab_settings, timelines_are_svg_or_html_files_that_can_be_written) {
+  EXPECT_EQ(read({"run", "--timeline", "a.svg", "--timeline=b.html"}).timelines,
+            (std::vector<std::string>{"a.svg", "b.html"}));
+  EXPECT_EQ(refusal({"run", "--timeline", "a.png"}),
+            "--timeline must end in .svg or .html, not 'a.png'");
+  EXPECT_THROW(check_writable(read({"run", "--timeline", "/dev/null/a.svg"})), usage_error);
+}
+
 TEST(lab_settings, help_has_examples) {
   EXPECT_NE(read({}).help_text.find("troupe-lab run --seeds 1-20"), std::string::npos);
   EXPECT_NE(read({"run", "--help"}).help_text.find("--timeline"), std::string::npos);
@@ -82,6 +90,7 @@ TEST(lab_campaign, stops_at_the_first_that_fails_and_shows_it) {
   auto done = run_all(chosen, nullptr);
   ASSERT_EQ(done.findings.size(), 1u);
   EXPECT_LT(done.runs, 50u);
+  EXPECT_TRUE(done.findings[0].report.timeline.events.empty());
   auto text = summary(chosen, done);
   EXPECT_NE(text.find("not on its disk"), std::string::npos) << text;
   EXPECT_NE(text.find("last steps:"), std::string::npos);
