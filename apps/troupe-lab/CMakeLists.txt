@@ -1,4 +1,4 @@
-# The protocol lab. Everything but main() is a library, so that tests reach it.
+# The command line of the cluster simulator. Everything but main() is a library, so that tests reach it.
 troupe_library(troupe_lab_parts COLD
   SOURCES campaign.cpp settings.cpp
   LINKS troupe_lab_flags troupe_sim troupe_sim_seeds)

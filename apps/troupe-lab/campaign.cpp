@@ -10,7 +10,7 @@
 #include <mutex>
 #include <system_error>
 
-namespace troupe::lab {
+namespace troupe::lab_cli {
 
 namespace {
 
@@ -71,7 +71,7 @@ campaign run_all(const settings& chosen, const campaign_progress& progress) {
 void check_writable(const settings& chosen) {
   const auto check = [](const char* flag, const std::string& path) {
     if (!path.empty() && !std::ofstream{path, std::ios::app})
-      throw usage_error{
+      throw lab::usage_error{
         fmt::format("{}: cannot write {}: {}", flag, path, std::generic_category().message(errno))};
   };
   check("--trace", chosen.trace);
@@ -123,4 +123,4 @@ std::string summary(const settings& chosen, const campaign& done) {
   return text;
 }
 
-} // namespace troupe::lab
+} // namespace troupe::lab_cli

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace troupe::lab {
+namespace troupe::lab_cli {
 
 /// A run that failed.
 struct finding {
@@ -45,7 +45,7 @@ using campaign_progress = std::function<void(const campaign& so_far, std::uint64
 campaign run_all(const settings& chosen, const campaign_progress& progress);
 
 /// Creates the output files that are missing, and leaves the contents of the others.
-/// @throws usage_error
+/// @throws lab::usage_error
 void check_writable(const settings& chosen);
 
 /// Writes the files that were asked for, of one run. @throws std::runtime_error
@@ -54,4 +54,4 @@ void write_files(const settings& chosen, std::uint64_t seed);
 /// For people: what was found and in how many runs.
 std::string summary(const settings& chosen, const campaign& done);
 
-} // namespace troupe::lab
+} // namespace troupe::lab_cli

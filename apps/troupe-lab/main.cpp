@@ -8,7 +8,7 @@
 namespace {
 
 using namespace troupe;
-using namespace troupe::lab;
+using namespace troupe::lab_cli;
 
 void list_bugs() {
   for (const auto& each : sim::planted_bugs())
@@ -49,11 +49,11 @@ int main(int argc, char** argv) {
   try {
     const std::vector<std::string> arguments(argv + 1, argv + argc);
     auto chosen = read_settings(arguments);
-    if (chosen.wanted == lab::command::help) {
+    if (chosen.wanted == lab_cli::command::help) {
       std::fputs(chosen.help_text.c_str(), stdout);
       return 0;
     }
-    if (chosen.wanted == lab::command::bugs) {
+    if (chosen.wanted == lab_cli::command::bugs) {
       list_bugs();
       return 0;
     }
@@ -61,7 +61,7 @@ int main(int argc, char** argv) {
     log::configure({.least = log::level::fatal});
     sim::keep_memory();
     return run(std::move(chosen));
-  } catch (const usage_error& error) {
+  } catch (const lab::usage_error& error) {
     std::fprintf(stderr, "troupe-lab: %s\n", error.what());
     return 1;
   } catch (const std::exception& error) {

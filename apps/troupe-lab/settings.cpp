@@ -11,14 +11,14 @@
 #include <sstream>
 #include <thread>
 
-namespace troupe::lab {
+namespace troupe::lab_cli {
 
 namespace {
 
 namespace po = boost::program_options;
 
 [[noreturn]] void refuse(const std::string& text) {
-  throw usage_error(text);
+  throw lab::usage_error(text);
 }
 
 std::string kind_list() {
@@ -125,14 +125,14 @@ sim::fault_script read_script(const std::string& path) {
 
 void read_run(const po::variables_map& values, settings& to) {
   auto text = [&](const char* name) { return values[name].as<std::string>(); };
-  to.nodes = static_cast<unsigned>(detail::read_number(values, "nodes", 1, 9));
-  const auto seeds = detail::read_seeds(values, "seeds");
+  to.nodes = static_cast<unsigned>(lab::detail::read_number(values, "nodes", 1, 9));
+  const auto seeds = lab::detail::read_seeds(values, "seeds");
   to.first_seed = seeds.first;
   to.last_seed = seeds.last;
-  to.jobs = static_cast<unsigned>(detail::read_number(values, "jobs", 0, 256));
+  to.jobs = static_cast<unsigned>(lab::detail::read_number(values, "jobs", 0, 256));
   if (to.jobs == 0)
     to.jobs = std::max(std::thread::hardware_concurrency(), 1U);
-  to.span = std::chrono::seconds{detail::read_number(values, "seconds", 3, 100'000)};
+  to.span = std::chrono::seconds{lab::detail::read_number(values, "seconds", 3, 100'000)};
   try {
     to.kinds = read_kinds(text("faults"));
     if (!text("script").empty())
@@ -181,7 +181,8 @@ settings read_settings(std::span<const std::string> arguments) {
     result.wanted = command::bugs;
     return result;
   }
-  const auto values = detail::parse_flags(arguments.subspan(1), describe_run(), "troupe-lab run");
+  const auto values =
+    lab::detail::parse_flags(arguments.subspan(1), describe_run(), "troupe-lab run");
   if (values["help"].as<bool>()) {
     result.help_text = help_text();
     return result;
@@ -191,4 +192,4 @@ settings read_settings(std::span<const std::string> arguments) {
   return result;
 }
 
-} // namespace troupe::lab
+} // namespace troupe::lab_cli

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-namespace troupe::lab {
+namespace troupe::lab_cli {
 
 enum class command : std::uint8_t { help, run, bugs };
 
@@ -41,7 +41,7 @@ struct settings {
 };
 
 /// @param arguments after the program's name.
-/// @throws usage_error
+/// @throws lab::usage_error
 settings read_settings(std::span<const std::string> arguments);
 
-} // namespace troupe::lab
+} // namespace troupe::lab_cli

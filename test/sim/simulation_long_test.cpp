@@ -42,7 +42,7 @@ protected:
 /// processors.
 TEST_P(long_simulation, keeps_every_promise) {
   const auto [nodes, first, last] = GetParam();
-  lab::settings chosen{.nodes = nodes, .first_seed = first, .last_seed = last};
+  lab_cli::settings chosen{.nodes = nodes, .first_seed = first, .last_seed = last};
   chosen.jobs = std::max(std::thread::hardware_concurrency(), 1U);
   chosen.kinds = sim::all_fault_kinds();
   chosen.keep_going = true;
@@ -50,16 +50,17 @@ TEST_P(long_simulation, keeps_every_promise) {
   const auto begin = steady_clock::now();
   auto told = begin;
   std::size_t shown = 0;
-  const auto done = lab::run_all(chosen, [&](const lab::campaign& so_far, std::uint64_t total) {
-    for (; shown < so_far.findings.size(); ++shown)
-      std::cout << "seed " << so_far.findings[shown].seed << ": "
-                << so_far.findings[shown].report.failure << std::endl;
-    if (steady_clock::now() - told < 30s)
-      return;
-    told = steady_clock::now();
-    std::cout << sim::progress_line(so_far.runs, total, seconds_since(begin)) << std::endl;
-  });
-  std::cout << lab::summary(chosen, done) << "in " << seconds_since(begin) << " s on "
+  const auto done =
+    lab_cli::run_all(chosen, [&](const lab_cli::campaign& so_far, std::uint64_t total) {
+      for (; shown < so_far.findings.size(); ++shown)
+        std::cout << "seed " << so_far.findings[shown].seed << ": "
+                  << so_far.findings[shown].report.failure << std::endl;
+      if (steady_clock::now() - told < 30s)
+        return;
+      told = steady_clock::now();
+      std::cout << sim::progress_line(so_far.runs, total, seconds_since(begin)) << std::endl;
+    });
+  std::cout << lab_cli::summary(chosen, done) << "in " << seconds_since(begin) << " s on "
             << chosen.jobs << " processors" << std::endl;
   EXPECT_EQ(done.runs, last - first + 1);
   EXPECT_TRUE(done.findings.empty());

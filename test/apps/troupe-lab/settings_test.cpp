@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace troupe::lab {
+namespace troupe::lab_cli {
 namespace {
 
 settings read(std::vector<std::string> arguments) {
@@ -14,7 +14,7 @@ settings read(std::vector<std::string> arguments) {
 std::string refusal(std::vector<std::string> arguments) {
   try {
     read_settings(arguments);
-  } catch (const usage_error& error) {
+  } catch (const lab::usage_error& error) {
     return error.what();
   }
   return {};
@@ -62,7 +62,7 @@ TEST(lab_settings, timelines_are_svg_or_html_files_that_can_be_written) {
             (std::vector<std::string>{"a.svg", "b.html"}));
   EXPECT_EQ(refusal({"run", "--timeline", "a.png"}),
             "--timeline must end in .svg or .html, not 'a.png'");
-  EXPECT_THROW(check_writable(read({"run", "--timeline", "/dev/null/a.svg"})), usage_error);
+  EXPECT_THROW(check_writable(read({"run", "--timeline", "/dev/null/a.svg"})), lab::usage_error);
 }
 
 TEST(lab_settings, help_has_examples) {
@@ -102,4 +102,4 @@ TEST(lab_progress, says_how_far_and_how_fast) {
 }
 
 } // namespace
-} // namespace troupe::lab
+} // namespace troupe::lab_cli
