@@ -1,6 +1,7 @@
 add_subdirectory(core)
 add_subdirectory(faults)
 add_subdirectory(linearizability)
+add_subdirectory(network)
 add_subdirectory(run)
 add_subdirectory(store)
 add_subdirectory(timeline)
