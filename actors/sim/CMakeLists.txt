@@ -4,8 +4,8 @@ troupe_library(troupe_sim_disk SOURCES simulated_disk.cpp LINKS troupe_storage_l
 # Virtual time, the scheduler and the network, which the protocol lab uses too.
 troupe_library(troupe_sim_stage ACTORS SOURCES stage.cpp LINKS CAF::core troupe_sim_trace)
 troupe_library(troupe_sim_trace
-  SOURCES network.cpp timeline.cpp trace.cpp chart/image.cpp chart/page.cpp chart/painter.cpp chart/sequence.cpp
-    chart/text.cpp chart/window.cpp ${CMAKE_CURRENT_BINARY_DIR}/chart_assets.cpp
+  SOURCES network.cpp trace.cpp chart/captions.cpp chart/image.cpp chart/page.cpp chart/painter.cpp chart/sequence.cpp
+    chart/text.cpp chart/timeline.cpp chart/window.cpp ${CMAKE_CURRENT_BINARY_DIR}/chart_assets.cpp
   LINKS fmt::fmt)
 set_target_properties(troupe_sim_trace PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 add_custom_command(OUTPUT chart_assets.cpp

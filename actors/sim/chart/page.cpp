@@ -1,4 +1,5 @@
 #include "actors/sim/chart/assets.hpp"
+#include "actors/sim/chart/captions.hpp"
 #include "actors/sim/chart/documents.hpp"
 #include "actors/sim/chart/painter.hpp"
 #include "actors/sim/chart/text.hpp"
@@ -51,7 +52,7 @@ public:
     for (const auto& fold : shown.folds) {
       const auto drawn = encode_strip(parts_.draw_fold(fold), fold.end - 1);
       folds.push_back(fmt::format("[{},{},{},{}]", drawn, fold.begin, fold.end,
-                                  intern(parts_.describe_fold(fold))));
+                                  intern(describe_fold(run_, fold))));
     }
     std::vector<std::string> nodes;
     for (node_number node = 1; node <= run_.nodes(); ++node)
@@ -90,7 +91,7 @@ private:
     const auto& event = *each.event;
     auto detail = event.detail;
     if (each.is(event_type::fault))
-      detail = each.ends ? "ends" : parts_.describe_cut(event);
+      detail = each.ends ? "ends" : describe_cut(run_, event);
     else if (each.is(event_type::operation))
       detail = each.ends ? "ends" : "starts";
     const auto drawn = encode_strip(parts_.draw_row(index), index);

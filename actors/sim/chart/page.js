@@ -33,6 +33,7 @@
 const NOTICEABLE_GAP_MS = 50;
 const MAX_STATE_LINES = 8;
 const STATE_LINE_HEIGHT = 14;
+const CHARACTER_WIDTH = 6.7;
 
 /**
  * @template {Element} T
@@ -157,7 +158,8 @@ function drawLines() {
       + `${formatTime(line.at)}</text>`;
     return `<g class="line${index === current ? " current" : ""}" data-index="${index}" data-type="${line.type}"
       transform="translate(0 ${tops[index] - tops[first]})">${line.scene}
-      <rect class="hit" x="1" width="${run.width - 2}" height="${line.height}"/>${line.drawing}${gap > 0 ? time : ""}</g>`;
+      <rect class="hit" x="1" width="${run.width - 2}" height="${line.height}"/>
+      ${line.drawing}${gap > 0 ? time : ""}</g>`;
   }).join("");
 }
 
@@ -186,9 +188,16 @@ function textElement(tag, text) {
   return Object.assign(document.createElement(tag), { textContent: text, title: text });
 }
 
+/** @param {string} state */
+function wrappedLines(state) {
+  const columns = Math.floor((run.laneWidth - 20) / CHARACTER_WIDTH);
+  return state.split("\n").reduce((sum, field) => sum + Math.ceil(field.length / columns), 0);
+}
+
+// The cards keep one height, so that stepping does not move the chart.
 const stateLines = rows.filter((row) => row.type === "state").map((row) => row.text)
   .concat(run.nodes.map(([, state]) => strings[state]))
-  .reduce((most, state) => Math.max(most, state.split("\n").length), 1);
+  .reduce((most, state) => Math.max(most, wrappedLines(state)), 1);
 
 /** Shows the states after the current line, and marks the fields that it has changed. */
 function drawStates() {
@@ -218,7 +227,7 @@ function describe(line) {
   const place = isMessage(line) ? `${nameOf(line.from)} → ${nameOf(line.to)}` : nameOf(line.from);
   const text = line.type === "state" ? line.text.split("\n").join(", ") : line.text;
   return `Event ${line.first + 1} of ${rows.length} at ${formatTime(line.at)}: ${line.type} ${place}\n`
-    + text + (line.detail && ` (${line.detail})`);
+    + text + (line.detail && `: ${line.detail}`);
 }
 
 /**

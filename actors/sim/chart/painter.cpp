@@ -1,5 +1,6 @@
 #include "actors/sim/chart/painter.hpp"
 
+#include "actors/sim/chart/captions.hpp"
 #include "actors/sim/chart/text.hpp"
 
 #include <algorithm>
@@ -82,34 +83,6 @@ int radius_of(std::string_view style) {
   return style == "state" ? 8 : 0;
 }
 
-using node_set = std::set<node_number>;
-
-/// Groups the senders of a fault's cut links by the receivers that they cannot reach.
-std::map<node_set, node_set> unreachable_by_senders(const trace_event& fault) {
-  std::map<node_number, node_set> unreachable;
-  for (const auto& [from, to] : fault.cut)
-    unreachable[from].insert(to);
-  std::map<node_set, node_set> senders;
-  for (const auto& [from, receivers] : unreachable)
-    senders[receivers].insert(from);
-  std::map<node_set, node_set> result;
-  for (const auto& [receivers, group] : senders)
-    result[group] = receivers;
-  return result;
-}
-
-/// Returns the smallest side of a partition.
-node_set cut_off_nodes(const trace_event& fault) {
-  node_set smallest;
-  for (const auto& [senders, receivers] : unreachable_by_senders(fault)) {
-    for (const auto* side : {&senders, &receivers}) {
-      if (smallest.empty() || side->size() < smallest.size())
-        smallest = *side;
-    }
-  }
-  return smallest;
-}
-
 std::string with_reason(const std::string& what, const std::string& reason) {
   return reason.empty() || reason == what ? what : what + ": " + reason;
 }
@@ -150,9 +123,9 @@ strip painter::draw_row(std::size_t index) const {
     return draw_message(shown);
   case event_type::fault:
     return shown.ends ? draw_banner("recovery", "FAULT ENDS", event.text, {})
-                      : draw_banner("fault", "FAULT", event.text, describe_cut(event));
+                      : draw_banner("fault", "FAULT", event.text, describe_cut(run_, event));
   case event_type::healed:
-    return draw_banner("recovery", "ALL FAULTS END", {}, {});
+    return draw_banner("recovery", "FAULT PERIOD ENDS", {}, {});
   case event_type::state:
     return draw_badge(
       event.from, "state",
@@ -184,8 +157,10 @@ strip painter::draw_message(const row& message) const {
   const auto& event = *message.event;
   const bool lost = message.is(event_type::lost);
   std::string remark = lost ? " " + with_reason("lost", event.detail) : "";
-  const bool sender_stopped =
-    run_.scenes[message.scene].lanes[event.from].status != node_status::running;
+  const auto& lanes = run_.scenes[message.scene].lanes;
+  if (!lost && lanes[event.to].status == node_status::paused)
+    remark += " (queued)";
+  const bool sender_stopped = lanes[event.from].status != node_status::running;
   if (event.at - event.sent > (sender_stopped ? sim_time{0} : usual_latency))
     remark += fmt::format(" (sent {} earlier)", format_span(event.at - event.sent));
   const auto short_remark = shorten(remark, label_columns / 2);
@@ -197,7 +172,7 @@ strip painter::draw_message(const row& message) const {
   const bool loops = event.from == event.to;
   // The cross of a lost message must stay clear of the label.
   const bool tall = loops || (lost && length + 20 > std::abs(to - from));
-  auto svg = arrow(lost, loops ? fmt::format("M{} 15h24v5h-23", from)
+  auto svg = arrow(lost, loops ? fmt::format("M{} 16h24v5h-23", from)
                                : fmt::format("M{} {}H{}", from, tall ? 19 : 16, to));
   // A label starts at its sender if the arrow has room for it.
   const int offset = std::min(std::abs(to - from), length + 20) / 2;
@@ -224,15 +199,18 @@ strip painter::draw_timer(const trace_event& timer) const {
 
 strip painter::draw_badge(node_number node, std::string_view style, std::string_view text,
                           std::string_view tooltip) const {
-  // A badge that is centered on its lane leaves no doubt about its node.
-  const int x = node == 0 ? (left + width()) / 2 : x_of(node);
-  const int room = 2 * std::min(x - left + 4, width() - x - 2) - 14;
-  const auto lines = wrap(text, std::min(badge_columns, columns_in(room)), 4);
+  // A badge that is centered on its lane leaves no doubt about its node. Only a narrow lane at the
+  // edge pushes it aside.
+  const int lane = node == 0 ? (left + width()) / 2 : x_of(node);
+  const int room = 2 * std::min(lane - left, width() - right_margin - lane) - 14;
+  const auto lines = wrap(text, std::clamp(columns_in(room), badge_columns / 2, badge_columns), 4);
   int length = 0;
+  for (const auto& line : lines)
+    length = std::max(length, pixels_of(line));
+  const int x = keep_inside(lane, length + 14);
   std::string svg;
   int y = 14;
   for (const auto& line : lines) {
-    length = std::max(length, pixels_of(line));
     svg += text_at(x, y, fmt::format("middle on-{}", style), line);
     y += line_height;
   }
@@ -262,17 +240,17 @@ strip painter::draw_banner(std::string_view style, std::string_view heading, std
 
 strip painter::draw_ongoing(const trace_event& fault) const {
   return draw_banner("fault", "FAULT SINCE " + format_time(fault.sent), fault.text,
-                     describe_cut(fault));
+                     describe_cut(run_, fault));
 }
 
 strip painter::draw_box(node_number node, std::string_view style,
-                        const std::vector<std::string_view>& fields, std::size_t max_lines) const {
+                        const std::vector<std::string>& fields, std::size_t max_lines) const {
   if (fields.empty())
     return {};
   const int columns = columns_in(lane_width_ - 16);
   std::vector<std::string> lines;
-  for (const auto field : fields) {
-    for (auto& line : wrap(field, columns, 3))
+  for (const auto& field : fields) {
+    for (auto& line : wrap(field, columns, 5))
       lines.push_back(std::move(line));
   }
   if (lines.size() > max_lines) {
@@ -310,7 +288,7 @@ strip painter::draw_states(std::size_t end) const {
   strip result;
   for (node_number node = 1; node <= run_.nodes(); ++node) {
     const auto status = run_.scene_before(end).lanes[node].status;
-    auto fields = split_fields(states[node]);
+    auto fields = changed_fields({}, states[node]);
     if (status != node_status::running)
       fields.insert(fields.begin(), status == node_status::down ? "DOWN" : "PAUSED");
     overlay(result, draw_box(node, status == node_status::down ? "crash" : "state", fields, 12));
@@ -332,40 +310,6 @@ strip painter::draw_violation(std::size_t index) const {
   return result;
 }
 
-std::string painter::describe_fold(row_range rows) const {
-  std::size_t messages = 0;
-  std::size_t lost = 0;
-  std::map<std::string_view, std::size_t> others;
-  for (auto i = rows.begin; i < rows.end; ++i) {
-    const auto& each = run_.rows[i];
-    if (each.event->background)
-      continue;
-    lost += each.is(event_type::lost) ? 1 : 0;
-    if (each.is_message())
-      ++messages;
-    else if (each.is(event_type::timer))
-      ++others["timer"];
-    else if (each.is(event_type::state))
-      ++others["state change"];
-    else
-      ++others["other event"];
-  }
-  std::vector<std::string> parts;
-  const auto count = [&](std::size_t number, std::string_view noun) {
-    parts.push_back(
-      fmt::format("{} {}{}{}", number, parts.empty() ? "more " : "", noun, number > 1 ? "s" : ""));
-  };
-  if (messages > 0)
-    count(messages, "message");
-  if (lost > 0)
-    parts.back() += fmt::format(" ({} lost)", lost);
-  for (const auto& [noun, number] : others)
-    count(number, noun);
-  const auto span = run_.rows[rows.end - 1].at - run_.rows[rows.begin].at;
-  return fmt::format("{}{}", fmt::join(parts, ", "),
-                     span > sim_time{0} ? " over " + format_span(span) : "");
-}
-
 strip painter::draw_fold(row_range rows) const {
   // Each node's state before its first change in the fold, and after its last one.
   std::map<node_number, std::pair<std::string_view, std::string_view>> changes;
@@ -380,8 +324,8 @@ strip painter::draw_fold(row_range rows) const {
     else if (each.is_message())
       names.insert(message_name(each.event->text));
   }
-  const auto text =
-    fmt::format("{}{}{}", describe_fold(rows), names.empty() ? "" : ": ", fmt::join(names, ", "));
+  const auto text = fmt::format("{}{}{}", describe_fold(run_, rows), names.empty() ? "" : ": ",
+                                fmt::join(names, ", "));
   const int length = width() - left - right_margin;
   const auto label = shorten(text, columns_in(length - 16));
   strip result{20, rectangle("fold", left, 3, length, 15)
@@ -394,28 +338,6 @@ strip painter::draw_fold(row_range rows) const {
   if (states.height > 0)
     append(result, states);
   return result;
-}
-
-std::string painter::describe_cut(const trace_event& fault) const {
-  const auto list = [&](const node_set& nodes) {
-    std::vector<std::string_view> names;
-    for (const auto node : nodes)
-      names.emplace_back(run_.names[node]);
-    return fmt::format(fmt::runtime(names.size() > 1 ? "{{{}}}" : "{}"), fmt::join(names, ", "));
-  };
-  const auto groups = unreachable_by_senders(fault);
-  std::vector<std::string> parts;
-  for (const auto& [senders, receivers] : groups) {
-    const auto reverse = groups.find(receivers);
-    if (reverse == groups.end() || reverse->second != senders)
-      parts.push_back(fmt::format("from {} to {}", list(senders), list(receivers)));
-    else if (senders < receivers)
-      parts.push_back(fmt::format("between {} and {}", list(senders), list(receivers)));
-  }
-  if (parts.empty())
-    return {};
-  return fmt::format("no messages {}{}", fmt::join(parts, "; "),
-                     groups.size() == 1 ? " (one way only)" : "");
 }
 
 std::string painter::draw_scene(const scene& shown, int height) const {

@@ -54,12 +54,6 @@ public:
   /// Explains the symbols that these rows use.
   strip draw_legend(const std::vector<std::size_t>& rows, bool folds) const;
 
-  /// Returns "47 more messages over 3.2 s" or the like.
-  std::string describe_fold(row_range rows) const;
-
-  /// Returns "no messages between n1 and n2, n3" or the like.
-  std::string describe_cut(const trace_event& fault) const;
-
 private:
   int x_of(node_number node) const;
 
@@ -72,8 +66,8 @@ private:
                    std::string_view tooltip = {}) const;
   strip draw_banner(std::string_view style, std::string_view heading, std::string_view text,
                     std::string_view detail) const;
-  strip draw_box(node_number node, std::string_view style,
-                 const std::vector<std::string_view>& fields, std::size_t max_lines) const;
+  strip draw_box(node_number node, std::string_view style, const std::vector<std::string>& fields,
+                 std::size_t max_lines) const;
   strip draw_violation(std::size_t index) const;
 
   const sequence& run_;

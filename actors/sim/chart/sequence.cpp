@@ -23,17 +23,17 @@ std::vector<std::string> names_of(const timeline& run) {
   return names;
 }
 
-/// An operation is recorded when it ends, so its start sorts behind the requests that were lost at
-/// once. Moves it before them.
+/// An operation is recorded when it ends, so its start sorts behind the other effects of the step
+/// that invoked it, such as requests that were lost at once. Moves it before them.
 void start_operations_before_their_requests(std::vector<row>& rows) {
-  const auto is_request_of = [](const row& message, const row& start) {
-    return message.is(event_type::lost) && message.event->sent == start.at
-           && message.event->from == start.event->from;
+  const auto in_same_step = [](const row& effect, const row& start) {
+    return (effect.is(event_type::lost) || effect.is(event_type::state))
+           && effect.event->sent == start.at && effect.event->from == start.event->from;
   };
   for (std::size_t i = 0; i < rows.size(); ++i) {
     if (!rows[i].is(event_type::operation) || rows[i].ends)
       continue;
-    for (auto j = i; j > 0 && is_request_of(rows[j - 1], rows[j]); --j)
+    for (auto j = i; j > 0 && in_same_step(rows[j - 1], rows[j]); --j)
       std::swap(rows[j - 1], rows[j]);
   }
 }
@@ -48,7 +48,8 @@ std::vector<row> sorted_rows(const timeline& run) {
                        || (event.kind == event_type::fault && event.at > event.sent);
     if (lasts)
       rows.push_back({.event = &event, .at = std::min(event.sent, event.at)});
-    if (event.at <= end)
+    // A permanent fault is recorded as lasting to the end of the run.
+    if (!lasts || event.kind != event_type::fault || event.at < end)
       rows.push_back({.event = &event, .at = event.at, .ends = lasts});
   }
   std::ranges::stable_sort(rows, {}, &row::at);

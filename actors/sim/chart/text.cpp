@@ -79,6 +79,10 @@ std::size_t find_unnested(std::string_view text, char wanted) {
   return std::string_view::npos;
 }
 
+bool is_named(std::string_view field) {
+  return find_unnested(field, '=') != std::string_view::npos;
+}
+
 } // namespace
 
 std::string printable(std::string_view text) {
@@ -139,6 +143,9 @@ std::vector<std::string> wrap(std::string_view text, int columns, std::size_t ma
     if (end < rest.size() && rest[end] != '\n') {
       if (const auto space = rest.rfind(' ', end); space != std::string_view::npos && space > 0)
         end = space;
+      else if (const auto mark = rest.substr(0, end).find_last_of("=(/");
+               mark != std::string_view::npos)
+        end = mark + 1;
     }
     lines.emplace_back(rest.substr(0, end));
     rest.remove_prefix(end);
@@ -165,15 +172,30 @@ std::vector<std::string_view> split_fields(std::string_view state) {
   return fields;
 }
 
-std::vector<std::string_view> changed_fields(std::string_view before, std::string_view after) {
+std::vector<std::string> changed_fields(std::string_view before, std::string_view after) {
   const auto old_fields = split_fields(before);
-  auto fields = split_fields(after);
+  const auto fields = split_fields(after);
   if (old_fields.size() != fields.size())
-    return fields;
-  std::vector<std::string_view> changed;
+    return {fields.begin(), fields.end()};
+  std::vector<std::string> changed;
   for (std::size_t i = 0; i < fields.size(); ++i) {
-    if (fields[i] != old_fields[i])
-      changed.push_back(fields[i]);
+    const auto field = fields[i];
+    if (field == old_fields[i])
+      continue;
+    const auto value = field.find('=') + 1;
+    const auto open = field.find('(');
+    const auto inner = split_fields(field.substr(value));
+    std::vector<std::string> parts;
+    if (value > 0 && open != std::string_view::npos && inner.size() > 1
+        && old_fields[i].starts_with(field.substr(0, open + 1))
+        && std::ranges::all_of(inner, is_named))
+      parts = changed_fields(old_fields[i].substr(value), field.substr(value));
+    if (parts.empty() || parts.size() >= inner.size()) {
+      changed.emplace_back(field);
+    } else {
+      for (const auto& part : parts)
+        changed.push_back(fmt::format("{}.{}", field.substr(0, value - 1), part));
+    }
   }
   return changed;
 }

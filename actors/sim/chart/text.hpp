@@ -29,8 +29,9 @@ std::vector<std::string> wrap(std::string_view text, int columns, std::size_t ma
 /// Splits "a=1, b=[2, 3]" or "state(a=1, b=[2, 3])" into "a=1" and "b=[2, 3]".
 std::vector<std::string_view> split_fields(std::string_view state);
 
-/// Returns the fields of `after` that differ from those of `before`.
-std::vector<std::string_view> changed_fields(std::string_view before, std::string_view after);
+/// Returns the fields of `after` that differ from those of `before`. A nested structure that has
+/// changed only in part yields fields such as "outer.inner=2".
+std::vector<std::string> changed_fields(std::string_view before, std::string_view after);
 
 /// Returns "vote" for "vote(term=2)" and for "vote term=2".
 std::string_view message_name(std::string_view label);

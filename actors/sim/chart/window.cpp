@@ -122,10 +122,9 @@ std::vector<rank> rank_rows(const std::vector<row>& rows) {
     if (weight > state_weight || rows[i].is_fault())
       continue;
     // The messages and timers that the node has just received may have caused this row.
-    for (auto j = i; j-- > 0 && i - j <= max_rows_to_cause;) {
-      if (rows[i].at - rows[j].at > max_time_to_cause)
-        break;
-      if (receiver_of(rows[j]) == rows[i].event->from && !rows[j].event->background)
+    for (auto j = i - std::min(i, max_rows_to_cause); j < i; ++j) {
+      if (receiver_of(rows[j]) == rows[i].event->from && !rows[j].event->background
+          && rows[i].at - rows[j].at <= max_time_to_cause)
         ranks[j] = {std::min(ranks[j].weight, weight), position};
     }
   }

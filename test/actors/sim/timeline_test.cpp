@@ -172,6 +172,13 @@ TEST_F(timeline_chart, starts_with_the_states_and_faults_of_that_moment) {
   EXPECT_THAT(texts, IsSupersetOf({"FAULT SINCE 0.000 s", "early"}));
 }
 
+TEST_F(timeline_chart, does_not_end_a_fault_that_lasts_as_long_as_the_run) {
+  fault("permanent", 3s);
+  now = 3s;
+  add(event_type::violation, 0, "all decide");
+  EXPECT_THAT(draw().texts, AllOf(Contains("permanent"), Not(Contains("FAULT ENDS"))));
+}
+
 TEST_F(timeline_chart, leaves_out_background_traffic) {
   send(1, 2, "vote");
   send(1, 2, "heartbeat").background = true;
@@ -268,6 +275,9 @@ TEST(timeline_text, compares_states_field_by_field) {
               ElementsAre("a=f(1, 2)", R"(b="x, \"(")", "c=[{1, 2}]"));
   EXPECT_THAT(split_fields("f(1), g(2)"), ElementsAre("f(1)", "g(2)"));
   EXPECT_THAT(changed_fields("s(a=1, b=2)", "s(a=1, b=3)"), ElementsAre("b=3"));
+  EXPECT_THAT(changed_fields("a=p(x=1, y=2)", "a=p(x=1, y=3)"), ElementsAre("a.y=3"));
+  EXPECT_THAT(changed_fields("a=p(x=1, y=2)", "a=p(x=2, y=3)"), ElementsAre("a=p(x=2, y=3)"));
+  EXPECT_THAT(changed_fields("a=p(1, 2)", "a=p(1, 3)"), ElementsAre("a=p(1, 3)"));
 }
 
 TEST(timeline_text, wraps_at_spaces_and_line_feeds) {

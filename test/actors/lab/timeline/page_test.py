@@ -1,4 +1,4 @@
-"""Uses the HTML timeline of a lab program in headless Chromium. Usage: page_test.py PROGRAM [unittest arguments]"""
+"""Uses HTML timelines in headless Chromium. Usage: page_test.py MARKUP_PROTOCOL TROUPE_LAB [unittest arguments]"""
 
 import os
 import shutil
@@ -82,8 +82,12 @@ class TimelinePage(unittest.TestCase):
     def current(self):
         return self.texts("#current")[0]
 
+    def message_counts(self):
+        shown, _, total, _ = self.texts("#count")[0].split()
+        return int(shown), int(total)
+
     def messages_shown(self):
-        return int(self.texts("#count")[0].split()[0])
+        return self.message_counts()[0]
 
     def assert_current_line_in_view(self):
         line, states, footer = (self.find(each).rect for each in (".current .hit", "#states", "#current"))
@@ -143,13 +147,24 @@ class TimelinePage(unittest.TestCase):
 
     def test_reaches_every_event_but_draws_only_those_in_view(self):
         self.find("#folding").click()
-        shown, total = (int(word) for word in self.texts("#count")[0].split()[0:3:2])
+        shown, total = self.message_counts()
         self.assertEqual(shown, total)
         self.assertGreater(total, 5000)
         self.press(Keys.HOME, Keys.PAGE_DOWN)
         self.assertIn("Event 21 of", self.current())
         self.assert_current_line_in_view()
         self.assertLess(len(self.texts(".line")), 200)
+
+    def test_shows_background_traffic_on_request(self):
+        page = self.directory / "troupe.html"
+        command = [sys.argv[2], "run", "--seeds", "1", "--seconds", "3", "--timeline", page]
+        subprocess.run(command, check=True, capture_output=True)
+        self.browser.get(page.as_uri())
+        shown, total = self.message_counts()
+        self.assertLess(0, shown)
+        self.assertLess(shown, total)
+        self.find("#background").click()
+        self.assertEqual(self.message_counts(), (total, total))
 
     def test_markup_stays_text(self):
         self.assertIn("<b>letters</b>", self.browser.title)
@@ -162,4 +177,4 @@ class TimelinePage(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[2:])
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
