@@ -1,7 +1,7 @@
-// A lock on Troupe guards a resource: a worker takes it, works for a while, writes and releases it.
-// The lock is a lease, so it expires while its holder is paused. The holder then resumes and writes
-// after the next holder. The resource rejects that write by its fencing token, which grows with
-// each holder. With --no-fencing it accepts the write.
+// A lock on Troupe guards a resource. A worker takes the lock, writes, works for a while, writes
+// again and releases it. The lock is a lease, so it expires while its holder is paused. The holder
+// then resumes and writes after the next holder. The resource rejects that write by its fencing
+// token, which grows with each holder. With --no-fencing it accepts the write.
 
 #include <troupe/lab.hpp>
 
@@ -52,7 +52,9 @@ void take_turn(worker::stateful_pointer<holder> self, lab::node<worker> me) {
   const auto on_locked = [=](const kv::acquired& lock) {
     me.note("holds the lock");
     self->state.token = lock.fencing_token;
-    me.set_timer("work", 600ms, [=] {
+    me.broadcast<resource>(update{lock.fencing_token});
+    me.set_timer("work", 700ms, [=] {
+      me.note("writes and releases the lock");
       me.broadcast<resource>(update{std::exchange(self->state.token, 0)});
       self->request(self->state.store, caf::infinite, kv::release{lock.lease})
         .then([=](kv::done) { rest(); }, on_error);
@@ -76,8 +78,7 @@ worker::behavior_type work(worker::stateful_pointer<holder> self, lab::node<work
 
 int main(int argc, char** argv) {
   lab::experiment e{
-    "lease lock",
-    {.faults = {"pause", "crash", "partition"}, .fault_period = 5s, .recovery_period = 500ms}};
+    "lease lock", {.faults = {"pause", "crash"}, .fault_period = 3500ms, .recovery_period = 100ms}};
   e.add_nodes("worker", 2, work);
   e.add_nodes("resource", 1, guard, {.reliable = true});
   e.add_troupe();
