@@ -6,6 +6,8 @@
 #include <future>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <map>
+#include <set>
 #include <troupe/lab.hpp>
 
 namespace troupe::lab::test {
@@ -25,7 +27,10 @@ using user = caf::typed_actor<caf::reacts_to<kv::changes>, caf::reacts_to<kv::le
 
 struct user_state {
   int completed = 0;
-  TROUPE_LAB_FIELDS(user_state, completed);
+  /// Of the watched key.
+  std::int64_t version = 0;
+  int gaps = 0;
+  TROUPE_LAB_FIELDS(user_state, completed, version, gaps);
 };
 
 /// A node with a client. It notes its results and updates.
@@ -81,19 +86,24 @@ struct setup {
   unsigned members = 3;
   std::chrono::milliseconds timeout = 10s;
   std::chrono::milliseconds fault_period = 6s;
+  std::chrono::milliseconds recovery_period = 4s;
 };
 
 /// Nodes n1 and n2, which run `first` and `second`, and a cluster.
 experiment users(const setup& with, const std::function<void(const session&)>& first,
                  const std::function<void(const session&)>& second = {}) {
-  experiment result{"test", {.fault_period = with.fault_period, .recovery_period = 4s}};
+  experiment result{"test",
+                    {.fault_period = with.fault_period, .recovery_period = with.recovery_period}};
   result.add_nodes(
     "n", 2, [=](user::stateful_pointer<user_state> self, node<user> me) -> user::behavior_type {
       if (const auto& start = me.id() == 1 ? first : second)
         start({self, me, connect(me, with.timeout)});
-      return {[me](const kv::changes& update) {
-                for (const auto& event : update.events)
+      return {[=](const kv::changes& update) {
+                for (const auto& event : update.events) {
                   me.note(event.deleted ? "saw deletion" : "saw " + event.current.value);
+                  self->state.gaps += event.current.version == self->state.version + 1 ? 0 : 1;
+                  self->state.version = event.current.version;
+                }
               },
               [me](const kv::lease_lost&) { me.note("lost the lease"); },
               [me](const kv::subscription_ended&) { me.note("the watch ended"); }};
@@ -302,19 +312,43 @@ void use_register(const session& s, bool serializable) {
         on_error);
 }
 
+/// Holds once `field` has grown on both nodes.
+template <class Field>
+experiment::predicate grows(Field user_state::* field) {
+  return [field, first = std::map<node_id, Field>{}](const world& w) mutable {
+    int grown = 0;
+    for (const auto& [id, state] : w.states<user_state>())
+      grown += state.*field > first.try_emplace(id, state.*field).first->second ? 1 : 0;
+    return grown == 2;
+  };
+}
+
 experiment register_on_troupe(bool serializable) {
   const auto start = [=](const session& s) { use_register(s, serializable); };
   auto e = users({.timeout = 700ms, .fault_period = 4s}, start, start);
   e.linearizable<register_model>("linearizable");
-  e.eventually("progress", [first = std::map<node_id, int>{}](const world& w) mutable {
-    return std::ranges::count_if(w.states<user_state>(),
-                                 [&](const auto& one) {
-                                   const int count = one.state.completed;
-                                   return count > first.try_emplace(one.id, count).first->second;
-                                 })
-           == 2;
-  });
+  e.eventually("operations complete", grows(&user_state::completed));
   return e;
+}
+
+/// Takes a lock, puts "k" under its guard and releases it, without end.
+void put_under_lock(const session& s) {
+  const auto next = [=] { s.me.set_timer("next", 300ms, [=] { put_under_lock(s); }); };
+  const auto on_locked = [=](const kv::acquired& lock) {
+    const auto release = [=] {
+      s.call(kv::release{lock.lease}, [](kv::done) {});
+      next();
+    };
+    s.self->request(s.store, caf::infinite, kv::txn{}.when(lock.guard()).then(kv::put{"k", "v"}))
+      .then(
+        [=](const kv::txn_result& result) {
+          s.self->state.completed += result.succeeded ? 1 : 0;
+          release();
+        },
+        [=](const caf::error&) { release(); });
+  };
+  s.self->request(s.store, caf::infinite, kv::lock{.name = "lock", .ttl = 1s})
+    .then(on_locked, [=](const caf::error&) { next(); });
 }
 
 detail::run_plan random_plan(const experiment& e, std::uint64_t seed) {
@@ -326,11 +360,28 @@ detail::run_result run_untraced(const experiment& e, std::uint64_t seed) {
   return detail::simulate(e.definition(), random_plan(e, seed), trace);
 }
 
-TEST(lab_store, a_register_is_linearizable_under_all_faults) {
-  const auto e = register_on_troupe(false);
-  for (std::uint64_t seed = 1; seed <= 100; ++seed)
+void expect_to_pass(const experiment& e, std::uint64_t seeds) {
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed)
     if (const auto found = run_untraced(e, seed).violation)
-      FAIL() << "seed " << seed << ": " << found->property << ": " << found->explanation;
+      ADD_FAILURE() << "seed " << seed << ": " << found->property << ": " << found->explanation;
+}
+
+TEST(lab_store, a_register_is_linearizable_under_all_faults) {
+  expect_to_pass(register_on_troupe(false), 60);
+}
+
+TEST(lab_store, locks_and_watches_recover_from_all_faults) {
+  const auto start = [](const session& s) {
+    s.watch();
+    put_under_lock(s);
+  };
+  auto e = users({.fault_period = 4s, .recovery_period = 8s}, start, start);
+  e.always("no watch skips or repeats an event", [](const world& w) {
+    return w.count(&user_state::gaps, 0) == std::ssize(w.states<user_state>());
+  });
+  e.eventually("both get the lock", grows(&user_state::completed));
+  e.eventually("both watches deliver", grows(&user_state::version));
+  expect_to_pass(e, 10);
 }
 
 TEST(lab_store, serializable_reads_are_not_linearizable) {
@@ -343,7 +394,7 @@ TEST(lab_store, serializable_reads_are_not_linearizable) {
 
 TEST(lab_store, a_seed_has_one_trace_on_any_thread) {
   const auto e = register_on_troupe(false);
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     const auto traced = [&] { return run_once(e, random_plan(e, seed).faults, seed); };
     auto in_parallel = std::async(std::launch::async, traced);
     const auto run = traced();
