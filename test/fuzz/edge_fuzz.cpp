@@ -2,7 +2,8 @@
 // whatever it understands, lets time pass, and checks what must hold for every client.
 //
 // The first byte of an input chooses how the rest is read:
-//   even  the bytes a client sends, in pieces cut by the bytes themselves
+//   even  the bytes a client sends, in pieces cut by the bytes themselves; with bit 1 set, it
+//         then half-closes
 //   odd   a script of HTTP/2 frames behind a correct preface, so that mutation gets past the first
 //   frame
 // A first byte from 0xd0 up also selects a quarantined member or a listener for one protocol.
@@ -76,6 +77,15 @@ public:
     if (link_.next_check() <= now_)
       link_.check(now_, out_);
     settle();
+  }
+
+  /// The client half-closes. No stream or lock wait may then stay open.
+  void end_input() {
+    if (!link_.end_input(now_))
+      return;
+    for (int turn = 0; turn < 1'000 && !link_.finished(); ++turn)
+      pass(2s);
+    ensure(link_.finished() || link_.survives_half_close(), "a half-closed stream ends");
   }
 
   void drain() {
@@ -346,12 +356,14 @@ void play_script(fuzzed_connection& connection, reader script) {
   }
 }
 
-void play_raw(fuzzed_connection& connection, std::string_view bytes) {
+void play_raw(fuzzed_connection& connection, std::string_view bytes, bool half_closes) {
   while (!bytes.empty()) {
     auto size = static_cast<std::size_t>(static_cast<std::uint8_t>(bytes.back())) + 1;
     connection.receive(bytes.substr(0, size));
     bytes.remove_prefix(std::min(size, bytes.size()));
   }
+  if (half_closes)
+    connection.end_input();
   connection.pass(20s);
 }
 
@@ -363,7 +375,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   fuzzed_connection connection{data[0]};
   std::string_view rest{reinterpret_cast<const char*>(data) + 1, size - 1};
   if (data[0] % 2 == 0)
-    play_raw(connection, rest);
+    play_raw(connection, rest, (data[0] & 2) != 0);
   else
     play_script(connection, reader{rest});
   connection.finish();

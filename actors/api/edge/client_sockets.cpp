@@ -65,7 +65,15 @@ void client_sockets::on(const caf::io::new_data_msg& msg, time_point now, heard&
   auto* c = clients_.find(msg.handle);
   if (c == nullptr)
     return;
-  if (c->closing || c->tls_ended) {
+  if (msg.buf.empty()) {
+    if (c->closing || c->tls_ended || !end_input(*c, now)) {
+      broker_.close(msg.handle);
+      return on(caf::io::connection_closed_msg{msg.handle}, now, out);
+    }
+    touch(*c);
+    return rounds_.end_later();
+  }
+  if (c->closing || c->tls_ended || c->input_ended) {
     c->ignored_bytes += msg.buf.size();
     if (c->ignored_bytes > config_.linger_bytes)
       cut(*c);
@@ -88,6 +96,15 @@ void client_sockets::on(const caf::io::new_data_msg& msg, time_point now, heard&
   rounds_.end_later();
 }
 
+/// Returns whether the connection has to stay open for a response.
+bool client_sockets::end_input(client& c, time_point now) {
+  c.input_ended = true;
+  // A request may follow the last handshake message.
+  if (c.handshaking)
+    return handshakes_.is_working(c.number);
+  return c.link.end_input(now) && (c.unsent > 0 || !c.link.finished());
+}
+
 void client_sockets::receive(client& c, std::string_view bytes, time_point now, heard& out) {
   c.link.receive(bytes, now, out);
   if (c.link.is_grpc())
@@ -100,7 +117,8 @@ void client_sockets::decrypt(client& c, std::string_view bytes, time_point now, 
   send(c, now, [&](auto& buffer) { result = c.encryption->decrypt(bytes, decrypted_, buffer); });
   if (!result.plaintext.empty())
     receive(c, result.plaintext, now, out);
-  c.tls_ended = result.state != tls::outcome::done;
+  c.tls_ended =
+    result.state == tls::outcome::closed ? !end_input(c, now) : result.state != tls::outcome::done;
   if (result.state == tls::outcome::failed)
     shared().warnings.push_back({client_warning::what::closed_connection, c.link.remote(),
                                  "tls: " + c.encryption->state().why()});
@@ -152,6 +170,7 @@ void client_sockets::establish(client& c, std::shared_ptr<tls::stream> stream, t
                       now};
   c.link.set_transport(std::move(transport));
   c.encryption = std::move(stream);
+  c.input_ended = false; // reported again when reading resumes
   // In TLS 1.3 the client sends the last handshake message. With Nagle's algorithm its first
   // request would wait 40 ms for our delayed ACK.
   if (const int on = 1; real_)
@@ -241,8 +260,9 @@ bool client_sockets::is_finished(const client& c) {
 bool client_sockets::wants_reading(const client& c) const {
   if (c.closing || c.tls_ended)
     return true;
-  return c.handshaking ? !handshakes_.wants_pause(c.number)
-                       : !c.link.wants_pause() && !c.link.finished();
+  if (c.handshaking)
+    return c.input_ended ? !handshakes_.is_working(c.number) : !handshakes_.wants_pause(c.number);
+  return !c.input_ended && !c.link.wants_pause() && !c.link.finished();
 }
 
 // There is one place that asks CAF for it, once per round: see `edge_rounds`.
@@ -317,7 +337,15 @@ void client_sockets::cut_hung_up(time_point now) {
     unread.push_back(&c);
   });
   for (auto place : hung_up(sockets))
-    cut(*unread[place]);
+    if (auto& c = *unread[place];
+        is_broken(sockets[place]) || !(c.input_ended || c.link.survives_half_close()))
+      cut(c);
+}
+
+// A client that has gone answers our next bytes with a reset, which a halted socket does not
+// report. Such a client must leave the queue of a lock at once, so each tick looks for the reset.
+bool client_sockets::may_have_gone(const client& c) const {
+  return real_ && c.input_ended && !c.closing && c.unsent == 0 && !c.link.survives_half_close();
 }
 
 std::chrono::nanoseconds client_sockets::patience_with(const client& c) const {
@@ -332,6 +360,8 @@ void client_sockets::schedule(client& c, time_point now) {
   auto due = std::min(c.closing ? c.closing_due : c.link.next_check(), now + far);
   if (c.unsent > 0)
     due = std::min(due, c.last_progress + patience_with(c));
+  if (may_have_gone(c))
+    due = std::min(due, now + config_.tick / 2);
   clients_.check_at(c, due);
 }
 
@@ -380,6 +410,8 @@ void client_sockets::check(client& c, time_point now, heard& out) {
     cut(c, "write timed out: the client is not reading from its socket");
     return;
   }
+  if (may_have_gone(c) && is_broken(static_cast<int>(c.handle.id())))
+    return cut(c);
   if (!c.handshaking && !c.tls_ended)
     c.link.check(now, out);
   if (c.unsent == 0)

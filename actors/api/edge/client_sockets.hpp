@@ -44,6 +44,7 @@ public:
   /// A connection was accepted.
   void add(caf::io::connection_handle handle, const listener_mode& mode, time_point now);
 
+  /// An empty message is the end of the input; see `add_client_doorman`.
   void on(const caf::io::new_data_msg& msg, time_point now, heard& out);
   void on(const caf::io::data_transferred_msg& msg, time_point now);
   void on(const caf::io::connection_closed_msg& msg, time_point now, heard& out);
@@ -85,6 +86,7 @@ public:
 private:
   void receive(client& c, std::string_view bytes, time_point now, heard& out);
   void decrypt(client& c, std::string_view bytes, time_point now, heard& out);
+  bool end_input(client& c, time_point now);
   void advance_handshakes(time_point now, heard& out);
   void establish(client& c, std::shared_ptr<tls::stream> stream, time_point now);
   void pump(client& c, time_point now, heard& out);
@@ -100,6 +102,7 @@ private:
   void cut(client& c, std::string_view cause);
   void retry_reads(heard& out);
   void evict_stalled(time_point now, heard& out);
+  bool may_have_gone(const client& c) const;
   void cut_hung_up(time_point now);
   std::chrono::nanoseconds patience_with(const client& c) const;
   void shut(client& c, int how);

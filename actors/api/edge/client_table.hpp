@@ -30,9 +30,11 @@ struct client {
   std::shared_ptr<tls::stream> encryption;
   /// Its bytes go to `tls_handshakes`, and `link` is not in use yet.
   bool handshaking = false;
-  /// TLS has failed or the client has ended it: `link` is not used any more, and the connection
-  /// closes once `unsent` is 0.
+  /// TLS has failed or the client has ended it with nothing to answer: `link` is not used any
+  /// more, and the connection closes once `unsent` is 0.
   bool tls_ended = false;
+  /// The client has closed its sending side, by FIN or TLS close_notify, and may still read.
+  bool input_ended = false;
   /// Size of the read buffer.
   std::size_t read_bytes = 0;
   /// Bytes given to the socket's buffers and not yet taken by the kernel.

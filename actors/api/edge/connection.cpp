@@ -60,6 +60,18 @@ void connection::reject(std::string cause) {
     {client_warning::what::rejected_connection, remote_, std::move(cause)});
 }
 
+bool connection::end_input(time_point now) {
+  auto* http1 = std::get_if<http1_ptr>(&session_);
+  if (http1 != nullptr)
+    (*http1)->end_input(now);
+  return http1 != nullptr;
+}
+
+bool connection::survives_half_close() const {
+  const auto* http1 = std::get_if<http1_ptr>(&session_);
+  return http1 != nullptr && !(*http1)->is_open_ended();
+}
+
 void connection::answer(rpc_answer answer, time_point now, heard& out) {
   if (auto* http2 = std::get_if<http2_ptr>(&session_))
     (*http2)->answer(std::move(answer), now, out);

@@ -40,6 +40,13 @@ public:
   /// Takes bytes of the client and appends to `out` what they mean.
   void receive(std::string_view bytes, time_point now, heard& out);
 
+  /// The client has closed its sending side. Returns false if the connection cannot go on like
+  /// that, which only HTTP/1 can. May be called repeatedly.
+  bool end_input(time_point now);
+
+  /// Whether every open request gets a complete response even if the client half-closes.
+  bool survives_half_close() const;
+
   /// Takes one step of an answer to a gRPC call; dropped if the call is gone.
   void answer(rpc_answer answer, time_point now, heard& out);
 

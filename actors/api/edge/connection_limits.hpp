@@ -61,6 +61,9 @@ struct connection_limits {
   std::chrono::nanoseconds body_timeout = std::chrono::seconds{60};
   /// How long an HTTP/2 connection that refuses gRPC waits for a plain HTTP request.
   std::chrono::nanoseconds first_request_timeout = std::chrono::seconds{1};
+  /// How long a stream or a wait for a lock may go without output once its HTTP/1 client has closed
+  /// its sending side.
+  std::chrono::nanoseconds half_close_timeout = std::chrono::seconds{1};
   /// An idle connection between two HTTP requests, unless it has carried a gRPC call.
   std::chrono::nanoseconds idle_timeout = std::chrono::seconds{75};
   /// A stream of whose unsent answers the client takes nothing for so long is reset; a watch, or an

@@ -1,5 +1,7 @@
 #include "actors/api/edge/entrance.hpp"
 
+#include "actors/api/edge/client_doorman.hpp"
+
 #include <algorithm>
 #include <caf/io/abstract_broker.hpp>
 #include <caf/io/doorman.hpp>
@@ -11,7 +13,7 @@ namespace troupe {
 void entrance::open() {
   for (auto door : std::exchange(doors_, {})) {
     if (door.descriptor >= 0)
-      acceptors_.push_back(broker_.add_doorman(door.descriptor));
+      acceptors_.push_back(add_client_doorman(broker_, door.descriptor));
     else if (auto opened = broker_.add_tcp_doorman(door.port))
       acceptors_.push_back(opened->first);
     else

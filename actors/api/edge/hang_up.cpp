@@ -18,4 +18,9 @@ std::vector<std::size_t> hung_up(std::span<const int> sockets) {
   return result;
 }
 
+bool is_broken(int socket) {
+  pollfd entry{.fd = socket, .events = 0, .revents = 0};
+  return ::poll(&entry, 1, 0) > 0;
+}
+
 } // namespace troupe

@@ -10,4 +10,7 @@ namespace troupe {
 /// sent before may still be unread. Open stream sockets only; never waits.
 std::vector<std::size_t> hung_up(std::span<const int> sockets);
 
+/// Whether the connection was reset or has failed, so that nothing can be sent. Never waits.
+bool is_broken(int socket);
+
 } // namespace troupe

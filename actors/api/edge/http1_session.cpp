@@ -1,12 +1,10 @@
 #include "actors/api/edge/http1_session.hpp"
 
+#include "actors/api/edge/http1_parser.hpp"
 #include "actors/api/edge/http_message.hpp"
 
 #include <algorithm>
-#include <boost/asio/buffer.hpp>
 #include <boost/beast/core/string.hpp>
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
 #include <cctype>
 #include <cstdio>
 #include <utility>
@@ -24,64 +22,18 @@ std::string to_lower(boost::beast::string_view name) {
   return result;
 }
 
-unsigned status_of_parse_error(const boost::beast::error_code& error) {
-  if (error == http::error::header_limit)
-    return 431;
-  if (error == http::error::body_limit)
-    return 413;
-  if (error == http::error::bad_version)
-    return 505;
-  return 400;
+bool waits_for_others(std::string_view gateway_path) {
+  return gateway_path.ends_with("/lock/lock") || gateway_path.ends_with("/election/campaign")
+         || gateway_path.ends_with("/election/observe");
 }
 
 } // namespace
-
-// Refuses what Beast takes and others along the way may understand in another way (RFC 9112, 3.2
-// and 6.1). Fields behind the body would join those of the header and mean nothing to us.
-class http1_session::parser final : public http::request_parser<http::string_body> {
-public:
-  explicit parser(const connection_limits& limits) : max_fields_(limits.max_header_fields) {
-    header_limit(static_cast<std::uint32_t>(limits.max_header_bytes));
-    body_limit(limits.max_http_body_bytes);
-  }
-
-private:
-  void on_field_impl(http::field name, boost::beast::string_view text,
-                     boost::beast::string_view value, boost::beast::error_code& error) override {
-    if (is_header_done())
-      return;
-    if (++fields_ > max_fields_)
-      error = http::error::header_limit;
-    else
-      get().insert(name, text, value);
-  }
-
-  void on_header_impl(boost::beast::error_code& error) override {
-    const auto& header = get();
-    auto old = header.version() < 11;
-    auto hosts = header.count(http::field::host);
-    auto codings = header.count(http::field::transfer_encoding);
-    if (hosts > 1 || (hosts == 0 && !old))
-      error = http::error::bad_field;
-    else if (codings > 0
-             && (codings > 1 || old
-                 || !boost::beast::iequals(header[http::field::transfer_encoding], "chunked")))
-      error = http::error::bad_transfer_encoding;
-    else
-      error = {};
-    // Not earlier: an eager parser goes on to the body and forgets that the header was refused.
-    eager(!error);
-  }
-
-  std::size_t max_fields_;
-  std::size_t fields_ = 0;
-};
 
 http1_session::http1_session(const connection_limits& limits, edge_shared& shared, call_id origin,
                              std::string remote, std::string common_name, time_point now)
     : limits_(limits), shared_(shared), partial_(shared.requests), origin_(origin),
       remote_(std::move(remote)), common_name_(std::move(common_name)),
-      parser_(std::make_unique<parser>(limits)), due_(now + limits.header_timeout) {}
+      parser_(std::make_unique<http1_parser>(limits)), due_(now + limits.header_timeout) {}
 
 http1_session::~http1_session() = default;
 
@@ -97,11 +49,35 @@ void http1_session::receive(std::string_view bytes, time_point now, heard& out) 
     refuse(503);
 }
 
+void http1_session::end_input(time_point now) {
+  if (!std::exchange(input_ended_, true))
+    handle_ended_input(now);
+}
+
+void http1_session::handle_ended_input(time_point now) {
+  if (closing_)
+    return;
+  if (!busy()) {
+    if (parser_->head().has_begun())
+      refuse(400, "the request is incomplete");
+    closing_ = true;
+  } else if (is_open_ended()) {
+    due_ = now + limits_.half_close_timeout;
+    if (responded_)
+      return;
+    // Only a write shows whether the client has gone. Every response begins with these bytes.
+    constexpr std::string_view status_line_start = "HTTP/1.";
+    output_.append(status_line_start);
+    sent_ahead_ = status_line_start.size();
+  }
+}
+
 void http1_session::parse(time_point now, heard& out) {
   if (!feed(now, out) || !parser_->is_header_done())
     return;
   bool complete = parser_->is_done();
-  if (!complete && !continued_ && parser_->get()[http::field::expect] == "100-continue") {
+  if (!complete && !continued_ && parser_->get().version() >= 11
+      && boost::beast::iequals(parser_->get()[http::field::expect], "100-continue")) {
     continued_ = true;
     output_.append("HTTP/1.1 100 Continue\r\n\r\n");
   }
@@ -110,7 +86,7 @@ void http1_session::parse(time_point now, heard& out) {
   } else if (complete || streams_body()) {
     const auto& budget = *shared_.output;
     if ((edge_shared::refuses(budget.used(), budget.limit(), 0) || budget.is_overflow_full())
-        && shared_.http.is_gateway_path(path()))
+        && shared_.http.is_gateway_path(parser_->target().path))
       return refuse(503);
     hand_on(out);
     due_ = time_point::max();
@@ -123,48 +99,23 @@ bool http1_session::waits_for_answer() const {
   return receiving_ && unread_ > limits_.max_unread_bytes;
 }
 
-std::string_view http1_session::target() const {
-  const auto written = parser_->get().target();
-  std::string_view result{written.data(), written.size()};
-  constexpr std::string_view scheme = "http://";
-  if (!result.starts_with(scheme))
-    return result;
-  const auto path = result.find_first_of("/?", scheme.size());
-  return path == result.npos || result[path] == '?' ? "/" : result.substr(path);
-}
-
-std::string_view http1_session::path() const {
-  return target().substr(0, target().find('?'));
-}
-
 bool http1_session::streams_body() const {
   auto method = parser_->get().method_string();
-  return shared_.http.streams_body({method.data(), method.size()}, path());
+  return shared_.http.streams_body({method.data(), method.size()}, parser_->target().path);
 }
 
 // Returns false if the request was refused.
 bool http1_session::feed(time_point now, heard& out) {
-  auto& request = *parser_;
-  auto fresh = !request.got_some();
-  auto had_header = request.is_header_done();
-  std::size_t used = 0;
-  boost::beast::error_code error;
-  while (used < input_.size() && !request.is_done()) {
-    auto n = request.put(boost::asio::buffer(input_.data() + used, input_.size() - used), error);
-    used += n;
-    if (error || n == 0)
-      break;
-  }
-  input_.erase(0, used);
-  if (fresh && (used > 0 || !input_.empty()))
+  const bool had_begun = parser_->head().has_begun();
+  const bool had_header = parser_->is_header_done();
+  const auto refusal = parser_->feed(input_);
+  if (!had_begun && parser_->head().has_begun())
     due_ = now + limits_.header_timeout;
-  if (!had_header && request.is_header_done())
+  if (!had_header && parser_->is_header_done())
     due_ = now + limits_.body_timeout;
-  if (error && error != http::error::need_more) {
-    refuse_rest(status_of_parse_error(error), out);
-    return false;
-  }
-  return true;
+  if (refusal.status != 0)
+    refuse_rest(refusal.status, out, refusal.reason);
+  return refusal.status == 0;
 }
 
 void http1_session::hand_on(heard& out) {
@@ -175,7 +126,7 @@ void http1_session::hand_on(heard& out) {
   responded_ = false;
   owes_writable_ = false;
   head_ = message.method() == http::verb::head;
-  keep_alive_ = message.keep_alive();
+  keep_alive_ = message.keep_alive() && !parser_->head().is_ambiguous();
   version_ = message.version();
   origin_.stream += 1;
   http_request request;
@@ -183,13 +134,18 @@ void http1_session::hand_on(heard& out) {
   request.method = std::string{message.method_string()};
   request.remote = remote_;
   request.common_name = common_name_;
-  set_target(request, target());
+  auto target = parser_->target();
+  request.path = std::move(target.path);
+  request.query = target.query;
+  waits_for_others_ = shared_.http.is_gateway_path(request.path) && waits_for_others(request.path);
   for (const auto& field : message) {
     if (field.name() == http::field::host)
       request.host = std::string{field.value()};
     else
       request.headers.emplace_back(to_lower(field.name_string()), std::string{field.value()});
   }
+  if (!target.host.empty())
+    request.host = target.host;
   allowed_origin_ = shared_.http.allowed_origin(header_value(request, "origin"));
   unread_ = message.body().size();
   request.body = blob{std::exchange(message.body(), {})};
@@ -217,7 +173,7 @@ void http1_session::hand_on_body(heard& out) {
 }
 
 void http1_session::expect_request() {
-  parser_ = std::make_unique<parser>(limits_);
+  parser_ = std::make_unique<http1_parser>(limits_);
   continued_ = false;
 }
 
@@ -225,29 +181,30 @@ void http1_session::emit(http_event::what kind, heard& out) {
   out.http_events.push_back({.kind = kind, .call = origin_, .body = {}});
 }
 
-void http1_session::refuse(unsigned status) {
-  auto body = status_text(status);
+void http1_session::refuse(unsigned status, std::string_view reason) {
+  const auto line = status_text(status);
+  const auto body = reason.empty() ? line : line + ": " + std::string{reason};
   if (!draining_)
     shared_.warnings.push_back(
       {client_warning::what::rejected_connection, remote_, "HTTP " + body});
-  output_.append("HTTP/1.1 " + body + "\r\nContent-Type: text/plain; charset=utf-8\r\n"
-                 + "Content-Length: " + std::to_string(body.size())
-                 + "\r\nConnection: close\r\n\r\n" + body);
+  append_response_start("HTTP/1.1 " + line + "\r\nContent-Type: text/plain; charset=utf-8\r\n"
+                        + "Content-Length: " + std::to_string(body.size())
+                        + "\r\nConnection: close\r\n\r\n" + body);
   closing_ = true;
   input_ = {};
-  parser_ = std::make_unique<parser>(limits_);
+  parser_ = std::make_unique<http1_parser>(limits_);
   partial_.set(0);
   charge_output();
 }
 
 // Of a request that may be handed on in part already.
-void http1_session::refuse_rest(unsigned status, heard& out) {
+void http1_session::refuse_rest(unsigned status, heard& out, std::string_view reason) {
   if (!receiving_)
-    return refuse(status);
+    return refuse(status, reason);
   bool responded = responded_;
   abort(out);
   if (!responded)
-    refuse(status);
+    refuse(status, reason);
 }
 
 // Without the end of its answer the client sees that it was cut.
@@ -258,10 +215,10 @@ void http1_session::abort(heard& out) {
 }
 
 // What is written already still leaves, and the answer has an end.
-void http1_session::end_stream(heard& out) {
+void http1_session::end_stream(heard& out, std::string_view reason) {
   let_go(out);
   if (!responded_)
-    return refuse(503);
+    return refuse(503, reason);
   if (chunked_ && !head_)
     output_.append("0\r\n\r\n");
   charge_output();
@@ -308,7 +265,8 @@ void http1_session::answer(http_body_part part, heard& out) {
   }
   append_part(std::move(part.bytes), part.last);
   unread_ = 0;
-  due_ = time_point::max();
+  if (!input_ended_)
+    due_ = time_point::max();
   owes_writable_ = !part.last;
   if (part.last)
     complete_answer();
@@ -317,6 +275,7 @@ void http1_session::answer(http_body_part part, heard& out) {
 void http1_session::complete_answer() {
   waiting_ = false;
   answering_ = true;
+  due_ = time_point::max();
   // What an unfinished request still brings is not worth reading.
   closing_ = !keep_alive_ || draining_ || receiving_;
   receiving_ = false;
@@ -378,7 +337,12 @@ void http1_session::append_header(const http_response& response, std::int64_t un
   else if (version_ < 11)
     field("Connection", "keep-alive");
   header += "\r\n\r\n";
-  output_.append(std::move(header));
+  append_response_start(std::move(header));
+}
+
+void http1_session::append_response_start(std::string&& text) {
+  text.erase(0, std::exchange(sent_ahead_, 0));
+  output_.append(std::move(text));
 }
 
 void http1_session::write(std::vector<char>& to, std::size_t budget, time_point now, heard& out) {
@@ -389,6 +353,8 @@ void http1_session::write(std::vector<char>& to, std::size_t budget, time_point 
     owes_writable_ = false;
     emit(http_event::what::writable, out);
   }
+  if (input_ended_ && is_open_ended())
+    due_ = now + limits_.half_close_timeout;
   if (answering_ && output_.empty())
     go_on(now, out);
 }
@@ -401,6 +367,8 @@ void http1_session::go_on(time_point now, heard& out) {
   due_ = now + limits_.idle_timeout;
   if (!input_.empty())
     parse(now, out);
+  if (input_ended_)
+    handle_ended_input(now);
 }
 
 void http1_session::check(time_point now, heard& out) {
@@ -409,16 +377,21 @@ void http1_session::check(time_point now, heard& out) {
   if (now < due_)
     return;
   due_ = time_point::max();
+  if (input_ended_ && is_open_ended()) {
+    if (output_.empty()) // otherwise the next write sets a new deadline
+      end_stream(out, "the client closed its sending side while the request was waiting");
+    return;
+  }
   if (receiving_)
     return refuse_rest(408, out);
-  if (parser_->got_some() && !closing_)
+  if (parser_->head().has_begun() && !closing_)
     refuse(408);
   closing_ = true;
 }
 
 void http1_session::drain() {
   draining_ = true;
-  if (!waiting_ && !parser_->got_some())
+  if (!waiting_ && !parser_->head().has_begun())
     closing_ = true;
 }
 

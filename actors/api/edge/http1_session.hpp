@@ -14,6 +14,8 @@
 
 namespace troupe {
 
+class http1_parser;
+
 /// One HTTP/1.x connection: bytes in, requests out; responses in, bytes out. One request at a time;
 /// what a client pipelines behind it waits in the buffer until the answer has left. Holds no socket
 /// and no clock.
@@ -23,6 +25,9 @@ namespace troupe {
 /// are only clients that do not read, by the bytes that wait for them and by the edge's stall
 /// timeout, and those that sent so much without an answer that no more is read, after the time that
 /// other bodies have.
+///
+/// A client that closes its sending side still gets the responses to its complete requests. It may
+/// also have gone, so an open-ended request then ends after `half_close_timeout` without output.
 class http1_session {
 public:
   /// `limits` and `shared` outlive the session.
@@ -31,6 +36,14 @@ public:
   ~http1_session();
 
   void receive(std::string_view bytes, time_point now, heard& out);
+
+  /// The client has closed its sending side. May be called repeatedly.
+  void end_input(time_point now);
+
+  /// Whether the open request may last for ever: it is a stream, or waits for another client.
+  bool is_open_ended() const {
+    return waiting_ && (streams_ || responded_ || waits_for_others_);
+  }
 
   /// Dropped unless it answers the open request. `unix_seconds` becomes the Date field.
   void answer(http_response response, std::int64_t unix_seconds);
@@ -80,13 +93,8 @@ public:
   }
 
 private:
-  class parser;
-
   void parse(time_point now, heard& out);
   bool feed(time_point now, heard& out);
-  /// Of the request, without scheme and host if it names them (RFC 9112, 3.2.2).
-  std::string_view target() const;
-  std::string_view path() const;
   bool streams_body() const;
   /// For so much of the body that no more of it is read.
   bool waits_for_answer() const;
@@ -94,6 +102,7 @@ private:
   void hand_on_body(heard& out);
   void expect_request();
   void go_on(time_point now, heard& out);
+  void handle_ended_input(time_point now);
 
   /// No further request is looked at: one client never has more than one answer waiting.
   bool busy() const {
@@ -110,9 +119,9 @@ private:
     return draining_ && waiting_ && streams_;
   }
 
-  void end_stream(heard& out);
-  void refuse(unsigned status);
-  void refuse_rest(unsigned status, heard& out);
+  void end_stream(heard& out, std::string_view reason = {});
+  void refuse(unsigned status, std::string_view reason = {});
+  void refuse_rest(unsigned status, heard& out, std::string_view reason = {});
   void abort(heard& out);
   /// Of the open request: nobody answers it any more, and no other follows.
   void let_go(heard& out);
@@ -120,6 +129,7 @@ private:
   void complete_answer();
   void charge_output();
   void append_header(const http_response& response, std::int64_t unix_seconds);
+  void append_response_start(std::string&& text);
   void append_body(std::string&& bytes);
   void append_part(std::string&& bytes, bool last);
 
@@ -132,7 +142,7 @@ private:
   call_id origin_;
   std::string remote_;
   std::string common_name_;
-  std::unique_ptr<parser> parser_;
+  std::unique_ptr<http1_parser> parser_;
   std::string input_;
   byte_queue output_;
   /// A request is handed on and its answer not complete.
@@ -141,7 +151,12 @@ private:
   bool receiving_ = false;
   /// It may go on for ever.
   bool streams_ = false;
-  /// Bytes of such parts, handed on since the last part of the answer.
+  /// It waits for a lock or an election.
+  bool waits_for_others_ = false;
+  bool input_ended_ = false;
+  /// Bytes of the next response's status line that were sent in advance.
+  std::size_t sent_ahead_ = 0;
+  /// Bytes of parts of its body, handed on since the last part of the answer.
   std::size_t unread_ = 0;
   /// Its answer has begun.
   bool responded_ = false;

@@ -4,6 +4,7 @@
 #include "actors/api/edge/http2_field.hpp"
 #include "actors/api/edge/http2_session.hpp"
 #include "actors/api/edge/http_message.hpp"
+#include "actors/api/edge/url_path.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -70,6 +71,7 @@ unsigned http2_session::read_http_header(http2_stream& s) {
       if (!is_valid_target(value))
         return 400;
       set_target(request, value);
+      request.path = decode_unreserved(request.path);
     } else if (name == ":authority" || name == "host") {
       if (request.host.empty())
         request.host = std::move(value);

@@ -164,6 +164,12 @@ bool tls_handshakes::wants_pause(std::uint64_t connection) const {
   return at != handshakes_.end() && !at->second.input.empty();
 }
 
+bool tls_handshakes::is_working(std::uint64_t connection) const {
+  const auto at = handshakes_.find(connection);
+  return at != handshakes_.end()
+         && (at->second.state == phase::computing || at->second.state == phase::checking_address);
+}
+
 void tls_handshakes::establish(entry at) {
   events_.push_back({.what = handshake_event::kind::established,
                      .connection = at->first,

@@ -99,6 +99,9 @@ public:
   /// True while the connection has unprocessed input, which must not grow.
   bool wants_pause(std::uint64_t connection) const;
 
+  /// True while the handshake can advance without further input.
+  bool is_working(std::uint64_t connection) const;
+
   /// Each step must be run and passed to `finish`. At most `max_handshakes` are out at a time.
   std::vector<handshake_step> take_steps() {
     return std::exchange(steps_, {});

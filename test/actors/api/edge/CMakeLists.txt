@@ -8,6 +8,7 @@ target_link_libraries(edge_peer PUBLIC troupe_edge_connection)
 
 troupe_test(edge_connection_test
   SOURCES grpc_call_test.cpp http1_test.cpp http1_stream_test.cpp grpc_wire_test.cpp client_log_test.cpp
+    http1_tolerance_test.cpp
   ALONE connection_limits_test.cpp connection_time_test.cpp connection_abuse_test.cpp output_budget_test.cpp
     http2_plain_http_test.cpp transport_test.cpp
   LINKS edge_peer)
@@ -21,6 +22,6 @@ troupe_test(edge_tls_test SOURCES tls_handshakes_test.cpp LINKS troupe_edge_tls 
 troupe_python_test(edge_clients_test SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:edge_echo_server> SERIAL)
 troupe_python_test(edge_client_log SCRIPT client_log_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(edge_http2 SCRIPT http2_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
-foreach(topic listeners tls_advisories tls_certificates tls_clients)
+foreach(topic listeners tls_advisories tls_certificates tls_clients typed_http)
   troupe_python_test(edge_${topic} SCRIPT ${topic}_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 endforeach()
