@@ -131,8 +131,11 @@ private:
   }
 
   bool refuse_value() {
-    return refuse(in_message() ? "invalid value for field " + field()->name()
-                               : std::string{"a JSON object is expected"});
+    if (!in_message())
+      return refuse("a JSON object is expected");
+    const bool is_bytes = field()->type() == pb::FieldDescriptor::TYPE_BYTES;
+    return refuse("invalid value for field " + field()->name()
+                  + (is_bytes ? ": expected a base64 string" : ""));
   }
 
   bool claim_oneof();

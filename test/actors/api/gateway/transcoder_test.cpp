@@ -75,8 +75,7 @@ TEST(transcoder, bytes_are_base64_of_either_alphabet_with_or_without_padding) {
       << text;
   EXPECT_NE(error_of(rpc_method::kv_range, R"({"key":"Z"})"), "");
   const auto error = error_of(rpc_method::kv_range, R"({"key":"a$b="})");
-  EXPECT_NE(error, "");
-  EXPECT_EQ(error.find("a$b"), error.npos) << "it may be a secret";
+  EXPECT_EQ(error, "invalid value for field key: expected a base64 string");
   EXPECT_NE(error_of(rpc_method::kv_range, R"({"key":"Y Q=="})"), "");
   EXPECT_NE(error_of(rpc_method::kv_range, R"({"key":7})"), "");
 }
