@@ -3,6 +3,9 @@ troupe_library(troupe_log SOURCES log.cpp)
 target_link_libraries(troupe_log PRIVATE spdlog::spdlog fmt::fmt nlohmann_json::nlohmann_json
   PkgConfig::troupe_systemd)
 
+troupe_library(troupe_log_rotation COLD SOURCES log_archive.cpp rotating_file.cpp)
+target_link_libraries(troupe_log_rotation PRIVATE fmt::fmt PkgConfig::troupe_isal Threads::Threads)
+
 troupe_library(troupe_protobuf_log SOURCES protobuf_log.cpp LINKS troupe_log)
 target_link_libraries(troupe_protobuf_log PRIVATE protobuf::libprotobuf)
 

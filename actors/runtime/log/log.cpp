@@ -1,5 +1,6 @@
 #include "actors/runtime/log/log.hpp"
 
+#include "actors/runtime/log/file_output.hpp"
 #include "actors/runtime/log/log_sink.hpp"
 #include "actors/runtime/log/repeat_limiter.hpp"
 #include "actors/runtime/log/thread_mute.hpp"
@@ -15,6 +16,7 @@
 #include <nlohmann/json.hpp>
 #include <spdlog/logger.h>
 #include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/basic_file_sink.h>
 #include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/sinks/systemd_sink.h>
@@ -128,7 +130,24 @@ struct outputs {
   }
 };
 
-spdlog::sink_ptr open_output(const std::string& name) {
+/// Passes formatted lines to a `line_writer`.
+class line_sink final : public spdlog::sinks::base_sink<std::mutex> {
+public:
+  explicit line_sink(line_writer writer) : writer_(std::move(writer)) {}
+
+private:
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    writer_({line.data(), line.size()});
+  }
+
+  void flush_() override {}
+
+  line_writer writer_;
+};
+
+spdlog::sink_ptr open_output(const std::string& name, const file_opener& open_file) {
   if (name == "default" || name == "stderr")
     return std::make_shared<spdlog::sinks::stderr_color_sink_mt>();
   if (name == "stdout")
@@ -138,6 +157,8 @@ spdlog::sink_ptr open_output(const std::string& name) {
       throw std::runtime_error("log output systemd/journal: this system does not run systemd");
     return std::make_shared<spdlog::sinks::systemd_sink_mt>("troupe");
   }
+  if (open_file)
+    return std::make_shared<line_sink>(open_file(name));
   try {
     return std::make_shared<spdlog::sinks::basic_file_sink_mt>(name);
   } catch (const spdlog::spdlog_ex& error) {
@@ -160,13 +181,13 @@ output_group make_group(bool as_json, std::vector<spdlog::sink_ptr> sinks) {
   return {as_json, std::move(logger)};
 }
 
-std::shared_ptr<outputs> open_outputs(const settings& wanted) {
+std::shared_ptr<outputs> open_outputs(const settings& wanted, const file_opener& open_file = {}) {
   std::vector<spdlog::sink_ptr> json_sinks;
   std::vector<spdlog::sink_ptr> console_sinks;
   for (const auto& name : wanted.outputs) {
     bool for_people =
       wanted.shape == format::console || (wanted.shape == format::automatic && is_terminal(name));
-    (for_people ? console_sinks : json_sinks).push_back(open_output(name));
+    (for_people ? console_sinks : json_sinks).push_back(open_output(name, open_file));
   }
   auto result = std::make_shared<outputs>();
   result->least = wanted.least;
@@ -210,6 +231,10 @@ std::optional<level> parse_level(std::string_view name) {
 
 void configure(const settings& wanted) {
   current().store(open_outputs(wanted));
+}
+
+void configure(const settings& wanted, const file_opener& open_file) {
+  current().store(open_outputs(wanted, open_file));
 }
 
 void configure_sink(level least, sink to) {
