@@ -5,9 +5,11 @@
 #include "apps/troupe/nearest.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/trim.hpp>
 #include <boost/asio/ip/address.hpp>
 #include <limits>
 #include <map>
+#include <ranges>
 #include <set>
 
 namespace troupe::options {
@@ -130,8 +132,8 @@ void check_feature_gates(const settings& given) {
     auto equals = part.find('=');
     if (equals == part.npos)
       refuse("missing bool value for " + part);
-    auto name = part.substr(0, equals);
-    auto value = parse_boolean(part.substr(equals + 1));
+    auto name = boost::algorithm::trim_copy(part.substr(0, equals));
+    auto value = parse_boolean(boost::algorithm::trim_copy(part.substr(equals + 1)));
     if (!value)
       refuse("invalid value of " + name + "=" + part.substr(equals + 1));
     if (std::ranges::find(gates, name) == gates.end()) {
@@ -147,11 +149,9 @@ void check_feature_gates(const settings& given) {
            "LeaseCheckpoint");
 }
 
-void check_compaction(const settings& given) {
-  check_one_of(given, "auto-compaction-mode", {"periodic", "revision"},
-               "unknown auto-compaction-mode");
+void check_retention(const settings& given) {
   auto text = given.text("auto-compaction-retention");
-  auto number = parse_integer(text);
+  auto number = parse_decimal(text);
   auto span = parse_duration(text);
   if (!number && !span)
     refuse("error parsing CompactionRetention: time: invalid duration " + in_quotes(text));
@@ -164,39 +164,45 @@ void check_compaction(const settings& given) {
     refuse("--auto-compaction-retention is too long (set to " + text + ")");
 }
 
-void check_durations(const settings& given) {
-  for (std::string_view flag_name :
-       {"grpc-keepalive-min-time", "grpc-keepalive-interval", "grpc-keepalive-timeout",
-        "compaction-sleep-interval", "warning-apply-duration", "warning-unary-request-duration"})
-    if (given.duration(flag_name).count() < 0)
-      refuse("--" + std::string{flag_name} + " must not be negative (set to "
-             + log::show(given.duration(flag_name)) + ")");
-  if (given.duration("compact-hash-check-time").count() <= 0)
-    refuse("--compact-hash-check-time must be >0 (set to "
-           + log::show(given.duration("compact-hash-check-time")) + ")");
+void check_durations(const settings& given, problem_list& problems) {
+  for (const std::string flag_name : {"warning-apply-duration", "warning-unary-request-duration"})
+    problems.check({flag_name}, [&] {
+      if (given.duration(flag_name).count() < 0)
+        refuse("--" + flag_name + " must not be negative (set to "
+               + log::show(given.duration(flag_name)) + ")");
+    });
+  problems.check({"compact-hash-check-time"}, [&] {
+    if (given.duration("compact-hash-check-time").count() <= 0)
+      refuse("--compact-hash-check-time must be >0 (set to "
+             + log::show(given.duration("compact-hash-check-time")) + ")");
+  });
 }
 
 } // namespace
 
-void check_nothing_missing(const settings& given) {
-  if (given.text("discovery-fallback") == "proxy")
-    refuse("v2 proxy is deprecated, and --discovery-fallback can't be configured as \"proxy\"");
-  for (const auto& [name, which] : given.flags())
+void check_nothing_missing(const settings& given, problem_list& problems) {
+  for (const auto* which : std::views::values(given.flags()))
     if (which->treated == treatment::refused && given.differs(*which))
-      refuse("--" + name + ": " + std::string{which->missing});
+      problems.check({which->name}, [&] {
+        refuse("--" + std::string{which->name} + ": " + std::string{which->missing});
+      });
 }
 
-void check_urls(const settings& given) {
+void check_urls(const settings& given, problem_list& problems) {
   for (std::string_view flag_name :
        {"listen-peer-urls", "listen-client-urls", "listen-client-http-urls", "listen-metrics-urls"})
-    for (const auto& one : given.urls(flag_name))
-      check_bindable(one);
-  check_http_urls(given);
-  check_subscription_urls(given);
-  check_advertised(given, "initial-advertise-peer-urls", "\"host:port\"");
-  check_advertised(given, "advertise-client-urls",
-                   "in the format \"host:port\", \"unix:/path/to/socket\" or "
-                   "\"unixs:/path/to/socket\"");
+    problems.check({flag_name},
+                   [&] { std::ranges::for_each(given.urls(flag_name), check_bindable); });
+  problems.check({"listen-client-http-urls", "listen-client-urls"},
+                 [&] { check_http_urls(given); });
+  problems.check({"listen-subscription-urls"}, [&] { check_subscription_urls(given); });
+  problems.check({"initial-advertise-peer-urls"},
+                 [&] { check_advertised(given, "initial-advertise-peer-urls", "\"host:port\""); });
+  problems.check({"advertise-client-urls"}, [&] {
+    check_advertised(given, "advertise-client-urls",
+                     "in the format \"host:port\", \"unix:/path/to/socket\" or "
+                     "\"unixs:/path/to/socket\"");
+  });
 }
 
 void check_timing(const settings& given) {
@@ -269,34 +275,41 @@ void check_founding(const settings& given) {
            + " but --initial-advertise-peer-urls is " + joined(advertised));
 }
 
-void check_values(const settings& given) {
-  check_origins(given);
+void check_values(const settings& given, problem_list& problems) {
+  const auto one_of = [&](std::string_view flag_name, const std::vector<std::string_view>& allowed,
+                          std::string_view complaint) {
+    problems.check({flag_name}, [&] { check_one_of(given, flag_name, allowed, complaint); });
+  };
+  const auto range = [&](std::string_view flag_name, std::uint64_t least, std::uint64_t most) {
+    problems.check({flag_name}, [&] { check_range(given, flag_name, least, most); });
+  };
+  problems.check({"cors"}, [&] { check_origins(given); });
+  one_of("logger", {"zap"}, "unknown logger option");
+  one_of("log-format", {"", "json", "console"}, "unknown log format");
+  one_of("metrics", {"basic", "extensive"}, "unknown metrics level");
+  one_of("auto-compaction-mode", {"periodic", "revision"}, "unknown auto-compaction-mode");
+  constexpr std::uint64_t most = std::numeric_limits<std::uint32_t>::max();
+  range("max-txn-ops", 0, most);
+  range("max-request-bytes", 1, std::uint64_t{128} << 20);
+  range("max-response-bytes", 1024, std::numeric_limits<std::int32_t>::max());
+  range("max-concurrent-streams", 0, most);
+  range("client-io-threads", 1, 64);
+  range("max-learners", 0, most);
+  range("max-remote-subscriptions", 1, most);
+  range("auth-token-ttl", 0, most);
+  problems.check({"memory-budget-bytes"}, [&] {
+    if (given.bytes("memory-budget-bytes") < min_memory_budget_bytes)
+      refuse("--memory-budget-bytes must be at least 64M (set to "
+             + given.text("memory-budget-bytes") + ")");
+  });
+  problems.check({"feature-gates"}, [&] { check_feature_gates(given); });
+  problems.check({"auto-compaction-retention"}, [&] { check_retention(given); });
+  check_durations(given, problems);
+}
+
+void check_name(const settings& given) {
   if (given.text("name").empty())
     refuse("--name must not be empty");
-  check_one_of(given, "logger", {"zap"}, "unknown logger option");
-  check_one_of(given, "log-format", {"", "json", "console"}, "unknown log format");
-  check_one_of(given, "metrics", {"basic", "extensive"}, "unknown metrics level");
-  if (!log::parse_level(given.text("log-level")))
-    refuse("unrecognized level: " + in_quotes(given.text("log-level"))
-           + "; --log-level must be debug, info, warn, error, panic or fatal");
-  if (given.list("log-outputs").empty())
-    refuse("--log-outputs must name at least one output");
-  constexpr std::uint64_t most = std::numeric_limits<std::uint32_t>::max();
-  check_range(given, "max-txn-ops", 1, most);
-  check_range(given, "max-request-bytes", 1, std::uint64_t{128} << 20);
-  check_range(given, "max-response-bytes", 1024, std::numeric_limits<std::int32_t>::max());
-  check_range(given, "max-concurrent-streams", 1, most);
-  check_range(given, "compaction-batch-limit", 1, most);
-  check_range(given, "client-io-threads", 1, 64);
-  check_range(given, "max-learners", 1, most);
-  check_range(given, "max-remote-subscriptions", 1, most);
-  check_range(given, "auth-token-ttl", 0, most);
-  if (given.bytes("memory-budget-bytes") < min_memory_budget_bytes)
-    refuse("--memory-budget-bytes must be at least 64M (set to " + given.text("memory-budget-bytes")
-           + ")");
-  check_feature_gates(given);
-  check_compaction(given);
-  check_durations(given);
 }
 
 } // namespace troupe::options

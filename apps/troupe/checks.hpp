@@ -1,21 +1,26 @@
 #pragma once
 
 #include "actors/node/node_config.hpp"
+#include "apps/troupe/problem_list.hpp"
 #include "apps/troupe/settings.hpp"
 
 #include <vector>
 
 /// Rules between settings. Each throws option_error (1), in etcd's words where etcd has them.
+/// Functions with a `problem_list` run several rules through it.
 namespace troupe::options {
 
-/// Refuses the flags of features that Troupe lacks, such as discovery and the v2 API.
-void check_nothing_missing(const settings& given);
+/// Refuses the flags of features that Troupe lacks.
+void check_nothing_missing(const settings& given, problem_list& problems);
 
 /// Listen URLs name an IP address, localhost or a Unix socket; advertised URLs have a host.
-void check_urls(const settings& given);
+void check_urls(const settings& given, problem_list& problems);
 
 /// heartbeat > 0, election timeout at least five of them and at most 50 s.
 void check_timing(const settings& given);
+
+/// The name is not empty.
+void check_name(const settings& given);
 
 /// The state of the cluster, new or existing.
 void check_cluster(const settings& given);
@@ -24,8 +29,8 @@ void check_cluster(const settings& given);
 /// that it advertises, and no URL appears twice. As in etcd, only for a new member.
 void check_founding(const settings& given);
 
-/// Names of log levels, formats, feature gates and so on; ranges of numbers.
-void check_values(const settings& given);
+/// Names of modes and feature gates; ranges of numbers.
+void check_values(const settings& given, problem_list& problems);
 
 /// The members of `initial-cluster` by name, or what it is by default: this member at its peer
 /// URLs. A name may come with several URLs. @throws option_error (1) for a part without name or

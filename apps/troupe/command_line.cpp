@@ -25,7 +25,8 @@ po::options_description describe_flags(const flag_set& flags) {
   return result;
 }
 
-/// Boost takes neither an empty value after `=`, nor an unknown name behind one dash.
+/// Reads what Boost does not take: an empty value after `=`, an unknown name after one dash, and a
+/// value that looks like a flag.
 std::vector<po::option> read_as_go(std::vector<std::string>& arguments, const flag_set& flags) {
   const auto& first = arguments.front();
   if (first.size() < 2 || first[0] != '-' || first == "--")
@@ -35,14 +36,19 @@ std::vector<po::option> read_as_go(std::vector<std::string>& arguments, const fl
   auto key = name.substr(0, equals);
   bool empty_value = equals != name.npos && equals + 1 == name.size();
   bool unknown = flags.find(key) == nullptr && key != "h";
-  if (!empty_value && !unknown)
+  const auto* known = flags.find(key);
+  const bool takes_next = known != nullptr && equals == name.npos && arguments.size() > 1
+                          && known->kind != flag_kind::boolean && known->kind != flag_kind::ignored;
+  if (!empty_value && !unknown && !takes_next)
     return {};
   po::option result;
   result.string_key = key;
   result.original_tokens = {first};
   if (empty_value)
     result.value = {""};
-  arguments.erase(arguments.begin());
+  if (takes_next)
+    result.value = {arguments[1]};
+  arguments.erase(arguments.begin(), arguments.begin() + (takes_next ? 2 : 1));
   return {result};
 }
 

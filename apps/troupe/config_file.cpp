@@ -1,22 +1,42 @@
 #include "apps/troupe/config_file.hpp"
 
 #include "apps/troupe/nearest.hpp"
+#include "apps/troupe/yaml_document.hpp"
 
+#include <algorithm>
 #include <array>
-#include <yaml-cpp/yaml.h>
+#include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/join.hpp>
+#include <boost/algorithm/string/trim.hpp>
+#include <cerrno>
+#include <charconv>
+#include <cmath>
+#include <filesystem>
+#include <fmt/format.h>
+#include <fstream>
+#include <map>
+#include <ranges>
+#include <set>
+#include <system_error>
 
 namespace troupe::options {
 
 namespace {
 
+using node_kind = yaml_node::kind;
+
 struct section_key {
+  /// The keys that lead to the mapping, joined by dots. Empty for the top level.
   std::string_view section;
   std::string_view key;
-  /// Empty: no flag says it, and it changes nothing.
+  /// Empty if the key has no effect.
   std::string_view flag_name;
 };
 
+/// The keys that are not the name of a flag at the top level.
 constexpr auto section_keys = std::to_array<section_key>({
+  {"", "experimental-snapshot-catch-up-entries", "experimental-snapshot-catchup-entries"},
+  {"", "grpc-additional-server-options", ""},
   {"client-transport-security", "cert-file", "cert-file"},
   {"client-transport-security", "key-file", "key-file"},
   {"client-transport-security", "client-cert-file", "client-cert-file"},
@@ -45,120 +65,289 @@ constexpr auto section_keys = std::to_array<section_key>({
   {"discovery-config", "request-timeout", "discovery-request-timeout"},
   {"discovery-config", "keepalive-time", "discovery-keepalive-time"},
   {"discovery-config", "keepalive-timeout", "discovery-keepalive-timeout"},
+  {"discovery-config.client", "endpoints", "discovery-endpoints"},
+  {"discovery-config.client", "dial-timeout", "discovery-dial-timeout"},
+  {"discovery-config.client", "request-timeout", "discovery-request-timeout"},
+  {"discovery-config.client", "keepalive-time", "discovery-keepalive-time"},
+  {"discovery-config.client", "keepalive-timeout", "discovery-keepalive-timeout"},
+  {"discovery-config.client", "max-request-bytes", ""},
+  {"discovery-config.client", "max-recv-bytes", ""},
+  {"discovery-config.client.secure", "cert", "discovery-cert"},
+  {"discovery-config.client.secure", "key", "discovery-key"},
+  {"discovery-config.client.secure", "cacert", "discovery-cacert"},
+  {"discovery-config.client.secure", "server-name", ""},
+  {"discovery-config.client.secure", "insecure-transport", "discovery-insecure-transport"},
+  {"discovery-config.client.secure", "insecure-skip-tls-verify",
+   "discovery-insecure-skip-tls-verify"},
+  {"discovery-config.client.auth", "username", "discovery-user"},
+  {"discovery-config.client.auth", "password", "discovery-password"},
 });
 
-[[noreturn]] void fail(const YAML::Node& at, const std::string& text) {
-  throw option_error(1, "configuration file, line " + std::to_string(at.Mark().line + 1) + ": "
-                          + text);
+std::string key_path(std::string_view section, std::string_view key) {
+  return std::string{section} + (section.empty() ? "" : ".") + std::string{key};
 }
 
-[[noreturn]] void refuse_unknown(const YAML::Node& at, const std::string& key,
-                                 const std::vector<std::string_view>& candidates) {
-  auto text = "unknown key \"" + key + "\"";
-  if (auto close = nearest(key, candidates); !close.empty())
-    text += "; did you mean \"" + std::string{close} + "\"?";
-  fail(at, text);
+bool is_section(std::string_view path) {
+  return !path.empty() && std::ranges::count(section_keys, path, &section_key::section) > 0;
 }
 
-bool is_section(const std::string& key) {
-  for (const auto& one : section_keys)
-    if (one.section == key)
-      return true;
-  return false;
-}
-
-/// As a flag would be written. A duration gets the unit that it has in a file.
-std::string flag_text(const flag& which, const YAML::Node& value) {
-  bool is_list = which.kind == flag_kind::list || which.kind == flag_kind::urls;
-  if (value.IsSequence() && is_list) {
-    std::string result;
-    for (const auto& item : value)
-      result += (result.empty() ? "" : ",") + item.as<std::string>();
-    return result;
-  }
-  if (!value.IsScalar())
-    fail(value, "the value of \"" + std::string{which.name}
-                  + "\" must be a single value, not a list or a mapping");
-  auto text = value.Scalar();
-  if (which.kind != flag_kind::duration)
-    return text;
-  if (!parse_integer(text))
-    fail(value,
-         "invalid value \"" + text + "\" for \"" + std::string{which.name}
-           + "\": in a configuration file, a duration must be an integer number of nanoseconds");
-  return text + "ns";
-}
-
-void add(const flag& which, const YAML::Node& value, settings& result) {
-  auto text = flag_text(which, value);
-  if (auto problem = problem_with(which, text); !problem.empty())
-    fail(value,
-         "invalid value \"" + text + "\" for \"" + std::string{which.name} + "\": " + problem);
-  result.set(which, text);
-}
-
-void add_section(const std::string& section, const YAML::Node& content, settings& result) {
-  if (!content.IsMap())
-    fail(content, "invalid " + section);
-  std::vector<std::string_view> known;
-  for (const auto& one : section_keys)
+/// The keys of a section with their flags. A subsection has no flag.
+std::map<std::string_view, std::string_view> keys_of(std::string_view section) {
+  std::map<std::string_view, std::string_view> result;
+  if (section.empty())
+    for (const auto& group : flag_sections())
+      for (const auto& one : group.flags)
+        if (one.name != "config-file" && one.name != "help" && one.name != "version")
+          result[one.name] = one.name;
+  for (const auto& one : section_keys) {
+    const auto last = one.section.substr(one.section.rfind('.') + 1);
     if (one.section == section)
-      known.push_back(one.key);
-  for (const auto& pair : content) {
-    auto key = pair.first.as<std::string>();
-    const section_key* found = nullptr;
-    for (const auto& one : section_keys)
-      if (one.section == section && one.key == key)
-        found = &one;
-    if (found == nullptr)
-      refuse_unknown(pair.first, key, known);
-    if (!pair.second.IsNull() && !found->flag_name.empty())
-      add(*find_flag(found->flag_name), pair.second, result);
+      result[one.key] = one.flag_name;
+    else if (!last.empty() && key_path(section, last) == one.section)
+      result[last] = {};
   }
-}
-
-std::vector<std::string_view> top_level_keys() {
-  std::vector<std::string_view> result;
-  for (const auto& section : flag_sections())
-    for (const auto& one : section.flags)
-      result.push_back(one.name);
-  for (const auto& one : section_keys)
-    if (result.back() != one.section)
-      result.push_back(one.section);
   return result;
 }
 
-settings read_document(const YAML::Node& document) {
-  settings result;
-  if (document.IsNull())
+/// Quotes the start of `text` for an error. Escapes show characters that look like a space or a
+/// hyphen but are none.
+std::string excerpt(std::string_view text) {
+  constexpr std::size_t longest = 200;
+  std::string result;
+  for (const char c : text.substr(0, longest))
+    result += c >= ' ' && c <= '~' ? std::string{c}
+                                   : fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+  return '"' + result + (text.size() > longest ? "...\"" : "\"");
+}
+
+/// Returns a YAML 1.1 boolean as a flag takes it, and other text unchanged.
+std::string boolean_text(const std::string& text) {
+  for (const std::string_view yes : {"y", "Y", "yes", "Yes", "YES", "on", "On", "ON"})
+    if (text == yes)
+      return "true";
+  for (const std::string_view no : {"n", "N", "no", "No", "NO", "off", "Off", "OFF"})
+    if (text == no)
+      return "false";
+  return text;
+}
+
+/// Returns a whole YAML 1.1 number, such as 1_000 or 8e9, as a flag takes it, and other text
+/// unchanged.
+std::string integer_text(const std::string& text) {
+  auto digits = text;
+  std::erase(digits, '_');
+  if (parse_integer(digits) || parse_count(digits))
+    return digits;
+  const auto* first = digits.data() + (digits.starts_with('+') ? 1 : 0);
+  const auto* last = digits.data() + digits.size();
+  double number = 0;
+  const auto [end, error] = std::from_chars(first, last, number);
+  const bool is_whole = error == std::errc{} && end == last && std::abs(number) < 0x1p64
+                        && number == std::trunc(number);
+  return is_whole ? fmt::format("{:.0f}", number) : text;
+}
+
+/// Returns a scalar in the syntax of the flag.
+std::string flag_text(const flag& which, const yaml_node& value) {
+  auto text = value.is_block ? boost::algorithm::trim_copy(value.text) : value.text;
+  switch (which.kind) {
+  case flag_kind::boolean:
+    return boolean_text(text);
+  case flag_kind::integer:
+  case flag_kind::count:
+  case flag_kind::bytes:
+  case flag_kind::signed_bytes:
+    return integer_text(text);
+  case flag_kind::duration: {
+    const auto nanoseconds = parse_integer(integer_text(text));
+    return nanoseconds ? std::to_string(*nanoseconds) + "ns" : text;
+  }
+  default:
+    // A YAML 1.1 library reads `proxy: off` as a boolean and writes it back as one.
+    if (which.name == "proxy" && boolean_text(text) == "false")
+      return "off";
+    // A member may already have its data in a directory whose name ends in the block's newline.
+    std::error_code ignored;
+    const bool is_kept = value.is_block && which.name == "data-dir"
+                         && std::filesystem::is_directory(value.text, ignored);
+    return is_kept ? value.text : text;
+  }
+}
+
+/// These settings identify a member or a cluster. If an unset variable in a template selected
+/// their defaults, the member would found another cluster.
+bool keeps_empty_text(const flag& which) {
+  return which.name == "name" || which.name == "initial-cluster"
+         || which.name == "initial-cluster-token";
+}
+
+/// Turns the mappings of a document into settings.
+class settings_reader {
+public:
+  explicit settings_reader(problem_list& problems) : problems_(problems) {}
+
+  void read_section(const std::string& section, const yaml_node& content) {
+    if (content.type == node_kind::null)
+      return;
+    if (content.type != node_kind::mapping)
+      return problems_.add(content.line, "expected a mapping (lines of the form \"key: value\")"
+                                           + (section.empty() ? "" : " under \"" + section + "\""));
+    const auto keys = keys_of(section);
+    std::set<std::string> seen;
+    for (const auto& [key, value, is_merged] : entries_of(content)) {
+      // As in etcd, the case of a key does not matter.
+      const auto name = boost::algorithm::to_lower_copy(key->text);
+      const auto path = key_path(section, name);
+      const auto found = keys.find(name);
+      if (found == keys.end()) {
+        add_unknown(*key, section, keys);
+        continue;
+      }
+      if (seen.contains(name))
+        repeated.push_back(path + " (line " + std::to_string(key->line) + ")");
+      if (!is_merged)
+        seen.insert(name);
+      if (is_section(path))
+        read_section(path, *value);
+      else if (!found->second.empty())
+        read_value(*find_flag(found->second), *key, *value);
+    }
+  }
+
+  settings given;
+  /// The keys that override an earlier one in the same mapping.
+  std::vector<std::string> repeated;
+
+private:
+  struct entry {
+    const yaml_node* key;
+    const yaml_node* value;
+    bool is_merged;
+  };
+
+  /// Returns the entries of a mapping, with those that a merge key (`<<`) brings in its place.
+  std::vector<entry> entries_of(const yaml_node& mapping) {
+    std::vector<entry> result;
+    // A stack whose top is the next entry. Of the mappings in a merged list, the first one wins.
+    std::vector<entry> pending;
+    const auto push = [&](const yaml_node& from, bool is_merged) {
+      if (from.type != node_kind::mapping)
+        return problems_.add(from.line, "\"<<\" takes a mapping or a list of mappings");
+      for (auto i = from.children.size(); i > 0; i -= 2)
+        pending.push_back({from.children[i - 2].get(), from.children[i - 1].get(), is_merged});
+    };
+    push(mapping, false);
+    while (!pending.empty()) {
+      const auto next = pending.back();
+      pending.pop_back();
+      if (next.key->text != "<<")
+        result.push_back(next);
+      else if (next.value->type != node_kind::sequence)
+        push(*next.value, true);
+      else
+        for (const auto& item : next.value->children)
+          push(*item, true);
+    }
     return result;
-  if (!document.IsMap())
-    fail(document, "expected a mapping of flag names to values");
-  for (const auto& pair : document) {
-    auto key = pair.first.as<std::string>();
-    const auto* known = find_flag(key);
-    if (pair.second.IsNull() && (known != nullptr || is_section(key)))
-      continue;
-    if (is_section(key))
-      add_section(key, pair.second, result);
-    else if (known == nullptr || key == "config-file" || key == "help" || key == "version")
-      refuse_unknown(pair.first, key, top_level_keys());
-    else
-      add(*known, pair.second, result);
   }
-  return result;
+
+  void add_unknown(const yaml_node& key, const std::string& section,
+                   const std::map<std::string_view, std::string_view>& keys) {
+    auto text = "unknown key " + excerpt(key.text);
+    // The search is slow, so it is left out for errors that are only counted.
+    if (constexpr std::size_t longest = 100;
+        ++unknown_keys_ <= problem_list::max_reported && key.text.size() <= longest) {
+      const auto names = std::views::keys(keys);
+      const auto word = boost::algorithm::to_lower_copy(key.text);
+      if (!section.empty() && find_flag(word) != nullptr) {
+        text += " under \"" + section + "\"; it belongs at the top level";
+        problems_.mark_invalid(word);
+      } else if (const auto close = nearest(word, {names.begin(), names.end()}); !close.empty()) {
+        text += "; did you mean \"" + std::string{close} + "\"?";
+        problems_.mark_invalid(keys.at(close));
+      }
+    }
+    problems_.add(key.line, text);
+  }
+
+  void read_value(const flag& which, const yaml_node& key, const yaml_node& value) {
+    problems_.locate(which, key.line);
+    given.unset(which);
+    if (value.type == node_kind::null || which.kind == flag_kind::ignored)
+      return;
+    const auto reject = [&](const std::string& text) {
+      problems_.add(key.line, text);
+      problems_.mark_invalid(which.name);
+    };
+    const bool takes_list = which.kind == flag_kind::list || which.kind == flag_kind::urls;
+    const auto is_nested = [](const auto& item) {
+      return item->type == node_kind::sequence || item->type == node_kind::mapping;
+    };
+    std::vector<std::string> items;
+    if (value.type == node_kind::scalar) {
+      items.push_back(flag_text(which, value));
+    } else if (takes_list && value.type == node_kind::sequence
+               && std::ranges::none_of(value.children, is_nested)) {
+      for (const auto& item : value.children)
+        if (item->type == node_kind::scalar && !item->text.empty())
+          items.push_back(flag_text(which, *item));
+    } else if (!value.children.empty()) {
+      return reject("the value of " + excerpt(key.text)
+                    + (takes_list ? " must be text or a list of texts"
+                                  : " must be a single value, not a list or a mapping"));
+    }
+    auto text = boost::algorithm::join(items, ",");
+    if (text.empty() && !keeps_empty_text(which))
+      return;
+    // etcd takes this zero for the default only in a file.
+    if (which.name == "self-signed-cert-validity" && text == "0")
+      return;
+    if (const auto problem = problem_with(which, text); !problem.empty())
+      return reject("invalid value " + excerpt(text) + " for " + excerpt(key.text) + ": "
+                    + problem);
+    // A common name can contain a comma.
+    if (value.type == node_kind::sequence && which.name.ends_with("-allowed-cn"))
+      given.set_list(which, std::move(items));
+    else
+      given.set(which, std::move(text));
+  }
+
+  problem_list& problems_;
+  std::size_t unknown_keys_ = 0;
+};
+
+/// Reads at most one byte more than `parse_yaml` takes.
+std::string file_content(const std::string& path) {
+  std::string content(max_yaml_bytes + 1, '\0');
+  std::ifstream file{path, std::ios::binary};
+  if (!file.read(content.data(), std::ssize(content)) && !file.eof())
+    throw option_error(1, "open " + path + ": " + std::generic_category().message(errno));
+  content.resize(static_cast<std::size_t>(file.gcount()));
+  return content;
 }
 
 } // namespace
 
-settings read_config_file(const std::string& path) {
+settings read_config_file(const std::string& path, problem_list& problems,
+                          std::vector<notice>& notices) {
+  yaml_document document;
   try {
-    return read_document(YAML::LoadFile(path));
-  } catch (const YAML::BadFile&) {
-    throw option_error(1, "open " + path + ": the file cannot be read");
-  } catch (const YAML::Exception& error) {
-    throw option_error(1, "configuration file " + path + ": " + error.what());
+    document = parse_yaml(file_content(path));
+  } catch (const yaml_error& error) {
+    problems.add(error.line, error.what());
+    problems.throw_if_any();
   }
+  settings_reader reader{problems};
+  reader.read_section("", *document.root);
+  if (!reader.repeated.empty())
+    notices.push_back({log::level::warn,
+                       "the configuration file repeats these keys; the last value counts",
+                       {{"keys", reader.repeated}}});
+  if (document.ignored_from_line > 0)
+    notices.push_back({log::level::warn,
+                       "only the first YAML document of the configuration file is read",
+                       {{"ignored-from-line", document.ignored_from_line}}});
+  return reader.given;
 }
 
 } // namespace troupe::options

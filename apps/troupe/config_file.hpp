@@ -1,17 +1,19 @@
 #pragma once
 
+#include "apps/troupe/problem_list.hpp"
+#include "apps/troupe/server_options.hpp"
 #include "apps/troupe/settings.hpp"
 
 #include <string>
+#include <vector>
 
 namespace troupe::options {
 
-/// Reads etcd's configuration file: YAML (or JSON), the names of flags as keys; TLS under
-/// `client-transport-security` and `peer-transport-security`, sockets under `socket-options`, v3
-/// discovery under `discovery-config`. A duration is an integer: nanoseconds. A key without a value
-/// is as good as absent.
-/// @throws option_error (1) if it cannot be read, for an unknown key or a bad value, naming line
-/// and key.
-settings read_config_file(const std::string& path);
+/// Reads etcd's configuration file: YAML 1.1 or JSON with the names of flags as keys, and etcd's
+/// sections for TLS, sockets and v3 discovery. A key with an empty value has its default.
+/// Unknown keys and bad values go to `problems`, and warnings to `notices`.
+/// @throws option_error (1) if the file cannot be read or parsed.
+settings read_config_file(const std::string& path, problem_list& problems,
+                          std::vector<notice>& notices);
 
 } // namespace troupe::options

@@ -12,10 +12,8 @@ constexpr std::string_view no_v2_discovery = "discovery is not available yet";
 
 constexpr flag old_flags[] = {
   {"discovery", text, "", refused, "URL of the v2 discovery service.", no_v2_discovery},
-  {"discovery-proxy", text, "", refused, "HTTP proxy for requests to the v2 discovery service.",
-   no_v2_discovery},
-  {"discovery-fallback", text, "exit", refused,
-   "Action when v2 discovery fails: 'exit' or 'proxy'.", "the v2 proxy is not supported"},
+  {"discovery-proxy", text, "", old, "HTTP proxy for the v2 discovery service. Ignored."},
+  {"discovery-fallback", text, "exit", old, "Action when v2 discovery fails. Ignored."},
   {"v2-deprecation", text, "write-only", old, "Deprecation stage of etcd's v2 store. Ignored."},
   {"enable-v2", boolean, "false", refused, "Serve etcd's v2 API under /v2/.",
    "the v2 API is not available yet"},

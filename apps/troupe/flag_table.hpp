@@ -8,11 +8,12 @@ namespace troupe::options {
 
 /// What the text of a flag must be.
 enum class flag_kind : std::uint8_t {
-  boolean,  // Go's: 1 t T true TRUE True and their opposites; a bare --flag means true
-  integer,  // signed
-  count,    // 0 or more
-  duration, // Go's: 300ms, 1h30m; in a file an integer: nanoseconds
-  bytes,    // 0 or more, with an optional k, M, G or T (powers of 1024)
+  boolean,      // Go's: 1 t T true TRUE True and their opposites; a bare --flag means true
+  integer,      // signed
+  count,        // 0 or more
+  duration,     // Go's: 300ms, 1h30m; in a file also an integer: nanoseconds
+  bytes,        // 0 or more, with an optional k, M, G or T (powers of 1024)
+  signed_bytes, // the same with an optional minus sign
   text,
   list,    // comma separated; a list in a file
   urls,    // comma separated scheme://host:port

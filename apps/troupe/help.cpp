@@ -31,7 +31,7 @@ Examples:
     --cert-file n1.crt --key-file n1.key --trusted-ca-file ca.crt --client-cert-auth
 
   # Keep one hour of history, and allow 8 GiB of data
-  troupe --auto-compaction-retention 1h --quota-backend-bytes 8589934592
+  troupe --auto-compaction-retention 1h --quota-backend-bytes 8G
 )";
 
 constexpr std::string_view common_flags[] = {"name",
@@ -117,8 +117,7 @@ std::string usage_text() {
 
 A flag can also be set in the environment: --data-dir as ETCD_DATA_DIR or TROUPE_DATA_DIR.
 Write booleans as --flag or --flag=false, and durations with a unit (100ms, 5s, 1h30m).
---memory-budget-bytes, --max-response-bytes and --max-txn-read-bytes accept the suffixes k, M, G
-and T (powers of 1024).
+Flags that end in -bytes accept the suffixes k, M, G and T (powers of 1024).
 )";
 }
 

@@ -1,3 +1,4 @@
+#include "actors/runtime/log/unlimited_log.hpp"
 #include "apps/troupe/help.hpp"
 #include "apps/troupe/relay_flags.hpp"
 #include "apps/troupe/serve.hpp"
@@ -28,9 +29,11 @@ int refuse(const options::option_error& error, const std::string& command = "") 
     print(stderr, std::string{error.what()} + "\n"
                     + (command.empty() ? options::usage_text() : options::relay_usage_text()));
   else
-    log::error("failed to verify flags",
-               {{"error", error.what()},
-                {"hint", "see 'troupe " + (command.empty() ? "" : command + " ") + "--help'"}});
+    for (const auto& problem : error.problems)
+      log::write_unlimited(
+        log::level::error, "failed to verify flags",
+        {{"error", problem},
+         {"hint", "see 'troupe " + (command.empty() ? "" : command + " ") + "--help'"}});
   return error.exit_code;
 }
 

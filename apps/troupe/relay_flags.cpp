@@ -58,7 +58,7 @@ constexpr flag relay_limit_flags[] = {
    "lowered to half of a cgroup memory limit."},
   {"max-catch-ups", count, "8", honoured,
    "Maximum number of upstream watches that read revisions older than the recent events."},
-  {"max-request-bytes", count, "1572864", honoured,
+  {"max-request-bytes", bytes, "1572864", honoured,
    "The cluster's --max-request-bytes. The relay accepts messages that are up to 512 KiB larger."},
 };
 
@@ -107,7 +107,7 @@ constexpr flag proxy_own_flags[] = {
    "Replaces the members' client URLs in MemberList responses. If empty, responses are not "
    "changed."},
   {"metrics-addr", urls, "", honoured, "URL of an additional listener for /metrics and /health."},
-  {"max-send-bytes", count, "1572864", honoured,
+  {"max-send-bytes", bytes, "1572864", honoured,
    "Maximum size of a request in bytes. The relay accepts messages that are up to 512 KiB larger."},
   {"listen-cipher-suites", list, "", honoured,
    "Comma-separated TLS 1.2 cipher suites that clients may use. If empty, the defaults."},
@@ -120,7 +120,7 @@ constexpr flag proxy_own_flags[] = {
    "a relay does not rewrite keys; use a namespace in the clients"},
   {"auto-tls", boolean, "false", refused, "Serve TLS with a generated certificate.",
    "a relay writes no files; use --cert-file and --key-file"},
-  {"max-recv-bytes", count, "2147483647", refused, "Maximum size of a response in bytes.",
+  {"max-recv-bytes", bytes, "2147483647", refused, "Maximum size of a response in bytes.",
    "a relay does not limit responses; use --max-response-bytes on Troupe members"},
   {"endpoints-auto-sync-interval", duration, "0s", refused,
    "Time between updates of the endpoints from the member list.",
@@ -148,7 +148,8 @@ const flag_set& relay_flags() {
   static const auto listeners = relay_listener_flags();
   static const auto tls = relay_tls_flags();
   static const auto logging =
-    with_flags_of(server_flags(), {"log-level", "log-format", "log-outputs", "version", "help"});
+    with_flags_of(server_flags(), {"log-level", "log-format", "log-outputs", "enable-log-rotation",
+                                   "log-rotation-config-json", "version", "help"});
   static const flag_section sections[] = {{flag_group::clustering, "Upstream", upstream_flags},
                                           {flag_group::member, "Listeners", listeners},
                                           {flag_group::security, "Listener TLS", tls},
@@ -168,7 +169,8 @@ const flag_set& grpc_proxy_flags() {
     {std::begin(proxy_own_flags), std::end(proxy_own_flags)});
   static const auto of_relay = with_flags_of(
     relay_flags(), {"prefixes", "user", "password", "password-file", "memory-budget-bytes",
-                    "max-catch-ups", "log-level", "log-format", "log-outputs", "version", "help"});
+                    "max-catch-ups", "log-level", "log-format", "log-outputs",
+                    "enable-log-rotation", "log-rotation-config-json", "version", "help"});
   static const flag_section sections[] = {{flag_group::member, "Flags of etcd", of_etcd},
                                           {flag_group::troupe, "Flags of troupe relay", of_relay}};
   static const flag_set flags{sections, {"TROUPE_RELAY_"}, true};

@@ -109,8 +109,11 @@ void add_upstream(const settings& given, relay_config& relay) {
                         .skip_verify = given.boolean("insecure-skip-tls-verify")};
   relay.upstream_keepalive_time = given.duration("dial-keepalive-time");
   relay.upstream_keepalive_timeout = given.duration("dial-keepalive-timeout");
-  if (relay.upstream_keepalive_timeout.count() <= 0)
-    throw option_error(1, "--dial-keepalive-timeout must be positive");
+  if (relay.upstream_keepalive_timeout.count() < 0)
+    throw option_error(1, "--dial-keepalive-timeout must not be negative");
+  // As in etcd, 0 selects the default.
+  if (relay.upstream_keepalive_timeout.count() == 0)
+    relay.upstream_keepalive_timeout = relay_config{}.upstream_keepalive_timeout;
 }
 
 /// A member only warns. A relay would let every client past the cluster's check of certificates.
@@ -142,6 +145,7 @@ void add_listeners(const node_config& node, relay_config& relay) {
 void add_settings(const settings& given, relay_options& result) {
   const auto server = check_as_server(given);
   result.log = server.log;
+  result.log_rotation = server.log_rotation;
   result.notices.insert(result.notices.end(), server.notices.begin(), server.notices.end());
   auto& relay = result.relay;
   add_upstream(given, relay);

@@ -2,6 +2,7 @@
 
 #include "apps/troupe/server_options.hpp"
 
+#include <optional>
 #include <span>
 #include <string>
 #include <troupe/relay.hpp>
@@ -14,6 +15,7 @@ struct relay_options {
   action wanted = action::run;
   relay_config relay;
   log::settings log;
+  std::optional<log::rotation_settings> log_rotation;
   std::vector<notice> notices;
   /// False: the memory budget is the default, which a cgroup limit may lower.
   bool memory_budget_is_set = false;

@@ -1,7 +1,9 @@
 #include "apps/troupe/serve.hpp"
 
 #include "actors/node/node.hpp"
+#include "actors/runtime/log/file_output.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/log/rotating_file.hpp"
 #include "apps/troupe/allocator.hpp"
 #include "apps/troupe/memory_budget.hpp"
 #include "apps/troupe/version.hpp"
@@ -105,6 +107,18 @@ std::vector<std::string> texts_of(const std::vector<listen_address>& addresses) 
     result.push_back(fmt::format("{}{}://{}", one.unix_path.empty() ? "http" : "unix",
                                  one.tls ? "s" : "", text_of(one)));
   return result;
+}
+
+void start_logging(const log::settings& wanted,
+                   const std::optional<log::rotation_settings>& rotation) {
+  if (!rotation)
+    return log::configure(wanted);
+  log::configure(wanted, [&](const std::string& path) -> log::line_writer {
+    auto file = std::make_shared<log::rotating_file>(path, *rotation, [](const std::string& error) {
+      log::warn("log rotation failed", {{"error", error}});
+    });
+    return [file](std::string_view line) { file->write(line); };
+  });
 }
 
 void log_first_line(const node_config& node) {
@@ -217,7 +231,7 @@ void block_end_signals() {
 }
 
 int serve(const options::server_options& wanted) {
-  log::configure(wanted.log);
+  start_logging(wanted.log, wanted.log_rotation);
   auto config = wanted.node;
   log_first_line(config);
   config.memory_budget_bytes = choose_memory_budget(wanted);
@@ -260,7 +274,7 @@ int serve(const options::server_options& wanted) {
 }
 
 int serve(const options::relay_options& wanted) {
-  log::configure(wanted.log);
+  start_logging(wanted.log, wanted.log_rotation);
   auto config = wanted.relay;
   config.memory_budget_bytes = choose_memory_budget(wanted);
   config.on_fatal = end_now;

@@ -3,9 +3,12 @@
 #include "actors/node/data_directory.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/config_file.hpp"
+#include "apps/troupe/default_values.hpp"
+#include "apps/troupe/log_options.hpp"
 #include "apps/troupe/transport_security.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/trim.hpp>
 #include <filesystem>
 #include <map>
 
@@ -35,7 +38,7 @@ std::vector<std::string> texts(const std::vector<url>& urls) {
 
 auto_compaction_config compaction_of(const settings& given) {
   auto_compaction_config result;
-  auto number = parse_integer(given.text("auto-compaction-retention"));
+  auto number = parse_decimal(given.text("auto-compaction-retention"));
   if (given.text("auto-compaction-mode") == "revision")
     result.revisions = *number;
   else
@@ -45,7 +48,7 @@ auto_compaction_config compaction_of(const settings& given) {
 }
 
 std::int64_t quota_of(const settings& given) {
-  auto bytes = given.integer("quota-backend-bytes");
+  auto bytes = given.signed_bytes("quota-backend-bytes");
   return bytes == 0 ? node_config{}.quota_bytes : bytes;
 }
 
@@ -54,7 +57,8 @@ std::map<std::string, bool> feature_gates(const settings& given) {
   std::map<std::string, bool> result;
   for (const auto& part : given.list("feature-gates")) {
     const auto equals = part.find('=');
-    result[part.substr(0, equals)] = parse_boolean(part.substr(equals + 1)).value();
+    result[boost::algorithm::trim_copy(part.substr(0, equals))] =
+      parse_boolean(boost::algorithm::trim_copy(part.substr(equals + 1))).value();
   }
   return result;
 }
@@ -100,6 +104,23 @@ void add_security(const settings& given, node_config& node, std::vector<notice>&
   node.bcrypt_cost = bcrypt_cost_of(given, notices);
 }
 
+/// Checks the TLS flags of both ports.
+void check_ports(const settings& given, problem_list& problems) {
+  std::vector<notice> ignored;
+  problems.check({"cert-file", "key-file", "auto-tls", "client-cert-file", "client-key-file",
+                  "client-cert-auth", "client-crl-file", "client-cert-allowed-cn",
+                  "client-cert-allowed-hostname", "listen-client-urls", "listen-client-http-urls",
+                  "listen-metrics-urls", "trusted-ca-file", "tls-min-version", "tls-max-version",
+                  "self-signed-cert-validity"},
+                 [&] { client_tls_of(given, ignored); });
+  problems.check({"peer-cert-file", "peer-key-file", "peer-auto-tls", "peer-client-cert-file",
+                  "peer-client-key-file", "peer-client-cert-auth", "peer-crl-file",
+                  "peer-cert-allowed-cn", "peer-cert-allowed-hostname", "listen-peer-urls",
+                  "peer-trusted-ca-file", "tls-min-version", "tls-max-version",
+                  "self-signed-cert-validity", "initial-cluster"},
+                 [&] { peer_tls_of(given, ignored); });
+}
+
 node_config node_of(const settings& given) {
   node_config node;
   node.name = given.text("name");
@@ -125,7 +146,7 @@ node_config node_of(const settings& given) {
   node.strict_reconfig_check = given.boolean("strict-reconfig-check");
   node.quota_bytes = quota_of(given);
   node.max_txn_ops = static_cast<std::uint32_t>(given.count("max-txn-ops"));
-  node.max_request_bytes = static_cast<std::uint32_t>(given.count("max-request-bytes"));
+  node.max_request_bytes = static_cast<std::uint32_t>(given.bytes("max-request-bytes"));
   node.max_response_bytes = static_cast<std::uint32_t>(given.bytes("max-response-bytes"));
   node.max_txn_read_keys = given.count("max-txn-read-keys");
   node.max_txn_read_bytes = given.bytes("max-txn-read-bytes");
@@ -152,15 +173,6 @@ node_config node_of(const settings& given) {
   return node;
 }
 
-log::settings log_of(const settings& given) {
-  auto format = given.text("log-format");
-  return {.least = *log::parse_level(given.text("log-level")),
-          .shape = format == "json"      ? log::format::json
-                   : format == "console" ? log::format::console
-                                         : log::format::automatic,
-          .outputs = given.list("log-outputs")};
-}
-
 /// A setting under its old name is passed on unless today's name is set too.
 settings with_successors(const settings& given) {
   auto result = given;
@@ -175,6 +187,21 @@ std::vector<std::string> names_of(const settings& given, treatment wanted, bool 
   for (const auto& [name, which] : given.flags())
     if (which->treated == wanted && (!only_different || given.differs(*which)))
       result.push_back(name);
+  return result;
+}
+
+/// Returns "name=value" for the numbers that a leading zero makes octal.
+std::vector<std::string> octal_numbers(const settings& given) {
+  std::vector<std::string> result;
+  for (const auto& [name, which] : given.flags()) {
+    const auto decimal = parse_decimal(given.text(name));
+    const auto number = parse_integer(given.text(name));
+    const bool is_number = which->kind == flag_kind::integer || which->kind == flag_kind::count
+                           || which->kind == flag_kind::bytes
+                           || which->kind == flag_kind::signed_bytes;
+    if (is_number && decimal && number && decimal != number)
+      result.push_back(name + "=" + std::to_string(*number));
+  }
   return result;
 }
 
@@ -193,6 +220,8 @@ std::vector<notice> notices_of(const settings& given, const node_config& node) {
     warn("these feature gates have no effect", {{"feature-gates", gates}});
   if (auto names = names_of(given, treatment::old, false); !names.empty())
     warn("these flags are deprecated; use their present names", {{"flags", names}});
+  if (auto numbers = octal_numbers(given); !numbers.empty())
+    warn("numbers with a leading zero are octal", {{"flags", numbers}});
   if (node.name == "default")
     warn("it isn't recommended to use default name, please set a value for --name. Note that etcd "
          "might run into issue when multiple members have the same default name",
@@ -215,9 +244,11 @@ std::vector<notice> silenced(const settings& flags) {
 }
 
 server_options from_file(const std::string& path, const settings& flags) {
-  auto result = check(read_config_file(path));
-  auto ignored = silenced(flags);
-  result.notices.insert(result.notices.begin(), ignored.begin(), ignored.end());
+  auto problems = problem_list::for_file();
+  auto warnings = silenced(flags);
+  const auto given = read_config_file(path, problems, warnings);
+  auto result = check(given, std::move(problems));
+  result.notices.insert(result.notices.begin(), warnings.begin(), warnings.end());
   result.notices.insert(
     result.notices.begin(),
     {log::level::info,
@@ -241,21 +272,31 @@ server_options from_flags(settings given, const environment& variables) {
 
 } // namespace
 
-server_options check(const settings& as_given) {
-  auto given = with_successors(as_given);
-  check_nothing_missing(given);
-  check_urls(given);
-  check_cluster(given);
+server_options check(const settings& as_given, problem_list problems) {
+  const auto given = with_defaults(with_successors(as_given));
+  check_nothing_missing(given, problems);
+  check_urls(given, problems);
+  problems.check({"name"}, [&] { check_name(given); });
+  problems.check({"initial-cluster-state"}, [&] { check_cluster(given); });
+  problems.check({"initial-cluster"}, [&] { founding_cluster(given); });
   if (!has_member(data_dir_of(given))) {
-    check_founding(given);
-    check_peer_schemes(given);
+    problems.check({"initial-cluster", "initial-advertise-peer-urls", "name", "data-dir",
+                    "initial-cluster-state"},
+                   [&] { check_founding(given); });
+    problems.check({"initial-cluster", "listen-peer-urls", "name", "data-dir"},
+                   [&] { check_peer_schemes(given); });
   }
-  check_tls_protocol(given);
-  check_timing(given);
-  check_values(given);
+  problems.check({"cipher-suites", "tls-min-version", "tls-max-version"},
+                 [&] { check_tls_protocol(given); });
+  problems.check({"election-timeout", "heartbeat-interval"}, [&] { check_timing(given); });
+  check_values(given, problems);
+  check_log_flags(given, problems);
+  check_ports(given, problems);
+  problems.throw_if_any();
   server_options result;
   result.node = node_of(given);
   result.log = log_of(given);
+  result.log_rotation = log_rotation_of(given);
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");
   for (const auto& [name, urls] : result.node.initial_cluster)
     for (const auto& one : urls)

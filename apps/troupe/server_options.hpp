@@ -2,9 +2,12 @@
 
 #include "actors/node/node_config.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/log/rotation_settings.hpp"
 #include "apps/troupe/command_line.hpp"
 #include "apps/troupe/environment.hpp"
+#include "apps/troupe/problem_list.hpp"
 
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -22,6 +25,7 @@ struct notice {
 struct server_options {
   node_config node;
   log::settings log;
+  std::optional<log::rotation_settings> log_rotation;
   /// "name=url,...": for the log.
   std::string initial_cluster;
   std::vector<notice> notices;
@@ -40,6 +44,6 @@ command read_command(std::span<const std::string> arguments, const environment& 
 
 /// Checks the settings against each other and against what this release can do.
 /// @throws option_error (1), in etcd's words where etcd has them.
-server_options check(const settings& given);
+server_options check(const settings& given, problem_list problems = {});
 
 } // namespace troupe::options

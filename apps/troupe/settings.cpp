@@ -2,6 +2,8 @@
 
 #include "messages/ensure.hpp"
 
+#include <boost/algorithm/string/join.hpp>
+
 namespace troupe::options {
 
 namespace {
@@ -18,6 +20,8 @@ bool same_value(flag_kind kind, std::string_view a, std::string_view b) {
     return parse_duration(a) == parse_duration(b);
   case flag_kind::bytes:
     return parse_bytes(a) == parse_bytes(b);
+  case flag_kind::signed_bytes:
+    return parse_signed_bytes(a) == parse_signed_bytes(b);
   default:
     return split_list(a) == split_list(b);
   }
@@ -25,10 +29,29 @@ bool same_value(flag_kind kind, std::string_view a, std::string_view b) {
 
 } // namespace
 
+option_error::option_error(std::vector<std::string> texts)
+    : std::runtime_error{boost::algorithm::join(texts, "\n")}, exit_code{1}, problems{
+                                                                               std::move(texts)} {}
+
 void settings::set(const flag& which, std::string text) {
   ensure(problem_with(which, text).empty(), "only checked texts are set");
+  unset(which);
+  if (which.kind == flag_kind::urls && text.empty())
+    return;
   flags_[std::string{which.name}] = &which;
   texts_[std::string{which.name}] = std::move(text);
+}
+
+void settings::set_list(const flag& which, std::vector<std::string> items) {
+  set(which, boost::algorithm::join(items, ","));
+  lists_[std::string{which.name}] = std::move(items);
+}
+
+void settings::unset(const flag& which) {
+  const std::string name{which.name};
+  flags_.erase(name);
+  texts_.erase(name);
+  lists_.erase(name);
 }
 
 bool settings::is_set(std::string_view name) const {
@@ -65,12 +88,17 @@ std::uint64_t settings::bytes(std::string_view name) const {
   return parse_bytes(text(name)).value();
 }
 
+std::int64_t settings::signed_bytes(std::string_view name) const {
+  return parse_signed_bytes(text(name)).value();
+}
+
 std::chrono::nanoseconds settings::duration(std::string_view name) const {
   return parse_duration(text(name)).value();
 }
 
 std::vector<std::string> settings::list(std::string_view name) const {
-  return split_list(text(name));
+  const auto found = lists_.find(name);
+  return found != lists_.end() ? found->second : split_list(text(name));
 }
 
 std::vector<url> settings::urls(std::string_view name) const {
@@ -78,7 +106,7 @@ std::vector<url> settings::urls(std::string_view name) const {
 }
 
 std::string problem_with(const flag& which, std::string_view text) {
-  if (text.empty() && which.preset.empty())
+  if (text.empty() && (which.preset.empty() || which.kind == flag_kind::urls))
     return {};
   return problem_of(which.kind, text);
 }

@@ -1,7 +1,7 @@
 #include "apps/troupe/value.hpp"
 
 #include <algorithm>
-#include <array>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <charconv>
 #include <cmath>
 #include <limits>
@@ -19,6 +19,32 @@ std::optional<Number> parse_number(std::string_view text) {
   if (error != std::errc{} || end != text.data() + text.size())
     return std::nullopt;
   return result;
+}
+
+/// Applies `parse_magnitude` to the text after an optional sign.
+template <class Parse>
+std::optional<std::int64_t> parse_signed(std::string_view text, Parse parse_magnitude) {
+  if (text.starts_with("-+"))
+    return std::nullopt;
+  const bool negative = text.starts_with('-');
+  const auto magnitude = parse_magnitude(text.substr(negative ? 1 : 0));
+  if (!magnitude || *magnitude > (std::uint64_t{1} << 63) - (negative ? 0 : 1))
+    return std::nullopt;
+  return static_cast<std::int64_t>(negative ? 0 - *magnitude : *magnitude);
+}
+
+/// Returns the number of bytes in a unit such as "MiB".
+std::optional<std::uint64_t> unit_bytes(std::string unit) {
+  boost::algorithm::to_lower(unit);
+  if (unit == "b")
+    return 1;
+  std::uint64_t bytes = 1;
+  for (const std::string letter : {"k", "m", "g", "t"}) {
+    bytes *= 1024;
+    if (unit == letter || unit == letter + "b" || unit == letter + "i" || unit == letter + "ib")
+      return bytes;
+  }
+  return std::nullopt;
 }
 
 std::string text_before(std::string_view text, std::string_view separator) {
@@ -44,7 +70,7 @@ bool parse_host_port(std::string_view text, url& result) {
 }
 
 std::string parse_url(const std::string& text, url& result) {
-  result.scheme = text_before(text, ":");
+  result.scheme = boost::algorithm::to_lower_copy(text_before(text, ":"));
   auto rest = text.substr(std::min(result.scheme.size() + 1, text.size()));
   const bool has_slashes = rest.starts_with("//");
   if (has_slashes)
@@ -76,29 +102,48 @@ std::optional<bool> parse_boolean(std::string_view text) {
 }
 
 std::optional<std::int64_t> parse_integer(std::string_view text) {
-  return parse_number<std::int64_t>(text);
+  return parse_signed(text, parse_count);
 }
 
 std::optional<std::uint64_t> parse_count(std::string_view text) {
-  return parse_number<std::uint64_t>(text);
+  if (text.starts_with('+'))
+    text.remove_prefix(1);
+  if (text.starts_with('_') || text.ends_with('_') || text.find("__") != text.npos)
+    return std::nullopt;
+  auto digits = boost::algorithm::to_lower_copy(std::string{text});
+  int base = 10;
+  if (digits.starts_with("0x") || digits.starts_with("0o") || digits.starts_with("0b")) {
+    base = digits[1] == 'x' ? 16 : (digits[1] == 'o' ? 8 : 2);
+    digits.erase(0, 2);
+  } else if (digits.starts_with('0') && digits.find_first_of("89") == digits.npos) {
+    base = 8; // 08 and 09 are decimal, as in etcd's configuration file.
+  }
+  std::erase(digits, '_');
+  std::uint64_t result = 0;
+  const auto* last = digits.data() + digits.size();
+  const auto [end, error] = std::from_chars(digits.data(), last, result, base);
+  return error == std::errc{} && end == last ? std::optional{result} : std::nullopt;
+}
+
+std::optional<std::int64_t> parse_decimal(std::string_view text) {
+  return parse_number<std::int64_t>(text);
 }
 
 std::optional<std::uint64_t> parse_bytes(std::string_view text) {
-  auto number_end = std::min(text.find_first_not_of("0123456789"), text.size());
-  auto number = parse_count(text.substr(0, number_end));
-  auto suffix = text.substr(number_end);
-  int shift = 0;
-  if (!suffix.empty()) {
-    constexpr std::string_view letters = "kMGT";
-    auto letter = letters.find(suffix[0] == 'K' ? 'k' : suffix[0]);
-    if (letter == letters.npos
-        || (suffix.size() > 1 && suffix.substr(1) != "B" && suffix.substr(1) != "iB"))
-      return std::nullopt;
-    shift = 10 * (static_cast<int>(letter) + 1);
-  }
-  if (!number || (*number << shift) >> shift != *number)
+  if (const auto count = parse_count(text))
+    return count;
+  const auto digits = text.substr(0, text.find_first_not_of("0123456789."));
+  text.remove_prefix(digits.size());
+  const auto number = parse_number<double>(digits);
+  const auto unit = unit_bytes(std::string{text.substr(text.starts_with(' ') ? 1 : 0)});
+  if (!number || !unit)
     return std::nullopt;
-  return *number << shift;
+  const auto bytes = *number * static_cast<double>(*unit);
+  return bytes < 0x1p64 ? std::optional{static_cast<std::uint64_t>(bytes)} : std::nullopt;
+}
+
+std::optional<std::int64_t> parse_signed_bytes(std::string_view text) {
+  return parse_signed(text, parse_bytes);
 }
 
 std::vector<std::string> split_list(std::string_view text) {
@@ -106,9 +151,9 @@ std::vector<std::string> split_list(std::string_view text) {
   while (!text.empty()) {
     auto comma = std::min(text.find(','), text.size());
     auto part = text.substr(0, comma);
-    auto first = part.find_first_not_of(" \t");
+    auto first = part.find_first_not_of(" \t\r\n");
     if (first != part.npos)
-      result.emplace_back(part.substr(first, part.find_last_not_of(" \t") - first + 1));
+      result.emplace_back(part.substr(first, part.find_last_not_of(" \t\r\n") - first + 1));
     text.remove_prefix(std::min(comma + 1, text.size()));
   }
   return result;
@@ -152,7 +197,10 @@ std::string problem_of(flag_kind kind, std::string_view text) {
     return verdict(parse_duration(text).has_value(),
                    "a duration with a unit, such as 100ms, 5s or 1h30m");
   case flag_kind::bytes:
-    return verdict(parse_bytes(text).has_value(), "a size in bytes, such as 1048576, 512M or 4G");
+  case flag_kind::signed_bytes:
+    return verdict(kind == flag_kind::bytes ? parse_bytes(text).has_value()
+                                            : parse_signed_bytes(text).has_value(),
+                   "a size in bytes, such as 1048576, 512M or 4G");
   case flag_kind::urls:
     return parse_urls(text).problem;
   default:

@@ -14,15 +14,22 @@
 namespace troupe::options {
 
 std::optional<bool> parse_boolean(std::string_view text);
+
+/// As in Go: 0x, 0o, 0b or a leading 0 select the base, and underscores may separate digits.
 std::optional<std::int64_t> parse_integer(std::string_view text);
 std::optional<std::uint64_t> parse_count(std::string_view text);
 
+/// Base 10 only.
+std::optional<std::int64_t> parse_decimal(std::string_view text);
+
 using troupe::parse_duration;
 
-/// A count with an optional k, M, G or T, also as KiB, MB and so on; all are powers of 1024.
+/// A count, or a decimal number with a unit: B, or k, M, G or T with an optional B, i or iB. Units
+/// are powers of 1024 in either case. A fraction of a byte is dropped.
 std::optional<std::uint64_t> parse_bytes(std::string_view text);
+std::optional<std::int64_t> parse_signed_bytes(std::string_view text);
 
-/// Splits at commas; blanks around a part and empty parts go away.
+/// Splits at commas; whitespace around a part and empty parts are dropped.
 std::vector<std::string> split_list(std::string_view text);
 
 /// An address in etcd's form.

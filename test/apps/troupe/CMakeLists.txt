@@ -1,6 +1,6 @@
 troupe_test(troupe_options_test
-  SOURCES command_line_test.cpp config_file_test.cpp environment_test.cpp flag_table_test.cpp memory_budget_test.cpp
-    server_options_test.cpp value_test.cpp
+  SOURCES command_line_test.cpp config_file_test.cpp config_forms_test.cpp environment_test.cpp flag_table_test.cpp
+    log_options_test.cpp memory_budget_test.cpp server_options_test.cpp value_test.cpp
   ALONE relay_options_test.cpp transport_security_test.cpp
   LINKS troupe_options)
 target_compile_definitions(troupe_options_test PRIVATE
@@ -21,6 +21,7 @@ troupe_python_test(troupe_tls_cluster SCRIPT tls_cluster_test.py ARGUMENTS $<TAR
 troupe_python_test(troupe_kubeadm SCRIPT kubeadm_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_rotation SCRIPT rotation_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 10)
 troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(troupe_configuration SCRIPT configuration_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 
 add_executable(spoil_state spoil_state.cpp)
 troupe_test_code(spoil_state)

@@ -34,8 +34,29 @@ TEST(command_line, a_boolean_takes_its_value_only_behind_an_equals_sign) {
 
 TEST(command_line, an_empty_value_is_a_value_where_the_preset_is_empty) {
   EXPECT_EQ(read({"--wal-dir=", "--cert-file=", "-listen-metrics-urls="}).exit_code, 0);
-  EXPECT_EQ(read({"--listen-client-urls="}).error,
-            "invalid value \"\" for flag -listen-client-urls: no valid URLs given");
+}
+
+TEST(command_line, an_empty_value_selects_the_default) {
+  const auto options = accept({"--listen-client-urls=", "--listen-peer-urls", "",
+                               "--auto-compaction-retention=", "--log-level", "",
+                               "--log-outputs=", "--metrics=", "--initial-cluster-state="});
+  EXPECT_EQ(options.node.listen_client, node_config{}.listen_client);
+  EXPECT_EQ(options.node.listen_peer, node_config{}.listen_peer);
+  EXPECT_EQ(options.log.outputs, std::vector<std::string>{"default"});
+}
+
+TEST(command_line, a_value_may_start_with_a_dash) {
+  for (const std::string value : {"-x", "--name", "-v", "--", "--name="})
+    EXPECT_EQ(accept({"--initial-cluster-token", value}).node.cluster_token, value);
+}
+
+TEST(command_line, every_size_takes_a_suffix) {
+  const auto node = accept({"--quota-backend-bytes=8Gi", "--max-request-bytes=10MB"}).node;
+  EXPECT_EQ(node.quota_bytes, std::int64_t{8} << 30);
+  EXPECT_EQ(node.max_request_bytes, 10U << 20);
+  for (const auto& section : flag_sections())
+    for (const auto& one : section.flags)
+      EXPECT_TRUE(!one.name.ends_with("-bytes") || problem_with(one, "1M").empty()) << one.name;
 }
 
 TEST(command_line, an_unknown_flag_ends_with_2_and_a_suggestion) {

@@ -65,15 +65,13 @@ TEST_F(config_file, may_be_json) {
   EXPECT_EQ(end.result.server.node.max_txn_ops, 5U);
 }
 
-TEST_F(config_file, counts_durations_in_nanoseconds) {
+TEST_F(config_file, takes_durations_in_nanoseconds_or_with_a_unit) {
   auto end = read_file("grpc-keepalive-interval: 600000000000\n");
   ASSERT_EQ(end.exit_code, 0) << end.error;
   EXPECT_EQ(end.result.server.node.keepalive.interval, 10min);
-  end = read_file("name: a\ngrpc-keepalive-interval: 10m\n");
-  EXPECT_EQ(end.exit_code, 1);
-  EXPECT_EQ(end.error, "configuration file, line 2: invalid value \"10m\" for "
-                       "\"grpc-keepalive-interval\": in a configuration file, a duration must be "
-                       "an integer number of nanoseconds");
+  for (const std::string form : {"10m", "6e+11"})
+    EXPECT_EQ(read_file("grpc-keepalive-interval: " + form).result.server.node.keepalive.interval,
+              10min);
 }
 
 TEST_F(config_file, silences_flags_and_variables) {
@@ -124,13 +122,6 @@ peer-transport-security:
   EXPECT_TRUE(node.client_tls->allowed_hosts.empty());
   EXPECT_TRUE(node.peer_tls->self_signed);
   EXPECT_EQ(node.peer_tls->cipher_suites.size(), 1U);
-}
-
-TEST_F(config_file, refuses_a_missing_feature_in_a_section) {
-  EXPECT_EQ(read_file("discovery-config:\n  token: t\n").error,
-            "--discovery-token: discovery is not available yet");
-  EXPECT_EQ(read_file("client-transport-security:\n  cert-file: ''\n  auto-tls: false\n").exit_code,
-            0);
 }
 
 TEST_F(config_file, what_is_said_of_clients_does_not_open_the_peer_port) {

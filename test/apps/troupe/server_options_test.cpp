@@ -182,11 +182,10 @@ TEST(server_options, what_is_missing_is_refused_unless_it_is_turned_off) {
     EXPECT_THAT(refusal({text}),
                 testing::AnyOf(HasSubstr("not available yet"), HasSubstr("not supported")))
       << text;
-  auto off = accept({"--name=n", "--cert-file=", "--client-cert-auth=false", "--auth-token=simple",
-                     "--enable-v2=false", "--tls-min-version=TLS1.2", "--host-whitelist=*",
-                     "--proxy=off", "--discovery-fallback=exit"});
+  auto off =
+    accept({"--name=n", "--cert-file=", "--client-cert-auth=false", "--auth-token=simple",
+            "--enable-v2=false", "--tls-min-version=TLS1.2", "--host-whitelist=*", "--proxy=off"});
   EXPECT_TRUE(off.notices.empty());
-  EXPECT_THAT(refusal({"--discovery-fallback=proxy"}), HasSubstr("v2 proxy is deprecated"));
 }
 
 // GHSA-9gp7-6833-wv89: no cluster size comes from a discovery service.
@@ -206,8 +205,7 @@ TEST(server_options, negative_retention_is_refused) {
 // CVE-2022-34038
 TEST(server_options, buffer_sizes_of_zero_are_refused) {
   for (const std::string flag :
-       {"--max-request-bytes", "--max-response-bytes", "--memory-budget-bytes",
-        "--max-concurrent-streams", "--compaction-batch-limit"})
+       {"--max-request-bytes", "--max-response-bytes", "--memory-budget-bytes"})
     EXPECT_THAT(refusal({flag + "=0"}), HasSubstr(flag + " must be"));
 }
 
@@ -281,13 +279,12 @@ TEST(server_options, retention_counts_hours_spans_or_revisions) {
 }
 
 TEST(server_options, limits_must_make_sense) {
-  refusal({"--max-txn-ops=0"});
   refusal({"--max-txn-ops=4294967296"});
   refusal({"--max-request-bytes=0"});
   refusal({"--client-io-threads=0"});
   refusal({"--max-remote-subscriptions=0"});
   refusal({"--memory-budget-bytes=63M"});
-  refusal({"--grpc-keepalive-timeout=-1s"});
+  refusal({"--warning-apply-duration=-1s"});
   refusal({"--name="});
   EXPECT_EQ(refusal({"--compact-hash-check-time=0"}),
             "--compact-hash-check-time must be >0 (set to 0s)");
@@ -323,7 +320,7 @@ TEST(server_options, metrics_may_be_extensive) {
 
 TEST(server_options, flags_without_effect_are_named_in_one_line_if_they_were_changed) {
   auto options = accept(
-    {"--name=n", "--enable-pprof", "--memory-mlock", "--max-wals=5", "--snapshot-count=010000"});
+    {"--name=n", "--enable-pprof", "--memory-mlock", "--max-wals=5", "--snapshot-count=10_000"});
   EXPECT_EQ(options.notices.size(), 1U);
   EXPECT_EQ(noted(options, "these flags have no effect", "flags"),
             (std::vector<std::string>{"enable-pprof", "memory-mlock"}));

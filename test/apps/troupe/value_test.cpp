@@ -26,6 +26,14 @@ TEST(value, integers_fit_or_fail) {
   EXPECT_EQ(parse_count("-1"), std::nullopt);
 }
 
+TEST(value, integers_take_the_bases_and_underscores_of_go) {
+  for (const auto* text : {"0x50", "0X50", "0o120", "0120", "0b1010000", "8_0", "0x_50", "080"})
+    EXPECT_EQ(parse_count(text), 80U) << text;
+  EXPECT_EQ(parse_integer("-0x8000000000000000"), INT64_MIN);
+  for (const auto* text : {"0x", "_1", "1_", "1__0", "0b2", "-+1", "--1", "0x-1"})
+    EXPECT_EQ(parse_integer(text), std::nullopt) << text;
+}
+
 TEST(value, durations_are_those_of_go) {
   EXPECT_EQ(parse_duration("5m"), 5min);
   EXPECT_EQ(parse_duration("1h30m"), 90min);
@@ -46,8 +54,12 @@ TEST(value, byte_counts_take_a_suffix) {
   EXPECT_EQ(parse_bytes("2k"), 2048U);
   EXPECT_EQ(parse_bytes("512M"), 536870912U);
   EXPECT_EQ(parse_bytes("1GiB"), 1073741824U);
+  for (const auto* text : {"1536Mi", "1536m", "1.5G", "1.5 gb", "1610612736B", "0x60000000"})
+    EXPECT_EQ(parse_bytes(text), 1610612736U) << text;
+  EXPECT_EQ(parse_signed_bytes("-1k"), -1024);
+  EXPECT_EQ(parse_signed_bytes("8388608T"), std::nullopt);
   EXPECT_EQ(parse_bytes("1TB"), 1099511627776U);
-  for (auto text : {"", "M", "-1", "1X", "1Mi", "99999999999999T"})
+  for (auto text : {"", "M", "-1", "1X", "1iB", "1.5", "1,5G", "1.2.3G", "99999999999999T"})
     EXPECT_EQ(parse_bytes(text), std::nullopt) << text;
 }
 

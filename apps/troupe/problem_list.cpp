@@ -1,0 +1,68 @@
+#include "apps/troupe/problem_list.hpp"
+
+#include <algorithm>
+
+namespace troupe::options {
+
+problem_list problem_list::for_file() {
+  problem_list result;
+  result.is_file_ = true;
+  return result;
+}
+
+void problem_list::locate(const flag& which, std::size_t line) {
+  lines_[which.name] = line;
+  if (!which.successor.empty())
+    lines_.emplace(which.successor, line);
+}
+
+void problem_list::add(std::size_t line, const std::string& text) {
+  if (problems_.size() < max_reported)
+    problems_.emplace_back(line, text);
+  else
+    ++omitted_;
+}
+
+void problem_list::mark_invalid(std::string_view flag_name) {
+  if (const auto* which = find_flag(flag_name))
+    invalid_.insert(which->name);
+}
+
+void problem_list::check(const std::vector<std::string_view>& flag_names,
+                         const std::function<void()>& rule) {
+  if (std::ranges::any_of(flag_names, [&](auto name) { return invalid_.contains(name); }))
+    return;
+  try {
+    rule();
+  } catch (const option_error& error) {
+    if (!is_file_)
+      throw;
+    const std::string text = error.what();
+    auto suspects = flag_names;
+    std::erase_if(suspects, [&](auto name) { return !lines_.contains(name); });
+    if (suspects.empty())
+      return add(0, text);
+    const auto named = std::ranges::find_if(
+      suspects, [&](auto name) { return text.find("--" + std::string{name}) != text.npos; });
+    const auto blamed = named != suspects.end() ? *named : suspects.front();
+    mark_invalid(blamed);
+    add(lines_.at(blamed), text);
+  }
+}
+
+void problem_list::throw_if_any() const {
+  if (problems_.empty())
+    return;
+  auto sorted = problems_;
+  std::ranges::stable_sort(sorted, {}, [](const auto& one) { return one.first; });
+  std::vector<std::string> texts;
+  texts.reserve(sorted.size() + 1);
+  for (const auto& [line, text] : sorted)
+    texts.push_back("configuration file" + (line > 0 ? ", line " + std::to_string(line) : "") + ": "
+                    + text);
+  if (omitted_ > 0)
+    texts.push_back("configuration file: " + std::to_string(omitted_) + " more errors");
+  throw option_error{std::move(texts)};
+}
+
+} // namespace troupe::options
