@@ -74,7 +74,14 @@ call_failed::call_failed(const call_status& failure)
 }
 
 std::vector<dial::address> client_options::addresses() const {
-  return dial::parse_addresses(endpoints, !insecure || tls.any());
+  return parse_endpoints(endpoints, !insecure || tls.any()).addresses;
+}
+
+std::vector<std::string> client_options::check_endpoints() const {
+  auto parsed = parse_endpoints(endpoints, !insecure || tls.any());
+  if (parsed.addresses.empty() && !parsed.problems.empty())
+    throw bad_endpoint(parsed.problems.front());
+  return std::move(parsed.problems);
 }
 
 void client_options::load_credentials() try {
@@ -298,6 +305,7 @@ client::client(client_options options) {
   std::call_once(silenced, [] { setenv("GRPC_VERBOSITY", "NONE", 0); });
   if (options.endpoints.empty())
     throw command_failed(exit_bad_connection, "etcdclient: no available endpoints");
+  options.check_endpoints();
   options.load_credentials();
   impl_ = std::make_shared<impl>(std::move(options));
   const auto& session = impl_->options.session;

@@ -50,8 +50,12 @@ struct client_options {
   /// Copies share it, as the clients that share a session must.
   std::shared_ptr<lazy_loop> loop = std::make_shared<lazy_loop>();
 
-  /// Returns the parsed `endpoints`.
+  /// Returns the parsed `endpoints`, without the malformed ones.
   std::vector<dial::address> addresses() const;
+
+  /// Returns an error message for each malformed endpoint.
+  /// @throws bad_endpoint if all endpoints are malformed.
+  std::vector<std::string> check_endpoints() const;
 
   /// Reads the TLS files, if they are needed and not loaded yet.
   /// @throws command_failed
@@ -79,11 +83,15 @@ public:
 class login_failed : public command_failed {
 public:
   explicit login_failed(const call_failed& cause)
-      : command_failed(exit_bad_connection, cause.what()), status(cause.status),
-        detail(cause.detail) {}
+      : command_failed(exit_bad_connection, cause.what(), cause.detail), status(cause.status) {}
 
   int status;
-  std::string detail;
+};
+
+/// All endpoints of a client are malformed.
+class bad_endpoint : public command_failed {
+public:
+  explicit bad_endpoint(const std::string& problem) : command_failed(exit_bad_arguments, problem) {}
 };
 
 /// Calls `use_stream`, and again if it fails because the stream's token has expired.
@@ -132,7 +140,7 @@ public:
   /// Connects with the first call, to the first endpoint that answers; goes on to the next when
   /// that one is away, silent or without a leader. Logs in at once if `options` has a new session.
   /// @throws command_failed if there is no usable endpoint or a file cannot be read.
-  /// @throws login_failed
+  /// @throws bad_endpoint, login_failed
   explicit client(client_options options);
   ~client();
 

@@ -68,6 +68,14 @@ public:
   std::string for_out(std::string_view text) const;
   std::string for_err(std::string_view text) const;
 
+  /// Returns the text of a failure, followed by the cause of a missing connection unless the
+  /// program is invoked as etcdctl.
+  template <class Failure>
+  std::string with_cause(const Failure& failure) const {
+    const bool has_cause = !how.as_etcdctl() && !failure.detail.empty();
+    return failure.what() + (has_cause ? ": " + failure.detail : "");
+  }
+
   /// Refuses more than `most` arguments, with what would be right; etcdctl drops them.
   /// @throws command_failed
   void refuse_surplus(std::size_t most, std::string_view hint) const;

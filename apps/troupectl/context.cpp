@@ -49,6 +49,8 @@ void context::read_settings() {
 const client_options& context::connection() {
   read_settings();
   if (!has_credentials_) {
+    for (const auto& problem : connection_->check_endpoints())
+      err << "Warning: " << problem << '\n';
     connection_->load_credentials();
     connection_->session =
       session_of(*this, flags_.text("user"), flags_.text("password"), "Password: ");

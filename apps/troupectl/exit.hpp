@@ -2,6 +2,7 @@
 
 #include <stdexcept>
 #include <string>
+#include <utility>
 
 namespace troupe::ctl {
 
@@ -20,9 +21,11 @@ enum exit_code : int {
 /// Ends the command: `Error: text` on standard error, then this code. An empty text says nothing.
 class command_failed : public std::runtime_error {
 public:
-  command_failed(int code, const std::string& text) : std::runtime_error(text), code(code) {}
+  command_failed(int code, const std::string& text, std::string detail = {})
+      : std::runtime_error(text), code(code), detail(std::move(detail)) {}
 
   int code;
+  std::string detail; // why there is no connection, if that is what failed
 };
 
 } // namespace troupe::ctl

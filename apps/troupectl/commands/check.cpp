@@ -157,7 +157,7 @@ int check_perf(context& it) {
   try {
     clean_up(it, prefix);
   } catch (const call_failed& error) {
-    it.out << "FAIL: Cleanup failed during key deletion: ERROR(" << it.for_out(error.what())
+    it.out << "FAIL: Cleanup failed during key deletion: ERROR(" << it.for_out(it.with_cause(error))
            << ")\n";
   }
   bool pass = judge(got, wanted.perf_rate, it.out);

@@ -61,7 +61,7 @@ int campaign(context& it) {
   display.get(hold.read_key());
   it.out.flush();
   if (hold.wait_for_end() == holding::end::lost)
-    throw command_failed(exit_error, "elect: session expired");
+    throw command_failed(exit_error, "elect: session expired", hold.connection_problem());
   hold.release();
   return exit_success;
 }

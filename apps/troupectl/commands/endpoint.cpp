@@ -30,11 +30,12 @@ std::vector<std::string> chosen_endpoints(context& it) {
       result.insert(result.end(), member.clienturls().begin(), member.clienturls().end());
     return result;
   } catch (const login_failed& error) {
-    throw command_failed(exit_error, error.what());
+    throw command_failed(exit_error, error.what(), error.detail);
   } catch (const call_failed& error) {
     throw command_failed(exit_error,
                          std::string{"failed to fetch endpoints from etcd cluster member list: "}
-                           + error.what());
+                           + error.what(),
+                         error.detail);
   }
 }
 
@@ -61,7 +62,7 @@ std::string alarm_problem(client& to) {
 
 /// Healthy: a linearizable read succeeds (that it is not permitted took the same way), and no alarm
 /// is raised.
-endpoint_health health_of(const std::string& endpoint, client& to) {
+endpoint_health health_of(const context& it, const std::string& endpoint, client& to) {
   endpoint_health result{.endpoint = endpoint};
   auto start = std::chrono::steady_clock::now();
   try {
@@ -70,7 +71,7 @@ endpoint_health health_of(const std::string& endpoint, client& to) {
     to.call(request);
   } catch (const call_failed& error) {
     if (error.status != status_permission_denied)
-      result.error = error.what();
+      result.error = it.with_cause(error);
   }
   result.took = go::duration(std::chrono::steady_clock::now() - start);
   if (result.error.empty())
@@ -91,13 +92,15 @@ std::string ask_each(context& it, const char* complaint, std::vector<of_endpoint
       out.push_back({endpoint, ask(*connection)});
       continue;
     } catch (const call_failed& error) {
+      problem = it.with_cause(error);
+    } catch (const bad_endpoint& error) {
       problem = error.what();
     } catch (const login_failed& error) {
       // etcdctl stops here even if only this member is down.
       if (it.how.as_etcdctl()
           || (error.status != status_deadline_exceeded && error.status != status_unavailable))
         throw;
-      problem = error.what();
+      problem = it.with_cause(error);
     }
     it.err << it.for_err(complaint + endpoint + " (" + problem + ")\n");
   }
@@ -112,9 +115,11 @@ int endpoint_health_command(context& it) {
   for (const auto& endpoint : chosen_endpoints(it))
     asked.push_back(std::async(std::launch::async, [&it, endpoint] {
       try {
-        return health_of(endpoint, *it.client_of({endpoint}));
-      } catch (const login_failed& error) {
+        return health_of(it, endpoint, *it.client_of({endpoint}));
+      } catch (const bad_endpoint& error) {
         return endpoint_health{.endpoint = endpoint, .error = error.what()};
+      } catch (const login_failed& error) {
+        return endpoint_health{.endpoint = endpoint, .error = it.with_cause(error)};
       }
     }));
   std::vector<endpoint_health> all;

@@ -41,7 +41,7 @@ void holding::acquire(const std::string& name, std::int64_t ttl_seconds, const s
     give_back();
     std::lock_guard lock(mutex_);
     if (end_ == end::lost)
-      throw command_failed(exit_error, "mutex: session is expired");
+      throw command_failed(exit_error, "mutex: session is expired", connection_problem_);
     if (end_ == end::signal)
       throw lease_ ? command_failed(exit_error, "context canceled")
                    : command_failed(exit_interrupted, "interrupted");
@@ -57,7 +57,10 @@ void holding::start_lease(std::int64_t ttl_seconds) {
   lease_ = granted.id();
   client_.on_loop([&](clients::connection& to) {
     keeper_ = clients::keep_alive(to, *lease_, sent + std::chrono::seconds{granted.ttl()},
-                                  {.on_lost = [this](const auto&) { note(end::lost); }});
+                                  {.on_lost = [this](const clients::call_status& status) {
+                                    connection_problem_ = status.connection_problem;
+                                    note(end::lost);
+                                  }});
   });
 }
 

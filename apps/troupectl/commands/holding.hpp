@@ -28,6 +28,12 @@ public:
   /// What ends the hold.
   end wait_for_end();
 
+  /// Why no member was reachable when the lease was lost; empty if one was. Valid after
+  /// `end::lost`.
+  const std::string& connection_problem() const {
+    return connection_problem_;
+  }
+
   /// Valid once acquired.
   const clients::queue_entry& entry() const {
     return entry_;
@@ -51,6 +57,7 @@ private:
   std::mutex mutex_;
   std::condition_variable changed_;
   std::optional<end> end_;
+  std::string connection_problem_;
   bool holds_ = false;
   operation_runner waiter_;
   interrupt interrupt_;

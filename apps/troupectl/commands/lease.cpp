@@ -41,7 +41,8 @@ int lease_grant(context& it) {
   try {
     it.display().grant(it.client().call(request));
   } catch (const call_failed& error) {
-    throw command_failed(exit_error, std::string{"failed to grant lease ("} + error.what() + ")");
+    throw command_failed(exit_error, std::string{"failed to grant lease ("} + error.what() + ")",
+                         error.detail);
   }
   return exit_success;
 }
@@ -54,7 +55,8 @@ int lease_revoke(context& it) {
   try {
     it.display().revoke(id, it.client().call(request));
   } catch (const call_failed& error) {
-    throw command_failed(exit_error, std::string{"failed to revoke lease ("} + error.what() + ")");
+    throw command_failed(exit_error, std::string{"failed to revoke lease ("} + error.what() + ")",
+                         error.detail);
   }
   return exit_success;
 }
@@ -68,7 +70,7 @@ int lease_time_to_live(context& it) {
   try {
     it.display().time_to_live(it.client().call(request), keys);
   } catch (const call_failed& error) {
-    throw command_failed(exit_bad_connection, error.what());
+    throw command_failed(exit_bad_connection, error.what(), error.detail);
   }
   return exit_success;
 }
@@ -78,7 +80,7 @@ int lease_list(context& it) {
   try {
     it.display().leases(it.client().call(pb::LeaseLeasesRequest{}));
   } catch (const call_failed& error) {
-    throw command_failed(exit_bad_connection, error.what());
+    throw command_failed(exit_bad_connection, error.what(), error.detail);
   }
   return exit_success;
 }
@@ -109,10 +111,13 @@ int lease_keep_alive(context& it) {
   });
   if (result.ok())
     return exit_success;
+  const call_failed failure(result);
+  // etcdctl reports an unreachable cluster as an expired lease.
+  const bool unreachable = result.tls_failure || (!failure.detail.empty() && !it.how.as_etcdctl());
   const bool expired = result.code == grpc_code::not_found
-                       || (result.code == grpc_code::deadline_exceeded && !result.tls_failure);
+                       || (result.code == grpc_code::deadline_exceeded && !unreachable);
   if (once || !expired)
-    throw command_failed(exit_bad_connection, call_failed(result).what());
+    throw command_failed(exit_bad_connection, failure.what(), failure.detail);
   if (it.simple())
     it.out << "lease " << go::hex(id, 16) << " expired or revoked.\n";
   return exit_success;

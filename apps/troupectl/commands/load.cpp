@@ -77,7 +77,7 @@ void load_run::put_from_one_client(std::uint64_t seed) {
     try {
       connection->call(request, client::no_timeout);
     } catch (const call_failed& error) {
-      problem = error.what();
+      problem = it_.with_cause(error);
     }
     note(problem, seconds(clock::now() - before));
     ++done_;

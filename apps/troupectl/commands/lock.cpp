@@ -50,7 +50,7 @@ int lock(context& it) {
   display.get(own);
   it.out.flush();
   if (hold.wait_for_end() == holding::end::lost)
-    throw command_failed(exit_error, "session expired");
+    throw command_failed(exit_error, "session expired", hold.connection_problem());
   hold.release();
   return exit_success;
 }

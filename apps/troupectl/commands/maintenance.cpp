@@ -45,7 +45,7 @@ int defrag(context& it) {
              << std::endl;
     } catch (const call_failed& error) {
       it.err << "Failed to defragment etcd member[" << endpoint << "]. took " << took() << ". ("
-             << it.for_err(error.what()) << ")\n";
+             << it.for_err(it.with_cause(error)) << ")\n";
       failed = true;
     }
   }

@@ -98,7 +98,7 @@ void print_watch(context& it, blocking_watch& watch, const std::vector<std::stri
         return;
     } catch (const call_failed& error) {
       std::lock_guard lock(printing);
-      it.err << "watch was canceled (" << it.for_err(error.what()) << ")\n";
+      it.err << "watch was canceled (" << it.for_err(it.with_cause(error)) << ")\n";
       it.display().watch(end_of_watch());
       it.out.flush();
       return;
