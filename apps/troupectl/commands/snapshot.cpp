@@ -13,6 +13,7 @@
 #include "storage/backup/backup_file.hpp"
 #include "storage/backup/sha256.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/mvcc/record.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
@@ -123,6 +124,26 @@ std::string receive(context& it, const std::string& path) {
   return version;
 }
 
+/// Reads the whole backup, and returns the number of v3 keys that exist at its revision.
+std::uint64_t count_live_keys(backup::backup_reader& reader) {
+  using event_type = mvcc::event_record::type;
+  std::uint64_t keys = 0;
+  for (backup::record record; reader.next(record);) {
+    if (record.of == backup::section::data)
+      ++keys;
+    // The section `data` already reflects the events at the compaction revision.
+    if (record.of != backup::section::events
+        || mvcc::decode_event_key(record.key).main <= reader.about().compacted)
+      continue;
+    const auto kind = mvcc::decode_event(record.value).kind;
+    if (kind == event_type::create)
+      ++keys;
+    else if (kind == event_type::deletion)
+      --keys;
+  }
+  return keys;
+}
+
 } // namespace
 
 int snapshot_save(context& it) try {
@@ -144,9 +165,9 @@ int snapshot_save(context& it) try {
     it.out << "Server version " << it.for_out(version) << '\n';
   return exit_success;
 } catch (const login_failed& error) {
-  throw command_failed(exit_interrupted, error.what());
+  throw command_failed(exit_interrupted, error.what(), error.detail);
 } catch (const call_failed& error) {
-  throw command_failed(exit_interrupted, error.what());
+  throw command_failed(exit_interrupted, error.what(), error.detail);
 } catch (const std::system_error& error) {
   throw command_failed(exit_interrupted, error.what());
 }
@@ -168,12 +189,11 @@ int snapshot_status_command(context& it) try {
                                               static_cast<std::int64_t>(file.bytes) / bytes_per_kb);
                                  return got;
                                }};
-  for (backup::record one; reader.next(one);) {
-  }
+  const auto keys = count_live_keys(reader);
   shown.hide();
   display.snapshot({.hash = reader.all().hash,
                     .revision = reader.about().revision,
-                    .total_keys = reader.all().all_records(),
+                    .total_keys = keys,
                     .total_bytes = reader.bytes(),
                     .version = std::string{etcd_cluster_version}});
   return exit_success;
@@ -193,7 +213,8 @@ restore_order order_of(const context& it) {
     arguments.push_back("--initial-cluster=" + flags.text("initial-cluster"));
   // Not what the server's other flags say: this command has none for its peers' certificates.
   const auto server = options::read_command_line(arguments).given;
-  options::check_urls(server);
+  options::problem_list problems; // throws the first error
+  options::check_urls(server, problems);
   options::check_founding(server);
   restore_order order;
   order.backup = it.arguments[0];

@@ -179,6 +179,21 @@ class Snapshots(unittest.TestCase):
         self.assertEqual(self.status(path), self.status(self.save()))
         self.assertEqual(parts[-1]["version"], "3.6.0")
 
+    def test_status_counts_the_keys_that_exist(self):
+        def count():
+            return self.status(self.save())["totalKey"]
+
+        self.assertEqual(count(), 0)
+        lease = self.client("lease", "grant", "300").split()[1]
+        for key in "abcdaa":
+            self.client("put", key, "v", f"--lease={lease}")
+        self.assertEqual(count(), 4)
+        for change, expected in ((("del", "b"), 3), (("put", "b", "again"), 4), (("lease", "revoke", lease), 1)):
+            self.client(*change)
+            self.assertEqual(count(), expected, change)
+            self.client("compaction", str(self.revision()))
+            self.assertEqual(count(), expected, change)
+
     def test_status_has_etcds_formats(self):
         self.client("put", "k", "v")
         saved = self.save()
