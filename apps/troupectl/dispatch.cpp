@@ -8,6 +8,7 @@
 #include "apps/troupectl/safe_text.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <iterator>
 #include <ostream>
@@ -104,12 +105,18 @@ int failure_of(const command* one, int code) {
   return one == nullptr || one->failure == 0 ? code : one->failure;
 }
 
-/// `help get` is `get --help`; `help` alone is the help of the program.
-bool asks_for_help(invocation& how) {
-  if (how.arguments.empty() || how.arguments.front() != "help")
+/// Whether the arguments are only the word "help", and the command takes no key, name or file that
+/// the word could be.
+bool asks_for_help(const command& one, const std::vector<std::string>& arguments) {
+  if (arguments.size() != 1 || arguments[0] != "help")
     return false;
-  how.arguments.erase(how.arguments.begin());
-  return true;
+  static constexpr auto never_text =
+    std::to_array<std::string_view>({"<ttl>", "<leaseID>", "<memberID>", "<transferee-member-id>",
+                                     "<revision>", "<TARGET_VERSION>", "<bash|zsh|fish>"});
+  return one.usage.empty() || one.usage == "[options]"
+         || std::ranges::any_of(never_text, [&](std::string_view placeholder) {
+              return one.usage.find(placeholder) != std::string_view::npos;
+            });
 }
 
 /// A flag that was meant by `text`, an error of pflag; empty if nothing is near.
@@ -159,27 +166,38 @@ void refuse_unknown_choices(const flag_values& flags) {
   }
 }
 
-int run_found(const invocation& how, const resolved& chosen, bool help_wanted, terminal streams) {
-  auto known = flags_of(chosen.found, how.as_etcdctl());
-  try {
-    auto parsed = parse_arguments(chosen.rest, known);
-    bool group = chosen.found == nullptr || chosen.found->run == nullptr;
-    if (help_wanted || group || parsed.flags.boolean("help")) {
-      print_help(how, chosen.found, streams.out);
-      return exit_success;
-    }
-    if (!how.as_etcdctl())
-      refuse_unknown_choices(parsed.flags);
-    context it(how, std::move(parsed), streams);
-    return chosen.found->run(it);
-  } catch (const flag_error& error) {
-    print_error(how, streams, "Error: ", error.what());
-    if (!how.as_etcdctl())
-      streams.err << suggestion(error.what(), known);
-    print_help(how, chosen.found, streams.out);
-    streams.err << '\n';
-    return failure_of(chosen.found, exit_error);
+int run_found(const invocation& how, const resolved& chosen, terminal streams) {
+  const bool native = !how.as_etcdctl();
+  const auto* found = chosen.found;
+  auto parsed = parse_arguments(chosen.rest, flags_of(found, how.as_etcdctl()));
+  if (native && parsed.flags.boolean("version")) {
+    found = find_command("version");
+  } else if (chosen.help_wanted || found == nullptr || found->run == nullptr
+             || parsed.flags.boolean("help")
+             || (native && asks_for_help(*found, parsed.positional))) {
+    print_help(how, found, streams.out);
+    return exit_success;
   }
+  if (native)
+    refuse_unknown_choices(parsed.flags);
+  context it(how, std::move(parsed), streams);
+  return found->run(it);
+}
+
+/// `found`: the command whose flag is wrong; null for the program itself.
+void print_flag_error(const invocation& how, const command* found, const flag_error& error,
+                      const terminal& streams) {
+  print_error(how, streams, "Error: ", error.what());
+  if (how.as_etcdctl()) {
+    print_help(how, found, streams.out);
+    streams.err << '\n';
+    return;
+  }
+  auto known = flags_of(found);
+  known.push_back(&help_flag);
+  streams.err << suggestion(error.what(), known) << "Run '" << how.program
+              << (found == nullptr ? "" : " " + std::string{found->path})
+              << " --help' for usage.\n";
 }
 
 } // namespace
@@ -209,37 +227,45 @@ resolved resolve(const invocation& how) {
     auto at = first_word(result.rest, known);
     if (at == std::string::npos)
       return result;
+    const auto word = result.rest.begin() + static_cast<std::ptrdiff_t>(at);
+    if (*word == "help" && (result.found == nullptr || result.found->run == nullptr)) {
+      result.help_wanted = true;
+      result.rest.erase(word);
+      continue;
+    }
     auto path = result.found == nullptr ? std::string_view{} : result.found->path;
-    const auto* next = choose(commands_below(path, how.as_etcdctl()), result.rest[at]);
+    const auto* next = choose(commands_below(path, how.as_etcdctl()), *word);
     // A word that a group does not know makes etcdctl show its help.
     bool in_group = result.found != nullptr && result.found->run == nullptr && !how.as_etcdctl();
-    if (next == nullptr && (result.found == nullptr || in_group))
-      refuse_unknown(how, path, result.rest[at]);
+    if (next == nullptr && (result.found == nullptr || in_group)) {
+      // A misspelt flag takes the command's name as its value, so it is the error to report.
+      if (!how.as_etcdctl())
+        parse_arguments({result.rest.begin(), word}, flags_of(result.found));
+      refuse_unknown(how, path, *word);
+    }
     if (next == nullptr)
       return result;
     result.found = next;
-    result.rest.erase(result.rest.begin() + static_cast<std::ptrdiff_t>(at));
+    result.rest.erase(word);
   }
 }
 
-int run(const invocation& given, terminal streams) {
+int run(const invocation& how, terminal streams) {
   if (auto api = unsupported_api(); !api.empty()) {
-    print_error(given, streams, "unsupported API version ", api);
+    print_error(how, streams, "unsupported API version ", api);
     return exit_error;
   }
-  auto how = given;
-  bool help_wanted = asks_for_help(how);
   resolved chosen;
   try {
     chosen = resolve(how);
-    return run_found(how, chosen, help_wanted, streams);
-  } catch (const login_failed& error) {
-    print_connection_error(how, streams, error.what(), error.detail);
-    return failure_of(chosen.found, error.code);
+    return run_found(how, chosen, streams);
+  } catch (const flag_error& error) {
+    print_flag_error(how, chosen.found, error, streams);
+    return failure_of(chosen.found, exit_error);
   } catch (const command_failed& error) {
     streams.out.flush();
     if (*error.what() != 0)
-      print_error(how, streams, "Error: ", error.what());
+      print_connection_error(how, streams, error.what(), error.detail);
     return failure_of(chosen.found, error.code);
   } catch (const call_failed& error) {
     print_connection_error(how, streams, error.what(), error.detail);

@@ -9,10 +9,12 @@ namespace troupe::ctl {
 struct resolved {
   const command* found = nullptr; // null: the program itself
   std::vector<std::string> rest;
+  bool help_wanted = false; // the word "help" stood before or among the words of the name
 };
 
 /// As cobra does it: names may be cut short where one command matches, flags may come first.
 /// @throws command_failed for a first word that is no command.
+/// @throws flag_error instead if a flag before that word is wrong.
 resolved resolve(const invocation& how);
 
 /// Its own flags, those of its groups and the global ones.

@@ -53,7 +53,10 @@ constexpr auto added_globals = std::to_array<flag>({
    "{\"base64\":\"...\"}",
    'o', "fields json protobuf simple table", "", true},
   {"base64", flag_kind::boolean, "false",
-   "With -o json, print all keys and values in base64, as -w json does", 0, "", "", true},
+   "With -o json, print keys and values in base64, as -w json does; with import, read them in "
+   "base64",
+   0, "", "", true},
+  {"version", flag_kind::boolean, "false", "Print the client and API versions", 0, "", "", true},
 });
 
 std::string variable_of(const flag& one) {

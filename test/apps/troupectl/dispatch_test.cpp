@@ -81,7 +81,35 @@ TEST(Run, WrongFlagsShowTheUsage) {
   EXPECT_EQ(got.code, exit_error);
   EXPECT_EQ(got.err, "Error: unknown flag: --prefx\n\n");
   EXPECT_THAT(got.out, StartsWith("NAME:\n  get - Gets the key"));
-  EXPECT_THAT(call("troupectl", {"get", "--prefx", "a"}).err, HasSubstr("Did you mean --prefix?"));
+}
+
+TEST(Run, MisspeltFlagPrintsOnlyAHint) {
+  const auto got = call("troupectl", {"get", "--prefx", "a"});
+  EXPECT_EQ(got.code, exit_error);
+  EXPECT_EQ(got.out, "");
+  EXPECT_EQ(got.err, "Error: unknown flag: --prefx\nDid you mean --prefix?\n"
+                     "Run 'troupectl get --help' for usage.\n");
+  EXPECT_THAT(call("troupectl", {"--debugg", "get", "a"}).err, HasSubstr("Did you mean --debug?"));
+}
+
+TEST(Run, VersionFlagWorksInAnyPosition) {
+  using words = std::vector<std::string>;
+  for (const auto& line :
+       {words{"--version"}, words{"--hex", "--version"}, words{"--version", "get"},
+        words{"lease", "--version"}, words{"lease", "grant", "x", "--version"}})
+    EXPECT_EQ(call("troupectl", line).out, call("troupectl", {"version"}).out) << line[0];
+  EXPECT_EQ(call("etcdctl", {"--version"}).code, exit_error);
+}
+
+TEST(Run, HelpWorksInAnyPosition) {
+  using words = std::vector<std::string>;
+  for (const auto& line :
+       {words{"help", "lease", "grant"}, words{"-w", "json", "help", "lease", "grant"},
+        words{"lease", "help", "grant"}, words{"lease", "grant", "help"}})
+    EXPECT_THAT(call("troupectl", line).out, StartsWith("NAME:\n  lease grant - ")) << line[0];
+  EXPECT_THAT(call("troupectl", {"lease", "help"}).out, StartsWith("NAME:\n  lease - "));
+  EXPECT_THAT(call("troupectl", {"version", "help"}).out, StartsWith("NAME:\n  version - "));
+  EXPECT_FALSE(resolve({"troupectl", {"--user", "help", "get", "help"}}).help_wanted);
 }
 
 TEST(Run, MistakesInArgumentsComeBeforeThoseInTheConnection) {
