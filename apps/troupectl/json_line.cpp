@@ -1,9 +1,12 @@
 #include "apps/troupectl/json_line.hpp"
 
+#include "actors/runtime/text/nearest.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/safe_text.hpp"
 
+#include <algorithm>
+#include <cctype>
 #include <google/protobuf/stubs/strutil.h>
 #include <nlohmann/json.hpp>
 
@@ -29,10 +32,15 @@ std::string dumped(const ordered_json& value) {
   return is_safe(text) ? text : value.dump(one_line, ' ', true);
 }
 
-std::string bytes_of(const json& line, const char* name) {
+std::string bytes_of(const json& line, const char* name, bool base64) {
   const auto& value = line.at(name);
-  if (value.is_string())
-    return value.get<std::string>();
+  if (value.is_string()) {
+    const auto& text = value.get_ref<const std::string&>();
+    auto decoded = base64 ? decode_base64(text) : text;
+    if (!decoded)
+      throw bad_line('"' + std::string{name} + "\" is not base64, but --base64 is set");
+    return std::move(*decoded);
+  }
   std::string bytes;
   bool marked = value.is_object() && value.size() == 1 && value.contains("base64")
                 && value["base64"].is_string();
@@ -54,6 +62,9 @@ std::int64_t lease_of(const json& line) {
   auto found = line.find("lease");
   if (found == line.end())
     return 0;
+  // etcdctl writes the ID as a number.
+  if (found->is_number_integer())
+    return found->get<std::int64_t>();
   auto id = found->is_string() ? go::parse_uint(found->get<std::string>(), 16)
                                : go::parsed_number<std::uint64_t>{0, "none"};
   if (!id.problem.empty())
@@ -61,7 +72,49 @@ std::int64_t lease_of(const json& line) {
   return static_cast<std::int64_t>(id.value);
 }
 
+json parse_record(std::string_view text) try {
+  return json::parse(text);
+} catch (const json::parse_error& error) {
+  if (!is_utf8(text))
+    throw bad_line(
+      R"(not UTF-8; convert the input with iconv, or write binary data as {"base64":"..."})");
+  const bool ends_early = error.byte > text.size();
+  throw bad_line(ends_early ? "not JSON" : "not JSON at byte " + std::to_string(error.byte));
+} catch (const json::out_of_range&) {
+  throw bad_line("a number is out of range");
+}
+
+/// Ignoring a misspelt "value" would store an empty value.
+void refuse_unknown_fields(const json& record) {
+  static const std::vector<std::string_view> fields{
+    "key", "value", "lease", "ttl", "create_revision", "mod_revision", "version"};
+  if (record.contains("header") && record.contains("kvs"))
+    throw bad_line(
+      "this is a whole response of 'get -w json', not one of its records; extract them "
+      "with jq -c '.kvs[]' and import them with --base64");
+  for (const auto& field : record.items()) {
+    if (std::ranges::find(fields, field.key()) != fields.end())
+      continue;
+    constexpr std::size_t max_shown_bytes = 64;
+    const auto name = field.key().substr(0, max_shown_bytes);
+    auto lower_case = name;
+    std::ranges::transform(name, lower_case.begin(),
+                           [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+    const auto meant = options::nearest(lower_case, fields);
+    throw bad_line("unknown field " + go::quote(name)
+                   + (meant.empty() ? R"(; expected "key", "value", "lease" or "ttl")"
+                                    : "; did you mean " + go::quote(meant) + "?"));
+  }
+}
+
 } // namespace
+
+std::optional<std::string> decode_base64(const std::string& text) {
+  std::string bytes;
+  if (!google::protobuf::Base64Unescape(text, &bytes) || go::base64(bytes) != text)
+    return std::nullopt;
+  return bytes;
+}
 
 std::string readable_json(std::string_view bytes) {
   return dumped(value_of(bytes));
@@ -80,18 +133,18 @@ std::string json_line(const exported_key& one, bool all_base64) {
   return dumped(line);
 }
 
-exported_key parse_json_line(std::string_view text) {
-  auto line = json::parse(text, nullptr, false);
-  if (line.is_discarded())
-    throw bad_line("not JSON");
+exported_key parse_json_line(std::string_view text, bool base64) {
+  const auto line = parse_record(text);
+  if (line.is_object())
+    refuse_unknown_fields(line);
   if (!line.is_object() || !line.contains("key"))
     throw bad_line(R"(not an object with a "key")");
   exported_key result;
-  result.key = bytes_of(line, "key");
+  result.key = bytes_of(line, "key", base64);
   if (result.key.empty())
     throw bad_line(R"("key" is empty)");
   if (line.contains("value"))
-    result.value = bytes_of(line, "value");
+    result.value = bytes_of(line, "value", base64);
   result.lease = lease_of(line);
   if (line.contains("ttl"))
     result.ttl_seconds = number_of(line, "ttl");

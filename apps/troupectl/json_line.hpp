@@ -35,8 +35,13 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// The inverse. Members that it does not know are passed over; only `key` must be there.
+/// The inverse of json_line. Only "key" is required, and an unknown field is an error. With
+/// `base64`, a key or value that is a string is decoded, as in the records of `etcdctl get -w
+/// json`.
 /// @throws bad_line
-exported_key parse_json_line(std::string_view line);
+exported_key parse_json_line(std::string_view line, bool base64 = false);
+
+/// Decodes standard base64 with padding. Returns nothing for any other text.
+std::optional<std::string> decode_base64(const std::string& text);
 
 } // namespace troupe::ctl

@@ -143,7 +143,7 @@ TEST(JsonLine, KeepsLeasesAndRevisions) {
 }
 
 TEST(JsonLine, NeedsOnlyAKey) {
-  auto got = parse_json_line(R"( {"other":[1,{}],"key":"k"} )");
+  auto got = parse_json_line(R"( {"key":"k"} )");
   EXPECT_EQ(got.key, "k");
   EXPECT_EQ(got.value, "");
   EXPECT_EQ(got.lease, 0);
@@ -159,8 +159,11 @@ TEST(JsonLine, SaysWhatIsWrong) {
     return "nothing";
   };
   EXPECT_EQ(problem(""), "not JSON");
-  EXPECT_EQ(problem(R"({"key":"k"} x)"), "not JSON");
-  EXPECT_EQ(problem("{\"key\":\"\xff\"}"), "not JSON");
+  EXPECT_EQ(problem(R"({"key":"k"} x)"), "not JSON at byte 13");
+  EXPECT_EQ(problem(R"({"key":"k","ttl":1e999})"), "a number is out of range");
+  EXPECT_THAT(problem("{\"key\":\"\xff\"}"), HasSubstr("not UTF-8"));
+  EXPECT_EQ(problem(R"({"KEY":"k"})"), R"(unknown field "KEY"; did you mean "key"?)");
+  EXPECT_THAT(problem(R"({"key":"k","data":"v"})"), HasSubstr(R"(unknown field "data"; expected)"));
   EXPECT_EQ(problem("[]"), R"(not an object with a "key")");
   EXPECT_EQ(problem(R"({"value":"v"})"), R"(not an object with a "key")");
   EXPECT_EQ(problem(R"({"key":""})"), R"("key" is empty)");
@@ -170,7 +173,7 @@ TEST(JsonLine, SaysWhatIsWrong) {
   EXPECT_EQ(problem(R"({"key":"k","value":null})"),
             R"("value" is neither a string nor {"base64":"..."})");
   EXPECT_EQ(problem(R"({"key":"k","lease":"xyz"})"), R"("lease" is not an ID in hexadecimal)");
-  EXPECT_EQ(problem(R"({"key":"k","lease":7})"), R"("lease" is not an ID in hexadecimal)");
+  EXPECT_EQ(problem(R"({"key":"k","lease":true})"), R"("lease" is not an ID in hexadecimal)");
   EXPECT_EQ(problem(R"({"key":"k","ttl":"60"})"), R"("ttl" is not an integer)");
 }
 
