@@ -66,6 +66,8 @@ public:
   virtual void hash(const std::vector<endpoint_hash>&) = 0;
   virtual void alarms(const pb::AlarmResponse&) = 0;
   virtual void move_leader(std::uint64_t from, std::uint64_t to, const pb::MoveLeaderResponse&) = 0;
+  /// `action`: "validate", "enable" or "cancel".
+  virtual void downgrade(std::string_view action, const pb::DowngradeResponse&) = 0;
   virtual void snapshot(const snapshot_status&) = 0;
 
   /// Prints the response to a change of a user or a role, which has only a header. `summary` is

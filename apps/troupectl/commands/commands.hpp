@@ -57,6 +57,11 @@ int alarm_disarm(context&);
 int defrag(context&);
 int move_leader(context&);
 
+// downgrade.cpp
+int downgrade_validate(context&);
+int downgrade_enable(context&);
+int downgrade_cancel(context&);
+
 // snapshot.cpp
 int snapshot_save(context&);
 int snapshot_status_command(context&);

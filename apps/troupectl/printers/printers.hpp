@@ -37,6 +37,7 @@ public:
   void hash(const std::vector<endpoint_hash>&) override;
   void alarms(const pb::AlarmResponse&) override;
   void move_leader(std::uint64_t, std::uint64_t, const pb::MoveLeaderResponse&) override;
+  void downgrade(std::string_view, const pb::DowngradeResponse&) override;
   void snapshot(const snapshot_status&) override;
   void auth_change(const std::string&, const google::protobuf::Message&,
                    const pb::ResponseHeader&) override;

@@ -82,6 +82,9 @@ public:
   void move_leader(std::uint64_t, std::uint64_t, const pb::MoveLeaderResponse& response) override {
     print(response);
   }
+  void downgrade(std::string_view, const pb::DowngradeResponse& response) override {
+    print(response);
+  }
   void auth_change(const std::string&, const Message& response,
                    const pb::ResponseHeader&) override {
     print(response);

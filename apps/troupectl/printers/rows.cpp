@@ -144,6 +144,9 @@ void refusing_printer::alarms(const pb::AlarmResponse&) {
 void refusing_printer::move_leader(std::uint64_t, std::uint64_t, const pb::MoveLeaderResponse&) {
   refuse();
 }
+void refusing_printer::downgrade(std::string_view, const pb::DowngradeResponse&) {
+  refuse();
+}
 
 void refusing_printer::snapshot(const snapshot_status&) {
   refuse();

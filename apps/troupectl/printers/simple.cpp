@@ -164,6 +164,11 @@ public:
     out_ << "Leadership transferred from " << go::hex(from) << " to " << go::hex(to) << '\n';
   }
 
+  void downgrade(std::string_view action, const pb::DowngradeResponse& response) override {
+    out_ << "Downgrade " << action << " success, cluster version " << shown(response.version())
+         << '\n';
+  }
+
   void auth_change(const std::string& summary, const google::protobuf::Message&,
                    const pb::ResponseHeader&) override {
     out_ << shown(summary) << '\n';

@@ -1,0 +1,16 @@
+#pragma once
+
+#include "actors/client/dial/address.hpp"
+#include "actors/client/dial/tls_credentials.hpp"
+
+#include <chrono>
+#include <string>
+
+namespace troupe::ctl {
+
+/// Returns the HTTP response to GET /metrics, with its headers. `credentials` may be null without
+/// TLS. @throws std::runtime_error
+std::string fetch_metrics(const dial::address& from, const dial::tls_credentials* credentials,
+                          std::chrono::nanoseconds timeout);
+
+} // namespace troupe::ctl
