@@ -48,10 +48,16 @@ std::span<const command> added_commands() {
      import_flags,
      "import all.jsonl\n"
      "import --with-leases < all.jsonl\n"
-     "import all.jsonl --from-line=5001",
-     "Reads standard input if no file is given. Each line needs a \"key\", and may have a\n"
-     "\"value\" and a \"lease\" with its \"ttl\". A failed import prints the line to resume\n"
-     "from; importing a line twice is harmless. Leases are ignored without --with-leases."},
+     "import all.jsonl --from-line=5001\n"
+     "import --base64 etcdctl-records.jsonl",
+     "Reads standard input if no file is given. Each line is a JSON object with a \"key\", and "
+     "may\n"
+     "have a \"value\" and a \"lease\" with its \"ttl\". A field that 'export' does not write is "
+     "an\n"
+     "error. A file is checked whole before the first put; a pipe is imported up to the bad line.\n"
+     "A failed import prints the line to resume from; importing a line twice is harmless.\n"
+     "Leases are ignored without --with-leases.\n"
+     "--base64 reads the output of: etcdctl get --prefix '' -w json | jq -c '.kvs[]'"},
   };
   return table;
 }

@@ -2,10 +2,10 @@
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
-#include "apps/troupectl/json_line.hpp"
 #include "apps/troupectl/password.hpp"
 #include "apps/troupectl/progress.hpp"
 #include "apps/troupectl/put_batch.hpp"
+#include "apps/troupectl/record_reader.hpp"
 
 #include <atomic>
 #include <cstdlib>
@@ -28,7 +28,6 @@ const std::vector<flag> import_flags{
 namespace {
 
 constexpr std::size_t max_batch_bytes = 1 << 20; // a server takes 1.5 MiB by default
-constexpr std::size_t max_line_bytes = 256 << 20;
 
 /// Puts what the lines of `in` say.
 class importer {
@@ -49,10 +48,13 @@ public:
   std::string report() const;
 
 private:
-  void read_all();
+  record_reader make_reader() const;
+  std::optional<exported_key> next_record(record_reader& reader) const;
+  bool check_input();
+  void import_all(record_reader& reader);
+  void warn_about_base64(const record_reader& reader);
   [[noreturn]] void stop(int code, const std::string& problem);
-  bool read_line(std::string& line);
-  void import_line(const std::string& line);
+  void import_record(exported_key record, std::int64_t line);
   bool attach(const exported_key& one, pb::PutRequest& put);
   void send();
 
@@ -61,38 +63,58 @@ private:
   bool with_leases_;
   std::int64_t first_line_;
   put_batch batch_;
-  std::int64_t line_ = 0;
   std::atomic<std::int64_t> done_line_; // all up to here is in the store or passed over
   std::int64_t keys_ = 0;
   std::int64_t expired_ = 0;
   std::set<std::int64_t> granted_;
   progress progress_;
   std::int64_t total_bytes_; // 0: not known
-  std::int64_t read_bytes_ = 0;
 };
 
-bool importer::read_line(std::string& line) {
-  line.clear();
-  constexpr int end = std::char_traits<char>::eof();
-  auto& from = *in_.rdbuf();
-  int next = from.sbumpc();
-  if (next == end)
+record_reader importer::make_reader() const {
+  return {*in_.rdbuf(), first_line_, it_.flags().boolean("base64")};
+}
+
+/// @throws bad_line
+std::optional<exported_key> importer::next_record(record_reader& reader) const {
+  auto record = reader.next();
+  if (record && with_leases_ && record->lease != 0 && !record->ttl_seconds)
+    throw bad_line(R"(a "lease" without its "ttl" cannot be granted)");
+  return record;
+}
+
+/// Parses the whole input and rewinds it, so that a bad line stops the import before the first put.
+/// Returns false, without reading, if the input is a pipe or a terminal.
+bool importer::check_input() {
+  const auto start = in_.tellg();
+  if (start < 0)
     return false;
-  for (; next != end && next != '\n'; next = from.sbumpc()) {
-    if (line.size() == max_line_bytes)
-      throw bad_line("longer than 256 MiB");
-    line += static_cast<char>(next);
+  auto reader = make_reader();
+  progress shown(it_, "bytes checked");
+  try {
+    while (next_record(reader))
+      shown.update(reader.bytes_read(), total_bytes_);
+  } catch (const bad_line& error) {
+    stop(exit_invalid_input, "line " + std::to_string(reader.line()) + ": " + error.what());
   }
-  read_bytes_ += static_cast<std::int64_t>(line.size()) + 1;
+  shown.hide();
+  warn_about_base64(reader);
+  if (!in_.seekg(start))
+    stop(exit_io, "cannot rewind the input");
   return true;
+}
+
+void importer::warn_about_base64(const record_reader& reader) {
+  progress_.hide();
+  if (reader.suspects_base64())
+    it_.err << "Warning: the keys and values look like base64, as 'etcdctl get -w json' writes "
+               "them, but are imported undecoded; pass --base64 to decode them\n";
 }
 
 /// False if the key went with its lease.
 bool importer::attach(const exported_key& one, pb::PutRequest& put) {
   if (!with_leases_ || one.lease == 0)
     return true;
-  if (!one.ttl_seconds)
-    throw bad_line(R"(a "lease" without its "ttl" cannot be granted)");
   if (*one.ttl_seconds == 0)
     return false;
   put.set_lease(one.lease);
@@ -113,20 +135,17 @@ bool importer::attach(const exported_key& one, pb::PutRequest& put) {
   return true;
 }
 
-void importer::import_line(const std::string& line) {
-  if (line.find_first_not_of(" \t\r") == line.npos)
-    return;
-  auto one = parse_json_line(line);
+void importer::import_record(exported_key record, std::int64_t line) {
   pb::PutRequest put;
-  if (!attach(one, put)) {
+  if (!attach(record, put)) {
     ++expired_;
     return;
   }
-  put.set_key(std::move(one.key));
-  put.set_value(std::move(one.value));
+  put.set_key(std::move(record.key));
+  put.set_value(std::move(record.value));
   if (!batch_.takes(put))
     send();
-  batch_.add(std::move(put), line_);
+  batch_.add(std::move(put), line);
 }
 
 void importer::send() {
@@ -140,19 +159,17 @@ void importer::send() {
   batch_.clear();
 }
 
-void importer::read_all() {
-  std::string line;
+void importer::import_all(record_reader& reader) {
   try {
-    while (++line_, read_line(line)) {
-      if (line_ >= first_line_)
-        import_line(line);
-      progress_.update(total_bytes_ > 0 ? read_bytes_ : line_, total_bytes_);
+    while (auto record = next_record(reader)) {
+      import_record(std::move(*record), reader.line());
+      progress_.update(total_bytes_ > 0 ? reader.bytes_read() : reader.line(), total_bytes_);
     }
     send();
   } catch (const bad_line& error) {
     send();
-    done_line_ = std::max(line_, first_line_) - 1;
-    stop(exit_invalid_input, "line " + std::to_string(line_) + ": " + error.what());
+    done_line_ = std::max(reader.line(), first_line_) - 1;
+    stop(exit_invalid_input, "line " + std::to_string(reader.line()) + ": " + error.what());
   }
 }
 
@@ -162,11 +179,15 @@ void importer::stop(int code, const std::string& problem) {
 }
 
 void importer::run() {
+  const bool checked = check_input();
+  auto reader = make_reader();
   try {
-    read_all();
+    import_all(reader);
   } catch (const call_failed& error) {
-    stop(exit_error, error.what() + (error.detail.empty() ? "" : ": " + error.detail));
+    stop(exit_error, it_.with_cause(error));
   }
+  if (!checked)
+    warn_about_base64(reader);
   progress_.hide();
   it_.out << "imported " << keys_ << (keys_ == 1 ? " key" : " keys");
   if (expired_ > 0)
