@@ -49,9 +49,9 @@ def documented_rpcs():
 
 
 def served_rpcs():
-    """The same, from the server's table."""
+    """The same, from the server's table, without the internal methods of the package troupe."""
     methods = (ROOT / "messages/rpc_method.cpp").read_text()
-    return set(re.findall(r'\{rpc_method::\w+,\s*"([\w.]+)",\s*"(\w+)"', methods))
+    return set(re.findall(r'\{rpc_method::\w+,\s*"(?!troupe\.)([\w.]+)",\s*"(\w+)"', methods))
 
 
 class Pages(unittest.TestCase):
