@@ -19,6 +19,11 @@ public:
 
   /// Seconds since 1970, for logs, metrics and the expiry of JWTs.
   virtual std::int64_t unix_seconds() const = 0;
+
+  /// Nanoseconds since 1970, for the expiration times of v2 keys.
+  virtual std::int64_t unix_nanoseconds() const {
+    return unix_seconds() * std::nano::den;
+  }
 };
 
 } // namespace troupe

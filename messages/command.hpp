@@ -30,6 +30,8 @@ enum class command_kind : std::uint8_t {
   // See storage/auth/auth_commands.hpp.
   with_caller = 15, ///< the caller, then another command
   auth = 16,        ///< troupe.record.AuthCommand
+  v2_write = 17,    ///< troupe.v2.Request
+  v2_expiry = 18,   ///< troupe.v2.Expiry
 };
 
 struct command {

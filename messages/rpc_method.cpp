@@ -62,6 +62,12 @@ constexpr auto shapes = std::to_array<rpc_shape>({
   {rpc_method::election_resign, "v3electionpb.Election", "Resign", false, false},
   {rpc_method::health_check, "grpc.health.v1.Health", "Check", false, false},
   {rpc_method::health_watch, "grpc.health.v1.Health", "Watch", false, true},
+  {rpc_method::reflection_v1, "grpc.reflection.v1.ServerReflection", "ServerReflectionInfo", true,
+   true},
+  {rpc_method::reflection_v1alpha, "grpc.reflection.v1alpha.ServerReflection",
+   "ServerReflectionInfo", true, true},
+  {rpc_method::v2_read, "troupe.v2", "V2Read", false, false},
+  {rpc_method::v2_write, "troupe.v2", "V2Write", false, false},
 });
 
 constexpr bool in_order() {
@@ -75,7 +81,7 @@ static_assert(in_order());
 
 std::unordered_map<std::string, const rpc_shape*> by_path() {
   std::unordered_map<std::string, const rpc_shape*> result;
-  for (const auto& shape : shapes)
+  for (const auto& shape : rpc_shapes())
     result.emplace("/" + std::string{shape.service} + "/" + std::string{shape.name}, &shape);
   return result;
 }
@@ -83,7 +89,11 @@ std::unordered_map<std::string, const rpc_shape*> by_path() {
 } // namespace
 
 std::span<const rpc_shape> rpc_shapes() {
-  return shapes;
+  return std::span{shapes}.first(static_cast<std::size_t>(rpc_method::v2_read));
+}
+
+const rpc_shape& shape_of(rpc_method method) {
+  return shapes[static_cast<std::size_t>(method)];
 }
 
 const rpc_shape* find_method(std::string_view path) {

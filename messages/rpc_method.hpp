@@ -59,7 +59,17 @@ enum class rpc_method : std::uint8_t {
   election_resign,
   health_check,
   health_watch,
+  reflection_v1,
+  reflection_v1alpha,
+  // Internal methods, which no client can name and `rpc_shapes` omits. See messages/v2.hpp.
+  v2_read,
+  v2_write,
 };
+
+/// Whether `method` is one of the two versions of gRPC server reflection.
+constexpr bool is_reflection(rpc_method method) {
+  return method == rpc_method::reflection_v1 || method == rpc_method::reflection_v1alpha;
+}
 
 /// How a method looks on the wire.
 struct rpc_shape {
@@ -71,12 +81,10 @@ struct rpc_shape {
   bool server_stream = false;
 };
 
-/// One row per method, in the order of the enumeration.
+/// One row per method that clients can call, in the order of the enumeration.
 std::span<const rpc_shape> rpc_shapes();
 
-inline const rpc_shape& shape_of(rpc_method method) {
-  return rpc_shapes()[static_cast<std::size_t>(method)];
-}
+const rpc_shape& shape_of(rpc_method method);
 
 /// Finds the method of a path such as "/etcdserverpb.KV/Put"; null if there is none. Exact and case
 /// sensitive: a path that is not canonical names nothing (checklist 104).

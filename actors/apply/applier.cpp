@@ -44,6 +44,8 @@ void applier_host::carry_out(apply_output&& out) {
     publish_members();
   update_features(out);
   publish(std::move(out.events));
+  if (out.v2_changes && v2_listener)
+    caf::anon_send(v2_listener, v2_update{std::move(out.v2_changes)});
   tell_leases(std::move(out.leases));
   report();
   edges.send(std::move(out.answers));
@@ -242,6 +244,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       host.auth_listeners.push_back(follow.listener);
       caf::anon_send(follow.listener, auth_update{host.core.auth_state(), {}});
     },
+    [=](const follow_v2& follow) { self->state.host->v2_listener = follow.listener; },
     [=](peer_features& announced) {
       self->state.host->features.on(std::move(announced));
       self->state.host->carry_out({});

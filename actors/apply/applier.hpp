@@ -2,6 +2,7 @@
 
 #include "actors/apply/apply_core.hpp"
 #include "actors/apply/feature_tracker.hpp"
+#include "actors/apply/v2_feed.hpp"
 #include "actors/lease/handles.hpp"
 #include "actors/runtime/routing/answer_router.hpp"
 #include "actors/storage/store_actor.hpp"
@@ -99,6 +100,7 @@ using applier_actor = caf::typed_actor<
   caf::reacts_to<tick>, caf::reacts_to<follow_applied>, caf::reacts_to<follow_members>,
   caf::reacts_to<propose_to>, caf::reacts_to<watched_by>, caf::reacts_to<leases_managed_by>,
   caf::reacts_to<compared_by>, caf::reacts_to<follow_features>, caf::reacts_to<follow_auth>,
+  caf::reacts_to<follow_v2>,
   // From the peer manager.
   caf::reacts_to<peer_features>,
   // From who compares states.
@@ -149,6 +151,7 @@ struct applier_host {
   feature_status features_published;
   std::vector<feature_sink> feature_listeners;
   std::vector<auth_sink> auth_listeners;
+  v2_sink v2_listener;
   compaction_sink member;
   publish_sink hub;
   entry_id ready;

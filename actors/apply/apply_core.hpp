@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -28,6 +29,8 @@ struct apply_output {
   std::optional<auth_update> auth;
   /// To the watch hub: all changes, in revision order.
   std::vector<mvcc::event> events;
+  /// To the v2 watches; null if the step had no v2 entries.
+  std::shared_ptr<const v2::applied_changes> v2_changes;
   /// To the lease manager; `upto` is the last entry of the step.
   lease_changes leases;
   /// To the edges.
@@ -40,7 +43,7 @@ struct apply_output {
   std::vector<rpc_answer> when_removed;
   /// To the store keeper: a restart would have too much log to replay.
   bool flush = false;
-  /// To the Raft member: automatic compactions and quota alarms.
+  /// To the Raft member: automatic compactions, quota alarms and v2 expiry.
   std::vector<proposal> to_propose;
 };
 
@@ -115,6 +118,10 @@ public:
   /// Times out overdue calls (*outcome unknown*), whether their entries are uncommitted, queued or
   /// in flight. A leader also proposes automatic compactions.
   void on_tick(time_point now, apply_output& out);
+
+  /// On the leader, proposes the expiry of the v2 keys that are due: at most twice a second, unless
+  /// the previous entry left a backlog. Call it after `on_tick`.
+  void propose_v2_expiry(std::int64_t unix_nanoseconds, apply_output& out);
 
   /// The applied and the flushed entry, as of the last result.
   applied progress() const {
@@ -202,6 +209,7 @@ private:
   pending_calls pending_;
   std::optional<handed_over> handed_over_;
 
+  time_point next_v2_expiry_ = time_point::min();
   auto_compaction compaction_;
   space_guard guard_;
   /// The end of the log when a leader was first known. Until it is applied the database is smaller

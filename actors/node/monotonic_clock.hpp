@@ -17,6 +17,10 @@ public:
     auto since_epoch = std::chrono::system_clock::now().time_since_epoch();
     return std::chrono::duration_cast<std::chrono::seconds>(since_epoch).count();
   }
+
+  std::int64_t unix_nanoseconds() const override {
+    return std::chrono::nanoseconds{std::chrono::system_clock::now().time_since_epoch()}.count();
+  }
 };
 
 } // namespace troupe

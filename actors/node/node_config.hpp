@@ -288,6 +288,9 @@ struct node_config {
 
   /// Remote subscriptions that the node serves at a time. Further ones end with `loss::too_many`.
   std::uint32_t max_remote_subscriptions = 10'000;
+
+  /// Serves etcd's v2 API under /v2/. Every member applies v2 writes, with or without it.
+  bool enable_v2 = false;
 };
 
 } // namespace troupe

@@ -130,6 +130,9 @@ private:
                      std::chrono::nanoseconds took) const;
   rpc_answer member_list(const read_call& call);
 
+  // In read_v2.cpp.
+  rpc_answer v2_query(const read_call& call);
+
   // In read_leases.cpp.
   /// The body is a TimeToLive response of the lease manager that lacks the keys.
   rpc_answer attached_keys(const read_call& call, const mvcc::snapshot& source);

@@ -34,6 +34,8 @@ std::optional<metrics::apply_op> op_of(command_kind kind) {
   case command_kind::raise_feature_level:
   case command_kind::with_caller:
   case command_kind::auth:
+  case command_kind::v2_write:
+  case command_kind::v2_expiry:
     break;
   }
   return std::nullopt;

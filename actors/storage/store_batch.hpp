@@ -14,6 +14,12 @@
 #include <optional>
 #include <vector>
 
+namespace troupe::v2 {
+
+struct applied_changes;
+
+} // namespace troupe::v2
+
 /// The values that the applier and the store actor exchange.
 namespace troupe::apply {
 
@@ -53,6 +59,10 @@ struct store_status {
   std::uint32_t feature_level = 0;
   /// The NOSPACE alarm of this member.
   alarm_table::space_alarm space_alarm = alarm_table::space_alarm::none;
+  /// The earliest expiration of a v2 key, in nanoseconds since 1970; 0 if none has a TTL.
+  std::int64_t next_v2_expiration = 0;
+  /// The last v2 expiry entry reached its limit with keys still due.
+  bool v2_expiry_backlog = false;
 };
 
 /// The state of the store before the first batch.
@@ -86,6 +96,8 @@ struct store_result {
   std::optional<members_applied> members;
   /// Set if users, roles or permissions changed, or simple tokens were issued.
   std::optional<auth_update> auth;
+  /// Set if the batch had v2 entries.
+  std::shared_ptr<const v2::applied_changes> v2_changes;
   /// The batch raised the compaction revision.
   bool floor_raised = false;
   /// The store is full: compacted history should be removed at any cost.

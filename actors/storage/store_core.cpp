@@ -277,6 +277,8 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
     return apply_maintenance(what, out);
   case command_kind::auth:
     return apply_auth(what, at.index);
+  case command_kind::v2_write:
+  case command_kind::v2_expiry:
   case command_kind::with_caller:
     break;
   }

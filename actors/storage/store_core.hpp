@@ -20,6 +20,12 @@
 #include <optional>
 #include <vector>
 
+namespace troupe::v2 {
+
+class tree;
+
+} // namespace troupe::v2
+
 namespace troupe::apply {
 
 /// The state machine: executes committed entries on the store, each exactly once. Deterministic:
@@ -66,6 +72,7 @@ private:
   bool may_write_lease(lease_id lease) const;
   rpc_answer apply_auth(const command& what, log_index at);
   rpc_answer apply_kv(const command& what);
+  rpc_answer apply_v2(const command& what, log_index at);
   rpc_answer apply_lease(const command& what, entry_id at, std::vector<lease_change>& changes);
   rpc_answer apply_maintenance(const command& what, store_result& out);
   rpc_answer compact(const etcdserverpb::CompactionRequest& request, store_result& out);
@@ -87,6 +94,8 @@ private:
   raised_alarms raised_;
   auth::auth_store auth_;
   std::shared_ptr<auth::shared_auth_state> shared_auth_;
+  /// Never null.
+  std::shared_ptr<v2::tree> v2_;
   std::size_t max_response_bytes_ = read::answer_room::largest_message;
   metrics::meter meter_;
   std::chrono::nanoseconds slow_ = std::chrono::nanoseconds::max();

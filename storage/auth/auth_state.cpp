@@ -36,6 +36,13 @@ errc auth_state::check_root(const caller& sender) const {
   return find_user(sender.user) == nullptr ? errc::user_not_found : errc::permission_denied;
 }
 
+errc auth_state::check_v2(const caller& sender) const {
+  const auto error = check_root(sender);
+  const bool has_role = error == errc::permission_denied
+                        && std::ranges::binary_search(find_user(sender.user)->roles, v2_role);
+  return has_role ? errc::none : error;
+}
+
 errc auth_state::check_key_caller(const caller& sender) const {
   if (const auto error = check_identity(sender); error != errc::none || is_exempt(sender))
     return error;

@@ -16,6 +16,8 @@ namespace troupe::auth {
 
 inline constexpr std::string_view root_user = "root";
 inline constexpr std::string_view root_role = "root";
+/// Grants access to all of the v2 API.
+inline constexpr std::string_view v2_role = "v2";
 
 enum class access : std::uint8_t { read, write };
 
@@ -69,6 +71,9 @@ public:
 
   /// Checks that the caller has the role `root`.
   errc check_root(const caller& sender) const;
+
+  /// Checks that the caller has the role `root` or `v2`.
+  errc check_v2(const caller& sender) const;
 
   /// Checks that the caller may be judged by `permissions_of`: `check_identity`, and that a JWT is
   /// of the current revision.

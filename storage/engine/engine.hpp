@@ -192,8 +192,8 @@ public:
   virtual std::int64_t floor() const = 0;
 
   /// Removes from the disk what is erased or replaced below the floor: in `events` always, in
-  /// `data` if `data_too`, at the price of reading and writing all of it. Long; makes a flush
-  /// point.
+  /// `data` and `v2` if `data_too`, at the price of reading and writing all of them. Long; makes a
+  /// flush point.
   virtual void compact(bool data_too) = 0;
 
   /// A running or later `compact` returns soon, its work undone or half done; from any thread.

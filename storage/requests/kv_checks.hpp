@@ -55,7 +55,7 @@ bool can_put(const etcdserverpb::TxnRequest& request);
 
 /// Whether `raised` keeps a command of this kind from being executed, for each member alike: so it
 /// can be asked before it is proposed, and counts when it is applied.
-/// @param puts of a transaction: whether it can put a key on either of its ways.
+/// @param puts of a transaction or a v2 write: whether it can add data.
 /// @returns corrupt, which comes first, or no_space.
 errc check_alarms(const raised_alarms& raised, command_kind kind, bool puts);
 

@@ -40,6 +40,10 @@ std::string without_value(std::string error) {
   const auto end = error.rfind('"');
   if (begin != error.npos && end > begin)
     error.replace(begin, end + 1 - begin, "...");
+  // Protobuf's text is "(FIELD): invalid value ... for type TYPE_BYTES".
+  if (error.starts_with('(') && error.ends_with("TYPE_BYTES"))
+    return "invalid value for field " + error.substr(1, error.find(')') - 1)
+           + ": expected a base64 string";
   return error.empty() ? "invalid JSON" : error;
 }
 
@@ -49,6 +53,10 @@ transcoder::transcoder() {
   const auto& pool = schemas();
   resolver_.reset(util::NewTypeResolverForDescriptorPool(url_prefix, &pool));
   for (const auto& shape : rpc_shapes()) {
+    if (is_reflection(shape.method)) { // has no JSON route
+      types_.emplace_back();
+      continue;
+    }
     auto name = std::string{shape.service} + "." + std::string{shape.name};
     const auto* method = pool.FindMethodByName(name);
     ensure(method != nullptr, "the schemas have every method");

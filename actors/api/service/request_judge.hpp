@@ -21,7 +21,7 @@ struct judged_request {
   bool serializable = false;
   /// Of a read: it costs little.
   bool point = false;
-  /// Of a transaction: it can put a key.
+  /// Of a transaction or a v2 write: it can add data.
   bool puts = false;
   /// Of a write: what is proposed in place of the client's bytes, if not empty.
   std::string completed;

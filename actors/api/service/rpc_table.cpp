@@ -60,6 +60,10 @@ constexpr auto rules = std::to_array<rpc_rule>({
   {rpc_method::election_resign, rpc_path::recipe, rpc_guard::per_message, true, false, rpc_rate_class::write},
   {rpc_method::health_check, rpc_path::edge, rpc_guard::nothing, false, false, rpc_rate_class::control},
   {rpc_method::health_watch, rpc_path::edge, rpc_guard::nothing, false, false, rpc_rate_class::control},
+  {rpc_method::reflection_v1, rpc_path::edge, rpc_guard::nothing, false, false, rpc_rate_class::control},
+  {rpc_method::reflection_v1alpha, rpc_path::edge, rpc_guard::nothing, false, false, rpc_rate_class::control},
+  {rpc_method::v2_read, rpc_path::read, rpc_guard::v2_role, true, false, rpc_rate_class::read},
+  {rpc_method::v2_write, rpc_path::proposal, rpc_guard::v2_role, true, true, rpc_rate_class::write},
 });
 // clang-format on
 
@@ -71,13 +75,17 @@ constexpr bool in_order() {
 }
 
 static_assert(in_order());
-static_assert(rules.size() == static_cast<std::size_t>(rpc_method::health_watch) + 1,
+static_assert(rules.size() == static_cast<std::size_t>(rpc_method::v2_write) + 1,
               "every method has a rule");
 
 } // namespace
 
 std::span<const rpc_rule> rpc_table() {
-  return rules;
+  return std::span{rules}.first(rpc_shapes().size());
+}
+
+const rpc_rule& rule_of(rpc_method method) {
+  return rules[static_cast<std::size_t>(method)];
 }
 
 } // namespace troupe::service

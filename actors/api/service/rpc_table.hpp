@@ -46,6 +46,8 @@ enum class rpc_guard : std::uint8_t {
   /// The service that takes the call checks each message, or makes calls with the same credentials.
   per_message,
   root,
+  /// The role `root` or `v2`. It is checked again where the request runs.
+  v2_role,
 };
 
 /// Which kind of room a call needs when the node is short of it; nobody sheds load by it yet.
@@ -63,11 +65,9 @@ struct rpc_rule {
   rpc_rate_class rate_class;
 };
 
-/// One row per method, in the order of `rpc_method`.
+/// One row per method that clients can call, in the order of `rpc_method`.
 std::span<const rpc_rule> rpc_table();
 
-inline const rpc_rule& rule_of(rpc_method method) {
-  return rpc_table()[static_cast<std::size_t>(method)];
-}
+const rpc_rule& rule_of(rpc_method method);
 
 } // namespace troupe::service

@@ -50,6 +50,8 @@ errc service_core::check_guard(rpc_guard guard, const caller& sender) const {
   case rpc_guard::valid_user:
   case rpc_guard::key_permission:
     return auth_->check_identity(sender);
+  case rpc_guard::v2_role:
+    return auth_->check_v2(sender);
   case rpc_guard::root:
     break;
   }
@@ -127,7 +129,7 @@ bool service_core::admit_released(const read_call& read, service_output& out) co
 bool service_core::names_caller(const caller_ptr& sender, rpc_guard guard) const {
   return auth_->enabled
          || (features_.level >= auth_feature_level
-             && (sender || guard != rpc_guard::key_permission));
+             && (sender || (guard != rpc_guard::key_permission && guard != rpc_guard::v2_role)));
 }
 
 void service_core::start_auth(const call_event& call, const caller_ptr& sender, time_point now,

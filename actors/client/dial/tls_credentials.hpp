@@ -16,10 +16,13 @@ struct tls_flags {
   bool skip_verify = false;
   /// Precedes "cacert", "cert" and "key" in error messages.
   std::string prefix = "--";
+  /// If not empty, servers need a certificate for this name instead of one for their host.
+  std::string server_name = {};
 
   /// Returns whether any flag is set. Endpoints without a scheme then use TLS.
   bool any() const {
-    return !ca.empty() || !certificate.empty() || !key.empty() || skip_verify;
+    return !ca.empty() || !certificate.empty() || !key.empty() || skip_verify
+           || !server_name.empty();
   }
 };
 

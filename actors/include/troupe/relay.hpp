@@ -24,6 +24,8 @@ struct upstream_tls_config {
   std::filesystem::path certificate = {};
   std::filesystem::path key = {};
   bool skip_verify = false;
+  /// If not empty, the endpoints need a certificate for this name instead of one for their host.
+  std::string server_name = {};
 };
 
 /// The settings of a relay. Every default is that of `troupe relay`, except for the addresses.

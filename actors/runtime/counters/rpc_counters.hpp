@@ -14,7 +14,7 @@ namespace troupe::metrics {
 inline constexpr std::size_t grpc_code_count = 17;
 
 inline constexpr std::size_t rpc_method_count =
-  static_cast<std::size_t>(rpc_method::health_watch) + 1;
+  static_cast<std::size_t>(rpc_method::reflection_v1alpha) + 1;
 
 /// Versions that clients name in `client-api-version`. Metric labels never hold what a client sent
 /// (checklist 118): a version of the form 3.N has a series of its own, everything else shares one.

@@ -49,6 +49,9 @@ struct tls_options {
   /// If set, the node creates `certificate` and `key` in its data directory unless they exist, and
   /// does not verify the servers that it connects to.
   std::optional<self_signed_options> self_signed = {};
+  /// If not empty, the servers that this member connects to need a certificate for this name,
+  /// instead of one for the host in their URL.
+  std::string server_name = {};
 };
 
 } // namespace troupe::tls
