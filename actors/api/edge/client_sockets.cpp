@@ -187,7 +187,7 @@ void client_sockets::on(const caf::io::data_transferred_msg& msg, time_point now
   c->last_progress = now;
   if (c->unsent > config_.write_chunk_bytes / 2)
     return;
-  if (c->link.wants_write() || is_finished(*c)) {
+  if (c->link.wants_write() || is_finished(*c) || may_have_gone(*c)) {
     touch(*c);
     rounds_.end_later();
   }
