@@ -102,6 +102,8 @@ CASES = [
     Case("Election/Resign", KEYS, lambda s: {"leader": s.leader()}),
     Case("Health/Check", NOTHING),
     Case("Health/Watch", NOTHING),
+    Case("ServerReflection/v1", NOTHING, lambda _: {"list_services": "*"}),
+    Case("ServerReflection/v1alpha", NOTHING, lambda _: {"list_services": "*"}),
 ]
 
 
@@ -246,7 +248,8 @@ class SimpleTokens(Walk):
         self.check_every_rpc()
 
     def test_every_gateway_route(self):
-        self.assertEqual(set(API.methods) - set(ROUTES.values()), {"KV/RangeStream", "Health/Check", "Health/Watch"})
+        unrouted = {"KV/RangeStream", "Health/Check", "Health/Watch", "ServerReflection/v1", "ServerReflection/v1alpha"}
+        self.assertEqual(set(API.methods) - set(ROUTES.values()), unrouted)
         for path, method in ROUTES.items():
             with self.subTest(path=path):
                 self.check(method, self.setup.root.over_gateway(f"/v3/{path}"))

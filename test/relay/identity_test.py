@@ -38,7 +38,7 @@ REQUESTS = {
     "Election/Observe": {"name": b"e"},
     "Election/Resign": {"leader": LEADER},
 }
-FORWARDED = sorted(name for name in API.methods if not name.startswith(("Watch/", "Health/")))
+FORWARDED = sorted(name for name in API.methods if not name.startswith(("Watch/", "Health/", "ServerReflection/")))
 
 
 def is_refusal(status):

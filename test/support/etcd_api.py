@@ -28,11 +28,13 @@ import grpc
 
 SOURCE_ROOT = pathlib.Path(__file__).resolve().parents[2]
 MAX_MESSAGE_BYTES = 64 << 20
+REFLECTION_VERSIONS = ("v1", "v1alpha")
 
 
 class EtcdApi:
     """Every message of etcdserverpb as an attribute; `mvccpb`, `v3lockpb` and `v3electionpb` have
-    those of these packages. `methods` maps "Service/Method" to the descriptor of every RPC.
+    those of these packages. `methods` maps "Service/Method" to the descriptor of every RPC;
+    the two versions of reflection are "ServerReflection/VERSION".
     """
 
     def __init__(self):
@@ -41,7 +43,11 @@ class EtcdApi:
             SOURCE_ROOT / "messages/proto" / f"{name}.proto"
             for name in ("kv", "auth", "rpc", "v3lock", "v3election", "health")
         ]
-        subprocess.run(["protoc", f"-I{SOURCE_ROOT}", f"--python_out={out}", *schemas], check=True)
+        reflection = (SOURCE_ROOT / "messages/proto/reflection.proto").read_text()
+        for version in REFLECTION_VERSIONS:  # renamed as the server does it
+            schemas.append(pathlib.Path(out, f"reflection_{version}.proto"))
+            schemas[-1].write_text(reflection.replace("troupe.reflection", f"grpc.reflection.{version}"))
+        subprocess.run(["protoc", f"-I{out}", f"-I{SOURCE_ROOT}", f"--python_out={out}", *schemas], check=True)
         sys.path.insert(0, out)
         importlib.invalidate_caches()
         self._rpc = importlib.import_module("messages.proto.rpc_pb2")
@@ -55,6 +61,9 @@ class EtcdApi:
             for service in module.DESCRIPTOR.services_by_name.values()
             for method in service.methods
         }
+        for version in REFLECTION_VERSIONS:
+            (service,) = importlib.import_module(f"reflection_{version}_pb2").DESCRIPTOR.services_by_name.values()
+            self.methods[f"ServerReflection/{version}"] = service.methods[0]
         sys.path.remove(out)
         shutil.rmtree(out)  # now: a server that uses this ends by SIGKILL
 

@@ -14,6 +14,6 @@ troupe_library(troupe_edge_tls SOURCES tls_handshakes.cpp LINKS troupe_peer_door
 
 troupe_library(troupe_edge ACTORS
   SOURCES descriptor_limit.cpp hang_up.cpp listener.cpp client_table.cpp client_sockets.cpp edge_rounds.cpp entrance.cpp
-    client_doorman.cpp edge_broker.cpp health.cpp tls_worker.cpp
+    client_doorman.cpp edge_broker.cpp health.cpp reflection.cpp tls_worker.cpp
   LINKS troupe_edge_connection troupe_edge_tls troupe_failure troupe_messages_caf troupe_messages_proto
     troupe_port_socket CAF::io)

@@ -6,7 +6,9 @@
 #include "actors/api/edge/entrance.hpp"
 #include "actors/api/edge/health.hpp"
 #include "actors/api/edge/heard.hpp"
+#include "actors/api/edge/reflection.hpp"
 #include "actors/api/edge/tls_worker.hpp"
+#include "actors/api/edge/url_path.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -230,6 +232,8 @@ void edge_host::hand_on() {
   if (parts_.answers_health)
     if (auto healthy = answer_health_calls(heard_.calls); !healthy.empty())
       self_->send(self_, rpc_answers{std::move(healthy)});
+  if (auto described = answer_reflection_calls(heard_.calls); !described.empty())
+    self_->send(self_, rpc_answers{std::move(described)});
   if (!heard_.calls.empty()) {
     parts_.counters->events.add(heard_.calls.size());
     parts_.counters->batches.add(1);
@@ -247,6 +251,8 @@ void edge_host::hand_on(http_request&& request) {
   const auto* c = sockets_.find(request.call.connection);
   if (auto answer = config_.http.answer_at_once(request, c != nullptr && c->link.transport().tls))
     return on(*answer);
+  if (auto redirect = redirect_to_clean_path(request))
+    return on(*redirect);
   if (parts_.gateway && config_.http.is_gateway_path(request.path))
     return self_->send(parts_.gateway, std::move(request));
   if (parts_.pages)

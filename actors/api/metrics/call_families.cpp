@@ -35,9 +35,10 @@ public:
     return static_cast<double>(result);
   }
 
-  /// etcd registers these services late: their methods appear when they are first used.
+  /// etcd registers these services late or not at all: their methods appear when they are first
+  /// used.
   bool shows(const rpc_shape& shape) const {
-    bool late = shape.service.starts_with("v3");
+    bool late = shape.service.starts_with("v3") || is_reflection(shape.method);
     return !late
            || sum([&](const rpc_counters& x) { return x.of(shape.method).started.value(); }) > 0;
   }

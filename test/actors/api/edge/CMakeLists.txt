@@ -22,6 +22,6 @@ troupe_test(edge_tls_test SOURCES tls_handshakes_test.cpp LINKS troupe_edge_tls 
 troupe_python_test(edge_clients_test SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:edge_echo_server> SERIAL)
 troupe_python_test(edge_client_log SCRIPT client_log_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(edge_http2 SCRIPT http2_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
-foreach(topic listeners tls_advisories tls_certificates tls_clients typed_http)
+foreach(topic listeners reflection tls_advisories tls_certificates tls_clients typed_http)
   troupe_python_test(edge_${topic} SCRIPT ${topic}_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 endforeach()

@@ -164,6 +164,11 @@ class TypedHttp(unittest.TestCase):
         self.assertEqual(statuses(exchange(self.member.address, lock())), [503])
         wait_for_queue(1)
 
+    def test_redirects_a_doubled_slash(self):
+        response = exchange(self.member.address, PUT.replace(b"/v3", b"//v3"))
+        self.assertEqual(statuses(response), [307])
+        self.assertIn(b"\r\nLocation: /v3/kv/put\r\n", response)
+
     def test_says_base64(self):
         for value in "hello", "bar", 7:
             response = exchange(self.member.address, post("/v3/kv/put", key="YQ==", value=value))

@@ -182,7 +182,7 @@ TEST_F(node_metrics_test, a_fresh_node_has_what_dashboards_ask_for) {
 TEST_F(node_metrics_test, every_code_of_every_method_is_there_from_the_start) {
   std::size_t methods = 0;
   for (const auto& shape : rpc_shapes())
-    methods += shape.service.starts_with("v3") ? 0 : 1;
+    methods += shape.service.starts_with("v3") || is_reflection(shape.method) ? 0 : 1;
   auto seen = scrape();
   EXPECT_EQ(seen.count("grpc_server_started_total{"), methods);
   EXPECT_EQ(seen.count("grpc_server_handled_total{"), methods * grpc_code_count);
