@@ -9,3 +9,15 @@ troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS $<TARG
 troupe_python_test(kube_apiserver_relay SCRIPT kube_apiserver_test.py ARGUMENTS $<TARGET_FILE:troupe> BehindRelay
   LABELS long TIMEOUT 900)
 set_tests_properties(kube_apiserver kube_apiserver_relay PROPERTIES SKIP_RETURN_CODE 77)
+
+# add_client_example(LANGUAGE [options of troupe_test_properties]): the program in apps/examples/clients.
+function(add_client_example language)
+  string(TOLOWER ${language} name)
+  troupe_python_test(client_example_${name} SCRIPT examples_test.py
+    ARGUMENTS $<TARGET_FILE:troupe> ${language} ${CMAKE_CURRENT_BINARY_DIR}/${name} ${ARGN})
+endfunction()
+add_client_example(curl WAITS)
+add_client_example(Python WAITS)
+add_client_example(Go LABELS long TIMEOUT 900)
+add_client_example(Java LABELS long TIMEOUT 900)
+set_tests_properties(client_example_go PROPERTIES SKIP_RETURN_CODE 77)
