@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,6 +62,13 @@ func run(ctx context.Context, endpoint, name, address string, ttl int64) error {
 	if err != nil {
 		return fmt.Errorf("lease lost: %w", err)
 	}
+	// Losing the lease cancels the watch, even while Watch is still waiting for a connection.
+	ctx, abort := context.WithCancelCause(ctx)
+	go func() {
+		for range renewals {
+		}
+		abort(errors.New("lease lost: revoked, or not renewed in time"))
+	}()
 	fmt.Println("registered", name)
 
 	list, err := client.Get(startup, prefix, clientv3.WithPrefix())
@@ -71,28 +79,19 @@ func run(ctx context.Context, endpoint, name, address string, ttl int64) error {
 		fmt.Println("up", nameOf(kv.Key), string(kv.Value))
 	}
 	changes := client.Watch(ctx, prefix, clientv3.WithPrefix(), clientv3.WithRev(list.Header.Revision+1))
-	for {
-		select {
-		case _, open := <-renewals:
-			if !open {
-				return errors.New("lease lost: revoked, or not renewed in time")
-			}
-		case response, open := <-changes:
-			if !open {
-				return errors.New("watch failed: the stream ended")
-			}
-			if err := response.Err(); err != nil {
-				return fmt.Errorf("watch failed: %w", err)
-			}
-			for _, event := range response.Events {
-				if event.Type == clientv3.EventTypeDelete {
-					fmt.Println("down", nameOf(event.Kv.Key))
-				} else {
-					fmt.Println("up", nameOf(event.Kv.Key), string(event.Kv.Value))
-				}
+	for response := range changes {
+		if err := response.Err(); err != nil && ctx.Err() == nil {
+			return fmt.Errorf("watch failed: %w", err)
+		}
+		for _, event := range response.Events {
+			if event.Type == clientv3.EventTypeDelete {
+				fmt.Println("down", nameOf(event.Kv.Key))
+			} else {
+				fmt.Println("up", nameOf(event.Kv.Key), string(event.Kv.Value))
 			}
 		}
 	}
+	return cmp.Or(context.Cause(ctx), errors.New("watch failed: the stream ended"))
 }
 
 // revoke removes the registration at once. If that fails, the lease expires by itself.
