@@ -17,8 +17,11 @@ std::size_t sixteenth_of(const relay_config& config) {
 }
 
 dial::tls_flags tls_flags_of(const upstream_tls_config& tls) {
-  return {
-    .ca = tls.ca, .certificate = tls.certificate, .key = tls.key, .skip_verify = tls.skip_verify};
+  return {.ca = tls.ca,
+          .certificate = tls.certificate,
+          .key = tls.key,
+          .skip_verify = tls.skip_verify,
+          .server_name = tls.server_name};
 }
 
 std::vector<dial::address> addresses_of(const relay_config& config) {

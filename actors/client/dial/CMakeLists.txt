@@ -1,4 +1,5 @@
-# What clients need to reach a server: endpoint syntax, TLS files, and a socket with TLS.
+# What clients need to reach a server: endpoint syntax, SRV records, TLS files, and a socket with TLS.
 troupe_library(troupe_dial COLD
   SOURCES address.cpp tls_credentials.cpp transport.cpp
-  LINKS OpenSSL::SSL)
+  ALONE srv_records.cpp
+  LINKS OpenSSL::SSL resolv)

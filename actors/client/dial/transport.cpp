@@ -45,6 +45,8 @@ std::string verification_problem(long result, const address& to, const tls_flags
   switch (result) {
   case X509_V_ERR_HOSTNAME_MISMATCH:
   case X509_V_ERR_IP_ADDRESS_MISMATCH:
+    if (!flags.server_name.empty())
+      return "the server's certificate is not valid for the discovery domain " + flags.server_name;
     return "the server's certificate is not valid for " + to.server_name()
            + "; use an endpoint that the certificate names";
   case X509_V_ERR_CERT_HAS_EXPIRED:
@@ -131,7 +133,7 @@ void transport::handshake(const tls_credentials& credentials, std::string_view p
   SSL_set_alpn_protos(ssl, reinterpret_cast<const unsigned char*>(offer.data()),
                       static_cast<unsigned>(offer.size()));
   // An empty name would turn the check off.
-  auto name = to_.server_name();
+  auto name = flags_.server_name.empty() ? to_.server_name() : flags_.server_name;
   if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) != 1
       && (name.empty() || SSL_set1_host(ssl, name.c_str()) != 1
           || SSL_set_tlsext_host_name(ssl, name.data()) != 1))

@@ -72,7 +72,9 @@ grpc::ChannelArguments channel_arguments(const dial::address& to, const grpc_opt
     result.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
     result.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, options.stream_window_bytes);
   }
-  if (to.tls && !to.unix_path.empty())
+  if (to.tls && options.credentials && !options.credentials->flags().server_name.empty())
+    result.SetSslTargetNameOverride(options.credentials->flags().server_name);
+  else if (to.tls && !to.unix_path.empty())
     result.SetSslTargetNameOverride(to.server_name());
   return result;
 }

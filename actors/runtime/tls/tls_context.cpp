@@ -324,12 +324,13 @@ session tls_context::connect(int descriptor, const std::string& host) {
   auto* ssl = new_connection(*loaded->client, BIO_new_socket(descriptor, BIO_NOCLOSE));
   session result{ssl, loaded->policy};
   SSL_set_connect_state(ssl);
-  if (host.empty() || X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) == 1)
+  const auto& name = parts_->options.server_name.empty() ? host : parts_->options.server_name;
+  if (name.empty() || X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) == 1)
     return result;
   SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  if (SSL_set1_host(ssl, host.c_str()) != 1)
-    throw_error("invalid TLS server name " + host);
-  SSL_set_tlsext_host_name(ssl, host.c_str());
+  if (SSL_set1_host(ssl, name.c_str()) != 1)
+    throw_error("invalid TLS server name " + name);
+  SSL_set_tlsext_host_name(ssl, name.c_str());
   return result;
 }
 
