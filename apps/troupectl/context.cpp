@@ -4,6 +4,7 @@
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/password.hpp"
 #include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/srv_endpoints.hpp"
 
 #include <sstream>
 #include <unistd.h>
@@ -49,6 +50,7 @@ void context::read_settings() {
 const client_options& context::connection() {
   read_settings();
   if (!has_credentials_) {
+    use_srv_endpoints(flags_, *connection_, err);
     for (const auto& problem : connection_->check_endpoints())
       err << "Warning: " << problem << '\n';
     connection_->load_credentials();

@@ -33,8 +33,6 @@ struct flag {
   char letter = 0; // -w; 0: none
   /// For shell completion, separated by blanks; any other value is the command's to judge.
   std::string_view choices = {};
-  /// Why any value but the preset is refused; empty if we honour the flag.
-  std::string_view missing = {};
   bool added = false; // beyond etcdctl: unknown when called as that
 };
 

@@ -11,8 +11,6 @@ namespace troupe::ctl {
 
 namespace {
 
-constexpr std::string_view no_discovery = "DNS SRV discovery is not available; use --endpoints";
-
 constexpr auto globals = std::to_array<flag>({
   {"cacert", flag_kind::text, "",
    "Path to the CA certificates that verify the server's TLS certificate"},
@@ -21,15 +19,13 @@ constexpr auto globals = std::to_array<flag>({
    "Timeout for a short-running command, not counting --dial-timeout"},
   {"debug", flag_kind::boolean, "false", "Print the values of the global flags to stderr"},
   {"dial-timeout", flag_kind::duration, "2s", "Timeout for connecting to an endpoint"},
-  {"discovery-srv", flag_kind::text, "", "DNS domain whose SRV records list the endpoints", 'd', "",
-   no_discovery},
-  {"discovery-srv-name", flag_kind::text, "", "Suffix of the SRV record names for --discovery-srv",
-   0, "", no_discovery},
+  {"discovery-srv", flag_kind::text, "", "DNS domain whose SRV records list the endpoints", 'd'},
+  {"discovery-srv-name", flag_kind::text, "", "Suffix of the SRV record names for --discovery-srv"},
   {"endpoints", flag_kind::list, "127.0.0.1:2379",
    "Comma-separated client addresses of the members, as host:port or URLs"},
   {"hex", flag_kind::boolean, "false", "Print keys and values in hexadecimal"},
-  {"insecure-discovery", flag_kind::boolean, "true", "Accept SRV records of endpoints without TLS",
-   0, "", no_discovery},
+  {"insecure-discovery", flag_kind::boolean, "true",
+   "Accept SRV records of endpoints without TLS, and certificates that do not name the domain"},
   {"insecure-skip-tls-verify", flag_kind::boolean, "false",
    "Do not verify the server's TLS certificate; for testing only"},
   {"insecure-transport", flag_kind::boolean, "true",
@@ -51,12 +47,12 @@ constexpr auto added_globals = std::to_array<flag>({
   {"output", flag_kind::text, "simple",
    "Like --write-out, but json prints text keys and values as strings, and binary ones as "
    "{\"base64\":\"...\"}",
-   'o', "fields json protobuf simple table", "", true},
+   'o', "fields json protobuf simple table", true},
   {"base64", flag_kind::boolean, "false",
    "With -o json, print keys and values in base64, as -w json does; with import, read them in "
    "base64",
-   0, "", "", true},
-  {"version", flag_kind::boolean, "false", "Print the client and API versions", 0, "", "", true},
+   0, "", true},
+  {"version", flag_kind::boolean, "false", "Print the client and API versions", 0, "", true},
 });
 
 std::string variable_of(const flag& one) {
@@ -102,13 +98,6 @@ std::string refuse_empty(const flag_values& flags, std::string_view name) {
   return text;
 }
 
-void refuse_missing(const flag_values& flags) {
-  for (const auto* one : flags.known())
-    if (!one->missing.empty() && flags.text(one->name) != one->preset)
-      throw command_failed(exit_bad_feature, "--" + std::string{one->name}
-                                               + " is not supported: " + std::string{one->missing});
-}
-
 } // namespace
 
 std::span<const flag> global_flags() {
@@ -147,7 +136,6 @@ void print_settings(const flag_values& flags, std::ostream& err) {
 }
 
 client_options connection_of(const flag_values& flags) {
-  refuse_missing(flags);
   auto bytes = [&](std::string_view name) {
     constexpr std::int64_t greatest = 0x7fffffff;
     return static_cast<int>(std::clamp<std::int64_t>(flags.integer(name), 0, greatest));

@@ -26,7 +26,7 @@ void apply_environment(flag_values& flags, std::span<const std::string> environm
 /// Every setting as ETCDCTL_NAME=value: what --debug prints. Passwords are masked.
 void print_settings(const flag_values& flags, std::ostream& err);
 
-/// @throws command_failed for a flag that promises what we do not have.
+/// @throws command_failed for a TLS flag that is set to an empty path.
 client_options connection_of(const flag_values& flags);
 
 } // namespace troupe::ctl

@@ -36,20 +36,11 @@ std::string spelled(const flag& one) {
   return out + std::string{one.name} + (boolean ? "[=" : "=") + preset + (boolean ? "]" : "");
 }
 
-/// etcdctl's page promises them all.
-std::string described(const flag& one, bool as_etcdctl) {
-  std::string out{one.help};
-  if (!one.missing.empty() && !as_etcdctl)
-    out += " (refused: " + std::string{one.missing} + ")";
-  return out;
-}
-
-void print_flags(std::string_view heading, std::vector<const flag*> flags, bool as_etcdctl,
-                 std::ostream& out) {
+void print_flags(std::string_view heading, std::vector<const flag*> flags, std::ostream& out) {
   std::ranges::sort(flags, {}, [](const flag* one) { return one->name; });
   std::vector<two_columns> lines;
   for (const auto* one : flags)
-    lines.push_back({spelled(*one), described(*one, as_etcdctl)});
+    lines.push_back({spelled(*one), std::string{one->help}});
   out << '\n' << heading << ":\n";
   print_columns(lines, out);
 }
@@ -130,7 +121,7 @@ void print_help(const invocation& how, const command* one, std::ostream& out) {
   out << " [flags]\n";
   print_indented("EXAMPLES", examples_of(one, how.as_etcdctl()), how.program + " ", out);
   if (one == nullptr) {
-    print_flags("COMMON OPTIONS", common_flags(), how.as_etcdctl(), out);
+    print_flags("COMMON OPTIONS", common_flags(), out);
     out << "\nVERSION:\n  " << etcd_version << '\n';
   }
   if (one == nullptr || one->run == nullptr) {
@@ -154,9 +145,9 @@ void print_help(const invocation& how, const command* one, std::ostream& out) {
   }
   add(one == nullptr ? own : inherited, global_flags());
   add(one == nullptr ? own : inherited, added_global_flags());
-  print_flags("OPTIONS", own, how.as_etcdctl(), out);
+  print_flags("OPTIONS", own, out);
   if (one != nullptr)
-    print_flags("GLOBAL OPTIONS", inherited, how.as_etcdctl(), out);
+    print_flags("GLOBAL OPTIONS", inherited, out);
   out << '\n';
 }
 

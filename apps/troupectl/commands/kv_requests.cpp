@@ -52,10 +52,10 @@ const std::vector<flag> del_flags{
 const std::vector<flag> del_command_flags = [] {
   auto all = del_flags;
   all.push_back({"dry-run", flag_kind::boolean, "false",
-                 "Print the keys that would be deleted, and delete nothing", 0, "", "", true});
+                 "Print the keys that would be deleted, and delete nothing", 0, "", true});
   all.push_back({"yes", flag_kind::boolean, "false",
                  "Do not ask for confirmation on a terminal before deleting several keys", 'y', "",
-                 "", true});
+                 true});
   return all;
 }();
 

@@ -338,11 +338,6 @@ TEST(Added, IsToldByHelp) {
   EXPECT_THAT(call("troupectl", {"del", "--help"}).out, HasSubstr("--dry-run"));
 }
 
-TEST(Added, HelpSaysWhichFlagsAreRefused) {
-  EXPECT_THAT(call("troupectl", {}).out, HasSubstr("(refused: DNS SRV discovery is not available"));
-  EXPECT_THAT(call("etcdctl", {}).out, Not(HasSubstr("refused")));
-}
-
 TEST(Added, SaysWhatWouldBeRight) {
   EXPECT_EQ(call("troupectl", {"history"}).err, "Error: history needs one argument: the key\n");
   EXPECT_EQ(call("troupectl", {"history", "a", "b"}).code, exit_bad_arguments);

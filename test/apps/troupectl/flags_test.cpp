@@ -174,8 +174,7 @@ TEST(GlobalFlags, UnknownVariablesAreNamed) {
   EXPECT_EQ(flags.duration("dial-timeout"), std::chrono::seconds{2});
 }
 
-TEST(GlobalFlags, WhatWeDoNotHaveIsRefused) {
-  EXPECT_THAT(refusal({"-d", "example.org"}), HasSubstr("--endpoints"));
+TEST(GlobalFlags, EmptyTlsPathIsRefused) {
   EXPECT_EQ(refusal({"--cert="}), "128 empty string is passed to --cert option");
   EXPECT_EQ(refusal({"--insecure-discovery=true", "--user="}), "");
 }
