@@ -8,15 +8,15 @@ namespace {
 using flag_kind::boolean, flag_kind::count, flag_kind::duration, flag_kind::text, flag_kind::list;
 using treatment::refused, treatment::old;
 
-constexpr std::string_view no_v2_discovery = "discovery is not available yet";
+constexpr std::string_view no_v2_discovery =
+  "the v2 discovery protocol is not supported; use --discovery-token with --discovery-endpoints, "
+  "--discovery-srv, or --initial-cluster";
 
 constexpr flag old_flags[] = {
   {"discovery", text, "", refused, "URL of the v2 discovery service.", no_v2_discovery},
   {"discovery-proxy", text, "", old, "HTTP proxy for the v2 discovery service. Ignored."},
   {"discovery-fallback", text, "exit", old, "Action when v2 discovery fails. Ignored."},
   {"v2-deprecation", text, "write-only", old, "Deprecation stage of etcd's v2 store. Ignored."},
-  {"enable-v2", boolean, "false", refused, "Serve etcd's v2 API under /v2/.",
-   "the v2 API is not available yet"},
   {"proxy", text, "off", refused, "Run as a proxy for etcd's v2 API.",
    "the v2 proxy is not supported"},
   {"proxy-failure-wait", count, "5000", old,

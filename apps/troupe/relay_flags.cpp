@@ -96,11 +96,14 @@ std::vector<flag> relay_tls_flags() {
 }
 
 constexpr std::string_view no_registration = "a relay does not register itself in the cluster";
-constexpr std::string_view no_srv_lookup = "DNS discovery is not available; use --endpoints";
 
 constexpr flag proxy_own_flags[] = {
   {"endpoints", list, "127.0.0.1:2379", honoured,
    "Comma-separated client endpoints of one cluster, or of relays in front of it."},
+  {"discovery-srv", text, "", honoured, "DNS domain whose SRV records list the endpoints."},
+  {"discovery-srv-name", text, "", honoured, "Suffix of the SRV record names for --discovery-srv."},
+  {"insecure-discovery", boolean, "false", honoured,
+   "Accept SRV records of endpoints without TLS, and certificates that do not name the domain."},
   {"listen-addr", text, "127.0.0.1:23790", honoured,
    "IP address and port to listen on for clients. It uses TLS if --cert-file is set."},
   {"advertise-client-url", text, "${listen-addr}", honoured,
@@ -115,7 +118,6 @@ constexpr flag proxy_own_flags[] = {
   {"data-dir", text, "default.proxy", no_effect, "Path to a directory for generated certificates."},
   {"self-signed-cert-validity", count, "1", no_effect, "Validity of such certificates in years."},
   {"permit-without-stream", boolean, "false", no_effect, "Ping the endpoints without open calls."},
-  {"insecure-discovery", boolean, "false", no_effect, "Accept SRV records without TLS."},
   {"namespace", text, "", refused, "Prefix to add to all keys.",
    "a relay does not rewrite keys; use a namespace in the clients"},
   {"auto-tls", boolean, "false", refused, "Serve TLS with a generated certificate.",
@@ -125,9 +127,6 @@ constexpr flag proxy_own_flags[] = {
   {"endpoints-auto-sync-interval", duration, "0s", refused,
    "Time between updates of the endpoints from the member list.",
    "a relay uses only the endpoints in --endpoints"},
-  {"discovery-srv", text, "", refused, "Domain whose SRV records name the endpoints.",
-   no_srv_lookup},
-  {"discovery-srv-name", text, "", refused, "Service name in those records.", no_srv_lookup},
   {"resolver-prefix", text, "", refused, "Key prefix under which proxies register.",
    no_registration},
   {"resolver-ttl", count, "0", refused, "TTL of that registration in seconds.", no_registration},

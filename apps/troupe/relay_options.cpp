@@ -240,6 +240,12 @@ relay_options read_grpc_proxy_command(std::span<const std::string> arguments,
   } catch (const option_error& error) {
     throw with_proxy_flag_names(error);
   }
+  if (const auto domain = line.given.text("discovery-srv"); !domain.empty()) {
+    result.srv = dial::srv_domain{domain, line.given.text("discovery-srv-name")};
+    result.insecure_discovery = line.given.boolean("insecure-discovery");
+    if (!line.given.is_set("endpoints"))
+      result.relay.endpoints.clear();
+  }
   return result;
 }
 

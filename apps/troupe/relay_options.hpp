@@ -14,6 +14,9 @@ namespace troupe::options {
 struct relay_options {
   action wanted = action::run;
   relay_config relay;
+  /// If set, the endpoints come from its SRV records, and those of `relay` are only a fallback.
+  std::optional<dial::srv_domain> srv;
+  bool insecure_discovery = false;
   log::settings log;
   std::optional<log::rotation_settings> log_rotation;
   std::vector<notice> notices;

@@ -5,7 +5,9 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotating_file.hpp"
 #include "apps/troupe/allocator.hpp"
+#include "apps/troupe/discovery.hpp"
 #include "apps/troupe/memory_budget.hpp"
+#include "apps/troupe/srv_discovery.hpp"
 #include "apps/troupe/version.hpp"
 #include "messages/version.hpp"
 
@@ -245,6 +247,7 @@ int serve(const options::server_options& wanted) {
   };
   auto running = [&] {
     const start_guard guard{removed};
+    discover_cluster(wanted.discovery, config);
     return node::launch(config);
   }();
   constexpr std::chrono::milliseconds slice{100};
@@ -285,6 +288,8 @@ int serve(const options::relay_options& wanted) {
                                         {"memory-budget-bytes", config.memory_budget_bytes}});
   for (const auto& one : wanted.notices)
     log::write(one.at, one.message, one.with);
+  if (wanted.srv)
+    discover_endpoints(*wanted.srv, wanted.insecure_discovery, config);
   // Events pass through a relay quickly. Freed pages that it kept would exceed its budget.
   set_allocator_decay(std::chrono::milliseconds{200});
   auto running = relay::launch(config);

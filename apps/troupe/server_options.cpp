@@ -136,7 +136,8 @@ node_config node_of(const settings& given) {
   node.advertise_client_urls = texts(given.urls("advertise-client-urls"));
   node.advertise_peer_urls = texts(given.urls("initial-advertise-peer-urls"));
   node.cluster_token = given.text("initial-cluster-token");
-  node.initial_cluster = founding_cluster(given);
+  if (!uses_discovery(given))
+    node.initial_cluster = founding_cluster(given);
   node.join_existing = given.text("initial-cluster-state") == "existing";
   node.force_new_cluster = given.boolean("force-new-cluster");
   node.heartbeat_interval_ms = static_cast<std::uint32_t>(given.count("heartbeat-interval"));
@@ -164,6 +165,7 @@ node_config node_of(const settings& given) {
   node.check_state_interval =
     std::chrono::ceil<std::chrono::seconds>(given.duration("corrupt-check-time"));
   node.json_gateway = given.boolean("enable-grpc-gateway");
+  node.enable_v2 = given.boolean("enable-v2");
   node.cors = given.list("cors");
   node.host_whitelist = given.list("host-whitelist");
   node.extensive_metrics = given.text("metrics") == "extensive";
@@ -279,7 +281,15 @@ server_options check(const settings& as_given, problem_list problems) {
   problems.check({"name"}, [&] { check_name(given); });
   problems.check({"initial-cluster-state"}, [&] { check_cluster(given); });
   problems.check({"initial-cluster"}, [&] { founding_cluster(given); });
-  if (!has_member(data_dir_of(given))) {
+  problems.check({"discovery-srv", "discovery-endpoints", "discovery-token", "initial-cluster"},
+                 [&] { check_bootstrap_method(given); });
+  const bool is_new = !has_member(data_dir_of(given));
+  if (is_new)
+    problems.check({"discovery-srv", "discovery-srv-name", "discovery-endpoints", "discovery-user",
+                    "discovery-password", "initial-advertise-peer-urls", "initial-cluster-state",
+                    "name", "data-dir"},
+                   [&] { check_new_member_discovery(given); });
+  if (is_new && !uses_discovery(given)) {
     problems.check({"initial-cluster", "initial-advertise-peer-urls", "name", "data-dir",
                     "initial-cluster-state"},
                    [&] { check_founding(given); });
@@ -295,6 +305,7 @@ server_options check(const settings& as_given, problem_list problems) {
   problems.throw_if_any();
   server_options result;
   result.node = node_of(given);
+  result.discovery = discovery_of(given);
   result.log = log_of(given);
   result.log_rotation = log_rotation_of(given);
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");

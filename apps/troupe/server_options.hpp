@@ -4,6 +4,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotation_settings.hpp"
 #include "apps/troupe/command_line.hpp"
+#include "apps/troupe/discovery_options.hpp"
 #include "apps/troupe/environment.hpp"
 #include "apps/troupe/problem_list.hpp"
 
@@ -24,6 +25,8 @@ struct notice {
 /// All that the daemon was told.
 struct server_options {
   node_config node;
+  /// If it names a method, `node` has no initial cluster yet.
+  discovery_options discovery;
   log::settings log;
   std::optional<log::rotation_settings> log_rotation;
   /// "name=url,...": for the log.

@@ -3,6 +3,7 @@
 #include "actors/peer/endpoint.hpp"
 #include "actors/runtime/tls/cipher_suites.hpp"
 #include "apps/troupe/checks.hpp"
+#include "apps/troupe/discovery_options.hpp"
 
 #include <algorithm>
 #include <boost/asio/ip/address.hpp>
@@ -249,7 +250,7 @@ std::optional<tls::tls_options> peer_tls_of(const settings& given, std::vector<n
   const auto flags = peer_flags();
   const auto listeners = given.urls("listen-peer-urls");
   warn_of_plaintext(given, flags, "HTTP", listeners, notices);
-  if (founding_cluster(given).size() > 1
+  if ((uses_discovery(given) || founding_cluster(given).size() > 1)
       && std::ranges::any_of(listeners, is_plaintext_beyond_this_machine))
     notices.push_back(unauthenticated_peers(given, "use https peer URLs with --peer-cert-file"));
   for (const auto& advertised : given.urls("initial-advertise-peer-urls"))

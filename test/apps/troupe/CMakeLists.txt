@@ -18,6 +18,10 @@ troupe_python_test(troupe_cluster_maintenance SCRIPT cluster_maintenance_test.py
 troupe_python_test(troupe_snapshot SCRIPT snapshot_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 35)
 troupe_python_test(troupe_peers SCRIPT peers_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 25)
 troupe_python_test(troupe_tls_cluster SCRIPT tls_cluster_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
+troupe_python_test(troupe_v3_discovery SCRIPT v3_discovery_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
+troupe_python_test(troupe_srv_discovery SCRIPT srv_discovery_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 20)
+set_tests_properties(troupe_srv_discovery PROPERTIES SKIP_RETURN_CODE 77)
 troupe_python_test(troupe_kubeadm SCRIPT kubeadm_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_rotation SCRIPT rotation_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 10)
 troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

@@ -112,7 +112,7 @@ TEST(grpc_proxy_options, translates_the_flags_of_etcd) {
 
 TEST(grpc_proxy_options, refuses_flags_whose_behaviour_a_relay_lacks) {
   for (const std::string given : {"--namespace=a/", "--resolver-prefix=p", "--auto-tls=true",
-                                  "--experimental-leasing-prefix=l", "--discovery-srv=example.com"})
+                                  "--experimental-leasing-prefix=l"})
     EXPECT_THAT(([&] { read_grpc_proxy_command(argument_list{"start", given}, {}); }),
                 testing::ThrowsMessage<option_error>(
                   testing::StartsWith(given.substr(0, given.find('=')) + " is not supported: ")));

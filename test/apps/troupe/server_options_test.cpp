@@ -176,9 +176,7 @@ TEST(server_options, what_founds_a_cluster_does_not_concern_a_member_that_is_the
 }
 
 TEST(server_options, what_is_missing_is_refused_unless_it_is_turned_off) {
-  for (std::string text :
-       {"--enable-v2", "--discovery=http://d", "--discovery-srv=d", "--discovery-endpoints=e",
-        "--proxy=on", "--experimental-enable-v2v3=/p"})
+  for (std::string text : {"--discovery=http://d", "--proxy=on", "--experimental-enable-v2v3=/p"})
     EXPECT_THAT(refusal({text}),
                 testing::AnyOf(HasSubstr("not available yet"), HasSubstr("not supported")))
       << text;
@@ -188,11 +186,38 @@ TEST(server_options, what_is_missing_is_refused_unless_it_is_turned_off) {
   EXPECT_TRUE(off.notices.empty());
 }
 
-// GHSA-9gp7-6833-wv89: no cluster size comes from a discovery service.
-TEST(server_options, every_discovery_service_is_refused) {
-  for (const std::string flag :
-       {"--discovery", "--discovery-srv", "--discovery-token", "--discovery-endpoints"})
-    EXPECT_EQ(refusal({flag + "=x"}), flag + ": discovery is not available yet");
+TEST(server_options, v2_discovery_is_refused_with_the_alternatives) {
+  const auto error = refusal({"--discovery=http://d"});
+  for (const auto* flag : {"--discovery-endpoints", "--discovery-srv", "--initial-cluster"})
+    EXPECT_THAT(error, HasSubstr(flag));
+}
+
+TEST(server_options, only_one_bootstrap_method_may_be_set) {
+  const auto conflict = HasSubstr("multiple discovery or bootstrap flags are set");
+  const std::string cluster = "--initial-cluster=n=http://localhost:2380";
+  EXPECT_THAT(refusal({"--discovery-srv=d", cluster}), conflict);
+  EXPECT_THAT(refusal({"--discovery-token=t", "--discovery-endpoints=e:1", cluster}), conflict);
+  EXPECT_THAT(refusal({"--discovery-token=t", "--discovery-endpoints=e:1", "--discovery-srv=d"}),
+              conflict);
+  const auto options = accept({"--discovery-srv=d", "--initial-cluster="});
+  EXPECT_TRUE(options.discovery.srv.has_value());
+  EXPECT_TRUE(options.node.initial_cluster.empty());
+}
+
+TEST(server_options, incomplete_discovery_flags_are_refused) {
+  for (const auto* alone : {"--discovery-token=t", "--discovery-endpoints=e:1"})
+    EXPECT_EQ(refusal({alone}), "both --discovery-token and --discovery-endpoints must be set");
+  EXPECT_EQ(refusal({"--discovery-srv-name=blue"}),
+            "--discovery-srv-name requires --discovery-srv");
+  EXPECT_THAT(refusal({"--discovery-srv=d", "--initial-advertise-peer-urls=http://a:1,http://b:1"}),
+              HasSubstr("exactly one URL"));
+  const auto with_service = [](const char* flag) {
+    return refusal({"--discovery-token=t", "--discovery-endpoints=e:1", flag});
+  };
+  EXPECT_THAT(with_service("--initial-cluster-state=existing"), HasSubstr("only bootstraps"));
+  EXPECT_THAT(with_service("--discovery-user=u"), HasSubstr("must be set together"));
+  EXPECT_THAT(with_service("--discovery-password=p"), HasSubstr("must be set together"));
+  EXPECT_THAT(with_service("--name=a=b"), HasSubstr("--name must not contain"));
 }
 
 // GHSA-pm3m-32r3-7mfh
