@@ -62,7 +62,8 @@ class Instance:
         with self.stdout.open("w") as stdout, self.stderr.open("w") as stderr:
             self.process = subprocess.Popen(
                 # A shell that starts the tests in the background makes them ignore SIGINT.
-                [*DIE_WITH_PARENT, "env", "--default-signal=INT", "LC_ALL=C.UTF-8", *COMMAND, *arguments],
+                [*DIE_WITH_PARENT, "env", "--default-signal=INT", *COMMAND, *arguments],
+                env=os.environ | {"LC_ALL": "C.UTF-8", "TMPDIR": str(directory)},
                 cwd=BUILD,
                 stdin=subprocess.DEVNULL,
                 stdout=stdout,
@@ -133,7 +134,8 @@ class Example(unittest.TestCase):
             with self.subTest(number.name):
                 instance = self.register("web", "10.0.0.1:80", LONG_TTL)
                 instance.process.send_signal(number)
-                self.assertEqual(instance.wait_for_exit(), 128 + number if LANGUAGE == "Java" else 0)
+                status = 128 + number if LANGUAGE == "Java" else 0
+                self.assertEqual(instance.wait_for_exit(), status, instance.report())
                 self.assertEqual(instance.stderr.read_text(), "")
                 self.assertEqual(self.etcdctl("get", "--prefix", "services/"), "")
 
