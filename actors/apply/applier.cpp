@@ -221,6 +221,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
         caf::anon_send(listener, host.core.progress());
       apply_output out;
       host.core.on_tick(host.time->now(), out);
+      host.core.propose_v2_expiry(host.time->unix_nanoseconds(), out);
       host.carry_out(std::move(out));
       host.schedule_batch();
     },

@@ -4,8 +4,10 @@
 #include "messages/ensure.hpp"
 #include "messages/proto/record.pb.h"
 #include "messages/proto/rpc.pb.h"
+#include "messages/proto/v2.pb.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <utility>
 
@@ -19,6 +21,8 @@ constexpr std::size_t quota_check_bytes = 1 << 20;
 
 /// A restart reads the unflushed log into memory: this much, plus what came during the last flush.
 constexpr std::uint64_t max_unflushed_bytes = std::uint64_t{256} << 20;
+
+constexpr std::chrono::milliseconds v2_expiry_interval{500};
 
 proposal proposal_of(command_kind kind, const google::protobuf::MessageLite& request) {
   return {0, entry_kind::command, encode_command(kind, request.SerializeAsString())};
@@ -89,6 +93,7 @@ void apply_core::on(store_result result, apply_output& out) {
   out.members_changed = result.members.has_value();
   out.auth = std::move(result.auth);
   out.events = std::move(result.events);
+  out.v2_changes = std::move(result.v2_changes);
   out.leases = std::move(result.leases);
   out.leases.others = sent.queued > out.leases.applied_proposals.size();
   out.floor_raised = result.floor_raised;
@@ -180,6 +185,18 @@ void apply_core::on_tick(time_point now, apply_output& out) {
     request.set_revision(*revision);
     out.to_propose.push_back(proposal_of(command_kind::compact, request));
   }
+}
+
+// Expiration times are part of the state, so a new leader continues where the previous one stopped.
+void apply_core::propose_v2_expiry(std::int64_t unix_nanoseconds, apply_output& out) {
+  const bool due = store_.next_v2_expiration != 0 && store_.next_v2_expiration <= unix_nanoseconds;
+  if (!due || skipped_ || raft_.role != raft_role::leader || store_.progress.alarms.corrupt
+      || (now_ < next_v2_expiry_ && !store_.v2_expiry_backlog))
+    return;
+  next_v2_expiry_ = now_ + v2_expiry_interval;
+  v2::Expiry expiry;
+  expiry.set_now(unix_nanoseconds);
+  out.to_propose.push_back(proposal_of(command_kind::v2_expiry, expiry));
 }
 
 } // namespace troupe::apply

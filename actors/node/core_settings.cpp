@@ -174,6 +174,7 @@ service::service_core service_core_of(const node_config& config, const opened_da
   for (const auto& rule : service::rpc_table())
     if (rule.path == service::rpc_path::auth && rule.method != rpc_method::auth_authenticate)
       limits.required_levels[rule.method] = auth_feature_level;
+  limits.required_levels[rpc_method::v2_write] = v2_feature_level;
   limits.max_txn_ops = config.max_txn_ops;
   limits.max_request_bytes = config.max_request_bytes;
   limits.txn_reads = {config.max_txn_read_keys, config.max_txn_read_bytes};

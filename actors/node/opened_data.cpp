@@ -16,6 +16,7 @@
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/requests/membership.hpp"
 #include "storage/storage_error.hpp"
+#include "storage/v2/tree.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -192,12 +193,14 @@ bool is_as_written(const opened_data& data) {
 }
 
 /// Reads what every start needs beside the keys.
-void read_records(const mvcc::store& store) {
+void read_records(mvcc::store& store) {
   const auto pass_over = [](std::string_view, std::string_view) { return true; };
   const auto leases = mvcc::all_lease_keys();
   store.visit(storage::family::lease, leases.begin, *leases.end, pass_over);
   for (const auto where : {storage::family::member, storage::family::meta})
     store.visit(where, "", std::nullopt, pass_over);
+  // Its constructor reads the v2 history and the first expiration.
+  const v2::tree v2_keys{store};
 }
 
 /// Opens what is on the disk. @param check reads all of it. @returns why it is not to be used;

@@ -166,6 +166,8 @@ rpc_answer read_core::answer(const read_call& call,
   case rpc_method::auth_role_get:
   case rpc_method::auth_role_list:
     return auth_query(call, *source);
+  case rpc_method::v2_read:
+    return v2_query(call);
   default:
     fail_invariant("only reads reach a reader", std::source_location::current());
   }

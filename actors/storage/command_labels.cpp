@@ -58,6 +58,10 @@ std::string summary_of(const command& what) {
     return "lease_revoke";
   case command_kind::lease_checkpoints:
     return "lease_checkpoint";
+  case command_kind::v2_write:
+    return "v2 write";
+  case command_kind::v2_expiry:
+    return "v2 expiry";
   default:
     return "cluster state change";
   }
@@ -81,6 +85,8 @@ std::string_view name_of(command_kind kind) {
     return "Alarm";
   case command_kind::downgrade:
     return "Downgrade";
+  case command_kind::v2_write:
+    return "V2Write";
   default:
     return "Auth";
   }

@@ -18,6 +18,7 @@
 #include "storage/requests/request_limits.hpp"
 #include "storage/requests/request_parser.hpp"
 #include "storage/storage_error.hpp"
+#include "storage/v2/tree.hpp"
 
 #include <algorithm>
 #include <string>
@@ -30,6 +31,8 @@ namespace {
 
 /// A batch ends once it has changed this many keys. A single entry may change many more.
 constexpr std::size_t max_batch_changes = 100'000;
+/// It also ends once its v2 changes hold this much memory.
+constexpr std::size_t max_batch_v2_bytes = std::size_t{32} << 20;
 
 [[noreturn]] void refuse_newer(const char* what, std::uint64_t number) {
   throw storage::storage_error{
@@ -47,7 +50,7 @@ bool is_physical_compaction(const command& what) {
 store_core::store_core(mvcc::store& store, apply_identity identity,
                        std::function<std::uint64_t()> database_size)
     : store_(store), identity_(identity), database_size_(std::move(database_size)), alarms_(store),
-      raised_(alarms_.raised()), auth_(store) {}
+      raised_(alarms_.raised()), auth_(store), v2_(std::make_shared<v2::tree>(store)) {}
 
 void store_core::share_auth_state(std::shared_ptr<auth::shared_auth_state> shared) {
   shared_auth_ = std::move(shared);
@@ -71,7 +74,9 @@ store_status store_core::status() const {
           .revision = store_.revision(),
           .floor = store_.compacted(),
           .feature_level = store_.feature_level(),
-          .space_alarm = alarms_.space_alarm_of(identity_.member)};
+          .space_alarm = alarms_.space_alarm_of(identity_.member),
+          .next_v2_expiration = v2_->next_expiration(),
+          .v2_expiry_backlog = v2_->has_expiry_backlog()};
 }
 
 state_mark store_core::mark(entry_id at) const {
@@ -91,7 +96,7 @@ store_result store_core::execute(store_batch batch) {
     static_cast<std::size_t>(std::ranges::count(batch.entries, true, &batch_entry::awaited)));
   auto last = store_.applied();
   for (auto& next : batch.entries) {
-    if (store_.open_changes() >= max_batch_changes) {
+    if (store_.open_changes() >= max_batch_changes || v2_->pending_bytes() >= max_batch_v2_bytes) {
       out.remaining.push_back(std::move(next.what));
       continue;
     }
@@ -106,6 +111,7 @@ store_result store_core::execute(store_batch batch) {
     out.members = applied_members(store_, identity_.cluster);
   if (batch.measure_size)
     out.size_bytes = database_size();
+  out.v2_changes = v2_->take_changes();
   out.leases.upto = last;
   out.status = status();
   return out;
@@ -208,6 +214,8 @@ errc store_core::check_caller(const command& what) const {
   case command_kind::lease_revoke:
     return auth::check_lease(state, sender_, auth::access::write, store_,
                              {parse<etcdserverpb::LeaseRevokeRequest>(what).id()});
+  case command_kind::v2_write:
+    return state.check_v2(sender_);
   default:
     return errc::none;
   }
@@ -278,7 +286,10 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
   case command_kind::auth:
     return apply_auth(what, at.index);
   case command_kind::v2_write:
+    return apply_v2(what, at.index);
   case command_kind::v2_expiry:
+    v2_->expire(parse<v2::Expiry>(what).now());
+    return {};
   case command_kind::with_caller:
     break;
   }
@@ -334,6 +345,18 @@ rpc_answer store_core::apply_kv(const command& what) {
     count(ops);
   }
   return finish(verdict, response);
+}
+
+rpc_answer store_core::apply_v2(const command& what, log_index at) {
+  const auto request = parse<v2::Request>(what);
+  if (raised_.no_space && v2::needs_space(request))
+    return refuse_with({}, errc::no_space);
+  auto result = v2_->apply(request);
+  if (!awaited_)
+    return {};
+  result.set_raft_index(at.value);
+  result.set_raft_term(term_.value);
+  return reply_with({}, blob{result.SerializeAsString()});
 }
 
 rpc_answer store_core::apply_maintenance(const command& what, store_result& out) {

@@ -328,8 +328,16 @@ void rocksdb_engine::compact(bool data_too) {
     end += static_cast<char>(db_->floor.load() >> shift);
   const rocksdb::Slice end_of_erased{end};
   run(family::events, &end_of_erased);
-  if (data_too)
-    run(family::data, nullptr);
+  if (!data_too)
+    return;
+  run(family::data, nullptr);
+  bool has_v2_keys = false;
+  latest_->visit(family::v2, {}, std::nullopt, [&](std::string_view, std::string_view) {
+    has_v2_keys = true;
+    return false;
+  });
+  if (has_v2_keys)
+    run(family::v2, nullptr);
 }
 
 void rocksdb_engine::checkpoint(const std::filesystem::path& directory) {

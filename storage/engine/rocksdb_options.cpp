@@ -136,9 +136,10 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   }
   family.periodic_compaction_seconds = 0;
   family.ttl = 0;
+  if (which == family::data || which == family::v2)
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   if (which == family::data) {
     family.comparator = rocksdb::BytewiseComparatorWithU64Ts();
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     // A put of a new key asks whether it is there: the filter spares the search of the write
     // buffer.
     family.memtable_prefix_bloom_size_ratio = 0.02;

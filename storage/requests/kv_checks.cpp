@@ -265,7 +265,9 @@ errc check_alarms(const raised_alarms& raised, command_kind kind, bool puts) {
     puts = true;
     break;
   case command_kind::txn:
+  case command_kind::v2_write:
     break;
+  case command_kind::v2_expiry:
   case command_kind::delete_range:
   case command_kind::compact:
   case command_kind::lease_revoke:

@@ -35,6 +35,8 @@ troupe_test(count_index_test SOURCES count_index_test.cpp LINKS troupe_storage_m
 troupe_test(backup_test SOURCES backup_test.cpp backup_file_test.cpp
   LINKS engine_machine store_model troupe_storage_backup TIMEOUT 300)
 troupe_test(store_feature_level_test SOURCES feature_level_test.cpp LINKS engine_machine troupe_storage_backup)
+troupe_test(v2_tree_test SOURCES v2_storage_test.cpp v2_tree_test.cpp
+  LINKS engine_machine troupe_storage_backup troupe_storage_v2)
 troupe_test(reclaim_test SOURCES reclaim_test.cpp rocksdb_logger_test.cpp LINKS engine_machine troupe_storage_mvcc)
 
 troupe_library(table_splitter SOURCES split_tables.cpp LINKS troupe_storage_engine)

@@ -34,7 +34,7 @@ from network import HOST
 from server_process import Server, ServerFailed, wait_until
 
 LEVEL = "troupe_cluster_feature_level"
-NEW_LEVEL = 2
+NEW_LEVEL = 3
 SNAPSHOTS_RECEIVED = "etcd_network_snapshot_receive_success"
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth

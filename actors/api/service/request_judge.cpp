@@ -1,6 +1,7 @@
 #include "actors/api/service/request_judge.hpp"
 
 #include "messages/ensure.hpp"
+#include "messages/v2.hpp"
 #include "storage/auth/request_access.hpp"
 #include "storage/requests/kv_checks.hpp"
 #include "storage/requests/request_parser.hpp"
@@ -50,6 +51,21 @@ judged_request take_local(const blob& body) {
   return result;
 }
 
+/// Every v2 read goes to the reader of lists, because only the state tells a file from a directory.
+judged_request take_v2(const call_event& call) {
+  const bool writes = call.method == rpc_method::v2_write;
+  v2::Request request;
+  auto result = take(request, call.body, [writes](const v2::Request& parsed) {
+    return v2::Request::Op_IsValid(parsed.op()) && v2::is_write(parsed) == writes
+             ? errc::none
+             : errc::malformed_message;
+  });
+  result.reads = !writes;
+  result.serializable = !request.quorum();
+  result.puts = writes && v2::needs_space(request);
+  return result;
+}
+
 } // namespace
 
 request_judge::request_judge(std::uint32_t max_txn_ops, std::int64_t min_lease_seconds,
@@ -71,6 +87,9 @@ judged_request request_judge::judge(const call_event& call) {
     return judge_grant(call.body);
   case rpc_method::lease_revoke:
     return take(revoke_, call.body, nothing_to_refuse);
+  case rpc_method::v2_read:
+  case rpc_method::v2_write:
+    return take_v2(call);
   case rpc_method::maintenance_alarm: {
     auto result = take(alarm_, call.body, by_its_form);
     result.reads = alarm_.action() == etcdserverpb::AlarmRequest::GET;

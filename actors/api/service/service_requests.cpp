@@ -36,6 +36,8 @@ command_kind command_of(rpc_method method) {
     return command_kind::alarm;
   case rpc_method::maintenance_downgrade:
     return command_kind::downgrade;
+  case rpc_method::v2_write:
+    return command_kind::v2_write;
   default:
     fail_invariant("only writes become commands", std::source_location::current());
   }

@@ -1,6 +1,6 @@
 troupe_test(apply_test
   SOURCES applier_test.cpp apply_core_test.cpp auth_apply_test.cpp auto_compaction_test.cpp feature_level_test.cpp
-    pending_calls_test.cpp store_keeper_test.cpp
+    pending_calls_test.cpp store_keeper_test.cpp v2_apply_test.cpp
   ALONE apply_counting_test.cpp maintenance_test.cpp
   LINKS troupe_apply)
 

@@ -4,6 +4,8 @@
 #include "storage/engine/memory_engine.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/requests/downgrade.hpp"
+#include "storage/v2/tree.hpp"
+#include "test/support/auth_fixture.hpp"
 #include "test/support/hand_clock.hpp"
 
 #include <gmock/gmock.h>
@@ -95,6 +97,39 @@ TEST_F(read_core_test, many_large_answers_leave_in_portions) {
   put("a", large);
   read({get("a"), get("a"), get("a"), get("a"), get("a")});
   EXPECT_THAT(portion_sizes(), ElementsAre(2, 2, 1));
+}
+
+read_call v2_call(const std::string& request) {
+  return {.method = rpc_method::v2_read,
+          .body = blob{test::parse<v2::Request>(request).SerializeAsString()}};
+}
+
+TEST_F(read_core_test, leaves_a_long_v2_listing_to_the_next_reader) {
+  v2::tree keys{store};
+  for (int i = 0; i < 3; ++i)
+    keys.apply(test::parse<v2::Request>("op: CREATE_IN_ORDER path: '/queue'"));
+  commit();
+  core.leave_long_reads({.keys = 2});
+  read({v2_call("path: '/queue'"), v2_call("path: '/'")});
+  EXPECT_EQ(core.take_long().size(), 1U);
+  ASSERT_THAT(portion_sizes(), ElementsAre(1));
+  v2::Result root;
+  ASSERT_TRUE(root.ParseFromString(std::string{portions[0][0].message.view()}));
+  EXPECT_EQ(root.event().node().nodes(0).key(), "/queue");
+  EXPECT_EQ(root.index(), 3U);
+  EXPECT_EQ(root.raft_term(), 4U);
+}
+
+TEST_F(read_core_test, checks_the_role_of_a_v2_caller) {
+  test::memory_auth users;
+  users.enable();
+  const auto shared = std::make_shared<auth::shared_auth_state>();
+  shared->set(users.users.take_update().value().state);
+  core.check_callers(shared);
+  auto call = v2_call("path: '/'");
+  call.sender = std::make_shared<const caller>(test::certificate_of("alice"));
+  read({call});
+  EXPECT_EQ(portions.at(0).at(0).error, errc::permission_denied);
 }
 
 TEST_F(read_core_test, call_out_of_time_costs_no_read) {

@@ -36,7 +36,7 @@ class Faults(Running):
         return client.call(method, request.SerializeToString(), 60.0)
 
     def await_level(self, members):
-        until(lambda: all(each.metric("troupe_cluster_feature_level") == 2 for each in members), "feature level 2")
+        until(lambda: all(each.metric("troupe_cluster_feature_level") == 3 for each in members), "feature level 3")
 
     def test_second_bootstrap_does_not_overwrite_the_last_copy(self):
         *lost, last = members = self.found(3)

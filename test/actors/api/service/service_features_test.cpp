@@ -1,4 +1,6 @@
+#include "messages/v2.hpp"
 #include "test/actors/api/service/service_fixture.hpp"
+#include "test/support/text_message.hpp"
 
 #include <gmock/gmock.h>
 
@@ -47,6 +49,35 @@ TEST_F(service_features_test, a_call_waits_briefly_for_the_level) {
   EXPECT_EQ(out.to_propose.size(), 1U);
 }
 
+v2::Request v2_request(const std::string& text) {
+  return test::parse<v2::Request>(text + " path: '/a'");
+}
+
+TEST_F(service_features_test, a_v2_get_waits_for_a_read_index_only_with_quorum) {
+  EXPECT_EQ(call(rpc_method::v2_read, v2_request("op: GET")).lists.size(), 1U);
+  const auto out = call(rpc_method::v2_read, v2_request("op: GET quorum: true"));
+  EXPECT_TRUE(out.lists.empty() && out.to_confirm);
+}
+
+TEST_F(service_features_test, a_v2_request_must_fit_its_method) {
+  EXPECT_EQ(call(rpc_method::v2_write, v2_request("op: GET")).answers.at(0).error,
+            errc::malformed_message);
+  EXPECT_EQ(call(rpc_method::v2_read, v2_request("op: SET")).answers.at(0).error,
+            errc::malformed_message);
+  EXPECT_EQ(call(rpc_method::v2_read, v2_request("op: 99")).answers.at(0).error,
+            errc::malformed_message);
+  EXPECT_EQ(find_method("/troupe.v2/V2Write"), nullptr);
+}
+
+TEST_F(service_features_test, nospace_refuses_v2_sets_before_the_log_but_not_deletes) {
+  service_output unused;
+  core.on(applied{.upto = {{2}, {6}}, .alarms = {.no_space = true}}, unused);
+  EXPECT_EQ(call(rpc_method::v2_write, v2_request("op: SET")).answers.at(0).error, errc::no_space);
+  const auto request = v2_request("op: DELETE");
+  EXPECT_EQ(call(rpc_method::v2_write, request).to_propose.at(0).payload,
+            encode_command(command_kind::v2_write, request.SerializeAsString()));
+}
+
 /// Member 8 is a learner as of index 5, and has received a put.
 struct learner_call_test : service_fixture {
   learner_call_test() {
@@ -84,6 +115,10 @@ TEST_F(learner_call_test, is_refused_if_the_member_is_still_a_learner) {
 TEST_F(learner_call_test, is_refused_if_no_read_index_arrives) {
   core.on_tick(start + 1s, out);
   EXPECT_EQ(out.answers.at(0).error, errc::not_supported_for_learner);
+}
+
+TEST_F(learner_call_test, a_local_v2_get_is_served) {
+  EXPECT_EQ(call(rpc_method::v2_read, v2_request("op: GET")).lists.size(), 1U);
 }
 
 TEST_F(learner_call_test, never_runs_once_cancelled) {
