@@ -253,6 +253,10 @@ private:
 
   void add_unknown(const yaml_node& key, const std::string& section,
                    const std::map<std::string_view, std::string_view>& keys) {
+    // The rest is a value, and may be a password.
+    if (const auto separator = key.text.find_first_of(":="); separator != key.text.npos)
+      return problems_.add(key.line, "expected a colon and a space after "
+                                       + excerpt(key.text.substr(0, separator)));
     auto text = "unknown key " + excerpt(key.text);
     // The search is slow, so it is left out for errors that are only counted.
     if (constexpr std::size_t longest = 100;
@@ -339,6 +343,8 @@ settings read_config_file(const std::string& path, problem_list& problems,
   }
   settings_reader reader{problems};
   reader.read_section("", *document.root);
+  if (document.root->type == node_kind::null)
+    notices.push_back({log::level::warn, "the configuration file is empty", {{"path", path}}});
   if (!reader.repeated.empty())
     notices.push_back({log::level::warn,
                        "the configuration file repeats these keys; the last value counts",

@@ -35,10 +35,26 @@ std::size_t line_at(std::string_view text, std::size_t offset) {
   return line;
 }
 
-bool line_has_tab(std::string_view text, std::size_t line) {
-  for (; line > 1; --line)
-    take_line(text);
-  return take_line(text).find('\t') != std::string_view::npos;
+/// Returns the likely cause of a syntax error at `line`, or an empty text. The parser may notice a
+/// mistake only a few lines after it.
+std::string syntax_hint(std::string_view text, std::size_t line) {
+  constexpr std::pair<std::string_view, std::string_view> hints[] = {
+    {"```", "a Markdown code fence; remove it"},
+    {"\xc2\xa0", "a no-break space; replace it with a space"},
+    {"\\ud8", "a surrogate pair; write the character itself"},
+    {"\\uD8", "a surrogate pair; write the character itself"},
+    {" // ", "a // comment; comments start with #"},
+    {"\t", "a tab; indent with spaces"}};
+  constexpr std::size_t lines_back = 2;
+  std::string result;
+  for (std::size_t i = 1; i <= line; ++i) {
+    const auto current = " " + std::string{take_line(text)};
+    for (const auto& [mark, hint] : hints)
+      if (i + (mark == "\t" ? 0 : lines_back) >= line && result.empty()
+          && current.find(mark) != current.npos)
+        result = "; line " + std::to_string(i) + " has " + std::string{hint};
+  }
+  return result;
 }
 
 /// Builds nodes from the events of libyaml, of which etcd's parser is a port. The limits are
@@ -102,9 +118,8 @@ private:
     if (parser_.context != nullptr)
       problem += " " + std::string{parser_.context} + " from line "
                  + std::to_string(parser_.context_mark.line + 1);
-    if (parser_.error == YAML_SCANNER_ERROR && !is_utf16(text_) && line_has_tab(text_, at))
-      problem += "; the line has a tab, and YAML is indented with spaces";
-    throw yaml_error(at, "invalid YAML: " + problem);
+    throw yaml_error(at,
+                     "invalid YAML: " + problem + (is_utf16(text_) ? "" : syntax_hint(text_, at)));
   }
 
   /// As in etcd, even a syntax error after the first document is ignored.
@@ -149,6 +164,8 @@ private:
     node.is_block =
       scalar.style == YAML_LITERAL_SCALAR_STYLE || scalar.style == YAML_FOLDED_SCALAR_STYLE;
     const auto& text = node.text;
+    if (text.find('\0') != text.npos)
+      throw yaml_error(line(), "the text contains a NUL character");
     const bool is_null =
       tag == YAML_NULL_TAG
       || (tag.empty() && scalar.style == YAML_PLAIN_SCALAR_STYLE
@@ -157,7 +174,7 @@ private:
   }
 
   /// Reads the node that starts with the current event.
-  node_ptr read_node(std::size_t depth) { // NOLINT(misc-no-recursion): bounded by max_yaml_depth
+  node_ptr read_node(std::size_t depth) {
     if (event_.type == YAML_ALIAS_EVENT)
       return read_alias();
     if (depth > max_yaml_depth)

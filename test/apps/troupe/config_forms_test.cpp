@@ -203,7 +203,16 @@ TEST_F(config_forms, names_the_cause_of_an_unreadable_file) {
   EXPECT_THAT(load("name: a\r\n# caf\xe9 au lait\r\n").error,
               testing::AllOf(HasSubstr("line 2: "), HasSubstr("save the file as UTF-8")));
   EXPECT_THAT(load("socket-options:\n\treuse-port: true\n").error,
-              testing::AllOf(HasSubstr("line 2: "), HasSubstr("the line has a tab")));
+              testing::AllOf(HasSubstr("line 2: "), HasSubstr("line 2 has a tab")));
+  EXPECT_THAT(load("```yaml\nname: a\n```\n").error, HasSubstr("line 1 has a Markdown code fence"));
+  EXPECT_THAT(load("name:\xc2\xa0m\ndata-dir: d\n").error,
+              HasSubstr("line 1 has a no-break space"));
+  EXPECT_THAT(load(R"({"name": "\ud83d\ude00"})").error, HasSubstr("has a surrogate pair"));
+  EXPECT_THAT(load("// member 1\n{\n\"name\": \"a\"}").error, HasSubstr("line 1 has a // comment"));
+  EXPECT_THAT(load(R"(data-dir: "d\0")").error, HasSubstr("contains a NUL"));
+  EXPECT_EQ(
+    load("{discovery-password:secret}").error,
+    "configuration file, line 1: expected a colon and a space after \"discovery-password\"");
   EXPECT_THAT(load("ETCD_NAME=a\n").error, HasSubstr("\"key: value\""));
   EXPECT_THAT(load("\xc2\xa0name: a\n").error, HasSubstr(R"(unknown key "\xc2\xa0name")"));
   EXPECT_THAT(load("socket-options:\n  name: a\n").error, HasSubstr("belongs at the top level"));
@@ -242,6 +251,8 @@ TEST_F(config_forms, warns_of_text_that_does_not_count) {
   EXPECT_EQ(options.node.name, "a");
   EXPECT_THAT(options.notices.back().message, HasSubstr("only the first YAML document"));
   EXPECT_EQ(options_of("name: a\n---\n").notices.size(), 1U);
+  EXPECT_THAT(noted(options_of("# nothing\n"), "the configuration file is empty", "path"),
+              ElementsAre(path_.string()));
 }
 
 TEST_F(config_forms, reports_all_errors_with_their_lines) {
