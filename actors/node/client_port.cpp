@@ -42,6 +42,9 @@ edge_config edge_config_of(const node_config& config, std::uint32_t number) {
                  .hosts = config.host_whitelist,
                  .gateway_prefixes = {prefixes.begin(), prefixes.end()},
                  .streamed_paths = gateway::streamed_paths()};
+  // So that the gateway's rules for foreign origins and for overload apply.
+  if (config.enable_v2)
+    result.http.gateway_prefixes.emplace_back(v2_prefix);
   return result;
 }
 
@@ -161,6 +164,7 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
       actors.max_request_bytes_held.value_or(settings.max_request_bytes_held);
     auto begun = std::make_unique<edge_system>();
     auto counters = std::make_shared<edge_counters>();
+    const bool serves_api = settings.http.takes_calls;
     begun->edge =
       spawn_edge(begun->system, settings,
                  {.calls = actors.calls,
@@ -168,8 +172,10 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
                   .clock = time,
                   .counters = counters,
                   .rpcs = metrics.add_edge(settings.number, counters),
-                  .gateway = settings.http.takes_calls ? actors.gateway : gateway::gateway_actor{},
-                  .answers_health = !actors.takes_health_calls},
+                  .gateway = serves_api ? actors.gateway : gateway::gateway_actor{},
+                  .answers_health = !actors.takes_health_calls,
+                  .v2 = serves_api ? actors.v2 : v2_http::handler_actor{},
+                  .v2_refusal = serves_api ? R"({"message":")" + actors.v2_refusal + "\"}\n" : ""},
                  std::move(listeners));
     caf::anon_send(actors.pages, service::page_edge_joined{settings.number, begun->edge});
     caf::anon_send(actors.supervisor,
@@ -184,6 +190,8 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
     const auto edge = begin(settings, std::move(listeners));
     if (actors.gateway)
       caf::anon_send(actors.gateway, gateway::gateway_edge_joined{number, edge});
+    if (actors.v2)
+      caf::anon_send(actors.v2, gateway::gateway_edge_joined{number, edge});
     actors.introduce({number, edge});
     caf::anon_send(edge, serve_clients{});
     ++number;

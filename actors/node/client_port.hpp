@@ -4,6 +4,7 @@
 #include "actors/api/edge/listener.hpp"
 #include "actors/api/gateway/gateway_actor.hpp"
 #include "actors/api/service/http_pages.hpp"
+#include "actors/api/v2/handler_actor.hpp"
 #include "actors/node/supervisor.hpp"
 #include "actors/runtime/port/output_budget.hpp"
 #include "actors/runtime/port/unix_socket.hpp"
@@ -16,6 +17,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 namespace troupe {
@@ -43,6 +45,10 @@ struct client_port_backend {
   bool takes_health_calls = false;
   /// If set, replaces `edge_config::max_request_bytes_held`.
   std::optional<std::size_t> max_request_bytes_held = {};
+  /// Null: the v2 API is not served.
+  v2_http::handler_actor v2 = {};
+  /// Why it is not served, for the 404. It must need no escapes in JSON.
+  std::string v2_refusal = {};
 };
 
 /// Where clients connect. Its edges have actor systems of their own, so that no client delays the

@@ -6,6 +6,7 @@
 #include "actors/node/installation.hpp"
 #include "actors/node/output_settings.hpp"
 #include "actors/node/quarantine.hpp"
+#include "actors/node/v2_handler.hpp"
 #include "actors/raft/reporter.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/watch/history/history.hpp"
@@ -217,6 +218,8 @@ std::vector<vital_actor> vital_actors(const core_actors& core) {
                                   vital("pages", core.pages)};
   if (core.gateway)
     result.push_back(vital("gateway", core.gateway));
+  if (core.v2)
+    result.push_back(vital("v2 handler", core.v2));
   if (core.snapshots) {
     result.push_back(vital("snapshot sender", core.snapshots));
     result.push_back(vital("snapshot receiver", core.incoming_snapshots));
@@ -349,6 +352,9 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     core.gateway = spawn_host(
       system, threads.detach_gateway, gateway::gateway_behavior,
       gateway::gateway_host{gateway_core_of(config, *metrics, core.output), core.service, time});
+  if (config.enable_v2)
+    core.v2 = spawn_v2_handler(system, config, data.identity, core, metrics->counters(),
+                               transfer ? transfer->counters : nullptr, time);
   core.pages = spawn_host(
     system, false, service::http_pages_behavior,
     service::http_pages_host{page_core_of(config), core.service, std::move(metrics), time});
@@ -414,6 +420,10 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   core.introduce({probe_edge, core.pages});
   if (core.gateway)
     core.introduce({gateway_edge, core.gateway});
+  if (core.v2) {
+    core.ticks.back().sinks.emplace_back(core.v2);
+    core.introduce({v2_edge, core.v2});
+  }
   core.introduce({recipe_edge, core.recipes});
   guard.done = true;
   return core;
@@ -445,6 +455,7 @@ std::vector<caf::strong_actor_ptr> core_actors::all() const {
     add(ticker);
   add(pages);
   add(gateway);
+  add(v2);
   add(recipes);
   add(service);
   for (const auto& worker : password_workers)

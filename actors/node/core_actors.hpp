@@ -4,6 +4,7 @@
 #include "actors/api/recipe/recipe_service.hpp"
 #include "actors/api/service/http_pages.hpp"
 #include "actors/api/service/service_actor.hpp"
+#include "actors/api/v2/handler_actor.hpp"
 #include "actors/apply/applier.hpp"
 #include "actors/apply/compare/comparer.hpp"
 #include "actors/lease/lease_manager.hpp"
@@ -63,6 +64,8 @@ struct core_actors {
   service::http_pages_actor pages;
   /// None if the node serves no JSON.
   gateway::gateway_actor gateway;
+  /// Null unless `node_config::enable_v2`.
+  v2_http::handler_actor v2;
   supervisor_actor supervisor;
   /// Shared by the watches, the gateway, the edges and remote subscriptions.
   std::shared_ptr<output_budget> output;

@@ -10,6 +10,7 @@
 #include "actors/node/log_directory.hpp"
 #include "actors/node/peer_url_matcher.hpp"
 #include "actors/node/peering.hpp"
+#include "actors/node/v2_handler.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
 #include "actors/watch/watcher/subscriber.hpp"
@@ -162,7 +163,9 @@ void node::parts::start() {
                  .supervisor = actors.supervisor,
                  .output = actors.output,
                  .introduce = [this](const auto& edge) { actors.introduce(edge); },
-                 .quarantined = data.quarantine.has_value()},
+                 .quarantined = data.quarantine.has_value(),
+                 .v2 = actors.v2,
+                 .v2_refusal = "the v2 API is not enabled; start this member with --enable-v2"},
                 *metrics, time);
   if (data.quarantine)
     attachments.embedded_port->refuse(embedded::outage::quarantined);
@@ -259,6 +262,7 @@ void node::parts::restart() {
   for (const auto& weak : subscribers)
     if (auto alive = weak.lock())
       watching.push_back(std::move(alive));
+  end_v2_waits(actors.v2, v2_http::wait_ending::recovery);
   end_core(std::chrono::milliseconds{0}, watching);
   // What the old state has failed with at its end concerns nobody.
   failures = std::make_shared<failure_relay>();
@@ -285,6 +289,7 @@ void node::parts::end(std::chrono::milliseconds drain) {
   restarts.stop();
   const std::scoped_lock lock{mutex};
   attachments.embedded_port->refuse(embedded::outage::stopped);
+  end_v2_waits(actors.v2, v2_http::wait_ending::shutdown);
   end_core(drain, {});
 }
 

@@ -95,7 +95,10 @@ relay_config relay_parts::start() {
                .output = output_,
                .introduce = [this](const auto& edge) { introduce(edge); },
                .takes_health_calls = true,
-               .max_request_bytes_held = request_bytes_of(config_)},
+               .max_request_bytes_held = request_bytes_of(config_),
+               .v2_refusal =
+                 "a relay does not serve the v2 API; connect to a member that runs with "
+                 "--enable-v2"},
               *metrics_, time_);
   log::info("started a relay", {{"relay-id", id_}});
   return config_;

@@ -92,6 +92,8 @@ private:
   tls_worker tls_worker_;
   time_point next_certificate_check_;
   heard heard_;
+  /// Empty outside of `hand_on`.
+  http_batch v2_input_;
   time_point next_tick_;
   time_point drain_deadline_ = time_point::max();
   /// RLIMIT_NOFILE allows fewer connections than were configured.
@@ -241,6 +243,10 @@ void edge_host::hand_on() {
   }
   for (auto& request : std::exchange(heard_.requests, {}))
     hand_on(std::move(request));
+  if (parts_.v2 && !(v2_input_.requests.empty() && heard_.http_events.empty())) {
+    v2_input_.events = heard_.http_events;
+    self_->send(parts_.v2, std::exchange(v2_input_, {}));
+  }
   for (auto& event : std::exchange(heard_.http_events, {}))
     if (parts_.gateway)
       self_->send(parts_.gateway, std::move(event));
@@ -253,6 +259,18 @@ void edge_host::hand_on(http_request&& request) {
     return on(*answer);
   if (auto redirect = redirect_to_clean_path(request))
     return on(*redirect);
+  if (parts_.v2 && request.path.starts_with(v2_prefix)) {
+    v2_input_.requests.push_back(std::move(request));
+    return;
+  }
+  if (!parts_.v2_refusal.empty() && request.path.starts_with(v2_prefix)) {
+    http_response refusal{.call = request.call,
+                          .status = 404,
+                          .content_type = "application/json",
+                          .body = parts_.v2_refusal};
+    on(refusal);
+    return;
+  }
   if (parts_.gateway && config_.http.is_gateway_path(request.path))
     return self_->send(parts_.gateway, std::move(request));
   if (parts_.pages)

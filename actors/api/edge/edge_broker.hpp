@@ -2,12 +2,15 @@
 
 #include "actors/api/edge/edge_actor.hpp"
 #include "actors/api/edge/edge_config.hpp"
+#include "actors/api/edge/http_batch.hpp"
 #include "actors/api/edge/listener.hpp"
 #include "actors/runtime/counters/edge_counters.hpp"
 #include "actors/runtime/counters/rpc_counters.hpp"
 #include "messages/clock.hpp"
 
 #include <memory>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace caf {
@@ -17,6 +20,9 @@ class actor_system;
 } // namespace caf
 
 namespace troupe {
+
+/// The paths of the v2 API begin with this.
+inline constexpr std::string_view v2_prefix = "/v2/";
 
 /// What an edge works with.
 struct edge_parts {
@@ -32,6 +38,10 @@ struct edge_parts {
   gateway_sink gateway;
   /// If false, gRPC health calls go to `calls` like all others.
   bool answers_health = true;
+  /// Takes the requests of the v2 API. Null: it is not served.
+  http_batch_sink v2 = {};
+  /// Without `v2`, the JSON body of the 404 for those requests. Empty: they go to `pages`.
+  std::string v2_refusal = {};
 };
 
 /// Starts the client port: one broker that owns every client connection of `system`, which is an
