@@ -8,6 +8,7 @@
 #include <caf/make_actor.hpp>
 #include <caf/monitorable_actor.hpp>
 #include <caf/uniform_type_info_map.hpp>
+#include <stdexcept>
 #include <string_view>
 #include <utility>
 
@@ -97,6 +98,11 @@ node_id link_table::node_of(const caf::strong_actor_ptr& actor) const {
 }
 
 void link_table::send(node_id remote, caf::mailbox_element& element) {
+  // The exception also keeps the caller from waiting for the response.
+  if (element.mid.is_request() && element.sender
+      && element.sender->get()->getf(caf::abstract_actor::is_blocking_flag))
+    throw std::logic_error{"a request from a scoped or blocking actor would block the node; use "
+                           "self->request(...).then(...)"};
   packet outgoing{.from = local_, .to = remote};
   {
     decltype(requests_)::node_type oldest;

@@ -82,12 +82,18 @@ std::vector<node_id> node_base::nodes_with(const std::type_info& interface) cons
   for (node_id id = 1; id <= nodes.size(); ++id)
     if (*nodes[id - 1].type->interface == interface)
       result.push_back(id);
+  if (result.empty())
+    throw std::invalid_argument{"no node has the interface that was given to all, peers or "
+                                "broadcast; name the same type as its behavior function does"};
   return result;
 }
 
 caf::strong_actor_ptr node_base::link_to(node_id to, const std::type_info& interface) const {
   const auto& nodes = runtime_->experiment().nodes;
-  if (to == 0 || to > nodes.size())
+  if (to == 0)
+    throw std::invalid_argument{"there is no node 0: ids start at 1, and sender() is 0 in a timer, "
+                                "for a local message, and after make_response_promise"};
+  if (to > nodes.size())
     throw std::invalid_argument{"there is no node " + std::to_string(to) + "; ids are 1 to "
                                 + std::to_string(nodes.size())};
   if (*nodes[to - 1].type->interface != interface)
@@ -103,8 +109,8 @@ void world::require_type(const std::type_info& type) const {
 
 namespace detail {
 
-bool attach_actor(node_runtime& node, caf::scheduled_actor& self, const void* state) {
-  return node.attach(self, state);
+void attach_actor(node_runtime& node, caf::scheduled_actor& self, const void* state) {
+  node.attach(self, state);
 }
 
 std::size_t invoke_operation(node_runtime& node, operation invoked) {

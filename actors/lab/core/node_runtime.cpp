@@ -11,7 +11,20 @@ namespace troupe::lab::detail {
 
 namespace {
 
-std::string text_of(const std::exception_ptr& thrown) {
+/// Ends an actor at once. An exit message would wait behind a response that the actor awaits.
+void end_actor(caf::scheduled_actor& actor) {
+  if (actor.getf(caf::abstract_actor::is_cleaned_up_flag))
+    return;
+  // Otherwise the scheduler would still run the function of an actor that was just spawned.
+  actor.setf(caf::abstract_actor::is_initialized_flag);
+  actor.context(actor.system().dummy_execution_unit());
+  actor.quit(caf::exit_reason::kill);
+  actor.finalize();
+}
+
+} // namespace
+
+std::string exception_text(const std::exception_ptr& thrown) {
   try {
     std::rethrow_exception(thrown);
   } catch (const std::exception& error) {
@@ -20,8 +33,6 @@ std::string text_of(const std::exception_ptr& thrown) {
     return "not a std::exception";
   }
 }
-
-} // namespace
 
 node_runtime::node_runtime(const definition& experiment, caf::actor_system& system, node_host& host,
                            runtime_settings settings)
@@ -52,41 +63,69 @@ std::string node_runtime::describe_state() const {
   return state_ != nullptr ? experiment_.at(settings_.id).type->describe_state(state_) : "";
 }
 
-void node_runtime::report_exceptions_of(caf::scheduled_actor& actor) {
+void node_runtime::end_actors() {
+  for (const auto& [id, weak] : std::exchange(actors_, {}))
+    if (const auto actor = weak.lock())
+      end_actor(static_cast<caf::scheduled_actor&>(*actor->get()));
+  // The destructor of a state may have written to the disk.
+  disk_cache.reset();
+}
+
+void node_runtime::before_step(caf::scheduled_actor& actor) {
+  if (!is_started_)
+    return end_actor(actor);
+  running_ = &actor;
+  if (!actors_.try_emplace(actor.id(), actor.ctrl()).second)
+    return;
+  supervise(actor);
+  if (actors_.size() > 2 * actors_after_pruning_) {
+    std::erase_if(actors_, [](const auto& entry) { return !entry.second.lock(); });
+    actors_after_pruning_ = actors_.size();
+  }
+}
+
+void node_runtime::supervise(caf::scheduled_actor& actor) {
   actor.set_exception_handler([this](std::exception_ptr& thrown) -> caf::error {
-    if (is_started_)
-      host_.fail("unhandled exception: " + text_of(thrown));
+    host_.fail("unhandled exception: " + exception_text(thrown));
     return caf::exit_reason::kill;
+  });
+  actor.attach_functor([this](const caf::error& reason) {
+    // An unreachable actor can end on any thread, and after this object.
+    if (reason && reason != caf::exit_reason::kill && reason != caf::exit_reason::user_shutdown
+        && reason != caf::exit_reason::unreachable)
+      host_.fail("an actor ended with " + system_.render(reason)
+                 + "; give every request an error handler");
   });
 }
 
-bool node_runtime::attach(caf::scheduled_actor& self, const void* state) {
-  if (!is_started_)
-    return false;
+void node_runtime::attach(caf::scheduled_actor& self, const void* state) {
   self_ = &self;
   state_ = state;
   links_.set_receiver(self.ctrl());
-  report_exceptions_of(self);
-  self.attach_functor([this, actor = &self](const caf::error& reason) {
+  self.set_default_handler(
+    [this](caf::scheduled_actor*, caf::message_view& unexpected) -> caf::result<caf::message> {
+      host_.fail("its interface has no handler for "
+                 + label_of(system_, packet_kind::message, unexpected.move_content_to_message()));
+      return caf::sec::unexpected_message;
+    });
+  self.attach_functor([this, actor = &self] {
     if (self_ != actor)
       return;
     self_ = nullptr;
     state_ = nullptr;
-    if (reason && reason != caf::exit_reason::kill && reason != caf::exit_reason::user_shutdown)
-      host_.fail("its actor ended with " + system_.render(reason)
-                 + "; give every request an error handler");
   });
-  return true;
 }
 
 node_id node_runtime::sender() const {
-  const auto* element = self_ != nullptr ? self_->current_mailbox_element() : nullptr;
+  const auto* element = running_ != nullptr ? running_->current_mailbox_element() : nullptr;
   return element != nullptr ? links_.node_of(element->sender) : 0;
 }
 
 void node_runtime::set_timer(const std::string& name, duration delay, bool repeats,
                              std::function<void()> callback) {
-  if (self_ == nullptr)
+  auto* actor = running_ != nullptr ? running_ : self_;
+  // A response handler would keep an actor alive that has quit.
+  if (actor == nullptr || actor->getf(caf::abstract_actor::is_shutting_down_flag))
     return;
   const auto number = timers_[name] = ++last_timer_;
   auto on_timeout = [this, name, delay, repeats, number,
@@ -101,10 +140,10 @@ void node_runtime::set_timer(const std::string& name, duration delay, bool repea
     callback();
   };
   // The timeout of a request that is never sent runs code in the actor, whatever its interface.
-  const auto id = self_->new_request_id(caf::message_priority::normal).response_id();
-  self_->add_multiplexed_response_handler(id, caf::behavior{std::move(on_timeout)});
+  const auto id = actor->new_request_id(caf::message_priority::normal).response_id();
+  actor->add_multiplexed_response_handler(id, caf::behavior{std::move(on_timeout)});
   auto& clock = system_.clock();
-  clock.set_request_timeout(clock.now() + delay, self_, id);
+  clock.set_request_timeout(clock.now() + delay, actor, id);
 }
 
 void node_runtime::cancel_timer(const std::string& name) {

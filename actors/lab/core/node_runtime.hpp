@@ -6,7 +6,9 @@
 
 #include <any>
 #include <caf/fwd.hpp>
+#include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <map>
 #include <random>
@@ -14,6 +16,8 @@
 #include <string>
 
 namespace troupe::lab::detail {
+
+std::string exception_text(const std::exception_ptr& thrown);
 
 struct runtime_settings {
   node_id id = 0;
@@ -36,8 +40,18 @@ public:
   /// Spawns the node's actor and returns it.
   caf::strong_actor_ptr start();
 
-  /// Disconnects the node and drops all that it has in memory. The host then ends its actors.
+  /// Disconnects the node and drops all that it has in memory. The host then calls `end_actors`.
   void stop();
+
+  /// Ends the actors that have taken a step. `before_step` ends the others, which have run no code.
+  void end_actors();
+
+  /// The host brackets each step of one of the node's actors with these.
+  void before_step(caf::scheduled_actor& actor);
+
+  void after_step() {
+    running_ = nullptr;
+  }
 
   /// Passes a packet to the node, or drops it if the node is stopped. A payload that cannot be
   /// read is reported with `node_host::fail`.
@@ -53,12 +67,9 @@ public:
   /// The state as text; empty if there is none.
   std::string describe_state() const;
 
-  /// Makes an exception that leaves one of the actor's handlers a failure of the node.
-  void report_exceptions_of(caf::scheduled_actor& actor);
-
   // -- For lab::node and lab::disk
 
-  bool attach(caf::scheduled_actor& self, const void* state);
+  void attach(caf::scheduled_actor& self, const void* state);
   node_id sender() const;
   void set_timer(const std::string& name, duration delay, bool repeats,
                  std::function<void()> callback);
@@ -92,12 +103,20 @@ public:
   std::any disk_cache;
 
 private:
+  /// Makes an exception or an error that ends the actor a failure of the node.
+  void supervise(caf::scheduled_actor& actor);
+
   const definition& experiment_;
   caf::actor_system& system_;
   node_host& host_;
   const runtime_settings settings_;
   std::mt19937_64 generator_;
   link_table links_;
+  /// The node's actors that have taken a step. Destroyed ones are pruned when the map has doubled.
+  std::map<caf::actor_id, caf::weak_actor_ptr> actors_;
+  std::size_t actors_after_pruning_ = 0;
+  /// The actor that is taking a step, and the one that runs the user's behavior function.
+  caf::scheduled_actor* running_ = nullptr;
   caf::scheduled_actor* self_ = nullptr;
   const void* state_ = nullptr;
   bool is_started_ = false;

@@ -1,7 +1,6 @@
 #include "actors/lab/core/simulated_node.hpp"
 
 #include <algorithm>
-#include <caf/scoped_execution_unit.hpp>
 #include <cmath>
 #include <utility>
 
@@ -16,13 +15,6 @@ constexpr unsigned torn_bits = 3;
 /// Between 1 and 1,000 s, so that readings of different nodes' clocks cannot be compared.
 duration clock_origin(std::uint64_t seed) {
   return std::chrono::milliseconds{1000 + (seed >> 16) % 999'000};
-}
-
-/// Ends an actor at once. An exit message would wait behind a response that the actor awaits.
-void kill_actor(caf::scheduled_actor& actor) {
-  actor.context(actor.system().dummy_execution_unit());
-  actor.quit(caf::exit_reason::kill);
-  actor.finalize();
 }
 
 } // namespace
@@ -81,22 +73,11 @@ void simulated_node::crash() {
   disk_.freeze();
   if (auto* store = run_.store())
     store->disconnect(machine_);
-  end_actors();
+  run_.run_as(id_, [this] { runtime_.end_actors(); });
+  stage_.exhaust(machine_);
+  timers_.cancel_all();
   disk_.fail_after(std::nullopt);
   disk_.crash({.flipped_bits = is_torn_ ? torn_bits : 0});
-}
-
-void simulated_node::end_actors() {
-  // Running the jobs that are left reveals actors that had not taken a step yet.
-  do {
-    run_.run_as(id_, [this] {
-      for (const auto& [id, weak] : std::exchange(actors_, {}))
-        if (const auto actor = weak.lock())
-          kill_actor(static_cast<caf::scheduled_actor&>(*actor->get()));
-    });
-    stage_.exhaust(machine_);
-  } while (!actors_.empty());
-  timers_.cancel_all();
 }
 
 void simulated_node::before_step(caf::scheduled_actor* actor) {
@@ -105,13 +86,11 @@ void simulated_node::before_step(caf::scheduled_actor* actor) {
   if (actor == nullptr || actor->getf(caf::abstract_actor::is_cleaned_up_flag))
     return;
   is_starting_ = false;
-  if (actors_.try_emplace(actor->id(), actor->ctrl()).second)
-    runtime_.report_exceptions_of(*actor);
-  if (!is_up_ && actor->getf(caf::abstract_actor::is_initialized_flag))
-    kill_actor(*actor);
+  runtime_.before_step(*actor);
 }
 
 void simulated_node::after_step() {
+  runtime_.after_step();
   stage_.use_clock(nullptr);
   if (!is_up())
     return;

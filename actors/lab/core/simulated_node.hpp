@@ -8,7 +8,6 @@
 
 #include <caf/detail/test_actor_clock.hpp>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 
@@ -71,7 +70,6 @@ public:
 
 private:
   void start();
-  void end_actors();
   void schedule_timers();
 
   sim::stage& stage_;
@@ -86,8 +84,6 @@ private:
   /// The true time at which `timers_` is looked at next.
   std::optional<duration> next_wakeup_;
   node_runtime runtime_;
-  /// Each actor of the node that has taken a step since the start.
-  std::map<caf::actor_id, caf::weak_actor_ptr> actors_;
   node_condition condition_;
   std::string recorded_state_;
   bool has_started_ = false;

@@ -2,8 +2,10 @@
 
 #include "actors/lab/core/simulated_node.hpp"
 #include "actors/lab/core/state_checker.hpp"
+#include "actors/lab/core/thread_trap.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <exception>
 #include <fmt/format.h>
 #include <map>
@@ -30,8 +32,8 @@ class simulation final : node_surroundings {
 public:
   simulation(const definition& experiment, const run_plan& plan, sim::trace& trace)
       : experiment_{experiment}, plan_{plan}, trace_{trace},
-        stage_{plan.seed, [&](auto& config) { experiment.register_messages(config); }},
-        network_{~plan.seed}, log_{experiment, trace, stage_.now()}, checker_{experiment, log_},
+        stage_{plan.seed, [this](auto& config) { configure(config); }}, network_{~plan.seed},
+        log_{experiment, trace, stage_.now()}, checker_{experiment, log_},
         conditions_{experiment.size()} {
     if (experiment.store)
       store_ = experiment.store->simulate(stage_, network_, trace, plan.seed);
@@ -73,6 +75,11 @@ public:
   }
 
 private:
+  void configure(caf::actor_system_config& config) {
+    experiment_.register_messages(config);
+    config.add_thread_hook<thread_trap>(has_trapped_thread_);
+  }
+
   simulated_node& node(node_id id) {
     return *nodes_[id - 1];
   }
@@ -97,8 +104,9 @@ private:
   void guarded(Work work) {
     try {
       work();
-    } catch (const std::exception& error) {
-      log_.violate({"error in a checker or fault", error.what(), stage_.now()}, 0);
+    } catch (...) {
+      log_.violate(
+        {"error in a checker or fault", exception_text(std::current_exception()), stage_.now()}, 0);
     }
   }
 
@@ -142,12 +150,15 @@ private:
     guarded([&] { node(id).after_step(); });
     if (const auto receiver = fetch_messages_of_others())
       report_bypass("sent a message straight to an actor of " + experiment_.at(receiver).name);
-    if (stage_.system().detached_actors() != 0)
+    // In this order: the trap sets the flag before it lowers the count.
+    if (stage_.system().detached_actors() != 0 || has_trapped_thread_) {
+      stage_.system().await_actors_before_shutdown(false);
       log_.violate({"the run is not deterministic",
                     experiment_.at(id).name
                       + " spawned a detached or blocking actor, which has a thread of its own",
                     stage_.now()},
                    id);
+    }
     running_ = 0;
   }
 
@@ -224,7 +235,7 @@ private:
                                             experiment_.machine_of(to), stage_.now(), false);
     if (arrivals.empty()) {
       event.kind = event_kind::lost;
-      event.detail = link.cut ? "partition" : "loss";
+      event.detail = link.cut ? "partition" : "dropped";
       return log_.add(std::move(event));
     }
     const auto shared = std::make_shared<const std::pair<packet, sim::trace_event>>(
@@ -276,8 +287,9 @@ private:
                            .at = end,
                            .from = started.nodes.size() == 1 ? started.nodes.front() : 0,
                            .text = kind.label ? kind.label(started) : kind.name};
+    const char* separator = kind.label ? " on " : " ";
     for (const auto id : started.nodes)
-      event.text += " " + experiment_.at(id).name;
+      event.text += std::exchange(separator, ", ") + experiment_.at(id).name;
     conditions alone{experiment_.size()};
     kind.apply(started, alone);
     for (node_id from = 1; from <= alone.size(); ++from)
@@ -318,6 +330,7 @@ private:
   const definition& experiment_;
   const run_plan& plan_;
   sim::trace& trace_;
+  std::atomic<bool> has_trapped_thread_ = false;
   sim::stage stage_;
   sim::network network_;
   run_log log_;

@@ -1,7 +1,10 @@
 #pragma once
 
+#include "actors/lab/core/node_runtime.hpp"
 #include "actors/lab/core/run_log.hpp"
 
+#include <exception>
+#include <stdexcept>
 #include <vector>
 
 namespace troupe::lab::detail {
@@ -21,15 +24,15 @@ public:
 
   /// Looks at the states after a step of `node`, or after a fault if `node` is 0.
   void check(const world& states, node_id node) {
-    for (auto& [name, holds] : always_)
-      if (!holds(states))
+    for (const auto& each : always_)
+      if (!holds(each, states))
         return log_.violate(
-          {name, "must always hold, and is false" + after_step_of(node), states.now()}, node);
+          {each.name, "must always hold, and is false" + after_step_of(node), states.now()}, node);
     for (std::size_t i = 0; i < sometimes_.size(); ++i)
-      reached_[i] = reached_[i] || sometimes_[i].check(states);
+      reached_[i] = reached_[i] || holds(sometimes_[i], states);
     if (states.now() >= recovery_check_begin())
       for (std::size_t i = 0; i < eventually_.size(); ++i)
-        recovered_[i] = recovered_[i] || eventually_[i].check(states);
+        recovered_[i] = recovered_[i] || holds(eventually_[i], states);
   }
 
   /// Called at the end of the recovery period.
@@ -50,6 +53,15 @@ public:
 
 private:
   using properties = std::vector<property<experiment::predicate>>;
+
+  static bool holds(const property<experiment::predicate>& checked, const world& states) {
+    try {
+      return checked.check(states);
+    } catch (...) {
+      throw std::runtime_error{"the property \"" + checked.name + "\" threw an exception: "
+                               + exception_text(std::current_exception())};
+    }
+  }
 
   std::string after_step_of(node_id node) const {
     return node != 0 ? " after a step of " + experiment_.at(node).name : "";

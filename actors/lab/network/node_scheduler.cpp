@@ -16,8 +16,8 @@ public:
   void after_resume(caf::scheduler::worker<hooked_policy>* worker, caf::resumable* job);
 
 private:
-  /// The actor that is running, unless it is hidden.
-  caf::scheduled_actor* running_ = nullptr;
+  /// The job that is running is an actor, and not hidden.
+  bool is_hooked_ = false;
 };
 
 class node_scheduler final : public caf::scheduler::coordinator<hooked_policy> {
@@ -43,13 +43,13 @@ void hooked_policy::before_resume(caf::scheduler::worker<hooked_policy>* worker,
   auto* actor = dynamic_cast<caf::scheduled_actor*>(job);
   if (actor == nullptr || !actor->getf(caf::abstract_actor::is_registered_flag))
     return;
-  running_ = actor;
+  is_hooked_ = true;
   static_cast<node_scheduler*>(worker->parent())->hooks().before_step(*actor);
 }
 
 void hooked_policy::after_resume(caf::scheduler::worker<hooked_policy>* worker, caf::resumable*) {
-  if (auto* actor = std::exchange(running_, nullptr))
-    static_cast<node_scheduler*>(worker->parent())->hooks().after_step(*actor);
+  if (std::exchange(is_hooked_, false))
+    static_cast<node_scheduler*>(worker->parent())->hooks().after_step();
 }
 
 } // namespace

@@ -8,7 +8,7 @@ namespace troupe::lab::detail {
 struct scheduler_hooks {
   /// Called on the worker thread around each message that an actor handles, unless it is hidden.
   std::function<void(caf::scheduled_actor&)> before_step;
-  std::function<void(caf::scheduled_actor&)> after_step;
+  std::function<void()> after_step;
   /// Called by the actor system's destructor, after the worker and clock threads have ended.
   std::function<void()> after_stop;
 };

@@ -25,14 +25,6 @@ std::uint64_t random_number(std::uint64_t low, std::uint64_t high) {
   return std::uniform_int_distribution{low, high}(source);
 }
 
-/// Ends an actor at once. An exit message would wait behind a response that the actor awaits.
-void end_actor(caf::scheduled_actor& actor) {
-  if (actor.getf(caf::abstract_actor::is_cleaned_up_flag))
-    return;
-  actor.quit(caf::exit_reason::kill);
-  actor.finalize();
-}
-
 } // namespace
 
 process_host::process_host(const definition& experiment, process_settings settings,
@@ -74,8 +66,8 @@ void process_host::configure() {
   experiment_.register_messages(config_);
   // The links hold actors, so they must not outlive the system. Its clock thread may send to them,
   // so they must outlive that thread.
-  use_node_scheduler(config_, {.before_step = std::bind_front(&process_host::before_step, this),
-                               .after_step = std::bind_front(&process_host::after_step, this),
+  use_node_scheduler(config_, {.before_step = [this](auto& actor) { runtime_->before_step(actor); },
+                               .after_step = [this] { after_step(); },
                                .after_stop = [this] { runtime_.reset(); }});
 }
 
@@ -96,10 +88,7 @@ bool process_host::stop(std::chrono::seconds timeout) {
   auto result = stopped->get_future();
   on_worker([this, stopped] {
     runtime_->stop();
-    is_stopped_ = true;
-    for (const auto& [id, weak] : std::exchange(actors_, {}))
-      if (const auto actor = weak.lock())
-        end_actor(static_cast<caf::scheduled_actor&>(*actor->get()));
+    runtime_->end_actors();
     stopped->set_value();
   });
   return result.wait_for(timeout) == std::future_status::ready;
@@ -109,19 +98,8 @@ void process_host::on_worker(std::function<void()> task) {
   system_->spawn<caf::hidden>([task = std::move(task)] { task(); });
 }
 
-void process_host::before_step(caf::scheduled_actor& actor) {
-  if (!actors_.try_emplace(actor.id(), actor.ctrl()).second)
-    return;
-  runtime_->report_exceptions_of(actor);
-  if (actors_.size() > 2 * actors_after_pruning_) {
-    std::erase_if(actors_, [](const auto& entry) { return !entry.second.lock(); });
-    actors_after_pruning_ = actors_.size();
-  }
-}
-
-void process_host::after_step(caf::scheduled_actor& actor) {
-  if (is_stopped_)
-    end_actor(actor);
+void process_host::after_step() {
+  runtime_->after_step();
   if (is_down_)
     return;
   if (auto state = runtime_->describe_state(); state != printed_state_) {

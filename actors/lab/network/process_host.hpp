@@ -63,8 +63,7 @@ private:
   void configure();
   void on_worker(std::function<void()> task);
   void receive(const packet& incoming);
-  void before_step(caf::scheduled_actor& actor);
-  void after_step(caf::scheduled_actor& actor);
+  void after_step();
   void end_operation(std::size_t index, const std::string& outcome);
 
   const definition& experiment_;
@@ -77,15 +76,11 @@ private:
   std::mutex send_mutex_;
 
   // Worker thread only.
-  bool is_stopped_ = false;
   std::string printed_state_;
   bool has_reported_bad_packet_ = false;
   /// The texts of the operations in progress.
   std::map<std::size_t, std::string> operations_;
   std::size_t last_operation_ = 0;
-  /// The node's actors that have run. Destroyed ones are pruned when the map has doubled.
-  std::map<caf::actor_id, caf::weak_actor_ptr> actors_;
-  std::size_t actors_after_pruning_ = 0;
 
   std::optional<node_runtime> runtime_;
   caf::actor gateway_;

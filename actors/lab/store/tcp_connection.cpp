@@ -42,7 +42,7 @@ void tcp_connection::transmit(side from, std::uint64_t sequence, sim::sim_time f
   else if (const auto found = in_flight.find(sequence);
            found != in_flight.end() && !found->second.sent_at)
     record(from, found->second.labels, now,
-           on_.network.link(source, target).cut ? "partition" : "loss");
+           on_.network.link(source, target).cut ? "partition" : "dropped");
   // Only a cut stops acknowledgments: a later one would replace one that is lost.
   if (!arrivals.empty() && !on_.network.link(target, source).cut)
     return;

@@ -27,15 +27,17 @@ public:
 
   node_id id() const;
 
-  /// The node that sent the message which the actor is handling, or 0 if it did not cross the
-  /// network. Read it before `make_response_promise`, which takes the sender out of the message.
+  /// The node that sent the message which the calling actor is handling, or 0 if it did not cross
+  /// the network. Read it before `make_response_promise`, which takes the sender out of the
+  /// message.
   node_id sender() const;
 
   /// The node's own clock. It has its own origin and may drift, so its readings cannot be compared
   /// with another node's. Timers, `delayed_send` and request timeouts follow it.
   std::chrono::steady_clock::time_point now() const;
 
-  /// Runs `callback` in the node's actor after `delay`. Replaces a timer with the same name.
+  /// Runs `callback` in the calling actor after `delay`, unless that has ended. Replaces the node's
+  /// timer with the same name.
   void set_timer(const std::string& name, duration delay, std::function<void()> callback) const;
 
   /// The same, but repeats until it is canceled. `interval` must be positive.
@@ -80,7 +82,8 @@ private:
 };
 
 /// A node's access to its environment, the same in a simulation and on a real network. `Interface`
-/// is the `caf::typed_actor` type of its actor. Cheap to copy; valid while that actor runs.
+/// is the `caf::typed_actor` type of its actor. Cheap to copy. Valid in that actor and in those
+/// that it spawns, until the node crashes.
 template <class Interface>
 class node : public node_base {
 public:
@@ -88,6 +91,7 @@ public:
       : node_base{runtime}, self_{self} {}
 
   /// The ids of all nodes with the interface `To`, including this one.
+  /// @throws std::invalid_argument if there are none.
   template <class To = Interface>
   std::vector<node_id> all() const {
     return nodes_with(typeid(To));
@@ -109,6 +113,7 @@ public:
     return caf::actor_cast<To>(link_to(to, typeid(To)));
   }
 
+  /// Sends a one-way message from the node's actor, even if another of its actors calls this.
   template <class To = Interface, class... Ts>
   void send(node_id to, Ts&&... message) const {
     self_->send(link<To>(to), std::forward<Ts>(message)...);

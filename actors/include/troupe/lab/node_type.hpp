@@ -29,8 +29,8 @@ struct node_type {
   std::string (*describe_state)(const void*) = nullptr;
 };
 
-/// Called by a node's actor before the user's function. False if the node has crashed already.
-bool attach_actor(node_runtime& node, caf::scheduled_actor& self, const void* state);
+/// Called by a node's actor before the user's function.
+void attach_actor(node_runtime& node, caf::scheduled_actor& self, const void* state);
 
 template <class T>
 void add_message_type(std::vector<message_type>& types) {
@@ -74,8 +74,7 @@ node_type make_node_type(
   (add_message_types(result.messages, Signatures{}), ...);
   result.spawn = [behavior](caf::actor_system& system, node_runtime& runtime) {
     const auto start = [behavior](self_pointer self, node_base on) -> Behavior {
-      if (!attach_actor(on.runtime(), *self, &self->state))
-        return Behavior::make_empty_behavior();
+      attach_actor(on.runtime(), *self, &self->state);
       return behavior(self, node<interface>{on.runtime(), self});
     };
     return caf::actor_cast<caf::strong_actor_ptr>(system.spawn(start, node_base{runtime}));

@@ -71,7 +71,8 @@ TEST(lab_faults, end_with_the_fault_period_and_overlap) {
 TEST(lab_checkers, fail_for_a_state_type_that_no_node_has) {
   auto e = counting();
   e.always("wrong type", [](const world& w) { return w.states<ping>().empty(); });
-  EXPECT_THAT(run_once(e).explanation(), HasSubstr("no node has the state type"));
+  EXPECT_THAT(run_once(e).explanation(),
+              HasSubstr("\"wrong type\" threw an exception: no node has the state type"));
 }
 
 TEST(lab_history, holds_completed_and_unknown_operations_but_no_canceled_ones) {

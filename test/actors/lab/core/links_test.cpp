@@ -127,5 +127,18 @@ TEST(lab_links, reject_an_unknown_node) {
   EXPECT_THAT(run.times_of("ping"), IsEmpty());
 }
 
+TEST(lab_links, explain_a_reply_to_no_sender) {
+  const auto run =
+    run_once(probes([](probe_pointer, probe_node me) { me.send(me.sender(), ping{}); }));
+  EXPECT_THAT(run.explanation(), HasSubstr("sender() is 0"));
+}
+
+TEST(lab_links, reject_a_broadcast_to_an_interface_that_no_node_has) {
+  const auto run = run_once(probes([](probe_pointer, probe_node me) {
+    me.broadcast<caf::typed_actor<caf::reacts_to<ping>>>(ping{});
+  }));
+  EXPECT_THAT(run.explanation(), HasSubstr("no node has the interface"));
+}
+
 } // namespace
 } // namespace troupe::lab::test

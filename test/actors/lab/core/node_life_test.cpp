@@ -92,6 +92,91 @@ TEST(lab_crash, ends_child_actors_even_if_they_await_a_response) {
   EXPECT_THAT(run.result.reached, ElementsAre(true));
 }
 
+TEST(lab_crash, does_not_start_a_child_that_was_spawned_just_before) {
+  int children_started = 0;
+  const auto e = on_n1([&](probe_pointer self, probe_node me) {
+    self->spawn([&children_started] { ++children_started; });
+    me.disk().save("value", 1);
+    me.disk().sync();
+  });
+  const auto run = run_once(e, {{.kind = "torn_write", .nodes = {1}, .lasts = 1s}});
+  EXPECT_THAT(run.times_of("crashed during a disk write"), ElementsAre(0));
+  EXPECT_EQ(children_started, 1) << "only after the restart";
+}
+
+TEST(lab_child_actors, get_the_sender_of_their_own_message) {
+  const auto run = run_once(on_n1([](probe_pointer self, probe_node me) {
+    self->spawn([me](caf::event_based_actor* child) {
+      child->request(me.link(3), 1s, query{}).then([me](int) {
+        me.note("response from " + std::to_string(me.sender()));
+      });
+    });
+  }));
+  EXPECT_THAT(run.trace, HasSubstr("response from 3"));
+}
+
+TEST(lab_child_actors, run_their_own_timers_until_they_quit) {
+  const auto run = run_once(on_n1([](probe_pointer self, probe_node me) {
+    self->spawn([me](caf::stateful_actor<probe_state>* child) {
+      me.every("t", 100ms, [=] {
+        me.note("tick");
+        if (++child->state.value == 3)
+          child->quit();
+      });
+    });
+  }));
+  EXPECT_THAT(run.times_of("tick"), ElementsAre(100, 200, 300));
+}
+
+TEST(lab_timers, do_not_keep_an_actor_alive_that_has_quit) {
+  const auto run = run_once(on_n1([](probe_pointer self, probe_node me) {
+    me.set_timer("quit", 10ms, [=] {
+      self->quit();
+      me.every("t", 100ms, [=] { me.note("tick"); });
+    });
+  }));
+  EXPECT_THAT(run.times_of("n1 state: ended"), ElementsAre(10));
+  EXPECT_THAT(run.times_of("tick"), IsEmpty());
+}
+
+TEST(lab_errors, a_child_that_ends_with_an_error_fails_the_run) {
+  const auto e = on_n1([](probe_pointer self, probe_node me) {
+    self->spawn([me](caf::event_based_actor* child) {
+      child->request(me.link(2), 10ms, query{}).then([](int) {});
+    });
+  });
+  const auto run = run_once(e, {{.kind = "crash", .nodes = {2}, .lasts = 1s}});
+  EXPECT_THAT(run.explanation(), HasSubstr("give every request an error handler"));
+}
+
+TEST(lab_errors, an_actor_with_a_thread_fails_the_run_even_if_it_never_ends) {
+  const auto detached = run_once(on_n1([](probe_pointer self, probe_node) {
+    self->spawn<caf::detached>([](caf::event_based_actor* child) -> caf::behavior {
+      return {[keep = caf::actor{child}](int) {}};
+    });
+  }));
+  EXPECT_THAT(detached.explanation(), HasSubstr("n1 spawned a detached or blocking actor"));
+  const auto blocking = run_once(on_n1([](probe_pointer self, probe_node) {
+    self->spawn([](caf::blocking_actor* child) { child->receive([](int) {}); });
+  }));
+  EXPECT_EQ(blocking.explanation(), detached.explanation());
+}
+
+TEST(lab_errors, a_blocking_request_fails_the_run) {
+  const auto run = run_once(on_n1([](probe_pointer self, probe_node me) {
+    const caf::scoped_actor caller{self->system()};
+    caller->request(me.link(2), 10ms, query{}).receive([](int) {}, [](const caf::error&) {});
+  }));
+  EXPECT_THAT(run.explanation(), HasSubstr("would block the node"));
+}
+
+TEST(lab_errors, a_message_without_a_handler_fails_the_run) {
+  const auto run = run_once(on_n1([](probe_pointer self, probe_node) {
+    caf::anon_send(caf::actor_cast<caf::actor>(self), probe_state{7});
+  }));
+  EXPECT_EQ(run.explanation(), "n1: its interface has no handler for probe_state(value=7)");
+}
+
 TEST(lab_errors, an_exception_fails_the_run) {
   const auto run = run_once(on_n1([](probe_pointer, probe_node me) {
     me.set_timer("t", 5ms, [] { throw std::runtime_error{"two\nlines"}; });

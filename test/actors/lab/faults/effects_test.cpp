@@ -46,7 +46,7 @@ TEST(lab_fault_effects, loss_hits_the_links_of_its_nodes) {
   EXPECT_THAT(run.times_of("n1 -> n2"), SizeIs(AllOf(Ge(55), Le(85))));
   EXPECT_THAT(run.times_of("n2 -> n1"), SizeIs(AllOf(Ge(55), Le(85))));
   EXPECT_THAT(run.times_of("n2 -> n3"), SizeIs(100));
-  EXPECT_THAT(run.trace, HasSubstr("fault: 30 % loss n1"));
+  EXPECT_THAT(run.trace, HasSubstr("fault: 30 % loss on n1"));
 }
 
 TEST(lab_fault_effects, duplication_without_nodes_hits_all_links) {
@@ -97,7 +97,7 @@ TEST(lab_fault_effects, clock_drift_scales_timers) {
   const auto run =
     run_script("0 clock_drift nodes=n1 amount=50; 0 clock_drift nodes=n2 amount=200", e);
   EXPECT_THAT(run.times_of(": due"), ElementsAre(250, 500, 1000));
-  EXPECT_THAT(run.trace, HasSubstr("clock at 0.5x n1"));
+  EXPECT_THAT(run.trace, HasSubstr("clock at 0.5x on n1"));
 }
 
 TEST(lab_fault_effects, torn_write_crashes_only_a_node_that_writes) {

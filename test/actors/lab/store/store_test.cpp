@@ -261,7 +261,7 @@ TEST(lab_store, a_connection_hides_loss_duplication_and_reordering) {
   });
   const auto run =
     run_script(e, "1900 loss amount=30; 1900 duplication amount=100; 1900 reordering amount=50");
-  EXPECT_THAT(run.times_of("(loss)"), Not(IsEmpty()));
+  EXPECT_THAT(run.times_of("(dropped)"), Not(IsEmpty()));
   EXPECT_THAT(run.times_of("n1: put "), SizeIs(20));
   std::vector<std::size_t> arrivals;
   for (int i = 0; i < 20; ++i) {
