@@ -134,9 +134,7 @@ private:
     if (!found)
       throw launch_error{"discovery: size key not found; check --discovery-token, and put the "
                          "number of members into /_etcd/registry/<token>/_config/size"};
-    std::string_view text = found->value;
-    if (text.starts_with('+'))
-      text.remove_prefix(1);
+    const auto text = found->value.substr(found->value.starts_with('+') ? 1 : 0);
     std::int64_t size = 0;
     const char* const end = text.data() + text.size();
     if (std::from_chars(text.data(), end, size).ptr != end || size <= 0)
