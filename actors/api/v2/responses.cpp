@@ -89,8 +89,6 @@ std::string event_json(const v2::Event& event, bool with_nodes, std::int64_t uni
     append_node(begin_field(json, "node"), event.node(), unix_ns);
   if (with_nodes && event.has_prev_node())
     append_node(begin_field(json, "prevNode"), event.prev_node(), unix_ns);
-  if (event.refresh())
-    begin_field(json, "refresh") += "true";
   json += "}\n";
   return json;
 }

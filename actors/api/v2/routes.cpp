@@ -7,6 +7,7 @@
 #include "messages/proto/rpc.pb.h"
 
 #include <algorithm>
+#include <array>
 #include <boost/beast/core/string.hpp>
 #include <charconv>
 #include <fmt/format.h>
@@ -41,18 +42,24 @@ std::optional<http_response> check_method(const http_request& request,
   return response;
 }
 
+std::string html_escaped(std::string_view text) {
+  constexpr std::string_view special = "&<>\"'";
+  constexpr std::array entities{"&amp;", "&lt;", "&gt;", "&#34;", "&#39;"};
+  std::string result;
+  for (const char c : text) {
+    const auto i = special.find(c);
+    result += i == std::string_view::npos ? std::string{c} : entities.at(i);
+  }
+  return result;
+}
+
 http_response redirect(const http_request& request, std::string_view path) {
   const auto target = redirect_target(path, request.query);
   http_response response{.status = 301, .headers = {{"Location", target}}};
   if (request.method != "GET" && request.method != "HEAD")
     return response;
   response.content_type = "text/html; charset=utf-8";
-  response.body = "<a href=\"";
-  for (const char c : target)
-    response.body += std::string_view{"\"'<>&"}.find(c) == std::string_view::npos
-                       ? std::string{c}
-                       : fmt::format("&#{};", static_cast<int>(c));
-  response.body += "\">Moved Permanently</a>.\n\n";
+  response.body = "<a href=\"" + html_escaped(target) + "\">Moved Permanently</a>.\n\n";
   return response;
 }
 

@@ -48,7 +48,7 @@ TEST(v2_responses, has_status_201_only_for_a_new_node) {
 
 TEST(v2_responses, omits_nodes_on_request_except_for_deletions) {
   EXPECT_EQ(response_to("event { action: UPDATE node {} prev_node {} refresh: true }", true).body,
-            "{\"action\":\"update\",\"refresh\":true}\n");
+            "{\"action\":\"update\"}\n");
   EXPECT_EQ(response_to("event { action: DELETE node {} prev_node {} }", true).body,
             "{\"action\":\"delete\",\"node\":{},\"prevNode\":{}}\n");
 }

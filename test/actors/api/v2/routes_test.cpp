@@ -114,7 +114,7 @@ TEST(v2_routes, escapes_the_target_of_a_redirect) {
   const auto response = direct_response("GET", "/v2/keys//a%0d%0aX:%20y%3f", "q=\"\r<&");
   EXPECT_EQ(response.status, 301U);
   EXPECT_EQ(response.headers.at(0).second, "/v2/keys/a%0D%0AX:%20y%3F?q=\"%0D<&");
-  EXPECT_EQ(response.body, "<a href=\"/v2/keys/a%0D%0AX:%20y%3F?q=&#34;%0D&#60;&#38;\">Moved "
+  EXPECT_EQ(response.body, "<a href=\"/v2/keys/a%0D%0AX:%20y%3F?q=&#34;%0D&lt;&amp;\">Moved "
                            "Permanently</a>.\n\n");
   EXPECT_EQ(direct_response("PUT", "/v2/..//%5Cother").headers.at(0).second, "/%5Cother");
 }
