@@ -8,28 +8,30 @@ bool parked_writes::has_room(std::size_t bytes) const {
   return writes_.size() < max_writes_ && bytes_ + bytes <= max_bytes_;
 }
 
-void parked_writes::add(proposal write, time_point deadline) {
+void parked_writes::add(proposal write, awaited_call caller) {
   bytes_ += write.payload.size();
-  writes_.push_back({std::move(write), deadline});
+  writes_.push_back({std::move(write), std::move(caller)});
 }
 
-std::vector<proposal> parked_writes::take() {
-  std::vector<proposal> result;
+std::vector<parked_writes::parked_write> parked_writes::take() {
+  std::vector<parked_write> result;
   while (!writes_.empty())
     result.push_back(take_first());
   return result;
 }
 
-void parked_writes::expire(time_point now) {
-  while (!writes_.empty() && writes_.front().deadline <= now)
-    take_first();
+std::vector<call_id> parked_writes::expire(time_point now) {
+  std::vector<call_id> expired;
+  while (!writes_.empty() && writes_.front().caller.deadline <= now)
+    expired.push_back(take_first().caller.call);
+  return expired;
 }
 
-proposal parked_writes::take_first() {
-  auto write = std::move(writes_.front().write);
+parked_writes::parked_write parked_writes::take_first() {
+  auto first = std::move(writes_.front());
   writes_.pop_front();
-  bytes_ -= write.payload.size();
-  return write;
+  bytes_ -= first.write.payload.size();
+  return first;
 }
 
 } // namespace troupe::service

@@ -23,6 +23,9 @@ void log_failures(const service_output& out, const service_limits& limits) {
   if (out.reads_without_index != 0)
     log::warn("timed out waiting for read index response (local node might have slow network)",
               {{"timeout", limits.request_timeout}, {"requests", out.reads_without_index}});
+  if (out.writes_without_leader != 0)
+    log::warn("writes timed out waiting for a leader",
+              {{"timeout", limits.request_timeout}, {"requests", out.writes_without_leader}});
   const auto count = [&](errc error) {
     return std::ranges::count(out.answers, error, &rpc_answer::error);
   };
@@ -176,6 +179,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
         core.on_tick(self->state.host->time->now(), out);
         const auto& host = *self->state.host;
         host.note_failed_reads(out, errc::timeout, host.meter->reads.slow_rounds);
+        host.meter->apply.proposals_failed.add(out.writes_without_leader);
       });
     },
     [=](const edge_joined& edge) { self->state.host->edges.add(edge); },

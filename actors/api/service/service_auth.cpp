@@ -217,13 +217,15 @@ void service_core::propose_auth(const auth::password_job& job, time_point now,
     out.answers.push_back(refuse_with(job.call, errc::too_many_requests));
     return;
   }
-  submit(job.call, entry_kind::command,
-         auth::encode_with_caller(*job.sender, command_kind::auth, body), now, out);
+  blob response_tail;
   if (!job.token.empty()) {
     etcdserverpb::AuthenticateResponse response;
     response.set_token(job.token);
-    out.to_await.back().response_tail = blob{response.SerializeAsString()};
+    response_tail = blob{response.SerializeAsString()};
   }
+  submit(job.call, entry_kind::command,
+         auth::encode_with_caller(*job.sender, command_kind::auth, body), now, out,
+         std::move(response_tail));
 }
 
 } // namespace troupe::service

@@ -228,7 +228,10 @@ void service_core::on(const raft_status& status, time_point now, service_output&
     if (auto command = own_.for_new_leader())
       submit(std::move(*command), out);
   if (known)
-    std::ranges::move(parked_.take(), std::back_inserter(out.to_propose));
+    for (auto& [write, caller] : parked_.take()) {
+      out.to_await.push_back(std::move(caller));
+      out.to_propose.push_back(std::move(write));
+    }
   moves_.on(status, out.answers);
   if (known && held_.size() != 0) {
     const auto events = held_.take();
@@ -260,8 +263,11 @@ void service_core::on_tick(time_point now, service_output& out) {
   for (const auto& call : early_.expire(now))
     out.answers.push_back(
       refuse_with(call, raft_.leader == member_id{} ? errc::no_leader : errc::timeout));
-  // The applier tells who waited for them.
-  parked_.expire(now);
+  // As in etcd. clientv3 repeats a write after this status, so no proposed write may get it.
+  for (const auto& call : parked_.expire(now)) {
+    out.answers.push_back(refuse_with(call, errc::deadline_exceeded));
+    ++out.writes_without_leader;
+  }
   moves_.expire(now, out.answers);
   if (raft_.leader != member_id{})
     if (auto command = own_.on_tick(now))

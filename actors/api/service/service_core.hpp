@@ -56,6 +56,8 @@ struct service_output {
   std::optional<std::uint64_t> retried_round;
   /// For the log: reads among `answers` that timed out without a read index.
   std::size_t reads_without_index = 0;
+  /// For the log and the metrics: writes among `answers` that timed out waiting for a leader.
+  std::size_t writes_without_leader = 0;
 };
 
 struct service_limits {
@@ -212,7 +214,8 @@ private:
   void release(service_output& out);
   /// Whether a write of so many bytes finds room where it may have to wait for a leader.
   bool may_park(std::size_t bytes) const;
-  void submit(call_id call, entry_kind kind, blob payload, time_point now, service_output& out);
+  void submit(call_id call, entry_kind kind, blob payload, time_point now, service_output& out,
+              blob response_tail = {});
   /// A command for which no client waits.
   void submit(blob command, service_output& out);
 

@@ -184,15 +184,14 @@ bool service_core::may_park(std::size_t bytes) const {
 }
 
 void service_core::submit(call_id call, entry_kind kind, blob payload, time_point now,
-                          service_output& out) {
+                          service_output& out, blob response_tail) {
   ++counter_;
-  auto deadline = now + limits_.request_timeout;
-  out.to_await.push_back({counter_, call, deadline});
+  awaited_call caller{counter_, call, now + limits_.request_timeout, std::move(response_tail)};
   proposal write{counter_, kind, std::move(payload)};
   if (raft_.leader == member_id{})
-    parked_.add(std::move(write), deadline);
-  else
-    out.to_propose.push_back(std::move(write));
+    return parked_.add(std::move(write), std::move(caller));
+  out.to_await.push_back(std::move(caller));
+  out.to_propose.push_back(std::move(write));
 }
 
 void service_core::submit(blob command, service_output& out) {

@@ -69,7 +69,7 @@ class ServiceLog(unittest.TestCase):
         line = wait_for_line(server, "revoked expired leases")
         self.assertEqual((line["level"], line["expired"] + line["remaining"]), ("info", 150))
 
-    def test_logs_read_index_timeouts_and_health_without_a_leader(self):
+    def test_reads_writes_and_health_without_a_leader(self):
         members = founding(2, SERVER, self.directory, ["--election-timeout=1250", "--log-format=json"])
         for member in members:
             self.addCleanup(member.kill)
@@ -83,7 +83,14 @@ class ServiceLog(unittest.TestCase):
         self.assert_unhealthy(leader)
         wait_for_line(leader, "serving /health false; no leader")
         self.connect(leader)
-        self.assertFalse(self.client.call("KV/Range", API.RangeRequest(key=b"a").SerializeToString()).ok)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            grpc_put = pool.submit(self.client.call, "KV/Put", API.PutRequest(key=b"a").SerializeToString())
+            http_put = pool.submit(urllib.request.urlopen, f"{leader.url}/v3/kv/put", b'{"key":"YQ=="}', 60)
+            self.assertFalse(self.client.call("KV/Range", API.RangeRequest(key=b"a").SerializeToString()).ok)
+        self.assertEqual(grpc_put.result()[:2], ("DEADLINE_EXCEEDED", "context deadline exceeded"))
+        with http_put.exception() as response:
+            self.assertEqual((response.code, json.load(response)["code"]), (504, 4))
+        wait_for_line(leader, "writes timed out waiting for a leader")
         line = wait_for_line(leader, "timed out waiting for read index response (local node might have slow network)")
         self.assertEqual(line["timeout"], "7.5s")
 

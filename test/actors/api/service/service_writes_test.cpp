@@ -68,11 +68,17 @@ TEST_F(service_writes_test, writes_wait_for_a_leader_in_order) {
   hear({.role = raft_role::follower});
   EXPECT_TRUE(call(rpc_method::kv_put, put("a")).to_propose.empty());
   auto second = call(rpc_method::kv_put, put("b"));
-  EXPECT_EQ(second.to_await.size(), 1u) << "its time runs";
+  EXPECT_TRUE(second.to_await.empty());
   EXPECT_TRUE(second.to_propose.empty());
   auto out = hear({.role = raft_role::leader, .term = {3}, .leader = {7}});
   ASSERT_EQ(out.to_propose.size(), 2u);
   EXPECT_LT(out.to_propose[0].counter, out.to_propose[1].counter);
+  ASSERT_EQ(out.to_await.size(), 2u);
+  EXPECT_EQ(out.to_await[1].counter, out.to_propose[1].counter);
+  EXPECT_EQ(out.to_await[1].deadline, start + 7s);
+  service_output later;
+  core.on_tick(start + 7s, later);
+  EXPECT_TRUE(later.answers.empty()) << "only the applier times out a proposed write";
   EXPECT_TRUE(hear({.role = raft_role::leader, .term = {4}, .leader = {8}}).to_propose.empty());
 }
 
@@ -81,6 +87,8 @@ TEST_F(service_writes_test, write_that_waited_in_vain_is_never_proposed) {
   call(rpc_method::kv_put, put("a"));
   service_output out;
   core.on_tick(start + 7s, out);
+  ASSERT_EQ(out.answers.size(), 1u);
+  EXPECT_EQ(out.answers[0].error, errc::deadline_exceeded);
   EXPECT_TRUE(hear({.role = raft_role::leader, .term = {3}, .leader = {7}}).to_propose.empty());
 }
 
@@ -91,7 +99,6 @@ TEST_F(service_writes_test, writes_that_wait_for_a_leader_are_bounded) {
                    .method = rpc_method::kv_put,
                    .body = blob{put("a").SerializeAsString()}};
   bounded.on({{event, event}}, start, out);
-  EXPECT_EQ(out.to_await.size(), 1u);
   ASSERT_EQ(out.answers.size(), 1u);
   EXPECT_EQ(out.answers[0].error, errc::too_many_requests);
 }
