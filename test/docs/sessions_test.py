@@ -78,8 +78,8 @@ class Session(unittest.TestCase):
         self.ports = {}
         self.status = 0
 
-    def start_node(self):
-        server = self.servers.enter_context(Server(TROUPE, self.directory / "node"))
+    def start_node(self, flags=()):
+        server = self.servers.enter_context(Server(TROUPE, self.directory / "node", flags))
         self.ports = {2379: int(server.address.split(":")[1])}
         self.environment["ETCDCTL_ENDPOINTS"] = server.address
 
@@ -159,8 +159,8 @@ class Session(unittest.TestCase):
             elif language == "sh":
                 for line in block.splitlines():
                     match line.partition("#")[0].split():
-                        case ["./deploy/run"]:
-                            self.start_node()
+                        case ["./deploy/run", *flags]:
+                            self.start_node(flags)
                         case ["./deploy/cluster", size]:
                             self.start_cluster(size)
                         case ["troupe", "relay", "--endpoints", endpoints, "--listen-client-urls", url, *flags]:
@@ -191,6 +191,9 @@ class Session(unittest.TestCase):
     def test_relays(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.assertGreater(self.run_page("docs/watchers.md", until="## Subscribe in the same process"), 7)
+
+    def test_v2(self):
+        self.assertEqual(self.run_page("docs/v2.md"), 4)
 
     def test_only_variable_text_may_differ(self):
         shown = ["lease 286a4d2b21547609 {...} TTL(60s)"]
