@@ -28,6 +28,7 @@ troupe_python_test(compare_pairs SCRIPT pairs_test.py LABELS long)
 troupe_python_test(compare_spans SCRIPT spans_test.py LABELS long)
 troupe_python_test(compare_watch_lease_short SCRIPT compare_watch_lease
   ARGUMENTS fanout stall ${programs} ${on_disk} --scale 0.01 --rounds 1 --pairs 1 --seconds 1.5 LABELS long)
+troupe_python_test(compare_v2_short SCRIPT compare_v2 ARGUMENTS ${programs} --calls 2000 --rounds 1 LABELS long)
 troupe_python_test(compare_renewals_short SCRIPT compare_renewals ARGUMENTS ${programs} --calls 2000 --rounds 1
   LABELS long)
 

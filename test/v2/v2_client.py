@@ -1,0 +1,80 @@
+"""A client for /v2/keys on one connection, and a cluster that serves it."""
+
+import contextlib
+import http.client
+import json
+import urllib.parse
+from typing import NamedTuple
+
+from server_process import founding
+
+
+class Call(NamedTuple):
+    method: str
+    path: str
+    query: dict
+    form: dict
+
+    def target(self):
+        return f"/v2/keys{self.path}" + (f"?{urllib.parse.urlencode(self.query)}" if self.query else "")
+
+
+class Response(NamedTuple):
+    status: int
+    headers: http.client.HTTPMessage
+    text: str
+
+    @property
+    def index(self):
+        return int(self.headers["X-Etcd-Index"])
+
+    def json(self):
+        return json.loads(self.text)
+
+
+class Client:
+    def __init__(self, address):
+        self.address = address
+        self._connection = http.client.HTTPConnection(address, timeout=60)
+
+    def close(self):
+        self._connection.close()
+
+    def start(self, call):
+        """Returns when the response's headers have arrived. `finish` reads the rest."""
+        headers = {"Content-Type": "application/x-www-form-urlencoded"} if call.form else {}
+        self._connection.request(call.method, call.target(), urllib.parse.urlencode(call.form), headers)
+        return self._connection.getresponse()
+
+    @staticmethod
+    def finish(started):
+        return Response(started.status, started.headers, started.read().decode())
+
+    def call(self, call):
+        return self.finish(self.start(call))
+
+    def get(self, path, **query):
+        return self.call(Call("GET", path, query, {}))
+
+    def put(self, path, **form):
+        return self.call(Call("PUT", path, {}, form))
+
+
+@contextlib.contextmanager
+def cluster(binary, directory, count, arguments=(), environment=None):
+    """Yields the members of a new cluster with --enable-v2."""
+    members = founding(count, binary, directory, ["--enable-v2", *arguments])
+    try:
+        for member in members:
+            member.environment = dict(environment or {})
+            member.start()
+        for member in members:
+            member.wait_ready()
+        yield members
+    finally:
+        for member in members:
+            member.kill()
+
+
+def leads(member):
+    return member.running and member.metric("etcd_server_is_leader") == 1
