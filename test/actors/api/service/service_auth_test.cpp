@@ -236,6 +236,7 @@ TEST_F(service_jwt_test, a_login_that_overlaps_a_change_gets_a_token_of_the_new_
   with_jwt.on(users.take_update().value(), start);
   service_output out;
   with_jwt.on(job, start, out);
+  with_jwt.on(raft_status{.role = raft_role::leader, .term = {2}, .leader = {7}}, start, out);
   etcdserverpb::AuthenticateResponse response;
   ASSERT_TRUE(response.ParseFromString(std::string{out.to_await.at(0).response_tail.view()}));
   EXPECT_EQ(jwt->verify(response.token()).value().revision, users.state().revision);
