@@ -1,11 +1,36 @@
 #include "actors/api/v2/handler_actor.hpp"
 
+#include "actors/api/v2/event_throttle.hpp"
+#include "actors/api/v2/read_throttle.hpp"
 #include "actors/runtime/failure/failure.hpp"
 
 #include <caf/send.hpp>
+#include <chrono>
+#include <memory>
 #include <utility>
 
 namespace troupe::v2_http {
+
+namespace {
+
+constexpr std::chrono::milliseconds retry_interval{50};
+
+/// Keeps the handler's large output within the output budget.
+struct output_throttles {
+  read_throttle reads;
+  event_throttle events;
+  bool timer_runs = false;
+
+  /// Sees the output of every step, and removes the events that must wait.
+  void filter(handler_output& out) {
+    reads.on_sent(out.calls);
+    out.events = events.admit(std::move(out.events));
+    for (const auto number : out.ended_waiters)
+      events.forget(number);
+  }
+};
+
+} // namespace
 
 // Messages are anonymous, so that none in a mailbox keeps an actor alive.
 void handler_host::carry_out(handler_output&& out, handler_actor::pointer self) {
@@ -41,12 +66,18 @@ handler_actor::behavior_type handler_behavior(handler_actor::stateful_pointer<ha
                                               const std::shared_ptr<handler_host>& host) {
   self->set_exception_handler(failure_of);
   self->state.host = host;
-  const auto step = [self](const auto& decide) {
+  const auto throttles = std::make_shared<output_throttles>(
+    output_throttles{read_throttle{host->output}, event_throttle{host->output}});
+  const auto step = [self, throttles](const auto& decide) {
     auto& host = *self->state.host;
     handler_output out;
     host.core.advance(host.time->unix_nanoseconds(), out);
     decide(host.core, out);
+    throttles->filter(out);
     host.carry_out(std::move(out), self);
+    if ((throttles->reads.needs_retry() || throttles->events.needs_retry())
+        && !std::exchange(throttles->timer_runs, true))
+      self->delayed_send(self, retry_interval, tick{});
   };
   const auto only_advance = [](handler_core&, handler_output&) {};
   return {
@@ -60,8 +91,13 @@ handler_actor::behavior_type handler_behavior(handler_actor::stateful_pointer<ha
     },
     [=](const rpc_answers& batch) {
       step([&](handler_core& core, handler_output& out) {
-        for (const auto& answer : batch.answers)
-          core.on(answer, out);
+        for (const auto& answer : batch.answers) {
+          const auto verdict = throttles->reads.on_answer(answer);
+          if (verdict == read_throttle::verdict::deliver)
+            core.on(answer, out);
+          else if (verdict == read_throttle::verdict::refuse)
+            core.on(refuse_with(answer.call, errc::too_many_requests), out);
+        }
       });
     },
     [=](const apply::v2_update& update) {
@@ -72,7 +108,17 @@ handler_actor::behavior_type handler_behavior(handler_actor::stateful_pointer<ha
     [=](waiter_done done) {
       step([&](handler_core& core, handler_output& out) { core.on_waiter_done(done.number, out); });
     },
-    [=](const tick&) { step(only_advance); },
+    [=](const tick&) {
+      // The periodic ticks have another sender than the retry timer.
+      if (self->current_sender().get() == self->ctrl()) {
+        throttles->timer_runs = false;
+        handler_output out;
+        out.calls = throttles->reads.retry();
+        out.events = throttles->events.retry();
+        self->state.host->carry_out(std::move(out), self);
+      }
+      step(only_advance);
+    },
     [=](const gateway::gateway_edge_joined& joined) {
       self->state.host->edges[joined.edge] = joined.handle;
     },

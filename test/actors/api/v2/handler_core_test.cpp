@@ -1,6 +1,8 @@
 #include "actors/api/v2/handler_core.hpp"
+#include "actors/api/v2/read_throttle.hpp"
 #include "messages/proto/rpc.pb.h"
 
+#include <cstdint>
 #include <gtest/gtest.h>
 #include <memory>
 #include <string>
@@ -133,6 +135,55 @@ TEST_F(v2_handler, limits_open_requests) {
     EXPECT_EQ(get().calls.size(), 1U);
   EXPECT_EQ(get().responses.at(0).status, 500U);
   EXPECT_EQ(core.open_requests(), 3U);
+}
+
+struct v2_read_throttle : testing::Test {
+  using verdict = read_throttle::verdict;
+  static constexpr auto large = read_throttle::min_postponed_bytes;
+
+  verdict call(rpc_method method, std::size_t result_bytes) {
+    throttle.on_sent({call_event{.call = {0, ++number, 1}, .method = method}});
+    return answer(result_bytes);
+  }
+
+  verdict answer(std::size_t bytes) {
+    return throttle.on_answer(reply_with({0, number, 1}, blob{std::string(bytes, 'x')}));
+  }
+
+  std::shared_ptr<output_budget> budget = std::make_shared<output_budget>(16 * large);
+  read_throttle throttle{budget};
+  output_charge unsent;
+  std::uint64_t number = 0;
+
+  void fill_budget() {
+    for (int i = 0; i < 16; ++i) {
+      auto part = budget->charge(large);
+      ASSERT_TRUE(unsent.merge(part));
+    }
+  }
+};
+
+TEST_F(v2_read_throttle, repeats_a_large_read_when_the_output_budget_has_room) {
+  EXPECT_EQ(call(rpc_method::v2_read, large), verdict::deliver);
+  fill_budget();
+  EXPECT_EQ(call(rpc_method::v2_write, large), verdict::deliver);
+  EXPECT_EQ(call(rpc_method::v2_read, large - 1), verdict::deliver);
+  EXPECT_EQ(call(rpc_method::v2_read, large), verdict::postpone);
+  EXPECT_TRUE(throttle.retry().empty());
+  EXPECT_TRUE(throttle.needs_retry());
+  unsent = {};
+  EXPECT_EQ(throttle.retry().at(0).call.connection, number);
+  EXPECT_EQ(budget->used(), large);
+  fill_budget();
+  EXPECT_EQ(answer(large + 1), verdict::deliver);
+  EXPECT_EQ(budget->used(), unsent.bytes());
+}
+
+TEST_F(v2_read_throttle, limits_postponed_reads) {
+  fill_budget();
+  for (std::size_t i = 0; i < read_throttle::max_postponed; ++i)
+    ASSERT_EQ(call(rpc_method::v2_read, large), verdict::postpone);
+  EXPECT_EQ(call(rpc_method::v2_read, large), verdict::refuse);
 }
 
 } // namespace

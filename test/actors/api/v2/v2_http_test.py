@@ -15,6 +15,7 @@ import tempfile
 import unittest
 import urllib.parse
 from collections import namedtuple
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
 from auth_client import CHEAP_HASHES, Caller, password_of
@@ -231,6 +232,32 @@ class Waits(V2Case):
 
         wait_until(accepted, "the member accepts a wait")
         return responses[-1]
+
+
+class OutputBudget(V2Case):
+    def setUp(self):
+        super().setUp()
+        self.start("--memory-budget-bytes=64M")
+
+    def oversized_bytes(self):
+        return self.server.metric("troupe_client_unsent_oversized_bytes")
+
+    def test_a_listing_waits_until_a_stalled_client_is_evicted(self):
+        for number in range(16):
+            self.put(f"/d/{number}", "v" * 1_000_000)
+        stalled = self.send("GET", "/v2/keys/d")
+        wait_until(self.oversized_bytes, "the first listing is charged")
+        second = self.send("GET", "/v2/keys/d")
+        with self.assertRaises((http.client.IncompleteRead, ConnectionError)):
+            stalled.read()
+        self.assertEqual(len(json.load(second)["node"]["nodes"]), 16)
+
+    def test_a_large_event_reaches_more_waits_than_fit_into_the_budget(self):
+        waits = [self.send("GET", "/v2/keys/k?wait=true") for _ in range(40)]
+        with ThreadPoolExecutor(len(waits)) as pool:
+            events = pool.map(json.load, waits)
+            self.put("/k", "v" * 1_000_000)
+            self.assertEqual([len(event["node"]["value"]) for event in events], [1_000_000] * len(waits))
 
 
 class Cluster(V2Case):

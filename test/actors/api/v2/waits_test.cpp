@@ -1,3 +1,4 @@
+#include "actors/api/v2/event_throttle.hpp"
 #include "actors/api/v2/wait_table.hpp"
 #include "actors/api/v2/waiter_core.hpp"
 
@@ -87,6 +88,29 @@ TEST(v2_waiter, survives_dropping_events_that_the_history_has_covered) {
       {numbered_event(1, waiter_core::max_queued_bytes), numbered_event(2), numbered_event(3)});
     EXPECT_EQ(shown(waiter.start(start)), expected);
   }
+}
+
+TEST(v2_event_throttle, passes_a_large_event_to_as_many_waiters_as_the_budget_has_room_for) {
+  constexpr auto large = event_throttle::min_held_bytes;
+  // A large read may fill 12 sixteenths.
+  const auto budget = std::make_shared<output_budget>(16 * large);
+  event_throttle throttle{budget};
+  event_throttle::waiter_events events;
+  for (std::uint64_t number = 1; number <= 14; ++number)
+    events[number] = {numbered_event(1, large)};
+  EXPECT_EQ(throttle.admit(events).size(), 12U);
+  const auto small = throttle.admit({{1, {numbered_event(2)}}, {13, {numbered_event(2)}}});
+  EXPECT_TRUE(small.contains(1));
+  EXPECT_FALSE(small.contains(13));
+  throttle.forget(14);
+  const auto rest = throttle.retry();
+  ASSERT_EQ(rest.size(), 1U);
+  EXPECT_EQ(rest.at(13).at(0).index, 1U);
+  EXPECT_EQ(rest.at(13).at(1).index, 2U);
+  EXPECT_TRUE(throttle.needs_retry());
+  EXPECT_TRUE(throttle.retry().empty());
+  EXPECT_FALSE(throttle.needs_retry());
+  EXPECT_EQ(budget->used(), 0U);
 }
 
 } // namespace
