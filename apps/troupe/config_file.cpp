@@ -166,10 +166,11 @@ std::string flag_text(const flag& which, const yaml_node& value) {
     // A YAML 1.1 library reads `proxy: off` as a boolean and writes it back as one.
     if (which.name == "proxy" && boolean_text(text) == "false")
       return "off";
-    // A member may already have its data in a directory whose name ends in the block's newline.
+    // A member may already have its data in a directory whose name has the block's newline.
     std::error_code ignored;
-    const bool is_kept = value.is_block && which.name == "data-dir"
-                         && std::filesystem::is_directory(value.text, ignored);
+    const bool is_kept =
+      value.is_block && (which.name == "data-dir" || which.name == "name")
+      && std::filesystem::is_directory(value.text + (which.name == "name" ? ".etcd" : ""), ignored);
     return is_kept ? value.text : text;
   }
 }

@@ -1,6 +1,8 @@
 #include "apps/troupe/yaml_document.hpp"
 
 #include <algorithm>
+#include <boost/locale/utf.hpp>
+#include <iterator>
 #include <map>
 #include <new>
 #include <utility>
@@ -16,10 +18,6 @@ std::string string_of(const yaml_char_t* text) {
   return text == nullptr ? "" : reinterpret_cast<const char*>(text);
 }
 
-bool is_utf16(std::string_view text) {
-  return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
-}
-
 /// Removes the first line from `text` and returns it. Lines end in LF, CRLF or CR.
 std::string_view take_line(std::string_view& text) {
   const auto line = text.substr(0, text.find_first_of("\r\n"));
@@ -33,6 +31,88 @@ std::size_t line_at(std::string_view text, std::size_t offset) {
   for (auto rest = text.substr(0, offset + 1); !rest.empty(); take_line(rest))
     ++line;
   return line;
+}
+
+using utf8 = boost::locale::utf::utf_traits<char>;
+
+/// Converts UTF-16 or UTF-32, in code units of type `Unit`, to UTF-8.
+template <class Unit>
+std::string wide_to_utf8(std::string_view text, bool is_big_endian) {
+  std::vector<Unit> units(text.size() / sizeof(Unit));
+  for (std::size_t i = 0; i < units.size() * sizeof(Unit); ++i) {
+    const auto place = is_big_endian ? sizeof(Unit) - 1 - (i % sizeof(Unit)) : i % sizeof(Unit);
+    units[i / sizeof(Unit)] |=
+      static_cast<Unit>(std::uint32_t{static_cast<unsigned char>(text[i])} << (8 * place));
+  }
+  std::string result;
+  for (auto next = units.begin(); next != units.end();) {
+    const auto code = boost::locale::utf::utf_traits<Unit>::decode(next, units.end());
+    if (!boost::locale::utf::is_valid_codepoint(code) || text.size() % sizeof(Unit) != 0)
+      throw yaml_error(0, "the file is binary, or broken UTF-16 or UTF-32; save it as UTF-8 text");
+    utf8::encode(code, std::back_inserter(result));
+  }
+  return result;
+}
+
+/// Detects the encoding by the byte order mark, or by the zeros in an ASCII first character.
+std::string to_utf8(std::string_view text) {
+  using namespace std::string_view_literals;
+  if (text.size() < 4)
+    return std::string{text};
+  if (text.starts_with("\0\0"sv) || text.substr(2, 2) == "\0\0"sv)
+    return wide_to_utf8<char32_t>(text, text[0] == '\0');
+  if (text.starts_with("\xfe\xff") || text[0] == '\0')
+    return wide_to_utf8<char16_t>(text, true);
+  if (text.starts_with("\xff\xfe") || text[1] == '\0')
+    return wide_to_utf8<char16_t>(text, false);
+  return std::string{text};
+}
+
+/// A byte that libyaml would refuse passes through it as this private-use code point plus the byte.
+constexpr std::uint32_t first_masked_byte = 0x10ff00;
+
+/// Masks control characters other than NUL, and bytes that are not UTF-8, such as Latin-1 text.
+std::string mask_bytes(std::string_view text) {
+  std::string result;
+  while (!text.empty()) {
+    const auto* end = text.data();
+    const auto code = utf8::decode(end, text.data() + text.size());
+    const bool is_kept = code == 0 || code == '\t' || code == '\n' || code == '\r' || code == 0x85
+                         || (code >= ' ' && code <= '~') || (code >= 0xa0 && code < 0xfffe)
+                         || (code > 0xffff && code < first_masked_byte);
+    if (is_kept)
+      result.append(text.data(), end);
+    else
+      utf8::encode(first_masked_byte + static_cast<unsigned char>(text[0]),
+                   std::back_inserter(result));
+    text.remove_prefix(is_kept ? static_cast<std::size_t>(end - text.data()) : 1);
+  }
+  return result;
+}
+
+/// The inverse of `mask_bytes`.
+std::string unmask_bytes(std::string_view text) {
+  std::string result;
+  for (const auto* next = text.begin(); next != text.end();) {
+    const auto* start = next;
+    if (const auto code = utf8::decode(next, text.end()); code >= first_masked_byte)
+      result += static_cast<char>(code - first_masked_byte);
+    else
+      result.append(start, next);
+  }
+  return result;
+}
+
+/// Replaces the tabs that indent a comment or an empty line, which libyaml refuses, with spaces.
+std::string untab_comments(std::string text) {
+  for (std::string_view rest = text; !rest.empty();) {
+    const auto start = text.end() - std::ssize(rest);
+    const auto line = take_line(rest);
+    const auto indent = line.substr(0, line.find_first_not_of(" \t"));
+    if (indent.size() == line.size() || line[indent.size()] == '#')
+      std::fill_n(start, indent.size(), ' ');
+  }
+  return text;
 }
 
 /// Returns the likely cause of a syntax error at `line`, or an empty text. The parser may notice a
@@ -112,14 +192,13 @@ private:
   [[noreturn]] void fail() const {
     std::string problem = parser_.problem != nullptr ? parser_.problem : "out of memory";
     if (parser_.error == YAML_READER_ERROR)
-      throw yaml_error(is_utf16(text_) ? 0 : line_at(text_, parser_.problem_offset),
+      throw yaml_error(line_at(text_, parser_.problem_offset),
                        problem + "; save the file as UTF-8 text");
     const auto at = parser_.problem_mark.line + 1;
     if (parser_.context != nullptr)
       problem += " " + std::string{parser_.context} + " from line "
                  + std::to_string(parser_.context_mark.line + 1);
-    throw yaml_error(at,
-                     "invalid YAML: " + problem + (is_utf16(text_) ? "" : syntax_hint(text_, at)));
+    throw yaml_error(at, "invalid YAML: " + problem + syntax_hint(text_, at));
   }
 
   /// As in etcd, even a syntax error after the first document is ignored.
@@ -148,8 +227,9 @@ private:
     const auto name = string_of(event_.data.alias.anchor);
     const auto found = anchors_.find(name);
     if (found == anchors_.end())
-      throw yaml_error(line(), "invalid YAML: the alias *" + name
-                                 + " has no anchor before it; quote text that starts with *");
+      // The name is not shown: it may be an unquoted password.
+      throw yaml_error(
+        line(), "invalid YAML: the alias has no anchor before it; quote text that starts with *");
     count(found->second.size);
     return found->second.node;
   }
@@ -159,8 +239,8 @@ private:
     const auto tag = string_of(scalar.tag);
     if (tag == "tag:yaml.org,2002:binary")
       throw yaml_error(line(), "!!binary values are not supported; write the value as text");
-    count({.nodes = 0, .bytes = scalar.length + tag.size()});
-    node.text.assign(reinterpret_cast<const char*>(scalar.value), scalar.length);
+    node.text = unmask_bytes({reinterpret_cast<const char*>(scalar.value), scalar.length});
+    count({.nodes = 0, .bytes = node.text.size() + tag.size()});
     node.is_block =
       scalar.style == YAML_LITERAL_SCALAR_STYLE || scalar.style == YAML_FOLDED_SCALAR_STYLE;
     const auto& text = node.text;
@@ -211,15 +291,11 @@ private:
 } // namespace
 
 yaml_document parse_yaml(std::string_view text) {
-  using namespace std::string_view_literals;
   if (text.size() > max_yaml_bytes)
     throw yaml_error(0, "the file is larger than the limit of " + std::to_string(max_yaml_bytes)
                           + " bytes");
-  if (text.starts_with("\xff\xfe\0\0"sv)
-      || (!is_utf16(text) && text.substr(0, 4).find('\0') != text.npos))
-    throw yaml_error(0, "the file is UTF-32, UTF-16 without a byte order mark, or binary; save it "
-                        "as UTF-8 text");
-  return yaml_reader{text}.read();
+  const auto prepared = untab_comments(mask_bytes(to_utf8(text)));
+  return yaml_reader{prepared}.read();
 }
 
 } // namespace troupe::options

@@ -196,11 +196,34 @@ TEST_F(config_forms, reads_any_line_ends_and_byte_order_marks) {
   EXPECT_THAT(load("name: a\r\rnmae: b\r").error, HasSubstr("line 3: unknown key"));
 }
 
+TEST_F(config_forms, reads_utf16_and_utf32_without_a_byte_order_mark) {
+  for (const bool is_big_endian : {false, true}) {
+    EXPECT_EQ(node_of(widen_text("name: a", 2, is_big_endian)).name, "a");
+    EXPECT_EQ(node_of(widen_text("name: a", 4, is_big_endian)).name, "a");
+  }
+  EXPECT_EQ(node_of(std::string{"\xff\xfe\0\0", 4} + widen_text("name: a", 4, false)).name, "a");
+}
+
+TEST_F(config_forms, keeps_bytes_that_are_not_utf8) {
+  EXPECT_EQ(node_of("# caf\xe9 \x1b \xc2\x96\r\nname: a\r\n#\xe9").name, "a");
+  for (const std::string name : {"caf\xe9", "\xe9t\xc3\xa9", "\xf4\x8f\xbd\x81"}) {
+    EXPECT_EQ(node_of("name: " + name + "\n").name, name);
+    EXPECT_EQ(node_of("name: \"" + name + "\"\n").name, name);
+  }
+}
+
+TEST_F(config_forms, accepts_tabs_before_comments_and_on_empty_lines) {
+  EXPECT_EQ(node_of("\t# member\n\t\nname: \"a\"\n \t\r\n\t").name, "a");
+}
+
+TEST_F(config_forms, does_not_show_a_password_that_looks_like_an_alias) {
+  EXPECT_THAT(load("discovery-password: *secret\n").error,
+              testing::AllOf(HasSubstr("has no anchor"), testing::Not(HasSubstr("secret"))));
+}
+
 TEST_F(config_forms, names_the_cause_of_an_unreadable_file) {
-  EXPECT_THAT(load(widen_text("name: a", 2, false)).error, HasSubstr("UTF-16 without a byte"));
-  EXPECT_THAT(load(std::string{"\xff\xfe\0\0", 4} + widen_text("name: a", 4, false)).error,
-              HasSubstr("UTF-32"));
-  EXPECT_THAT(load("name: a\r\n# caf\xe9 au lait\r\n").error,
+  EXPECT_THAT(load(widen_text("name: a", 2, false) + "x").error, HasSubstr("broken UTF-16"));
+  EXPECT_THAT(load(std::string{"name: a\r\n# \0", 12}).error,
               testing::AllOf(HasSubstr("line 2: "), HasSubstr("save the file as UTF-8")));
   EXPECT_THAT(load("socket-options:\n\treuse-port: true\n").error,
               testing::AllOf(HasSubstr("line 2: "), HasSubstr("line 2 has a tab")));
