@@ -4,6 +4,7 @@
 #include <boost/algorithm/string/case_conv.hpp>
 #include <chrono>
 #include <cstdint>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
@@ -36,14 +37,12 @@ std::vector<std::string> log_outputs_of(const settings& given) {
   return result;
 }
 
-/// etcd also accepts the journal, or several streams, and then rotates nothing.
 void check_rotated_outputs(const settings& given) {
-  const auto outputs = log_outputs_of(given);
-  const auto streams = std::ranges::count_if(outputs, [](const auto& output) {
-    return output == "default" || output == "stderr" || output == "stdout";
-  });
-  const auto files = std::ssize(outputs) - streams - std::ranges::count(outputs, "systemd/journal");
-  if (files > 1 || (outputs.size() == 1 && streams == 1))
+  auto files = log_outputs_of(given);
+  for (const auto* stream : {"default", "stderr", "stdout", "systemd/journal"})
+    std::erase(files, stream);
+  std::error_code ignored;
+  if (files.size() != 1 || std::filesystem::is_other(files.front(), ignored))
     throw option_error(1, "--log-outputs requires a single file path when --enable-log-rotation is "
                           "set (set to "
                             + given.text("log-outputs") + ")");
@@ -90,10 +89,6 @@ void add_rotation_key(const std::string& key, const nlohmann::json& value,
 
 void check_log_flags(const settings& given, problem_list& problems) {
   problems.check({"log-level"}, [&] { log_level_of(given); });
-  if (!given.boolean("enable-log-rotation"))
-    return;
-  problems.check({"log-outputs", "enable-log-rotation"}, [&] { check_rotated_outputs(given); });
-  problems.check({"log-rotation-config-json"}, [&] { log_rotation_of(given); });
 }
 
 log::settings log_of(const settings& given) {
@@ -103,9 +98,11 @@ log::settings log_of(const settings& given) {
   return result;
 }
 
-std::optional<log::rotation_settings> log_rotation_of(const settings& given) {
+std::optional<log::rotation_settings> log_rotation_of(const settings& given,
+                                                      std::vector<notice>& notices) try {
   if (!given.boolean("enable-log-rotation"))
     return std::nullopt;
+  check_rotated_outputs(given);
   const auto config = nlohmann::json::parse(given.text("log-rotation-config-json"), nullptr, false);
   if (!config.is_object() && !config.is_null())
     throw option_error(1, "improperly formatted log rotation config: --log-rotation-config-json "
@@ -115,6 +112,9 @@ std::optional<log::rotation_settings> log_rotation_of(const settings& given) {
     if (!item.value().is_null())
       add_rotation_key(boost::algorithm::to_lower_copy(item.key()), item.value(), result);
   return result;
+} catch (const option_error& error) {
+  notices.push_back({log::level::warn, "log rotation is disabled", {{"error", error.what()}}});
+  return std::nullopt;
 }
 
 } // namespace troupe::options

@@ -3,20 +3,24 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotation_settings.hpp"
 #include "apps/troupe/problem_list.hpp"
+#include "apps/troupe/server_options.hpp"
 #include "apps/troupe/settings.hpp"
 
 #include <optional>
+#include <vector>
 
 /// Turns the log flags into settings.
 namespace troupe::options {
 
-/// Checks the level and, with --enable-log-rotation, the outputs and the JSON settings.
+/// Checks the level.
 void check_log_flags(const settings& given, problem_list& problems);
 
 /// @pre `check_log_flags` found no problem.
 log::settings log_of(const settings& given);
 
-/// Empty without --enable-log-rotation. @pre `check_log_flags` found no problem.
-std::optional<log::rotation_settings> log_rotation_of(const settings& given);
+/// Empty without --enable-log-rotation. Also empty, with a warning in `notices`, if the outputs or
+/// the JSON settings are not valid for rotation.
+std::optional<log::rotation_settings> log_rotation_of(const settings& given,
+                                                      std::vector<notice>& notices);
 
 } // namespace troupe::options

@@ -307,13 +307,13 @@ server_options check(const settings& as_given, problem_list problems) {
   result.node = node_of(given);
   result.discovery = discovery_of(given);
   result.log = log_of(given);
-  result.log_rotation = log_rotation_of(given);
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");
   for (const auto& [name, urls] : result.node.initial_cluster)
     for (const auto& one : urls)
       result.initial_cluster += (result.initial_cluster.empty() ? "" : ",") + name + "=" + one;
   result.notices = notices_of(as_given, result.node);
   add_security(given, result.node, result.notices);
+  result.log_rotation = log_rotation_of(given, result.notices);
   return result;
 }
 

@@ -19,6 +19,15 @@ log::rotation_settings rotation_from(const std::string& json) {
   return end.result.server.log_rotation.value_or(log::rotation_settings{});
 }
 
+/// Returns the cause in the warning that rotation is disabled.
+std::string rotation_warning(const std::string& json, const std::string& outputs = "a.log") {
+  const auto end = read_rotation(json, outputs);
+  EXPECT_EQ(end.error, "");
+  EXPECT_FALSE(end.result.server.log_rotation);
+  const auto causes = noted(end.result.server, "log rotation is disabled", "error");
+  return causes.empty() ? "" : causes.front();
+}
+
 TEST(log_options, reads_all_rotation_settings) {
   const auto rotation = rotation_from(
     R"({"MaxSize": 3, "maxage": 7, "maxbackups": 2, "localtime": true, "compress": true})");
@@ -35,17 +44,17 @@ TEST(log_options, rotates_at_100_mib_by_default) {
   EXPECT_FALSE(accept({"--log-outputs=a.log"}).log_rotation);
 }
 
-TEST(log_options, refuses_bad_rotation_settings) {
+TEST(log_options, starts_with_a_warning_about_bad_rotation_settings) {
   for (const auto* json : {"{maxsize: 1}", "[]", "5"})
-    EXPECT_THAT(read_rotation(json).error, HasSubstr("improperly formatted log rotation config"));
+    EXPECT_THAT(rotation_warning(json), HasSubstr("improperly formatted log rotation config"));
   for (const auto* json : {R"({"maxsize": "1"})", R"({"maxsize": -1})", R"({"maxage": 1.5})",
                            R"({"compress": 1})", R"({"maxbackup": 1})"})
-    EXPECT_THAT(read_rotation(json).error, HasSubstr("invalid log rotation config")) << json;
+    EXPECT_THAT(rotation_warning(json), HasSubstr("invalid log rotation config")) << json;
 }
 
 TEST(log_options, rotates_a_single_file) {
-  for (const auto* outputs : {"default", "stdout", "a.log,b.log"})
-    EXPECT_THAT(read_rotation("{}", outputs).error, HasSubstr("requires a single file path"));
+  for (const auto* outputs : {"default", "stdout", "a.log,b.log", "/dev/null"})
+    EXPECT_THAT(rotation_warning("{}", outputs), HasSubstr("requires a single file path"));
   EXPECT_THAT(read_rotation("{}", "a.log,a.log").result.server.log.outputs,
               testing::ElementsAre("a.log"));
 }
