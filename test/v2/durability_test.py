@@ -153,7 +153,8 @@ class Durability(Case):
         fill(member, 1)
         backup = self.directory / "backup.db"
         self.troupectl("--endpoints", member.address, "snapshot", "save", backup)
-        restored = Server(TROUPE, self.directory / "restored", ["--enable-v2", "--feature-gates=InitialCorruptCheck=true"])
+        flags = ["--enable-v2", "--feature-gates=InitialCorruptCheck=true"]
+        restored = Server(TROUPE, self.directory / "restored", flags)
         self.troupectl("snapshot", "restore", backup, "--name", restored.name, "--data-dir", restored.data_dir,
                        "--initial-advertise-peer-urls", restored.peer_url,
                        "--initial-cluster", f"{restored.name}={restored.peer_url}")
