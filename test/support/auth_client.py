@@ -19,7 +19,7 @@ from typing import Any, NamedTuple, Self
 from etcd_api import SOURCE_ROOT, Client, EtcdApi
 from google.protobuf import descriptor_pb2, json_format, symbol_database
 from pki import Identity, openssl
-from server_process import Server, ServerFailed
+from server_process import Server, ServerFailed, wait_until
 
 import grpc  # after etcd_api, which configures it
 
@@ -174,7 +174,9 @@ class Caller:
 
     def enable_auth(self) -> Self:
         """Adds the user root, enables auth, and returns root."""
-        self.call("Auth/UserAdd", name="root", password=password_of("root"))
+        # On a slow disk, a new cluster raises its feature level later than a call waits for it.
+        root = {"name": "root", "password": password_of("root")}
+        wait_until(lambda: "feature level" not in self.status("Auth/UserAdd", **root), "the feature level for auth")
         self.call("Auth/UserGrantRole", user="root", role="root")
         self.call("Auth/AuthEnable")
         return self.login("root")

@@ -232,6 +232,10 @@ class Server:
                 )
             time.sleep(0.005)
 
+    def wait_for_v2_writes(self):
+        """Waits for the feature level that they need. Only for Troupe."""
+        wait_until(lambda: self.metric("troupe_cluster_feature_level") >= 3, self.log_tail)
+
     def _log_of_this_run(self):
         with open(self.log_path, "rb") as log:
             log.seek(self._log_start)

@@ -64,6 +64,8 @@ class Differential(unittest.TestCase):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.clusters = [self.enterContext(cluster(ETCD, directory / "etcd", MEMBERS, environment=DEBIAN_ETCD)),
                          self.enterContext(cluster(TROUPE, directory / "troupe", MEMBERS))]
+        for member in self.clusters[1]:
+            member.wait_for_v2_writes()
         # Setting the cluster version is etcd's last write of its own.
         wait_until(lambda: all(map(has_cluster_version, self.clusters[0])), "etcd's cluster version")
         self.clients = [self.connect(min(members, key=leads).address) for members in self.clusters]

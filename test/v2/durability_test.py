@@ -66,6 +66,8 @@ class Case(unittest.TestCase):
     def start(self, count, arguments=()):
         """Returns the members, the leader first."""
         members = self.enterContext(cluster(TROUPE, self.directory, count, arguments))
+        for member in members:
+            member.wait_for_v2_writes()
         wait_until(lambda: any(map(leads, members)), "a leader")
         return sorted(members, key=leads, reverse=True)
 
@@ -131,6 +133,7 @@ class Durability(Case):
         self.addCleanup(members.end)
         leader = members.leader()
         away, other = (leader + 1) % 3, (leader + 2) % 3
+        members.servers[leader].wait_for_v2_writes()
         members.servers[away].kill()
         fill(members.servers[leader], 1)
         # More than the log keeps for a member that is away.

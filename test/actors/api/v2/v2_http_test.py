@@ -41,6 +41,7 @@ class V2Case(unittest.TestCase):
 
     def start(self, *flags):
         self.server = self.enterContext(self.new_server(*flags))
+        self.server.wait_for_v2_writes()
 
     def start_cluster(self, *flags):
         """Returns three members, the leader first."""
@@ -50,6 +51,7 @@ class V2Case(unittest.TestCase):
             member.start()
         for member in members:
             member.wait_ready()
+            member.wait_for_v2_writes()
         members.sort(key=lambda member: -member.metric("etcd_server_is_leader"))
         self.server = members[0]
         return members
