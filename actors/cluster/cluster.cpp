@@ -72,11 +72,23 @@ struct cluster::impl {
     return *members[index];
   }
 
-  void launch(std::size_t index) const {
+  node_config configure(std::size_t index) const {
     auto config = at(index).default_config();
     if (options.configure)
       options.configure(index, config);
-    at(index).launch(std::move(config), members);
+    return config;
+  }
+
+  /// The first log entry lists the members' names and must be the same on all of them, so every
+  /// member is configured before the first one starts.
+  void bootstrap() const {
+    std::vector<node_config> configs;
+    for (std::size_t i = 0; i < members.size(); ++i) {
+      configs.push_back(configure(i));
+      members[i]->set_name(configs.back().name);
+    }
+    for (std::size_t i = 0; i < members.size(); ++i)
+      members[i]->launch(std::move(configs[i]), members);
   }
 
   void throw_if_failed() const {
@@ -145,8 +157,7 @@ std::unique_ptr<cluster> cluster::launch(cluster_options options) {
   if (options.timeout.count() <= 0)
     throw std::invalid_argument{"cluster_options::timeout must be positive"};
   auto state = std::make_unique<impl>(std::move(options));
-  for (std::size_t i = 0; i < state->members.size(); ++i)
-    state->launch(i);
+  state->bootstrap();
   state->wait_for("all members to be ready", [&] {
     return std::ranges::all_of(state->members, [](const auto& each) {
       return each->running()->await_ready(std::chrono::milliseconds{100});
@@ -225,7 +236,7 @@ void cluster::stop(std::size_t index) {
 void cluster::restart(std::size_t index) {
   const std::scoped_lock lock{impl_->mutex};
   impl_->at(index).stop();
-  impl_->launch(index);
+  impl_->at(index).launch(impl_->configure(index), impl_->members);
 }
 
 void cluster::partition(const std::vector<std::size_t>& group) {

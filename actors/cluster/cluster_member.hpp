@@ -38,6 +38,11 @@ public:
   /// Returns the configuration that the user's hook starts from.
   node_config default_config() const;
 
+  /// Sets the name under which the other members list this one in `initial_cluster`.
+  void set_name(const std::string& name) {
+    name_ = name;
+  }
+
   /// Sets the URLs in `config` and launches a node. The member must be stopped.
   /// @throws std::invalid_argument if `config` has another directory or port; launch_error.
   void launch(node_config config, std::span<const std::unique_ptr<cluster_member>> founders);

@@ -3,7 +3,9 @@
 
 #include <atomic>
 #include <filesystem>
+#include <fstream>
 #include <set>
+#include <sstream>
 
 namespace troupe::test {
 namespace {
@@ -44,6 +46,22 @@ TEST(in_process_cluster, serves_embedded_and_grpc_clients_and_removes_its_direct
   members.reset();
   EXPECT_FALSE(std::filesystem::exists(directory));
   EXPECT_EQ(error_of([&] { survivor.get("key"); }).code(), kv::error_code::unavailable);
+}
+
+// Logs that start with different names would give different state hashes.
+TEST(in_process_cluster, every_log_lists_the_configured_names_only) {
+  std::vector<std::filesystem::path> logs;
+  const auto members = cluster::launch({.configure = [&](std::size_t index, node_config& config) {
+    config.name = "renamed-" + std::to_string(index);
+    logs.push_back(config.data_dir / "log" / "0000000000000001.log");
+  }});
+  ASSERT_EQ(logs.size(), 3U);
+  for (const auto& path : logs) {
+    std::ostringstream content;
+    content << std::ifstream{path}.rdbuf();
+    EXPECT_NE(content.view().find("renamed-2"), std::string_view::npos) << path;
+    EXPECT_EQ(content.view().find("member-"), std::string_view::npos) << path;
+  }
 }
 
 TEST(in_process_cluster, client_and_watch_continue_while_each_member_stops_and_restarts) {
