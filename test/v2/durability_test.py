@@ -32,10 +32,18 @@ def without_remaining_time(node):
     return {**node, "ttl": "ttl" in node, "nodes": children}
 
 
+def serves_quorum_reads(member):
+    try:
+        with connected(member) as client:
+            return client.get("/", quorum="true").status == 200
+    except ConnectionError:  # A member closes its client connections to install a snapshot.
+        return False
+
+
 def contents(member):
     """The index, all keys, and the oldest event below the root, by a read that waits for a quorum."""
+    wait_until(lambda: serves_quorum_reads(member), member.log_tail)
     with connected(member) as client:
-        wait_until(lambda: client.get("/", quorum="true").status == 200, member.log_tail)
         trees = [client.get(path, recursive="true", sorted="true") for path in ("/", "/_hidden")]
         event = client.get("/", wait="true", recursive="true", waitIndex=max(trees[0].index - 50, 1)).json()
     nodes = [without_remaining_time(each["node"]) for each in (trees[0].json(), trees[1].json(), event)]

@@ -68,7 +68,7 @@ class Endpoints(unittest.TestCase):
         self.assertEqual(client([self.whole], "get", "a"), "a\n1\n")
 
     def test_a_serializable_read_needs_no_leader(self):
-        self.assertEqual(client(self.both, "get", "who", "--consistency=s"), "who\nlonely\n")
+        self.assertEqual(client([self.lonely], "get", "who", "--consistency=s"), "who\nlonely\n")
 
     def test_a_watch_finds_a_member_that_has_a_leader(self):
         with running(self.both, "watch", "who", "--rev=1") as watch:
