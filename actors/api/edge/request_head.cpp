@@ -9,7 +9,8 @@ namespace troupe {
 namespace {
 
 bool is_field(std::string_view line, boost::beast::string_view name) {
-  return boost::beast::iequals({line.data(), std::min(line.find(':'), line.size())}, name);
+  const auto field = line.substr(0, line.find(':'));
+  return boost::beast::iequals({field.data(), field.size()}, name);
 }
 
 void lower_minor_version(std::string& request_line) {

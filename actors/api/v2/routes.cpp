@@ -121,9 +121,9 @@ routing route_member_change(const http_request& request, std::string_view name) 
   if (name.empty())
     return text_error(405, "Method Not Allowed");
   member_id id;
-  const auto* end = name.data() + name.size();
-  if (const auto [last, error] = std::from_chars(name.data(), end, id.value, 16);
-      error != std::errc{} || last != end)
+  if (const auto [last, error] =
+        std::from_chars(name.data(), name.data() + name.size(), id.value, 16);
+      error != std::errc{} || last != name.data() + name.size())
     return message_response(404, "No such member: " + std::string{name});
   if (request.method == "PUT") {
     etcdserverpb::MemberUpdateRequest update;

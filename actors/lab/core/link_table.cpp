@@ -47,7 +47,7 @@ std::string element_text(const caf::actor_system& system, const caf::message& co
   const auto* type = content.type(index).second;
   if (type == nullptr)
     return text;
-  const auto name = short_name(*type);
+  auto name = short_name(*type);
   if (text == "<unprintable>")
     return name;
   // An `inspect` without `caf::meta::type_name` prints only the fields.

@@ -146,7 +146,7 @@ void run_log::check_history() {
       ends.push_back(entry.ended_at.value_or(now_));
     }
   // A copy, since a checker may change itself.
-  for (auto [name, check] : std::vector{experiment_.history_checks})
+  for (auto& [name, check] : std::vector{experiment_.history_checks})
     if (auto found = check(recorded)) {
       const bool is_known = found->operation < recorded.size();
       return violate(

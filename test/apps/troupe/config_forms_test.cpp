@@ -22,12 +22,12 @@ using testing::StartsWith;
 class config_forms : public testing::Test {
 protected:
   ~config_forms() override {
-    std::filesystem::remove(path_);
+    std::filesystem::remove(config_path);
   }
 
   outcome load(const std::string& content) const {
-    std::ofstream{path_, std::ios::binary} << content;
-    return read({"--config-file", path_.string()});
+    std::ofstream{config_path, std::ios::binary} << content;
+    return read({"--config-file", config_path.string()});
   }
 
   server_options options_of(const std::string& content) const {
@@ -48,7 +48,7 @@ protected:
     return result;
   }
 
-  std::filesystem::path path_ =
+  std::filesystem::path config_path =
     std::filesystem::temp_directory_path() / ("troupe-forms-" + std::to_string(getpid()) + ".yml");
 };
 
@@ -239,7 +239,8 @@ TEST_F(config_forms, names_the_cause_of_an_unreadable_file) {
   EXPECT_THAT(load("ETCD_NAME=a\n").error, HasSubstr("\"key: value\""));
   EXPECT_THAT(load("\xc2\xa0name: a\n").error, HasSubstr(R"(unknown key "\xc2\xa0name")"));
   EXPECT_THAT(load("socket-options:\n  name: a\n").error, HasSubstr("belongs at the top level"));
-  EXPECT_THAT(read({"--config-file", path_.parent_path()}).error, HasSubstr("Is a directory"));
+  EXPECT_THAT(read({"--config-file", config_path.parent_path()}).error,
+              HasSubstr("Is a directory"));
 }
 
 TEST_F(config_forms, follows_aliases_and_merge_keys) {
@@ -275,7 +276,7 @@ TEST_F(config_forms, warns_of_text_that_does_not_count) {
   EXPECT_THAT(options.notices.back().message, HasSubstr("only the first YAML document"));
   EXPECT_EQ(options_of("name: a\n---\n").notices.size(), 1U);
   EXPECT_THAT(noted(options_of("# nothing\n"), "the configuration file is empty", "path"),
-              ElementsAre(path_.string()));
+              ElementsAre(config_path.string()));
 }
 
 TEST_F(config_forms, reports_all_errors_with_their_lines) {

@@ -21,22 +21,22 @@ namespace fs = std::filesystem;
 class log_rotation : public testing::Test {
 protected:
   log_rotation() {
-    fs::create_directories(directory_);
+    fs::create_directories(directory);
   }
 
   ~log_rotation() override {
-    fs::remove_all(directory_);
+    fs::remove_all(directory);
   }
 
   /// Destroying the file waits for its background work.
   std::unique_ptr<rotating_file> open(const rotation_settings& settings) {
     return std::make_unique<rotating_file>(
-      path_, settings, [this](const std::string& error) { errors_.push_back(error); });
+      log_path, settings, [this](const std::string& error) { errors.push_back(error); });
   }
 
   /// Backups in order of age, then the current file.
   std::vector<fs::path> files() const {
-    std::vector<fs::path> result{fs::directory_iterator{directory_}, {}};
+    std::vector<fs::path> result{fs::directory_iterator{directory}, {}};
     std::ranges::sort(result);
     return result;
   }
@@ -50,13 +50,13 @@ protected:
     return result;
   }
 
-  fs::path directory_ = fs::temp_directory_path() / ("troupe-rotation-" + std::to_string(getpid()));
-  fs::path path_ = directory_ / "m.log";
-  std::vector<std::string> errors_;
+  fs::path directory = fs::temp_directory_path() / ("troupe-rotation-" + std::to_string(getpid()));
+  fs::path log_path = directory / "m.log";
+  std::vector<std::string> errors;
 };
 
 TEST_F(log_rotation, rotates_before_a_line_would_exceed_the_size) {
-  std::ofstream{path_} << "old\n";
+  std::ofstream{log_path} << "old\n";
   const auto file = open({.max_bytes = 8});
   for (const auto* line : {"one\n", "two\n", "longer than a file\n", "three\n"})
     file->write(line);
@@ -82,8 +82,8 @@ TEST_F(log_rotation, loses_no_line_of_concurrent_writers) {
 }
 
 TEST_F(log_rotation, keeps_the_newest_backups_and_foreign_files) {
-  std::ofstream{directory_ / "m-2001-01-01T00-00-00.000.log.saved"} << "foreign";
-  std::ofstream{directory_ / "m-2001-01-02T00-00-00.000.log.gz"} << "old";
+  std::ofstream{directory / "m-2001-01-01T00-00-00.000.log.saved"} << "foreign";
+  std::ofstream{directory / "m-2001-01-02T00-00-00.000.log.gz"} << "old";
   auto file = open({.max_bytes = 1, .max_backups = 2});
   for (const auto* line : {"1\n", "2\n", "3\n", "4\n", "5\n"})
     file->write(line);
@@ -93,13 +93,13 @@ TEST_F(log_rotation, keeps_the_newest_backups_and_foreign_files) {
 
 TEST_F(log_rotation, deletes_backups_by_the_time_in_their_name) {
   const backup_time now = std::chrono::sys_days{2030y / 3 / 10};
-  EXPECT_EQ(backup_path(path_, now + 13h + 5ms, false),
-            directory_ / "m-2030-03-10T13-00-00.005.log");
+  EXPECT_EQ(backup_path(log_path, now + 13h + 5ms, false),
+            directory / "m-2030-03-10T13-00-00.005.log");
   for (const bool local_time : {false, true}) {
-    std::ofstream{backup_path(path_, now - 49h, local_time)} << "expired";
-    std::ofstream{backup_path(path_, now - 47h, local_time)} << "recent";
+    std::ofstream{backup_path(log_path, now - 49h, local_time)} << "expired";
+    std::ofstream{backup_path(log_path, now - 47h, local_time)} << "recent";
     EXPECT_THAT(
-      clean_up_backups(path_, {.max_age = std::chrono::days{2}, .local_time = local_time}, now),
+      clean_up_backups(log_path, {.max_age = std::chrono::days{2}, .local_time = local_time}, now),
       ElementsAre());
     EXPECT_THAT(contents(), ElementsAre("recent"));
     fs::remove(files().at(0));
@@ -108,8 +108,8 @@ TEST_F(log_rotation, deletes_backups_by_the_time_in_their_name) {
 
 TEST_F(log_rotation, keeps_the_permissions_in_new_and_compressed_files) {
   const auto mode = fs::perms::owner_read | fs::perms::owner_write | fs::perms::group_write;
-  std::ofstream{path_} << "1\n";
-  fs::permissions(path_, mode);
+  std::ofstream{log_path} << "1\n";
+  fs::permissions(log_path, mode);
   open({.max_bytes = 1, .compress = true})->write("2\n");
   ASSERT_EQ(files().size(), 2U);
   EXPECT_EQ(files()[0].extension(), ".gz");
@@ -118,34 +118,34 @@ TEST_F(log_rotation, keeps_the_permissions_in_new_and_compressed_files) {
 }
 
 TEST_F(log_rotation, finishes_an_interrupted_compression_at_the_start) {
-  const auto backup = (directory_ / "m-2001-01-01T00-00-00.000.log").string();
+  const auto backup = (directory / "m-2001-01-01T00-00-00.000.log").string();
   std::ofstream{backup} << "whole\n";
   std::ofstream{backup + ".gz.tmp"} << "torn";
   open({.compress = true});
-  EXPECT_THAT(files(), ElementsAre(backup + ".gz", path_));
+  EXPECT_THAT(files(), ElementsAre(backup + ".gz", log_path));
 }
 
 TEST_F(log_rotation, keeps_writing_and_reports_once_when_rotation_fails) {
   // The name of a backup exceeds NAME_MAX.
-  path_ = directory_ / std::string(250, 'x');
+  log_path = directory / std::string(250, 'x');
   auto file = open({.max_bytes = 1});
   for (const auto* line : {"1\n", "2\n", "3\n"})
     file->write(line);
   file.reset();
   EXPECT_THAT(contents(), ElementsAre("1\n2\n3\n"));
-  EXPECT_THAT(errors_, ElementsAre(HasSubstr("File name too long")));
+  EXPECT_THAT(errors, ElementsAre(HasSubstr("File name too long")));
 }
 
 TEST_F(log_rotation, recreates_a_deleted_file_at_the_next_rotation) {
   const auto file = open({.max_bytes = 1});
   file->write("1\n");
-  fs::remove(path_);
+  fs::remove(log_path);
   file->write("2\n");
   EXPECT_THAT(contents(), ElementsAre("2\n"));
 }
 
 TEST_F(log_rotation, refuses_what_is_not_a_regular_file) {
-  ASSERT_EQ(::mkfifo(path_.c_str(), 0600), 0);
+  ASSERT_EQ(::mkfifo(log_path.c_str(), 0600), 0);
   EXPECT_THROW(open({}), std::runtime_error);
 }
 
