@@ -1,0 +1,144 @@
+"""A minimal Debian root file system, and commands that run in it. Needs root.
+
+Each command gets its own mount and process namespaces, so nothing stays mounted or running after it.
+TROUPE_CHROOT_BASE names the result of an earlier `debootstrap --variant=minbase`, which is then copied instead.
+"""
+
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+
+from server_process import DIE_WITH_PARENT
+
+SKIPPED = 77  # ctest: SKIP_RETURN_CODE
+SUITE = "bookworm"
+PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+
+def run(*command, **options):
+    """Returns the command's output, with its errors. Raises AssertionError if it fails."""
+    done = subprocess.run(list(map(str, command)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          **options)
+    if done.returncode != 0:
+        raise AssertionError(f"{command} ended with status {done.returncode}:\n{done.stdout}")
+    return done.stdout
+
+
+def apt_sources():
+    """This machine's sources for Debian 12, as (URI, suite) pairs."""
+    if not shutil.which("apt-get"):
+        return []
+    listing = run("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Origin: Debian",
+                  "Created-By: Packages", "Component: main")
+    pairs = {tuple(line.split()) for line in listing.splitlines()}
+    return sorted(pair for pair in pairs if pair[-1] in (SUITE, f"{SUITE}-updates", f"{SUITE}-security"))
+
+
+def mirror():
+    return next((uri for uri, suite in apt_sources() if suite == SUITE), None)
+
+
+def require(*programs):
+    """Ends the test as skipped unless this machine can make chroots and has the programs."""
+    needed = ["unshare", "nsenter", "ip", *programs, *([] if os.environ.get("TROUPE_CHROOT_BASE") else ["debootstrap"])]
+    if os.geteuid() != 0:
+        reason = "needs root"
+    elif missing := [name for name in needed if not shutil.which(name)]:
+        reason = f"needs {', '.join(missing)}; run deploy/setup test/packages-long.txt"
+    elif subprocess.run(["unshare", "--net", "--mount", "--pid", "--fork", "--mount-proc", "true"]).returncode:
+        reason = "cannot create namespaces"
+    elif not mirror():
+        reason = f"apt has no package index of Debian {SUITE}; on Debian 12, run apt-get update"
+    else:
+        return
+    print(f"skipped: {reason}")
+    sys.exit(SKIPPED)
+
+
+class Network:
+    """A network namespace with only a loopback device. A context manager."""
+
+    def __init__(self):
+        self._holder = subprocess.Popen(["unshare", "--net", "sh", "-ec", "ip link set lo up; echo up; exec cat"],
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        if self._holder.stdout.readline() != "up\n":
+            raise AssertionError("failed to create a network namespace")
+        self.pid = self._holder.pid
+        self.enter = ["nsenter", f"--net=/proc/{self.pid}/ns/net"]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self._holder.communicate()
+
+
+class Chroot:
+    def __init__(self, root):
+        self.root = pathlib.Path(root)
+
+    @classmethod
+    def create(cls, root):
+        """Creates a minimal Debian 12 in the new directory `root`. Its packages start no services."""
+        if base := os.environ.get("TROUPE_CHROOT_BASE"):
+            chroot = cls(base).copy(root)
+        else:
+            run("unshare", "--mount", "debootstrap", "--variant=minbase", SUITE, root, mirror())
+            chroot = cls(root)
+        chroot.write("/usr/sbin/policy-rc.d", "#!/bin/sh\nexit 101\n").chmod(0o755)
+        chroot.write("/etc/apt/sources.list", "".join(f"deb {uri} {suite} main\n" for uri, suite in apt_sources()))
+        chroot.write("/etc/apt/apt.conf.d/90host", run("apt-config", "dump", "--no-empty", "Acquire::http",
+                                                       "Acquire::Check-Valid-Until", "Acquire::Check-Date"))
+        chroot.write("/etc/dpkg/dpkg.cfg.d/no-fsync", "force-unsafe-io\n")
+        for name in ("/etc/hosts", "/etc/resolv.conf"):
+            chroot.write(name, pathlib.Path(name).read_text())
+        return chroot
+
+    def copy(self, root):
+        run("cp", "-a", self.root, root)
+        return Chroot(root)
+
+    def path(self, name):
+        return self.root / str(name).lstrip("/")
+
+    def write(self, name, text):
+        path = self.path(name)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        return path
+
+    def command(self, *command, user="0:0", env=None, network=None, online=False):
+        """The command line that runs `command` in the chroot, with only the variables in `env`.
+
+        It runs in the Network `network`, else in this machine's network if `online`, else without a network.
+        SIGKILL to the started process ends the command; `terminate` sends it SIGTERM.
+        """
+        variables = {"PATH": PATH, "DEBIAN_FRONTEND": "noninteractive", **(env or {})}
+        isolation = network.enter if network else [] if online else ["unshare", "--net"]
+        # The shell stays as process 1: a change of user would clear the signal that --kill-child relies on.
+        return list(map(str, [
+            *DIE_WITH_PARENT, *isolation, "unshare", "--mount", "--pid", "--fork", "--kill-child",
+            f"--mount-proc={self.root}/proc", "sh", "-c", '"$@"; exit $?', "sh",
+            "chroot", f"--userspec={user}", self.root,
+            "/usr/bin/env", "-i", *(f"{name}={value}" for name, value in variables.items()), *command]))
+
+    def run(self, *command, **options):
+        """Runs a command to its end. Takes the options of `command`."""
+        return run(*self.command(*command, **options), stdin=subprocess.DEVNULL)
+
+    def install(self, *packages):
+        """Installs packages, or .deb files inside the chroot, with their dependencies but not their recommendations."""
+        self.run("apt-get", "update", "-o", "Acquire::Languages=none", online=True)
+        return self.run("apt-get", "install", "-y", "--no-install-recommends", *packages, online=True)
+
+
+def terminate(process):
+    """Sends SIGTERM to a program that was started from Chroot.command, and returns its exit status."""
+    pid = process.pid
+    for _ in ("unshare", "sh"):
+        pid = int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
+    os.kill(pid, signal.SIGTERM)
+    return process.wait(timeout=120)
