@@ -1,8 +1,8 @@
 # The load generator. Everything but main() is a library, so that tests reach it.
 troupe_library(troupe_bench_parts
   SOURCES call_load.cpp call_log.cpp calls.cpp connection.cpp event_loop.cpp expiry.cpp flag_table.cpp
-    histogram.cpp key_space.cpp login.cpp progress_bar.cpp report.cpp scenarios.cpp server_usage.cpp settings.cpp
-    sources.cpp watch.cpp watch_swarm.cpp wire.cpp
+    histogram.cpp key_space.cpp kubernetes.cpp login.cpp progress_bar.cpp report.cpp scenarios.cpp server_usage.cpp
+    settings.cpp sources.cpp watch.cpp watch_swarm.cpp wire.cpp
   LINKS troupe_dial troupe_options PkgConfig::troupe_nghttp2 Threads::Threads)
 # Under sanitizers g++ 12 sees an index of Boost.Histogram uninitialized that is not.
 set_source_files_properties(histogram.cpp PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)

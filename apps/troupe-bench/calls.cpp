@@ -137,7 +137,9 @@ std::vector<granted_lease> grant(event_loop& loop, const settings& chosen,
 outcome run_calls(const settings& chosen) {
   outcome result;
   const usage_watch usage{chosen.server_pid};
+  handshake(chosen, "begin");
   add_load(result, section_of(chosen.wanted), run_threads(chosen));
+  handshake(chosen, "end");
   usage.add_to(result.figures);
   return result;
 }
@@ -157,7 +159,9 @@ outcome run_renewals(const settings& chosen) {
   show_progress(bar, "lease renewal", chosen, ended);
   loop.add(load);
   loop.add(bar);
+  handshake(chosen, "begin");
   loop.finish([&] { return load.finished(); }, "renewals");
+  handshake(chosen, "end");
   outcome result;
   add_load(result, "lease renewal", load.take(clock::now()));
   usage.add_to(result.figures);

@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::uint64_t leased_key_bytes = 32;
 constexpr auto poll_interval = std::chrono::milliseconds{100};
+/// The measured phase begins this long before the first deadline, so it excludes the idle wait.
+constexpr auto expiry_lead_time = std::chrono::milliseconds{500};
 
 nanoseconds ttl_of(const granted_lease& lease) {
   return std::chrono::seconds{lease.ttl_seconds};
@@ -213,8 +215,11 @@ private:
 
   void wait(obituary& who) {
     bar_.show("expired", leases_.size(), [&] { return who.count(); });
-    loop_.run_until([&] { return who.count() == leases_.size(); },
-                    who.last_deadline() + seconds_of(chosen_.timeout_seconds));
+    const auto all_gone = [&] { return who.count() == leases_.size(); };
+    loop_.run_until(all_gone, who.first_deadline() - expiry_lead_time);
+    handshake(chosen_, "begin");
+    loop_.run_until(all_gone, who.last_deadline() + seconds_of(chosen_.timeout_seconds));
+    handshake(chosen_, "end");
     bar_.show("expired", leases_.size(), nullptr);
   }
 

@@ -36,6 +36,8 @@ constexpr std::array all_flags{
   flag{"ttl", &settings::ttl_seconds, 1, "SECONDS", "Time to live of each lease in seconds."},
   flag{"together", &settings::together, 0, "", "Shorten the TTL of later grants so that all leases expire within the same second."},
   flag{"attach", &settings::attach, 0, "", "Attach a key to each lease and detect expiry by watching for its deletion, instead of polling the lease list."},
+  flag{"renewal-rate", &settings::renewal_rate, 0, "PER_SECOND", "Lease renewals per second."},
+  flag{"page-rate", &settings::page_rate, 0, "PER_SECOND", "List pages per second. A page has up to --keys-per-range keys."},
   flag{"calls-to", &settings::calls_to, 0, "FILE", "Write one line per call to FILE: its scheduled start (CLOCK_MONOTONIC) and its latency, both in nanoseconds."},
   flag{"endpoints", &settings::endpoint_list, 0, "HOST:PORT[,...]", "Comma-separated client addresses of the members, as host:port or as http, https, unix or unixs URLs. Any TLS flag turns TLS on for host:port and unix."},
   flag{"cacert", &settings::ca_file, 0, "FILE", "Path to the CA certificates that verify the server's TLS certificate. The default is the system's CAs."},
@@ -45,6 +47,7 @@ constexpr std::array all_flags{
   flag{"user", &settings::user, 0, "NAME[:PASSWORD]", "Log in as this user, and again whenever the token expires."},
   flag{"password", &settings::password, 0, "TEXT", "Password for --user, if that does not include one."},
   flag{"server-pid", &settings::server_pid, 0, "PID", "Also report the CPU time and resident memory of this local process. 0 disables the report."},
+  flag{"handshake", &settings::handshake, 0, "", "Print 'begin' before the measured phase and 'end' after it, and each time wait for a line on standard input, so that a script can sample the servers."},
   flag{"timeout", &settings::timeout_seconds, 0, "SECONDS", "Fail if no response arrives for this many seconds, or if an event is this late."},
   flag{"output", &settings::output, 0, "text|json", "Output format: a text report, or one line of JSON."},
   // clang-format on
@@ -59,6 +62,7 @@ constexpr std::array common{
   preset{"user", ""},
   preset{"password", ""},
   preset{"server-pid", "0"},
+  preset{"handshake", ""},
   preset{"timeout", "30"},
   preset{"output", "text"},
 };
@@ -112,6 +116,13 @@ constexpr std::array lease_expire_flags{
   preset{"prefix", "leased/"},
 };
 
+constexpr std::array kubernetes_flags{
+  preset{"connections", "1"},  preset{"streams", "32"},      preset{"duration", "10"},
+  preset{"rate", "500"},       preset{"renewal-rate", "50"}, preset{"page-rate", "4"},
+  preset{"key-space", "2000"}, preset{"value-size", "2048"}, preset{"keys-per-range", "500"},
+  preset{"leases", "100"},     preset{"ttl", "60"},          preset{"prefix", "bench/objects/"},
+};
+
 constexpr std::array all_commands{
   command_entry{command::put, "put", "Measures put throughput and latency.", put_flags,
                 "  troupe-bench put --total 1000000 --key-space 1000000\n"
@@ -139,6 +150,9 @@ constexpr std::array all_commands{
   command_entry{command::lease_expire, "lease-expire",
                 "Measures how long after their TTL leases expire.", lease_expire_flags,
                 "  troupe-bench lease-expire --leases 100000 --ttl 20 --together --attach\n"},
+  command_entry{command::kubernetes, "kubernetes",
+                "Measures a mix of watched compare-and-puts, lease renewals and paged lists.",
+                kubernetes_flags, "  troupe-bench kubernetes --rate 1000 --duration 30\n"},
 };
 
 } // namespace

@@ -2,6 +2,7 @@
 
 #include "apps/troupe-bench/server_usage.hpp"
 
+#include <iostream>
 #include <unistd.h>
 
 namespace troupe::bench {
@@ -28,10 +29,20 @@ outcome run(const settings& chosen) {
     return run_fanout(chosen);
   case command::lease_expire:
     return run_expiry(chosen);
+  case command::kubernetes:
+    return run_kubernetes(chosen);
   case command::help:
     break;
   }
   return {};
+}
+
+void handshake(const settings& chosen, const char* word) {
+  if (!chosen.handshake)
+    return;
+  std::cout << word << '\n' << std::flush;
+  std::string line;
+  std::getline(std::cin, line);
 }
 
 std::vector<connection*> connect_all(event_loop& loop, const settings& chosen, std::uint64_t count,

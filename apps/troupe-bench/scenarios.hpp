@@ -19,6 +19,10 @@ outcome run_renewals(const settings& chosen);
 outcome run_watch_create(const settings& chosen);
 outcome run_fanout(const settings& chosen);
 outcome run_expiry(const settings& chosen);
+outcome run_kubernetes(const settings& chosen);
+
+/// With --handshake, prints `word` and blocks until standard input has a line or ends.
+void handshake(const settings& chosen, const char* word);
 
 /// Bytes that the server may send on a stream ahead of a reader: gRPC's usual 64 KiB, and more
 /// where answers are large.

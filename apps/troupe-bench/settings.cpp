@@ -240,6 +240,17 @@ void check_watch(const settings& chosen) {
            + ", so that one stream that watches the key is still read");
 }
 
+void check_kubernetes(const settings& chosen) {
+  if (chosen.duration_seconds == 0)
+    refuse("--duration must be greater than 0");
+  if (chosen.renewal_rate == 0)
+    refuse("--renewal-rate must be greater than 0");
+  if (chosen.page_rate == 0)
+    refuse("--page-rate must be greater than 0");
+  if (chosen.prefix.empty())
+    refuse("--prefix must not be empty");
+}
+
 /// What --total and --duration mean together: whichever was given, or both.
 void settle_end(settings& chosen, bool total_given) {
   if (chosen.duration_seconds > 0 && !total_given)
@@ -280,6 +291,8 @@ settings read_settings(std::span<const std::string> arguments) {
     refuse("--timeout must be greater than 0");
   check_load(result);
   check_watch(result);
+  if (result.wanted == command::kubernetes)
+    check_kubernetes(result);
   if (values.count("total") != 0)
     settle_end(result, !values["total"].defaulted());
   return result;

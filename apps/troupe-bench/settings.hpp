@@ -20,6 +20,7 @@ enum class command : std::uint8_t {
   lease_grant,
   lease_keepalive,
   lease_expire,
+  kubernetes,
 };
 
 using endpoint = dial::address;
@@ -74,6 +75,10 @@ struct settings {
   bool together = false;
   bool attach = false;
 
+  double renewal_rate = 0; // per second
+  double page_rate = 0;    // per second
+
+  bool handshake = false;
   std::string calls_to; // empty: nowhere
 
   std::uint64_t server_pid = 0; // 0: none

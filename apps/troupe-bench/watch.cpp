@@ -84,8 +84,15 @@ public:
   /// Each put waits until the one before has reached every watcher.
   void single_puts(outcome& to) {
     histogram answer, first, last;
+    handshake(chosen_, "begin");
+    const auto begin = clock::now();
     for (; puts_done_ < chosen_.puts && !late_; ++puts_done_)
       put_once(answer, first, last);
+    const auto seconds = in_seconds(clock::now() - begin);
+    handshake(chosen_, "end");
+    const auto puts = static_cast<double>(puts_done_);
+    to.figures.add("delivered puts", "calls", unit::count, puts);
+    to.figures.add("delivered puts", "per second", unit::per_second, puts / seconds);
     to.figures.add("put to its answer", answer);
     to.figures.add("put to the first watcher", first);
     to.figures.add("put to the last watcher", last);
@@ -100,11 +107,13 @@ public:
                     .rate = chosen_.rate,
                     .streams = std::min<std::uint64_t>(1000, chosen_.streams)}};
     loop_.add(load);
+    handshake(chosen_, "begin");
     loop_.finish([&] { return load.finished(); }, "puts of the watched key");
     loop_.remove(load);
     const auto result = load.take(clock::now());
     ledger_.expect(result.succeeded);
     wait_for_watchers();
+    handshake(chosen_, "end");
     add_load(to, "put", result);
     settle(to);
   }
@@ -208,7 +217,9 @@ outcome run_watch_create(const settings& chosen) {
                     [&](std::uint32_t watcher) { return space.key(watcher % keys); }, ""};
   progress_bar bar;
   loop.add(bar);
+  handshake(chosen, "begin");
   create_all(loop, swarm, bar, chosen, result);
+  handshake(chosen, "end");
   loop.run_for(seconds_of(chosen.hold_seconds));
   add_errors(swarm, result);
   if (chosen.server_pid != 0)

@@ -21,6 +21,7 @@ public:
     std::uint32_t streams = 0;
     std::uint32_t pipeline = 1; // creations under way on each stream
     std::uint32_t stalled = 0;
+    bool prev_kv = false; // events carry the previous value
   };
 
   /// `range_end` of all watchers; empty: each watches one key.

@@ -33,13 +33,39 @@ void encode_range(std::string_view key, std::string_view range_end, std::uint64_
   request.SerializeToString(&to);
 }
 
+void encode_page(std::string_view key, std::string_view range_end, std::uint64_t limit,
+                 std::int64_t revision, std::string& to) {
+  RangeRequest request;
+  request.set_key(key.data(), key.size());
+  request.set_range_end(range_end.data(), range_end.size());
+  request.set_limit(static_cast<std::int64_t>(limit));
+  request.set_revision(revision);
+  request.SerializeToString(&to);
+}
+
+void encode_compare_and_put(std::string_view key, std::int64_t mod_revision, std::string_view value,
+                            std::string& to) {
+  TxnRequest request;
+  auto& compare = *request.add_compare();
+  compare.set_key(key.data(), key.size());
+  compare.set_target(Compare::MOD);
+  compare.set_result(Compare::EQUAL);
+  compare.set_mod_revision(mod_revision);
+  auto& put = *request.add_success()->mutable_request_put();
+  put.set_key(key.data(), key.size());
+  put.set_value(value.data(), value.size());
+  request.add_failure()->mutable_request_range()->set_key(key.data(), key.size());
+  request.SerializeToString(&to);
+}
+
 void encode_watch_create(std::string_view key, std::string_view range_end, std::int64_t watch_id,
-                         std::string& to) {
+                         bool prev_kv, std::string& to) {
   static thread_local WatchRequest request;
   auto& create = *request.mutable_create_request();
   create.set_key(key.data(), key.size());
   create.set_range_end(range_end.data(), range_end.size());
   create.set_watch_id(watch_id);
+  create.set_prev_kv(prev_kv);
   request.SerializeToString(&to);
 }
 
@@ -73,12 +99,14 @@ std::string decode_token(std::string_view bytes) {
 
 struct decoder::messages {
   RangeResponse range;
+  TxnResponse txn;
   LeaseGrantResponse grant;
   LeaseKeepAliveResponse keep_alive;
   LeaseLeasesResponse leases;
   WatchResponse watch;
 
   range_answer range_seen;
+  update_answer update_seen;
   lease_answer lease_seen;
   std::vector<std::int64_t> leases_seen;
   watch_answer watch_seen;
@@ -96,6 +124,22 @@ const range_answer* decoder::range(std::string_view bytes) {
   seen.kvs.clear();
   for (const auto& each : message.kvs())
     seen.kvs.push_back({each.key(), each.value()});
+  seen.revision = message.header().revision();
+  seen.count = message.count();
+  seen.more = message.more();
+  return &seen;
+}
+
+const update_answer* decoder::compare_and_put(std::string_view bytes) {
+  auto& message = messages_->txn;
+  auto& seen = messages_->update_seen;
+  if (!parse(message, bytes) || message.responses_size() != 1)
+    return nullptr;
+  seen = {.succeeded = message.succeeded(), .mod_revision = message.header().revision()};
+  if (!seen.succeeded) {
+    const auto& found = message.responses(0).response_range().kvs();
+    seen.mod_revision = found.empty() ? 0 : found[0].mod_revision();
+  }
   return &seen;
 }
 

@@ -11,6 +11,7 @@ namespace troupe::bench {
 
 constexpr const char* put_path = "/etcdserverpb.KV/Put";
 constexpr const char* range_path = "/etcdserverpb.KV/Range";
+constexpr const char* txn_path = "/etcdserverpb.KV/Txn";
 constexpr const char* watch_path = "/etcdserverpb.Watch/Watch";
 constexpr const char* lease_grant_path = "/etcdserverpb.Lease/LeaseGrant";
 constexpr const char* lease_keep_alive_path = "/etcdserverpb.Lease/LeaseKeepAlive";
@@ -22,8 +23,14 @@ void encode_put(std::string_view key, std::string_view value, std::int64_t lease
 /// `range_end` empty: one key. `limit` 0: none.
 void encode_range(std::string_view key, std::string_view range_end, std::uint64_t limit,
                   bool serializable, std::string& to);
+/// A linearizable range at `revision`; 0 is the newest.
+void encode_page(std::string_view key, std::string_view range_end, std::uint64_t limit,
+                 std::int64_t revision, std::string& to);
+/// A transaction that puts the key if it has `mod_revision`, and otherwise reads it.
+void encode_compare_and_put(std::string_view key, std::int64_t mod_revision, std::string_view value,
+                            std::string& to);
 void encode_watch_create(std::string_view key, std::string_view range_end, std::int64_t watch_id,
-                         std::string& to);
+                         bool prev_kv, std::string& to);
 /// The server chooses the id.
 void encode_lease_grant(std::uint64_t ttl_seconds, std::string& to);
 void encode_lease_keep_alive(std::int64_t id, std::string& to);
@@ -39,6 +46,14 @@ struct key_value {
 
 struct range_answer {
   std::vector<key_value> kvs;
+  std::int64_t revision = 0; // of the header
+  std::int64_t count = 0;    // of the whole range, regardless of the limit
+  bool more = false;
+};
+
+struct update_answer {
+  bool succeeded = false;
+  std::int64_t mod_revision = 0; // of the key after the transaction; 0 if it does not exist
 };
 
 /// Of a grant or a renewal.
@@ -72,6 +87,7 @@ public:
 
   // Null if the bytes are no such message.
   const range_answer* range(std::string_view bytes);
+  const update_answer* compare_and_put(std::string_view bytes);
   const lease_answer* lease_grant(std::string_view bytes);
   const lease_answer* lease_keep_alive(std::string_view bytes);
   const std::vector<std::int64_t>* lease_leases(std::string_view bytes);

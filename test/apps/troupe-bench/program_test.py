@@ -169,6 +169,29 @@ class WatchAndLease(Load):
         self.assertEqual((renewal["calls"], renewal["failed"]), (500, 0))
         self.assert_in_order(renewal)
 
+    def test_kubernetes_mix_on_new_and_on_existing_keys(self):
+        for _ in range(2):
+            result = self.run_bench("kubernetes", "--duration", 0.3, "--key-space", 25, "--keys-per-range", 10,
+                                    "--streams", 1, "--page-rate", 40, "--leases", 3)
+            updates, pages = result["update"]["calls"], result["page"]["calls"]
+            self.assertGreater(min(updates, pages, result["lease_renewal"]["calls"]), 0)
+            self.assertEqual(result["checks"], {"applied_updates": updates, "conflicts": 0,
+                                                "complete_lists": pages // 3, "missing_events": 0,
+                                                "repeated_events": 0, "unexpected_events": 0})
+
+    def test_handshake_brackets_the_measured_phase(self):
+        def puts():
+            return self.server.metric("etcd_mvcc_put_total")
+
+        line = [BENCH, "put", "--total", "30", "--handshake", "--output", "json", "--endpoints", self.server.address]
+        before = puts()
+        with subprocess.Popen(line, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+            for word, expected in (("begin\n", before), ("end\n", before + 30)):
+                self.assertEqual(process.stdout.readline(), word)
+                wait_until(lambda expected=expected: puts() == expected, f"{expected} puts")
+                print(file=process.stdin, flush=True)
+            self.assertEqual(json.load(process.stdout)["put"]["calls"], 30)
+
     def test_leases_expire(self):
         def expire(*how):
             return self.run_bench("lease-expire", "--leases", 20, "--ttl", 2, "--together", *how)

@@ -129,6 +129,8 @@ TEST(Settings, WhatDoesNotFitTogetherIsRefused) {
   EXPECT_THAT(refusal("watch-fanout --rate 1"), HasSubstr("requires --steady"));
   EXPECT_THAT(refusal("watch-fanout --steady --on-key 3 --stall 3"), HasSubstr("at most 2"));
   EXPECT_THAT(refusal("watch-fanout --steady --duration 0"), HasSubstr("needs a --duration"));
+  for (const std::string name : {"--duration", "--renewal-rate", "--page-rate"})
+    EXPECT_EQ(refusal("kubernetes " + name + " 0"), name + " must be greater than 0");
 }
 
 TEST(Settings, HelpNamesEveryFlagAndHasExamples) {
