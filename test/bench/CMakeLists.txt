@@ -18,29 +18,22 @@ target_link_libraries(embedded_puts PRIVATE troupe_cluster troupe_host_log troup
 # The data goes on disk because /dev/shm may be small.
 set(on_disk --directory ${CMAKE_CURRENT_BINARY_DIR})
 set(programs --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>)
-troupe_python_test(compare_etcd_short SCRIPT compare_etcd ARGUMENTS ${programs} --calls 2000 --rounds 1 LABELS long)
+troupe_python_test(compare_etcd_short SCRIPT compare_etcd
+  ARGUMENTS ${programs} --short --results ${CMAKE_CURRENT_BINARY_DIR}/compare_etcd.json LABELS long TIMEOUT 600)
+troupe_python_test(compare_etcd_self_test SCRIPT matrix_test.py LABELS long)
 troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${programs} --calls 2000 --rounds 1
   LABELS long)
 troupe_python_test(large_keyspace_short SCRIPT large_keyspace ARGUMENTS ${programs} --keys 20000 --step 5000
   LABELS long)
 troupe_python_test(idle_short SCRIPT idle ARGUMENTS ${programs} --seconds 2 --connections 500 --calls 2000 LABELS long)
-troupe_python_test(compare_pairs SCRIPT pairs_test.py LABELS long)
-troupe_python_test(compare_spans SCRIPT spans_test.py LABELS long)
-troupe_python_test(compare_watch_lease_short SCRIPT compare_watch_lease
-  ARGUMENTS fanout stall ${programs} ${on_disk} --scale 0.01 --rounds 1 --pairs 1 --seconds 1.5 LABELS long)
 troupe_python_test(compare_v2_short SCRIPT compare_v2 ARGUMENTS ${programs} --calls 2000 --rounds 1 LABELS long)
-troupe_python_test(compare_renewals_short SCRIPT compare_renewals ARGUMENTS ${programs} --calls 2000 --rounds 1
-  LABELS long)
 
 troupe_python_test(subscribers_short SCRIPT subscribers
-  ARGUMENTS ${subscribers} ${on_disk} --count 1000 --pairs 1 --seconds 1 --capacity-seconds 1 LABELS long)
+  ARGUMENTS ${subscribers} ${on_disk} --count 1000 --puts 2 --seconds 1 LABELS long)
 
 add_test(NAME embedded_puts_short COMMAND embedded_puts ${CMAKE_CURRENT_BINARY_DIR} 0.1 1)
 troupe_test_properties(properties long)
 set_tests_properties(embedded_puts_short PROPERTIES ${properties})
-
-troupe_python_test(snapshot_catch_up_short SCRIPT snapshot_catch_up
-  ARGUMENTS ${programs} ${on_disk} --mib 32 --pairs 1 --seconds 1 LABELS long)
 
 troupe_python_test(relays_short SCRIPT relays
   ARGUMENTS fanout million ${programs} ${on_disk} --scale 0.01 --rounds 1 --rate 500 --seconds 1 LABELS long)

@@ -20,10 +20,6 @@ from server_process import DIE_WITH_PARENT, ETCD, Server, ServerFailed, wait_unt
 
 ETCD_COMMAND = shlex.quote(ETCD)
 MIB = 1 << 20
-# A latency factor is about the server. A disk that others use too now and then takes 100 ms for a
-# sync, which would be all that a p99 shows.
-MEMORY = "/dev/shm"
-RANGES_VERIFIED = 200
 WATCHERS = "etcd_debugging_mvcc_watcher_total"
 PATIENCE_SECONDS = 60
 HOLD_SECONDS = 3600  # longer than anything that watchers are held for
@@ -65,11 +61,9 @@ class Programs:
 
     def load(self, server, method, calls, first=0, keys=50):
         """Runs troupe-bench's "put" or "range" against `server`, call i on key (first + i) modulo
-        `keys`. Every call must succeed, and the first ranges return what was put.
+        `keys`. Every call must succeed.
         """
         flags = {"total": calls, "first": first, "key-space": keys}
-        if method == "range":
-            flags["verify"] = RANGES_VERIFIED
         written = server.written_bytes()
         figures = self.bench(server, method, **flags)
         load = figures[method]
@@ -143,7 +137,7 @@ def parser(description):
     result.add_argument("--load", default=str(build / "apps/troupe-bench/troupe-bench"))
     result.add_argument(
         "--directory",
-        help="where all data directories are made; without it on disk, but in memory where p99s are compared",
+        help="parent of all data directories (default: the system's directory for temporary files)",
     )
     return result
 

@@ -1,4 +1,4 @@
-"""What tests and measurements of members that lag behind share: a cluster of real processes, seen
+"""What tests of members that lag behind share: a cluster of real processes, seen
 through each member's own port.
 """
 
@@ -8,7 +8,6 @@ from etcd_api import Client, EtcdApi
 from server_process import ServerFailed, founding, wait_until
 
 RECEIVED = "etcd_network_snapshot_receive_success"
-SENDING = "etcd_network_snapshot_send_inflights_total"
 
 
 class Members:
@@ -44,11 +43,6 @@ class Members:
     def put(self, number, key, value):
         request = self.api.PutRequest(key=key, value=value)
         return self.call(number, "KV/Put", request, self.api.PutResponse)
-
-    def compact(self, number, revision):
-        """Returns when what lies below is removed."""
-        request = self.api.CompactionRequest(revision=revision, physical=True)
-        self.call(number, "KV/Compact", request, self.api.CompactionResponse, timeout=300.0)
 
     def status(self, number):
         return self.call(number, "Maintenance/Status", self.api.StatusRequest(), self.api.StatusResponse)
@@ -105,11 +99,8 @@ class Members:
 
     def await_snapshot(self, number, before=0.0, patience_seconds=60.0):
         """Waits until this member has taken over more than `before` states since it started."""
-        self._await(lambda: self.metric(number, RECEIVED) > before, number, patience_seconds)
-
-    def await_transfer(self, sender, number, patience_seconds):
-        """Waits until a state travels from one member to the other, or has arrived there."""
-        self._await(lambda: self.metric(sender, SENDING) or self.metric(number, RECEIVED), number, patience_seconds)
-
-    def _await(self, condition, number, patience_seconds):
-        wait_until(condition, lambda: f"a snapshot\n{self.servers[number].log_tail()}", patience_seconds)
+        wait_until(
+            lambda: self.metric(number, RECEIVED) > before,
+            lambda: f"a snapshot\n{self.servers[number].log_tail()}",
+            patience_seconds,
+        )

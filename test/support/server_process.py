@@ -296,10 +296,6 @@ class Server:
         """Bytes it caused to be sent to the disk (page granularity, as the kernel counts)."""
         return self._io("write_bytes")
 
-    def passed_bytes(self):
-        """Bytes it wrote to files, also where those are in memory, and to sockets."""
-        return self._io("wchar")
-
     def _io(self, name):
         for line in pathlib.Path(f"/proc/{self.pid}/io").read_text().splitlines():
             if line.startswith(f"{name}:"):

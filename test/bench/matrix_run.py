@@ -1,0 +1,94 @@
+"""Runs one row of compare_etcd against one server program."""
+
+import contextlib
+import json
+import shlex
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+
+import measure
+from matrix_rows import Calls, Report, Row
+from process_usage import Usage, usage_of
+from server_process import DIE_WITH_PARENT, Server, founding, wait_until
+
+Sample = dict[str, float | None]
+
+# The large puts exceed the default quota of 2 GiB on a fast disk.
+SERVER_FLAGS = ("--quota-backend-bytes", str(8 << 30))
+WARM_UP = "put --prefix warm-up/ --total 500 --connections 1 --streams 16"
+
+
+@contextlib.contextmanager
+def cluster(command: str, size: int, parent: str | None) -> Iterator[list[Server]]:
+    """Starts a cluster on empty directories and yields its members once one of them leads."""
+    with measure.work_directory(parent) as work, contextlib.ExitStack() as stack:
+        members = founding(size, shlex.split(command), work, SERVER_FLAGS)
+        for member in members:
+            stack.callback(member.kill)
+            member.start()
+        for member in members:
+            member.wait_ready()
+        wait_until(lambda: len(leaders(members)) == 1, "a leader")
+        yield members
+
+
+def leaders(members: list[Server]) -> list[Server]:
+    return [member for member in members if member.metric("etcd_server_is_leader")]
+
+
+def bench(program: str, command: str, target: Server, at_boundary: Callable[[], None] | None = None) -> Report:
+    """Runs troupe-bench. If `at_boundary` is given, it is called before and after the measured phase."""
+    line = [program, *command.split(), "--endpoints", target.address, "--output", "json"]
+    if at_boundary:
+        line.append("--handshake")
+    with subprocess.Popen(
+        [*DIE_WITH_PARENT, *line], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ) as process:
+        output = ""
+        for text in process.stdout:
+            if text in ("begin\n", "end\n"):
+                at_boundary()
+                print(file=process.stdin, flush=True)
+            else:
+                output += text
+    if process.returncode != 0:
+        raise measure.LoadFailed(f"{shlex.join(line)}: {output.strip()}")
+    return json.loads(output)
+
+
+def run_row(row: Row, server: str, load: str, directory: str | None, seconds: float) -> Sample:
+    """Measures the row on a new cluster. Costs are sums over the members."""
+    with cluster(server, row.members, directory) as members:
+        leader = leaders(members)
+        target = next(member for member in members if (member in leader) != row.at_follower)
+        snapshots: list[list[Usage]] = []
+
+        def snapshot() -> None:
+            snapshots.append([usage_of(member.pid) for member in members])
+
+        bench(load, row.prepare or WARM_UP, target)
+        if row.command:
+            calls = row.read(bench(load, row.command, target, snapshot))
+        else:
+            time.sleep(seconds / 2)  # lets the work that follows the start and the warm-up finish
+            begin = time.monotonic()
+            snapshot()
+            time.sleep(2 * seconds)
+            snapshot()
+            calls = Calls(time.monotonic() - begin)
+        if leaders(members) != leader:
+            raise measure.LoadFailed("the leader changed during the load")
+    if calls.count == 0:
+        raise measure.LoadFailed("the load made no calls")
+    used = [after.since(before) for before, after in zip(*snapshots, strict=True)]
+    return {
+        "calls": calls.count,
+        "rate": calls.rate,
+        "p50_us": calls.p50_us,
+        "p99_us": calls.p99_us,
+        "cpu_us": round(sum(each.cpu_seconds for each in used) * 1e6 / calls.count, 3),
+        "switches": round(sum(each.switches for each in used) / calls.count, 5),
+        "written_bytes": round(sum(each.written_bytes for each in used) / calls.count, 1),
+        "peak_rss_bytes": sum(each.peak_rss_bytes for each in used),
+    }
