@@ -156,7 +156,11 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
       metrics::write_tls(*from, tls::port::client, to);
     });
   metrics.add_families(
-    [budget = actors.output](metrics::family_writer& to) { write_output_budget(*budget, to); });
+    [total = config.memory_budget_bytes, output = actors.output](metrics::family_writer& to) {
+      to.gauge("troupe_memory_budget_bytes", "The memory budget in use; see --memory-budget-bytes.",
+               static_cast<double>(total));
+      write_output_budget(*output, to);
+    });
   const auto begin = [&](edge_config settings, std::vector<listener>&& listeners) {
     settings.output = actors.output;
     settings.certificates = certificates_;

@@ -16,6 +16,7 @@
 #include "actors/watch/watcher/subscriber.hpp"
 #include "messages/type_ids.hpp"
 #include "messages/version.hpp"
+#include "storage/engine/rocksdb_engine.hpp"
 
 #include <algorithm>
 #include <caf/actor_registry.hpp>
@@ -61,6 +62,22 @@ void await_all_but(caf::actor_system& system, const std::vector<caf::strong_acto
     std::this_thread::sleep_for(std::chrono::milliseconds{1});
 }
 
+void write_rocksdb(const storage::rocksdb_statistics& from, metrics::family_writer& to) {
+  to.gauge("troupe_rocksdb_writes_delayed",
+           "1 while RocksDB slows writes down because flushes or compactions are behind.",
+           from.stall == storage::write_stall::delayed ? 1 : 0);
+  to.gauge("troupe_rocksdb_writes_stopped",
+           "1 while RocksDB blocks writes until flushes or compactions catch up.",
+           from.stall == storage::write_stall::stopped ? 1 : 0);
+  to.begin("troupe_rocksdb_write_stall_seconds_total",
+           "Time that delayed and blocked writes have waited, counted when each wait ends.",
+           prometheus::MetricType::Counter);
+  to.sample({}, std::chrono::duration<double>{from.stall_time}.count());
+  to.gauge("troupe_rocksdb_memory_bytes",
+           "Memory of RocksDB's block cache and memtables, a share of --memory-budget-bytes.",
+           static_cast<double>(from.memory_bytes));
+}
+
 std::shared_ptr<metrics::node_metrics>
 metrics_of(const node_config& config, const opened_data& data,
            std::shared_ptr<metrics::node_counters> counters) {
@@ -80,6 +97,10 @@ metrics_of(const node_config& config, const opened_data& data,
                                   .compacted = source->compacted(),
                                   .keys = store.keys()};
   });
+  // A quarantined member has no RocksDB. The HTTP endpoints stop before the engine is closed.
+  if (const auto* engine = dynamic_cast<const storage::rocksdb_engine*>(data.engine.get()))
+    result->add_families(
+      [engine](metrics::family_writer& to) { write_rocksdb(engine->statistics(), to); });
   return result;
 }
 
@@ -110,6 +131,12 @@ void node::parts::start() {
   config.force_new_cluster = false;
   identity = data.identity;
   metrics = metrics_of(config, data, counters);
+  if (data.quarantine)
+    ++quarantines;
+  metrics->add_families([count = quarantines](metrics::family_writer& to) {
+    to.counter("troupe_state_quarantines_total",
+               "Times that this member has quarantined its state as corrupt.", count);
+  });
   if (!core) {
     core_config = std::make_unique<core_system_config>(config.threads);
     core = std::make_unique<caf::actor_system>(*core_config);

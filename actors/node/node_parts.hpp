@@ -86,6 +86,8 @@ struct node::parts {
   std::shared_ptr<storage::state_files> states;
   std::shared_ptr<metrics::node_counters> counters = std::make_shared<metrics::node_counters>();
   std::shared_ptr<peer::peer_counters> peer_counters = std::make_shared<peer::peer_counters>();
+  /// The number of times that this process has quarantined the member's state.
+  std::uint64_t quarantines = 0;
   data_identity identity;
   std::shared_ptr<failure_relay> failures = std::make_shared<failure_relay>();
   opened_data data;

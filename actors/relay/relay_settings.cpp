@@ -68,6 +68,7 @@ node_config port_config_of(const relay_config& config) {
   result.listen_metrics = config.listen_metrics;
   result.advertise_client_urls = config.advertise_client_urls;
   result.client_tls = config.client_tls;
+  result.memory_budget_bytes = config.memory_budget_bytes;
   result.max_request_bytes = config.max_request_bytes;
   result.max_concurrent_streams = config.max_concurrent_streams;
   result.keepalive = config.keepalive;

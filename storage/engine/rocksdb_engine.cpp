@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <limits>
+#include <map>
 #include <mutex>
 #include <rocksdb/table_properties.h>
 #include <rocksdb/utilities/checkpoint.h>
@@ -391,6 +392,28 @@ engine_sizes rocksdb_engine::sizes() const {
   db_->db->GetIntProperty(db_->handle(family::data), rocksdb::DB::Properties::kEstimateNumKeys,
                           &sizes.versions);
   return sizes;
+}
+
+// The listener cannot provide the stall condition: RocksDB reports a stop only after the blocked
+// write has returned, and the reports of different threads arrive in any order.
+rocksdb_statistics rocksdb_engine::statistics() const {
+  using properties = rocksdb::DB::Properties;
+  const auto is_set = [&](const std::string& property) {
+    std::uint64_t value = 0;
+    return db_->db->GetIntProperty(property, &value) && value > 0;
+  };
+  rocksdb_statistics result;
+  if (is_set(properties::kIsWriteStopped))
+    result.stall = write_stall::stopped;
+  else if (is_set(properties::kActualDelayedWriteRate))
+    result.stall = write_stall::delayed;
+  std::map<std::string, std::string> totals;
+  db_->db->GetMapProperty(properties::kDBStats, &totals);
+  if (const auto found = totals.find("db.user_write_stall_micros"); found != totals.end())
+    result.stall_time = std::chrono::microseconds{std::stoll(found->second)};
+  // The write buffer manager charges the memtables to the cache.
+  result.memory_bytes = db_->cache->GetUsage();
+  return result;
 }
 
 version_totals rocksdb_engine::stored_versions() const {

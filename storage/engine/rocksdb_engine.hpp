@@ -2,6 +2,7 @@
 
 #include "storage/engine/engine.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -27,6 +28,15 @@ struct rocksdb_options {
   /// Threads for flushes and compactions.
   int background_jobs = 2;
   engine_listener listener;
+};
+
+/// RocksDB's write throttling and memory use at one moment.
+struct rocksdb_statistics {
+  write_stall::condition_type stall = write_stall::none;
+  /// The time that writes have waited in stalls. A write is counted when its wait ends.
+  std::chrono::microseconds stall_time{0};
+  /// Block cache and memtables together.
+  std::uint64_t memory_bytes = 0;
 };
 
 /// The engine on RocksDB, without its write-ahead log: `data` uses user-defined timestamps.
@@ -60,6 +70,9 @@ public:
   engine_sizes sizes() const override;
   version_totals stored_versions() const override;
   version_totals live_versions(std::int64_t at) const override;
+
+  /// Thread-safe, and does not wait for a stalled write.
+  rocksdb_statistics statistics() const;
 
 private:
   class batch;

@@ -74,6 +74,8 @@ class Quarantine(Running):
         self.assertEqual(len(hashes(members)), len(members))
         self.assertEqual(values(spoiled), self.written)
         self.assertIn("troupe_state_quarantined 0", page(spoiled, "/metrics")[1])
+        self.assertEqual([member.metric("troupe_state_quarantines_total") for member in members],
+                         [int(member is spoiled) for member in members])
         self.assertEqual(etcdctl(members, "alarm", "list"), "")
         etcdctl([spoiled], "put", "later", "v")
 

@@ -21,6 +21,10 @@ MAX_PUTS = 400
 CLIENT_TIMEOUT = 30.0
 
 
+def stall_metrics(member):
+    return {state: member.metric(f"troupe_rocksdb_writes_{state}") for state in ("delayed", "stopped")}
+
+
 class WriteStall(Running):
     preload = None
 
@@ -50,6 +54,10 @@ class WriteStall(Running):
         client = self.connect(leader)
         terms = self.terms(members)
 
+        self.assertEqual(stall_metrics(leader), {"delayed": 0, "stopped": 0})
+        self.assertEqual(leader.metric("troupe_rocksdb_write_stall_seconds_total"), 0)
+        idle_memory = leader.metric("troupe_rocksdb_memory_bytes")
+
         hold = leader.directory / "hold"
         hold.touch()
         for number in range(MAX_PUTS):
@@ -65,12 +73,16 @@ class WriteStall(Running):
         self.assertEqual(self.terms(members), terms)
         self.assertEqual(etcdctl([leader], "get", "before", "--consistency=s"), "before\nv\n")
         self.assertEqual(etcdctl([leader], "get", key, "--consistency=s"), "", "the write is still blocked")
+        self.assertEqual(stall_metrics(leader), {"delayed": 0, "stopped": 1})
+        self.assertGreater(leader.metric("troupe_rocksdb_memory_bytes"), idle_memory + 8 * VALUE_BYTES)
 
         hold.unlink()
         until(lambda: self.put(client, b"after").ok, leader.log_tail, seconds=60.0)
         self.assertEqual(etcdctl([leader], "get", key, "--keys-only").strip(), key, "it timed out but was applied")
         self.assertEqual(etcdctl([leader], "get", "during"), "during\nv\n")
         until(lambda: len(self.hashes(members)) == 1, "equal hashes")
+        until(lambda: stall_metrics(leader) == {"delayed": 0, "stopped": 0}, "the end of the stall")
+        self.assertGreater(leader.metric("troupe_rocksdb_write_stall_seconds_total"), 1, "a write timed out in it")
         self.assertEqual(self.terms(members), terms)
 
 
