@@ -10,6 +10,9 @@ namespace troupe::bench {
 
 namespace {
 
+/// With --handshake, the server gets this long to accept the connections before the measured phase.
+constexpr auto connection_setup_time = std::chrono::milliseconds{200};
+
 std::unique_ptr<call_source> source_of(const settings& chosen) {
   key_space space{chosen.prefix, chosen.key_size, chosen.seed};
   if (chosen.wanted == command::put)
@@ -66,10 +69,14 @@ struct worker {
     event_loop loop{chosen};
     const auto source = source_of(chosen);
     call_load load{*source, connect_all(loop, chosen, connections, large_window), plan};
+    if (chosen.handshake)
+      loop.run_for(connection_setup_time);
+    handshake(chosen, "begin");
     loop.add(load);
     if (bar != nullptr)
       loop.add(*bar);
     loop.finish([&] { return load.finished(); }, "answers");
+    handshake(chosen, "end");
     result = load.take(clock::now());
   } catch (...) {
     failure = std::current_exception();
@@ -137,9 +144,7 @@ std::vector<granted_lease> grant(event_loop& loop, const settings& chosen,
 outcome run_calls(const settings& chosen) {
   outcome result;
   const usage_watch usage{chosen.server_pid};
-  handshake(chosen, "begin");
   add_load(result, section_of(chosen.wanted), run_threads(chosen));
-  handshake(chosen, "end");
   usage.add_to(result.figures);
   return result;
 }

@@ -217,6 +217,8 @@ void check_load(const settings& chosen) {
   if (chosen.threads > chosen.connections)
     refuse("--threads must be at most --connections (" + std::to_string(chosen.connections)
            + "), not " + std::to_string(chosen.threads));
+  if (chosen.handshake && chosen.threads > 1)
+    refuse("--handshake requires --threads 1");
   const auto capacity = key_space::capacity(chosen.key_size);
   if (chosen.keys > capacity)
     refuse("--key-size " + std::to_string(chosen.key_size) + " allows " + std::to_string(capacity)

@@ -121,6 +121,7 @@ TEST(Settings, NumbersAreChecked) {
 TEST(Settings, WhatDoesNotFitTogetherIsRefused) {
   EXPECT_THAT(refusal("put --streams 3"), HasSubstr("must be at least --connections (20), not 3"));
   EXPECT_THAT(refusal("put --threads 21"), HasSubstr("at most --connections (20), not 21"));
+  EXPECT_EQ(refusal("put --threads 2 --handshake"), "--handshake requires --threads 1");
   EXPECT_THAT(refusal("put --key-size 2"), HasSubstr("--key-size 2 allows 256 keys"));
   EXPECT_THAT(refusal("put --output xml"), HasSubstr("text or json"));
   EXPECT_THAT(refusal("put --timeout 0"), HasSubstr("greater than 0"));
