@@ -38,6 +38,7 @@ constexpr char hex_digits[] = "0123456789ABCDEF";
 
 // Reserving what a client merely announces would let it take memory without sending anything.
 constexpr std::size_t max_reserved_bytes = 65'536;
+constexpr std::size_t reserved_per_received_byte = 8;
 
 } // namespace
 
@@ -145,7 +146,7 @@ void message_assembler::reset(std::size_t max_message_bytes, bool gzip) {
   gzip_ = gzip;
   have_prefix_ = 0;
   length_ = 0;
-  body_ = {};
+  std::string{}.swap(body_); // assignment would keep the capacity
   refusal_.text.clear();
 }
 
@@ -179,7 +180,8 @@ message_assembler::result message_assembler::feed(std::string_view& bytes) {
       return result::more;
     if (!read_prefix())
       return result::bad;
-    body_.reserve(std::min(length_, max_reserved_bytes));
+    body_.reserve(
+      std::min({length_, max_reserved_bytes, reserved_per_received_byte * bytes.size()}));
   }
   auto n = std::min(bytes.size(), length_ - body_.size());
   body_.append(bytes.substr(0, n));

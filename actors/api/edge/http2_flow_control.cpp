@@ -7,6 +7,21 @@
 
 namespace troupe {
 
+namespace {
+
+/// Enlarges the receive window of a stream, or of the connection if `id` is 0. Never shrinks it.
+void grow_window(nghttp2_session* session, std::int32_t id, std::size_t bytes) {
+  const auto size =
+    static_cast<std::int32_t>(std::min<std::size_t>(bytes, NGHTTP2_MAX_WINDOW_SIZE));
+  const auto current = id == 0
+                         ? nghttp2_session_get_effective_local_window_size(session)
+                         : nghttp2_session_get_stream_effective_local_window_size(session, id);
+  if (size > current)
+    nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, id, size);
+}
+
+} // namespace
+
 void http2_session::charge(http2_stream& s, std::size_t bytes) {
   s.charged += bytes;
   partial_.add(bytes);
@@ -49,6 +64,14 @@ bool http2_session::may_send(http2_stream& s) {
   }
   s.reserved = announced;
   reserved_ += announced;
+  // The rest of the request may now arrive in one round trip. A window allocates nothing: bytes are
+  // buffered and charged as they arrive. A client stream keeps its window, because its later
+  // messages would use a larger one without a reservation.
+  if (s.http || !s.header.shape()->client_stream) {
+    grow_window(session_, s.id, announced + grpc_prefix_size);
+    // Twice, because nghttp2 replenishes a window only when half of it is used.
+    grow_window(session_, 0, 2 * reserved_ + limits_.connection_window_bytes);
+  }
   return true;
 }
 

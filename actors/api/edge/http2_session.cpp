@@ -228,6 +228,7 @@ void http2_session::close_stream(http2_stream& s) {
   unsent_bytes_ -= s.unsent.bytes();
   set_read_bytes(s, 0);
   partial_.remove(s.assembler.buffered() + s.charged);
+  s.assembler.reset(limits_.max_message_bytes); // a spare stream must not keep the buffer
   under_way_.remove(s.under_way);
   release_reservation(s);
   streams_[s.position] = streams_.back();
