@@ -17,7 +17,7 @@ troupe_library(troupe_node_core ACTORS COLD
   ALONE quarantine.cpp
   LINKS troupe_data_directory troupe_log troupe_node_setup troupe_peer troupe_peer_url_matcher troupe_port_system
     troupe_raft troupe_storage_host troupe_apply troupe_compare troupe_lease_manager troupe_peer_metrics troupe_read
-    troupe_recipe troupe_service troupe_snapshot troupe_watch_hub troupe_watch_remote troupe_watch_session
+    troupe_recipe troupe_resources troupe_service troupe_snapshot troupe_watch_hub troupe_watch_remote troupe_watch_session
     troupe_http_pages troupe_messages_membership troupe_gateway troupe_edge troupe_embedded troupe_metrics troupe_v2_http)
 
 # `node::connect`. It is a library of its own because the client links gRPC.

@@ -9,6 +9,7 @@
 #include "actors/node/self_signed.hpp"
 #include "actors/runtime/counters/measured_storage.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/thread_defaults.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
 #include "actors/watch/remote/remote_port.hpp"
 #include "actors/watch/watcher/subscriber.hpp"
@@ -62,6 +63,20 @@ void default_peer_listeners_to_tls(node_config& config) {
       address.tls = true;
 }
 
+/// Replaces a `scheduler_workers` of 0 with the default, and logs the size of each pool.
+void resolve_threads(thread_config& threads) {
+  const auto cpus = available_cpus();
+  const auto defaults = thread_defaults_for(cpus);
+  if (threads.scheduler_workers == 0)
+    threads.scheduler_workers = defaults.scheduler_workers;
+  log::info("sized the thread pools", {{"available-cpus", cpus},
+                                       {"scheduler-workers", threads.scheduler_workers},
+                                       {"client-io-threads", std::max(threads.edge_systems, 1U)},
+                                       {"point-readers", threads.point_readers},
+                                       {"password-workers", threads.password_workers},
+                                       {"rocksdb-threads", defaults.rocksdb_jobs}});
+}
+
 /// To be called before `file_system::make_directory` restricts the directory.
 void warn_of_open_directory(const std::filesystem::path& path) {
   using std::filesystem::perms;
@@ -100,6 +115,7 @@ std::shared_ptr<const embedded::port> node_internals::port_of(const node& member
 std::unique_ptr<node> node_internals::launch(node_config config, node_attachments attachments) try {
   check_config(config);
   default_peer_listeners_to_tls(config);
+  resolve_threads(config.threads);
   raise_descriptor_limit();
   auto parts = std::make_unique<node::parts>();
   parts->attachments = std::move(attachments);

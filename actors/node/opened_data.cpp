@@ -6,6 +6,7 @@
 #include "actors/node/log_directory.hpp"
 #include "actors/node/seed.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/thread_defaults.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
 #include "messages/membership.hpp"
@@ -350,10 +351,12 @@ storage::recovered_log recover_log(storage::file_system& files, const std::strin
 }
 
 engine_opener rocksdb_opener(const node_config& config) {
-  return [memory = config.memory_budget_bytes / engine_share](const std::string& directory,
-                                                              storage::engine_listener listener) {
+  const auto memory = config.memory_budget_bytes / engine_share;
+  const auto jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);
+  return [memory, jobs](const std::string& directory, storage::engine_listener listener) {
     storage::rocksdb_options options;
     options.memory_bytes = memory;
+    options.background_jobs = jobs;
     options.listener = std::move(listener);
     return std::make_unique<storage::rocksdb_engine>(directory, options);
   };

@@ -8,13 +8,13 @@
 #include "actors/relay/relay_path.hpp"
 #include "actors/relay/relay_settings.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/thread_defaults.hpp"
 #include "messages/version.hpp"
 
 #include <algorithm>
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 #include <sys/socket.h>
-#include <thread>
 #include <utility>
 
 namespace troupe::relays {
@@ -24,12 +24,16 @@ namespace {
 /// Stands for the upstream's leader, whose id a relay does not need.
 constexpr member_id some_leader{1};
 
-std::unique_ptr<caf::actor_system_config> make_system_config() {
+std::unique_ptr<caf::actor_system_config> make_system_config(unsigned client_io_threads) {
+  const auto cpus = available_cpus();
+  const std::size_t workers = thread_defaults_for(cpus).scheduler_workers;
+  log::info("sized the thread pools", {{"available-cpus", cpus},
+                                       {"scheduler-workers", workers},
+                                       {"client-io-threads", client_io_threads}});
   auto config = std::make_unique<caf::actor_system_config>();
   register_messages(*config);
   config->set("scheduler.policy", caf::atom("sharing"));
-  config->set("scheduler.max-threads",
-              std::size_t{std::thread::hardware_concurrency() > 2 ? 2U : 1U});
+  config->set("scheduler.max-threads", workers);
   return config;
 }
 
@@ -53,7 +57,7 @@ relay_parts::relay_parts(relay_config config, std::shared_ptr<clients::event_loo
     : config_(std::move(config)), loop_(std::move(loop)), id_(make_relay_id(draw_seed())),
       port_config_(port_config_of(config_)), time_(std::make_shared<monotonic_clock>()),
       output_(std::make_shared<output_budget>(output_bytes_of(config_))), metrics_(make_metrics()),
-      system_config_(make_system_config()),
+      system_config_(make_system_config(config_.client_io_threads)),
       system_(std::make_unique<caf::actor_system>(*system_config_)),
       subscribers_(std::make_shared<local_subscribers>(*system_)) {}
 

@@ -294,7 +294,8 @@ constexpr flag own[] = {
    "Maximum number of bytes that the compares and ranges of one transaction may read. 0 means no "
    "limit."},
   {"client-io-threads", count, "1", honoured,
-   "Number of I/O threads for the client port, from 1 to 64."},
+   "Number of I/O threads for the client port, from 1 to 64. If the flag is not set, the default "
+   "is raised on 8 or more available CPUs, as far as the memory budget allows."},
   {"listen-subscription-urls", urls, "", honoured,
    "Comma-separated loopback URLs at which local C++ programs subscribe to changes as remote CAF "
    "actors. If empty, the subscription port is disabled."},

@@ -1,8 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <filesystem>
-#include <optional>
 
 namespace troupe::options {
 
@@ -13,12 +11,12 @@ inline constexpr std::uint64_t min_memory_budget_bytes = std::uint64_t{64} << 20
 /// tail, RocksDB's compactions and allocator overhead come on top of it.
 inline constexpr std::uint64_t memory_per_budget = 4;
 
-/// Returns the lowest memory limit, in bytes, of this process's cgroup and its visible parents, for
-/// cgroup v2 and v1. Empty if there is no limit or the files cannot be read.
-/// @param root the directory that contains proc/self/cgroup and sys/fs/cgroup.
-std::optional<std::uint64_t> cgroup_memory_limit(const std::filesystem::path& root = "/");
-
 /// Returns `preferred`, lowered so that the process fits into `limit`, but at least the minimum.
 std::uint64_t budget_within(std::uint64_t limit, std::uint64_t preferred);
+
+/// Returns `preferred` (at least 1), lowered to one client I/O thread per `bytes_per_thread` of the
+/// budget. Each thread buffers requests, so a small container on a large host must not get many.
+unsigned io_threads_within(std::uint64_t budget, std::uint64_t bytes_per_thread,
+                           unsigned preferred);
 
 } // namespace troupe::options

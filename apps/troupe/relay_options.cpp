@@ -154,6 +154,7 @@ void add_settings(const settings& given, relay_options& result) {
   relay.advertise_client_urls = given.list("advertise-client-urls");
   relay.max_catch_ups = positive_count(given, "max-catch-ups");
   relay.memory_budget_bytes = given.bytes("memory-budget-bytes");
+  result.client_io_threads_is_set = given.is_set("client-io-threads");
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");
   if (relay.memory_budget_bytes < relay_config::min_memory_budget_bytes)
     throw option_error(1, "--memory-budget-bytes must be at least 16M (set to "

@@ -22,6 +22,8 @@ struct relay_options {
   std::vector<notice> notices;
   /// False: the memory budget is the default, which a cgroup limit may lower.
   bool memory_budget_is_set = false;
+  /// False: the number of client I/O threads follows the available CPUs.
+  bool client_io_threads_is_set = false;
 };
 
 /// Reads the arguments that follow `relay`. @throws option_error

@@ -4,6 +4,8 @@
 #include "actors/runtime/log/file_output.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotating_file.hpp"
+#include "actors/runtime/resources/cgroup.hpp"
+#include "actors/runtime/resources/thread_defaults.hpp"
 #include "apps/troupe/allocator.hpp"
 #include "apps/troupe/discovery.hpp"
 #include "apps/troupe/memory_budget.hpp"
@@ -31,6 +33,10 @@ constexpr std::chrono::seconds drain_time{5};
 /// etcd serves nobody before there is a leader that has heard of this member; here, what needs none
 /// is served after this.
 constexpr std::chrono::seconds readiness_patience{7};
+
+/// The memory budget that each client I/O thread needs, unless --client-io-threads is set.
+constexpr std::uint64_t member_budget_per_io_thread = std::uint64_t{256} << 20;
+constexpr std::uint64_t relay_budget_per_io_thread = std::uint64_t{128} << 20;
 
 sigset_t end_signals() {
   sigset_t result;
@@ -136,7 +142,7 @@ void log_first_line(const node_config& node) {
 /// Lowers the default budget to fit a cgroup memory limit. An explicit budget stays.
 std::uint64_t choose_memory_budget(const options::server_options& wanted) {
   const auto configured = wanted.node.memory_budget_bytes;
-  const auto limit = options::cgroup_memory_limit();
+  const auto limit = cgroup::memory_limit();
   if (!limit)
     return configured;
   const auto budget =
@@ -149,6 +155,18 @@ std::uint64_t choose_memory_budget(const options::server_options& wanted) {
               "run out of memory under load",
               {{"memory-budget-bytes", budget}, {"cgroup-memory-limit-bytes", *limit}});
   return budget;
+}
+
+/// Sizes the pools whose defaults in `thread_config` are constants. The node sizes the others.
+thread_config choose_threads(const options::server_options& wanted, std::uint64_t budget) {
+  const auto defaults = thread_defaults_for(available_cpus());
+  auto threads = wanted.node.threads;
+  threads.point_readers = defaults.point_readers;
+  threads.password_workers = defaults.password_workers;
+  if (!wanted.client_io_threads_is_set)
+    threads.edge_systems =
+      options::io_threads_within(budget, member_budget_per_io_thread, defaults.client_io_threads);
+  return threads;
 }
 
 void log_start(const options::server_options& wanted, const node_config& node) {
@@ -207,7 +225,7 @@ void log_serving(const node& running, const node_config& config) {
 /// A relay needs little memory beside its budget, so it may take more of a cgroup limit.
 std::uint64_t choose_memory_budget(const options::relay_options& wanted) {
   const auto configured = wanted.relay.memory_budget_bytes;
-  const auto limit = options::cgroup_memory_limit();
+  const auto limit = cgroup::memory_limit();
   if (!limit || wanted.memory_budget_is_set)
     return configured;
   return std::clamp(*limit / 2, relay_config::min_memory_budget_bytes, configured);
@@ -237,6 +255,7 @@ int serve(const options::server_options& wanted) {
   auto config = wanted.node;
   log_first_line(config);
   config.memory_budget_bytes = choose_memory_budget(wanted);
+  config.threads = choose_threads(wanted, config.memory_budget_bytes);
   log_start(wanted, config);
   config.on_fatal = end_now;
   // Ends as by a signal: sigwait takes it.
@@ -280,6 +299,10 @@ int serve(const options::relay_options& wanted) {
   start_logging(wanted.log, wanted.log_rotation);
   auto config = wanted.relay;
   config.memory_budget_bytes = choose_memory_budget(wanted);
+  if (!wanted.client_io_threads_is_set)
+    config.client_io_threads =
+      options::io_threads_within(config.memory_budget_bytes, relay_budget_per_io_thread,
+                                 thread_defaults_for(available_cpus()).client_io_threads);
   config.on_fatal = end_now;
   log::info("starting a Troupe relay", {{"troupe-version", troupe_version()},
                                         {"troupe-commit", git_commit()},

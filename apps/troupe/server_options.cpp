@@ -307,6 +307,7 @@ server_options check(const settings& as_given, problem_list problems) {
   result.node = node_of(given);
   result.discovery = discovery_of(given);
   result.log = log_of(given);
+  result.client_io_threads_is_set = given.is_set("client-io-threads");
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");
   for (const auto& [name, urls] : result.node.initial_cluster)
     for (const auto& one : urls)

@@ -34,6 +34,8 @@ struct server_options {
   std::vector<notice> notices;
   /// False: the memory budget is the default, which a cgroup limit may lower.
   bool memory_budget_is_set = false;
+  /// False: the number of client I/O threads follows the available CPUs.
+  bool client_io_threads_is_set = false;
 };
 
 struct command {

@@ -1,8 +1,8 @@
 troupe_test(troupe_options_test
   SOURCES command_line_test.cpp config_file_test.cpp config_forms_test.cpp environment_test.cpp flag_table_test.cpp
-    log_options_test.cpp memory_budget_test.cpp server_options_test.cpp value_test.cpp
+    log_options_test.cpp resource_limits_test.cpp server_options_test.cpp value_test.cpp
   ALONE relay_options_test.cpp transport_security_test.cpp
-  LINKS troupe_options)
+  LINKS troupe_options troupe_resources)
 target_compile_definitions(troupe_options_test PRIVATE
   ETCD_FLAGS="${CMAKE_CURRENT_SOURCE_DIR}/etcd_flags.tsv"
   CONFIGURATION_PAGE="${PROJECT_SOURCE_DIR}/docs/configuration.md")

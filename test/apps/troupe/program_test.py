@@ -133,6 +133,15 @@ class Running(unittest.TestCase):
             self.assertEqual(by_message["starting an etcd server"]["memory-budget-bytes"], budget)
             self.assertEqual(any("may run out of memory" in message for message in by_message), bool(arguments))
 
+    def test_thread_counts_follow_the_affinity_mask_unless_set(self):
+        pinned = ["taskset", "--cpu-list", str(min(os.sched_getaffinity(0))), PROGRAM]
+        for arguments, io_threads in (([], 1), (["--client-io-threads=3"], 3)):
+            with Server(pinned, self.directory / str(io_threads), arguments) as server:
+                (line,) = (line for line in self.lines(server) if line["msg"] == "sized the thread pools")
+            expected = {"available-cpus": 1, "scheduler-workers": 1, "client-io-threads": io_threads,
+                        "point-readers": 1, "password-workers": 1, "rocksdb-threads": 2}
+            self.assertEqual({name: line[name] for name in expected}, expected)
+
     def test_metrics_and_health_have_a_port_of_their_own(self):
         address = f"127.0.0.1:{free_port()}"
         server = self.start("--listen-metrics-urls", f"http://{address}", "--host-whitelist", "127.0.0.1")
