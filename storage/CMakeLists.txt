@@ -37,5 +37,6 @@ troupe_library(troupe_storage_engine
 add_subdirectory(mvcc)
 add_subdirectory(backup)
 add_subdirectory(auth)
+add_subdirectory(etcd)
 add_subdirectory(v2)
 add_subdirectory(requests)

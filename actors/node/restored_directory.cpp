@@ -8,6 +8,7 @@
 #include "messages/raft.hpp"
 #include "storage/backup/backup_file.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
+#include "storage/etcd/database.hpp"
 #include "storage/raft_log/raft_log.hpp"
 #include "storage/storage_error.hpp"
 
@@ -121,18 +122,26 @@ void write_log(const founding& cluster, const std::string& path, storage::file_s
   opened.log->append(hard, entries);
 }
 
+/// Writes the source's state into an empty engine, and sets `from`, `state` and `imported` of the
+/// result. @returns a digest that identifies the source.
+using state_loader = std::function<std::string(storage::engine&, const backup::restore_rules&,
+                                               restored_directory& result)>;
+
 /// Fills an empty directory; its identity comes last.
-restored_directory fill(data_directory& directory, backup::backup_reader& reader,
+restored_directory fill(data_directory& directory, const state_loader& load,
                         const restore_order& order, const fs::path& log,
                         storage::file_system& files) {
-  restored_directory result{.identity = {}, .from = reader.about(), .state = {}};
+  restored_directory result;
+  std::string digest;
   {
     storage::rocksdb_engine engine{directory.state_path(), {}};
     auto rules = order.rules;
     rules.applied = restored_entry;
-    result.state = backup::restore_state(reader, engine, rules);
+    digest = load(engine, rules, result);
   }
-  const auto cluster = found_cluster(order, reader.digest());
+  if (result.imported && order.confirm_import)
+    order.confirm_import(*result.imported);
+  const auto cluster = found_cluster(order, digest);
   fs::create_directories(log.parent_path());
   write_log(cluster, log.string(), files);
   directory.found(cluster.identity);
@@ -150,6 +159,11 @@ void check_order(const restore_order& order) {
                                               + "\" in the initial cluster configuration"};
 }
 
+target target_of(const restore_order& order) {
+  const auto root = absolute_path(order.data_dir);
+  return {root, order.wal_dir.empty() ? root / "log" : absolute_path(order.wal_dir)};
+}
+
 void check_target(const target& where) {
   refuse_etcd_data(where.root);
   const bool unfinished = fs::exists(where.root / data_directory::restoring_name);
@@ -164,23 +178,10 @@ void check_target(const target& where) {
     check_new_wal_dir(where.log, where.root);
 }
 
-} // namespace
-
-restored_directory restore_backup(const restore_order& order, storage::file_system& files) {
-  check_order(order);
-  auto file = backup::open_file(order.backup);
-  std::uint64_t done = 0;
-  backup::backup_reader reader{order.backup,
-                               [&](std::span<std::byte> out) {
-                                 const auto got = file.from(out);
-                                 done += got;
-                                 if (order.on_progress)
-                                   order.on_progress(done, file.bytes);
-                                 return got;
-                               },
-                               order.skip_digest};
-  const auto root = absolute_path(order.data_dir);
-  const target where{root, order.wal_dir.empty() ? root / "log" : absolute_path(order.wal_dir)};
+restored_directory make_directory(const restore_order& order, storage::file_system& files,
+                                  const state_loader& load) {
+  const auto where = target_of(order);
+  const auto& root = where.root;
   check_target(where);
   // Children before their parents: a failed restore removes the directories that it created.
   std::vector<fs::path> created;
@@ -197,7 +198,7 @@ restored_directory restore_backup(const restore_order& order, storage::file_syst
   remove_content(where, files);
   try {
     directory.begin_restore();
-    auto result = fill(directory, reader, order, where.log, files);
+    auto result = fill(directory, load, order, where.log, files);
     directory.end_restore();
     finish();
     return result;
@@ -210,6 +211,52 @@ restored_directory restore_backup(const restore_order& order, storage::file_syst
       fs::remove(path, not_empty);
     throw;
   }
+}
+
+restored_directory restore_troupe_backup(const restore_order& order, storage::file_system& files) {
+  auto file = backup::open_file(order.backup);
+  std::uint64_t done = 0;
+  backup::backup_reader reader{order.backup,
+                               [&](std::span<std::byte> out) {
+                                 const auto got = file.from(out);
+                                 done += got;
+                                 if (order.on_progress)
+                                   order.on_progress(done, file.bytes);
+                                 return got;
+                               },
+                               order.skip_digest};
+  return make_directory(order, files, [&](auto& engine, const auto& rules, auto& result) {
+    result.from = reader.about();
+    result.state = backup::restore_state(reader, engine, rules);
+    return reader.digest();
+  });
+}
+
+restored_directory restore_etcd_file(const restore_order& order, storage::file_system& files) {
+  const etcd::database source{order.backup};
+  return make_directory(order, files, [&](auto& engine, const auto& rules, auto& result) {
+    if (!order.skip_digest)
+      source.check_trailer(order.import_options.on_progress);
+    const auto& report =
+      result.imported.emplace(etcd::import_database(source, engine, rules, order.import_options));
+    result.from.revision = report.revision;
+    result.from.compacted = report.compacted;
+    result.state = report.state;
+    return report.content_digest;
+  });
+}
+
+} // namespace
+
+void check_restore_order(const restore_order& order) {
+  check_order(order);
+  check_target(target_of(order));
+}
+
+restored_directory restore_backup(const restore_order& order, storage::file_system& files) {
+  check_order(order);
+  return etcd::is_etcd_file(order.backup) ? restore_etcd_file(order, files)
+                                          : restore_troupe_backup(order, files);
 }
 
 } // namespace troupe

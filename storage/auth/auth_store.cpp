@@ -1,6 +1,7 @@
 #include "storage/auth/auth_store.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/auth/auth_keys.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -12,11 +13,6 @@ namespace troupe::auth {
 namespace {
 
 using storage::family;
-
-// Roles sort before users, so each user's permissions can be computed as it is loaded.
-constexpr std::string_view role_prefix = "role/";
-constexpr std::string_view settings_key = "settings";
-constexpr std::string_view user_prefix = "user/";
 
 std::string record_key(std::string_view prefix, const std::string& name) {
   return std::string{prefix} + name;

@@ -75,8 +75,8 @@ void check_preamble(std::string_view bytes, const std::string& file) {
   if (is_bolt_database(bytes))
     throw storage_error{errc::data_foreign,
                         file
-                          + ": this is a database of etcd, not a backup of Troupe; restore it with "
-                            "etcdutl, and copy the keys with `make-mirror`"};
+                          + ": this is a database of etcd, not a backup of Troupe; import it with "
+                            "`troupectl snapshot restore`"};
   if (!bytes.starts_with(magic))
     throw storage_error{errc::data_foreign, file + ": this is not a Troupe backup file"};
   if (get<std::uint32_t>(bytes, at_preamble_checksum)

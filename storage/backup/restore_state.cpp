@@ -20,53 +20,19 @@ public:
       : from_(from), about_(from.about()), to_(to), rules_(rules), batch_(to.make_batch()) {}
 
   restored_state run() {
-    refuse_full_engine();
-    auto end = end_state();
+    auto end = plan_restore(to_, {about_.revision, about_.compacted}, rules_);
     for (record one; from_.next(one);) {
       take(one);
       if (batch_->bytes() >= rules_.batch_bytes)
         write();
     }
-    if (about_.feature_level > 0) {
-      write();
-      end.digest = verified_digest();
-      batch_->put(family::meta, storage::format_key, std::to_string(storage::leveled_store_format));
-      batch_->put(family::meta, storage::feature_level_key, std::to_string(about_.feature_level));
-    }
-    batch_->put(family::meta, mvcc::state_key, mvcc::encode_state(end));
     write();
-    to_.flush();
-    if (end.compacted > 0)
-      to_.raise_floor(end.compacted);
-    return {end.revision, end.compacted};
+    if (about_.feature_level > 0)
+      end.digest = verified_digest();
+    return finish_restore(to_, end, about_.feature_level);
   }
 
 private:
-  void refuse_full_engine() const {
-    std::string state;
-    if (to_.latest().get(family::meta, mvcc::state_key, state))
-      throw storage::storage_error{errc::data_foreign,
-                                   "the database is not empty; restore into an empty directory"};
-  }
-
-  /// What the state record will say; the log begins anew.
-  mvcc::store_state end_state() const {
-    const auto room = std::numeric_limits<std::int64_t>::max() - about_.revision;
-    if (rules_.bump_revision < 0 || rules_.bump_revision >= room)
-      throw storage::storage_error{errc::data_foreign,
-                                   "revision " + std::to_string(about_.revision)
-                                     + " cannot be raised by that much; lower --bump-revision"};
-    // The skipped revisions have no events, which is a gap unless they count as compacted.
-    if (rules_.bump_revision > 0 && !rules_.mark_compacted)
-      throw storage::storage_error{errc::data_foreign,
-                                   "--mark-compacted required if --bump-revision > 0"};
-    mvcc::store_state end;
-    end.revision = about_.revision + rules_.bump_revision;
-    end.compacted = rules_.mark_compacted ? end.revision : about_.compacted;
-    end.applied = rules_.applied;
-    return end;
-  }
-
   /// Reads the restored keys back and compares them with the hash in the header.
   mvcc::state_digest verified_digest() const {
     mvcc::digest_walk walk{to_.latest(), about_.revision, mvcc::digest_walk::scope::keys};
@@ -155,6 +121,42 @@ private:
 
 restored_state restore_state(backup_reader& from, storage::engine& to, const restore_rules& rules) {
   return restorer{from, to, rules}.run();
+}
+
+mvcc::store_state plan_restore(const storage::engine& to, const restored_state& source,
+                               const restore_rules& rules) {
+  if (std::string state; to.latest().get(family::meta, mvcc::state_key, state))
+    throw storage::storage_error{errc::data_foreign,
+                                 "the database is not empty; restore into an empty directory"};
+  const auto room = std::numeric_limits<std::int64_t>::max() - source.revision;
+  if (rules.bump_revision < 0 || rules.bump_revision >= room)
+    throw storage::storage_error{errc::data_foreign,
+                                 "revision " + std::to_string(source.revision)
+                                   + " cannot be raised by that much; lower --bump-revision"};
+  // The skipped revisions have no events, which is a gap unless they count as compacted.
+  if (rules.bump_revision > 0 && !rules.mark_compacted)
+    throw storage::storage_error{errc::data_foreign,
+                                 "--mark-compacted required if --bump-revision > 0"};
+  mvcc::store_state end;
+  end.revision = source.revision + rules.bump_revision;
+  end.compacted = rules.mark_compacted ? end.revision : source.compacted;
+  end.applied = rules.applied;
+  return end;
+}
+
+restored_state finish_restore(storage::engine& to, const mvcc::store_state& end,
+                              std::uint32_t feature_level) {
+  const auto batch = to.make_batch();
+  if (feature_level > 0) {
+    batch->put(family::meta, storage::format_key, std::to_string(storage::leveled_store_format));
+    batch->put(family::meta, storage::feature_level_key, std::to_string(feature_level));
+  }
+  batch->put(family::meta, mvcc::state_key, mvcc::encode_state(end));
+  to.write(*batch);
+  to.flush();
+  if (end.compacted > 0)
+    to.raise_floor(end.compacted);
+  return {end.revision, end.compacted};
 }
 
 } // namespace troupe::backup

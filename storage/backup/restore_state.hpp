@@ -2,6 +2,7 @@
 
 #include "storage/backup/backup_reader.hpp"
 #include "storage/engine/engine.hpp"
+#include "storage/mvcc/record.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -37,5 +38,16 @@ struct restored_state {
 /// is it known that the backup is good.
 restored_state restore_state(backup_reader& from, storage::engine& to,
                              const restore_rules& rules = {});
+
+/// The first step of a restore: returns the state record that results from applying `rules` to the
+/// revisions of `source`. @throws storage_error data_foreign if `to` is not empty or the rules are
+/// invalid.
+mvcc::store_state plan_restore(const storage::engine& to, const restored_state& source,
+                               const restore_rules& rules);
+
+/// The last step of a restore: writes the feature level and the state record, flushes, and raises
+/// the engine's floor.
+restored_state finish_restore(storage::engine& to, const mvcc::store_state& end,
+                              std::uint32_t feature_level);
 
 } // namespace troupe::backup

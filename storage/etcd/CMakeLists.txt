@@ -1,0 +1,5 @@
+# Reads etcd's snapshots and data directories, and imports them into the state machine.
+troupe_library(troupe_storage_etcd
+  SOURCES bbolt_reader.cpp database.cpp file_hashes.cpp import.cpp import_check.cpp input_file.cpp plain_records.cpp
+    record_index.cpp schema.cpp stopped_member.cpp wal_reader.cpp
+  LINKS troupe_storage_backup)

@@ -1,0 +1,79 @@
+#include "storage/etcd/stopped_member.hpp"
+
+#include "storage/etcd/database.hpp"
+#include "storage/etcd/wal_reader.hpp"
+#include "storage/storage_error.hpp"
+
+#include <algorithm>
+#include <filesystem>
+
+namespace troupe::etcd {
+
+namespace {
+
+using storage::storage_error;
+
+std::filesystem::path snap_directory(const std::string& data_dir) {
+  return std::filesystem::path{data_dir} / "member" / "snap";
+}
+
+std::string existing_database(const std::string& data_dir) {
+  const auto path = snap_directory(data_dir) / "db";
+  // Any other error is reported when the file is opened.
+  if (std::error_code error; !std::filesystem::exists(path, error) && !error)
+    throw storage_error{errc::data_foreign,
+                        data_dir + " is not an etcd data directory: it has no member/snap/db"};
+  return path.string();
+}
+
+/// The highest index of a database that was received from the leader; 0 if there is none.
+std::uint64_t newest_received_database(const std::filesystem::path& directory) {
+  std::uint64_t newest = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator found{directory, error}, end; !error && found != end;
+       found.increment(error))
+    if (const auto name = found->path().filename().string(); name.ends_with(".snap.db"))
+      newest = std::max(newest, parse_file_number(name.substr(0, name.find('.'))).value_or(0));
+  if (error)
+    throw storage_error{errc::io_error, directory.string() + ": " + error.message()};
+  return newest;
+}
+
+} // namespace
+
+stopped_member::stopped_member(const std::string& data_dir, const std::string& wal_dir)
+    : lock_(existing_database(data_dir)) {
+  if (!lock_.try_lock_shared())
+    throw storage_error{errc::data_locked,
+                        lock_.path()
+                          + " is locked: etcd is still running; stop it, or take a snapshot"};
+  const database source{lock_.path()};
+  consistent_index_ = source.find_number(bucket::meta, consistent_index_key);
+  for (auto members = source.pages().open(bucket::members); members.next();)
+    ++cluster_size_;
+  const auto refuse = [&](const std::string& what, std::uint64_t index, const char* note = "") {
+    throw storage_error{errc::data_outdated,
+                        "the database in " + data_dir + " ends at index "
+                          + std::to_string(consistent_index_) + ", but " + what + " at index "
+                          + std::to_string(index)
+                          + "; start etcd once and stop it cleanly, or take a snapshot" + note};
+  };
+  if (const auto index = newest_received_database(snap_directory(data_dir));
+      index > consistent_index_)
+    refuse("member/snap holds a newer one that ends", index);
+  const auto log = read_wal(
+    wal_dir.empty() ? (std::filesystem::path{data_dir} / "member" / "wal").string() : wal_dir,
+    consistent_index_);
+  if (log.first_write)
+    refuse("the WAL holds writes that it lacks, the first", *log.first_write,
+           " (with etcd 3.4, put a key just before the stop: it does not record the index of a "
+           "lease grant, a compaction or a request that changes no key)");
+  if (log.snapshot_index > consistent_index_)
+    refuse("the WAL records a Raft snapshot", log.snapshot_index);
+  if (log.last_index < consistent_index_)
+    refuse("the WAL is incomplete or is another member's: it ends", log.last_index);
+  member_ = log.member;
+  cluster_ = log.cluster;
+}
+
+} // namespace troupe::etcd
