@@ -54,3 +54,4 @@ troupe_python_test(full_disk SCRIPT full_disk_test.py ARGUMENTS ${programs} COST
 set_tests_properties(full_disk PROPERTIES SKIP_RETURN_CODE 77)
 
 add_subdirectory(auth)
+add_subdirectory(etcd)

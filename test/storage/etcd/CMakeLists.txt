@@ -1,0 +1,2 @@
+troupe_test(etcd_storage_test SOURCES bbolt_reader_test.cpp import_test.cpp stopped_member_test.cpp
+  LINKS store_model troupe_storage_auth troupe_storage_etcd)
