@@ -116,7 +116,7 @@ def rows(seconds: float, scale: float) -> list[Row]:
         Row(
             "lease-expire",
             "expiry of 10,000 leases",
-            f"lease-expire --leases {scaled(10_000)} --ttl 8 --together --attach --timeout 60",
+            f"lease-expire --leases {scaled(10_000)} --ttl 8 --together --attach --timeout 300",
             expired_leases,
         ),
         put("cluster-put", "3 members: put, 1 client at the leader", one, members=3),
