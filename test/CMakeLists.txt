@@ -9,7 +9,7 @@ endforeach()
 
 # These drive the daemon as a process.
 if(TARGET troupe)
-  foreach(directory auth judge v2 crash faults relay upgrade bench clients deploy docs package)
+  foreach(directory auth judge v2 crash faults relay upgrade bench clients deploy migration monitoring docs package)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
       add_subdirectory(${directory})
     endif()
