@@ -117,8 +117,8 @@ groups:
             Unsent responses and events on {{ $labels.instance }} take {{ $value | humanizePercentage }} of their share
             of the memory budget. Large reads may wait, and the streams of slow clients may be reset.
           action: >-
-            Find the clients that do not read; the log names them under "reset stream of slow client". Fix them, move
-            watchers to relays, or raise --memory-budget-bytes.
+            Find the clients that do not read; "reset stream of slow client" in the log names those that were reset. Fix
+            them, move watchers to relays, or raise --memory-budget-bytes.
 
   - name: troupe-certificates
     rules:
