@@ -153,7 +153,8 @@ std::span<const command> commands() {
      "snapshot status backup.db -w table",
      "Reads and verifies the whole file. The simple format prints hash, revision, total keys,\n"
      "total size and version. Total keys counts the v3 keys that exist at that revision.\n"
-     "Backups of the same state have the same hash on every member."},
+     "Backups of the same state have the same hash on every member. A snapshot of etcd\n"
+     "is recognized too, and gets the hash that etcdutl prints."},
     {"snapshot restore", "<filename> [options]", "Restores a backup file to a new data directory",
      snapshot_restore, snapshot_restore_flags,
      "snapshot restore backup.db --data-dir=new\n"
@@ -163,6 +164,7 @@ std::span<const command> commands() {
      "snapshot restore backup.db --data-dir=new --bump-revision=1000000000 --mark-compacted",
      "The data directory must be absent or empty. A server started on it belongs to a new\n"
      "cluster. Restore the same file on each member, with the same --initial-cluster and token.\n"
+     "The file may be a snapshot of etcd 3.4 to 3.7; see also 'migrate'.\n"
      "An interrupted restore leaves no usable data directory; run it again.\n"
      "Set --bump-revision above the number of revisions written since the backup. Clients then\n"
      "never see a revision twice, and their old watches fail as compacted."},

@@ -208,14 +208,13 @@ class Snapshots(unittest.TestCase):
         fields = self.client("snapshot", "status", str(saved), "-w", "fields")
         self.assertIn(f'"Hash" : {one["hash"]}\n"Revision" : 2\n', fields)
 
-    def test_a_backup_of_etcd_is_saved_and_not_taken_for_ours(self):
+    def test_a_backup_of_etcd_is_saved_and_restored(self):
         etcd = self.serve("etcd", ETCD)
         self.client("put", "k", "v", server=etcd)
         saved = self.save(server=etcd)
         body = saved.read_bytes()
         self.assertEqual(hashlib.sha256(body[:-32]).digest(), body[-32:])
-        refused = self.restore(saved, self.serve("after", start=False), code=1)
-        self.assertIn("this is a database of etcd", refused)
+        self.assertEqual(self.client("get", "k", server=self.restored(saved)), "k\nv\n")
 
     def test_what_cannot_be_is_refused(self):
         saved = self.save()

@@ -1,0 +1,203 @@
+#include "actors/node/log_directory.hpp"
+#include "apps/troupectl/commands/added.hpp"
+#include "apps/troupectl/commands/restoring.hpp"
+#include "apps/troupectl/commands/running_source.hpp"
+#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/saved_file.hpp"
+#include "apps/troupectl/scratch_file.hpp"
+#include "storage/etcd/import.hpp"
+#include "storage/etcd/stopped_member.hpp"
+#include "storage/storage_error.hpp"
+
+#include <filesystem>
+#include <ostream>
+
+namespace troupe::ctl {
+
+namespace {
+
+/// Repeats those of the flags `names` that the command line has.
+std::string repeated_flags(const context& it, std::initializer_list<std::string_view> names) {
+  std::string words;
+  for (const auto name : names)
+    if (it.flags().given(name))
+      words += " --" + std::string{name} + "=" + shell_word(it.flags().text(name));
+  return words;
+}
+
+/// The flags that differ between the members.
+std::string own_flags(const founding_member& member) {
+  std::string urls;
+  for (const auto& url : member.peer_urls)
+    urls += (urls.empty() ? "" : ",") + url;
+  return "--name=" + shell_word(member.name) + " --initial-advertise-peer-urls=" + shell_word(urls);
+}
+
+std::string steps_for_other_members(const context& it, const restore_order& order) {
+  const auto& snapshot = it.flags().text("save-snapshot");
+  std::string text = snapshot.empty()
+                       ? "\nRun this command for each other member too, with these flags changed:\n"
+                       : "\nCopy the snapshot to the other members' hosts, and restore it there:\n";
+  for (const auto& member : order.initial_cluster) {
+    if (member.name == order.name)
+      continue;
+    if (snapshot.empty())
+      text += "  " + own_flags(member) + "\n";
+    else
+      text +=
+        "  troupectl snapshot restore "
+        + shell_word(snapshot.starts_with('-') ? "./" + snapshot : snapshot) + " "
+        + own_flags(member)
+        + repeated_flags(it, {"data-dir", "wal-dir", "initial-cluster", "initial-cluster-token",
+                              "bump-revision", "mark-compacted", "ignore-corrupt-alarm"})
+        + "\n";
+  }
+  return text + "Each must print the same cluster ID; another ID means other data or flags.\n";
+}
+
+void print_next_steps(context& it, const restore_order& order) {
+  if (order.initial_cluster.size() > 1)
+    it.out << it.for_out(steps_for_other_members(it, order));
+  it.out << "\nWith etcd stopped, start Troupe. Add etcd's flags for listening and TLS:\n"
+         << it.for_out(
+              "  troupe --name=" + shell_word(order.name)
+              + " --data-dir=" + shell_word(order.data_dir)
+              + repeated_flags(it, {"wal-dir", "initial-advertise-peer-urls", "initial-cluster"}))
+         << '\n';
+}
+
+void check_migrate_arguments(const context& it) {
+  const auto& flags = it.flags();
+  const auto refuse = [](const char* text) { throw command_failed(exit_bad_arguments, text); };
+  it.refuse_surplus(1, "name etcd's data directory, and set Troupe's with --data-dir");
+  if (it.arguments.empty()) {
+    if (flags.given("etcd-wal-dir"))
+      refuse("--etcd-wal-dir requires etcd's data directory as the argument");
+    if (flags.given("save-snapshot") && flags.text("save-snapshot").empty())
+      refuse("the path in --save-snapshot is empty");
+  } else if (it.arguments[0].empty()) {
+    refuse("the path of etcd's data directory is empty");
+  } else if (flags.given("endpoints") || flags.given("discovery-srv")) {
+    refuse("migrate takes either etcd's data directory or its endpoints, not both");
+  } else if (flags.given("save-snapshot")) {
+    refuse("--save-snapshot requires a running cluster; a data directory can be migrated again "
+           "for each member");
+  }
+}
+
+/// Refuses output directories that overlap etcd's, which must stay unchanged.
+void check_apart_from_etcd(const std::string& theirs, const restore_order& order) {
+  const auto resolved = [](const std::string& path) {
+    return absolute_path(std::filesystem::weakly_canonical(absolute_path(path)));
+  };
+  const auto refuse_within = [&](const std::string& inner, const std::string& outer) {
+    if (!inner.empty() && !outer.empty() && is_within(resolved(inner), resolved(outer)))
+      throw command_failed(exit_bad_arguments,
+                           inner + " is inside " + outer
+                             + "; Troupe's directories must be separate from etcd's");
+  };
+  for (const auto& ours : {order.data_dir, order.wal_dir}) {
+    refuse_within(ours, theirs);
+    refuse_within(theirs, ours);
+  }
+}
+
+restored_directory migrate_stopped_member(context& it, restore_order order) {
+  const auto& directory = it.arguments[0];
+  const auto& wal_directory = it.flags().text("etcd-wal-dir");
+  if (std::filesystem::is_regular_file(directory))
+    throw command_failed(exit_error, directory
+                                       + " is a file, not etcd's data directory; for a snapshot, "
+                                         "use 'troupectl snapshot restore'");
+  check_apart_from_etcd(directory, order);
+  check_apart_from_etcd(wal_directory, order);
+  const etcd::stopped_member source{directory, wal_directory};
+  restore_progress shown(it);
+  const interrupt on_signal([&] { shown.cancel(); });
+  it.out << "Importing the database of etcd member " << go::hex(source.member().value) << std::endl;
+  order.backup = source.database_path();
+  order.skip_digest = true;
+  auto made = run_restore(order, shown);
+  if (source.cluster_size() > 1)
+    it.err << "Warning: this is one of " << source.cluster_size()
+           << " etcd members, and it may have lagged. It has every acknowledged write if the "
+              "directories of a majority of them migrate to the same cluster ID.\n";
+  return made;
+}
+
+/// Imports the downloaded snapshot `order.backup`. Calls `on_verified` before the data directory
+/// becomes usable.
+restored_directory import_download(context& it, restore_order order, running_source& source,
+                                   restore_progress& shown,
+                                   const std::function<void()>& on_verified) try {
+  if (!etcd::is_etcd_file(order.backup))
+    throw command_failed(exit_error, source.first_endpoint()
+                                       + " is not etcd; to copy a Troupe cluster, use 'troupectl "
+                                         "snapshot save' and 'troupectl snapshot restore'");
+  it.out << "Importing the snapshot" << std::endl;
+  order.confirm_import = [&](const etcd::import_report& imported) {
+    source.compare(order.backup, imported);
+    source.check_unchanged(imported);
+    shown.check_canceled();
+    it.out << "The revision, leases and auth state of the source are unchanged" << std::endl;
+    on_verified();
+  };
+  return run_restore(order, shown);
+} catch (const storage::storage_error& error) {
+  // The name of the temporary file means nothing to the user.
+  std::string text = error.what();
+  if (const auto at = text.find(order.backup); at != std::string::npos)
+    text.replace(at, order.backup.size(), "the snapshot of " + source.first_endpoint());
+  throw command_failed(exit_error, text);
+}
+
+restored_directory migrate_running_cluster(context& it, restore_order order) {
+  check_restore_order(order);
+  // Ctrl-C must still end the password prompt.
+  it.connection();
+  keep_signals();
+  restore_progress shown(it);
+  const auto scratch_near = absolute_path(order.data_dir);
+  running_source source{it, shown, scratch_near};
+  const interrupt on_signal([&] {
+    shown.cancel();
+    source.cancel();
+  });
+  it.out << "Taking a snapshot of " << it.for_out(source.first_endpoint()) << std::endl;
+  try {
+    if (const auto& path = it.flags().text("save-snapshot"); !path.empty()) {
+      saved_file file{path};
+      source.download([&](std::string_view bytes) { file.write(bytes); });
+      order.backup = path + ".part";
+      return import_download(it, order, source, shown, [&] { file.keep(); });
+    }
+    scratch_file file{scratch_near};
+    source.download([&](std::string_view bytes) { file.write(bytes); });
+    order.backup = file.path();
+    return import_download(it, order, source, shown, [] {});
+  } catch (const command_failed&) {
+    shown.check_canceled();
+    throw;
+  }
+}
+
+} // namespace
+
+int migrate(context& it) try {
+  check_migrate_arguments(it);
+  const auto order = restore_order_of(it);
+  const auto made =
+    it.arguments.empty() ? migrate_running_cluster(it, order) : migrate_stopped_member(it, order);
+  it.out << "Revision " << made.from.revision << " migrated to " << it.for_out(order.data_dir)
+         << '\n';
+  print_restored(it, made);
+  print_next_steps(it, order);
+  return exit_success;
+} catch (const restore_canceled&) {
+  throw command_failed(exit_interrupted, "interrupted; nothing was migrated");
+} catch (...) {
+  rethrow_restore_error();
+}
+
+} // namespace troupe::ctl

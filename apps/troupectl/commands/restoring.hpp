@@ -1,0 +1,68 @@
+#pragma once
+
+#include "actors/node/restored_directory.hpp"
+#include "apps/troupectl/command.hpp"
+#include "apps/troupectl/progress.hpp"
+
+#include <atomic>
+#include <exception>
+#include <optional>
+#include <string>
+#include <string_view>
+
+/// The parts that `snapshot restore`, `snapshot convert` and `migrate` share.
+namespace troupe::ctl {
+
+class restore_canceled : public std::exception {};
+
+/// Shows the progress of the passes over a file, and stops them on request.
+class restore_progress {
+public:
+  explicit restore_progress(context& it) : it_(it) {}
+
+  /// `step` is a past participle, such as "verified"; the counts are bytes.
+  /// @throws restore_canceled
+  void update(std::string_view step, std::uint64_t done, std::uint64_t total);
+
+  /// Returns a callback that calls `update`.
+  etcd::progress_callback for_etcd_file();
+
+  /// Call this before other output.
+  void hide() {
+    line_.reset();
+  }
+
+  /// Makes the next `update` or `check_canceled` throw. Thread-safe.
+  void cancel() {
+    canceled_ = true;
+  }
+
+  /// @throws restore_canceled
+  void check_canceled() const;
+
+private:
+  context& it_;
+  std::optional<progress> line_;
+  std::string step_;
+  std::atomic<bool> canceled_ = false;
+};
+
+/// Reads the flags that describe the new member, and checks them as the server does. Leaves
+/// `backup` and `skip_digest` to the caller.
+restore_order restore_order_of(const context& it);
+
+restored_directory run_restore(restore_order order, restore_progress& shown);
+
+/// Prints the new member's IDs and, for an etcd file, what was and was not imported.
+void print_restored(context& it, const restored_directory& made);
+
+/// Returns "1 key" or "2 keys".
+std::string count_text(std::uint64_t count, const std::string& noun);
+
+/// Quotes `text` for a POSIX shell, if it needs that.
+std::string shell_word(std::string_view text);
+
+/// Rethrows the current exception, as command_failed if it is an error of the functions above.
+[[noreturn]] void rethrow_restore_error();
+
+} // namespace troupe::ctl
