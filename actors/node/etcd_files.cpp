@@ -38,7 +38,7 @@ void refuse_etcd_data(const fs::path& data_dir) {
     throw storage::storage_error{errc::data_foreign,
                                  data_dir.string()
                                    + " is an etcd data directory (member/snap, member/wal), which "
-                                     "Troupe cannot read; nothing in it was changed. "
+                                     "Troupe cannot use; nothing in it was changed. "
                                    + etcd_migration_advice};
 }
 
@@ -46,7 +46,7 @@ void refuse_etcd_wal(const fs::path& wal_dir) {
   if (holds_extension(wal_dir, ".wal"))
     throw storage::storage_error{errc::data_foreign,
                                  wal_dir.string()
-                                   + " holds etcd's WAL, which Troupe cannot read; nothing in it "
+                                   + " holds etcd's WAL, which Troupe cannot use; nothing in it "
                                      "was changed. Use another --wal-dir. "
                                    + etcd_migration_advice};
 }

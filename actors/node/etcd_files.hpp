@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-/// Recognizes etcd's files, which Troupe cannot read and must not hide or overwrite.
+/// Recognizes etcd's files, which a Troupe member cannot use and must not hide or overwrite.
 namespace troupe {
 
 /// Returns whether `data_dir` is an etcd data directory, or the `member` directory inside one.
@@ -16,7 +16,7 @@ void refuse_etcd_wal(const std::filesystem::path& wal_dir);
 
 /// How to move data from etcd to Troupe; the end of an error message.
 inline constexpr const char* etcd_migration_advice =
-  "To migrate, keep etcd running, start a new Troupe cluster with another --data-dir and other "
-  "URLs, and copy the keys: troupectl make-mirror --endpoints ETCD_URL TROUPE_URL";
+  "To migrate, stop etcd, import its data into a new directory, and start Troupe on that: "
+  "troupectl migrate ETCD_DATA_DIR --data-dir NEW_DIR";
 
 } // namespace troupe

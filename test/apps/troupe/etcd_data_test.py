@@ -48,7 +48,7 @@ class Etcd(Running):
         for directory, state in ((data, "new"), (data, "existing"), (data / "member", "new")):
             text = self.refusal(self.troupe(f"--data-dir={directory}", f"--initial-cluster-state={state}"))
             self.assertIn("is an etcd data directory", text)
-            self.assertIn("troupectl make-mirror", text)
+            self.assertIn("troupectl migrate", text)
         backup = self.directory / "backup"
         etcdctl(self.found(1), "snapshot", "save", backup)
         done = subprocess.run([TROUPECTL, "snapshot", "restore", backup, "--data-dir", data],

@@ -169,7 +169,7 @@ class Service(Discovering):
         self.store = Server(ETCD, self.directory / "m1")
         with self.store:
             pass
-        self.assert_refused(self.member("m1"), "make-mirror")
+        self.assert_refused(self.member("m1"), "troupectl migrate")
         member = self.member("m2", "--discovery-endpoints=http://root:hunter2@127.0.0.1:1")
         self.assert_refused(member, "must be host:port")
         self.assertNotIn("hunter2", member.log())
