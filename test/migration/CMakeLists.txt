@@ -1,0 +1,4 @@
+troupe_python_test(migration_command SCRIPT migrate_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>
+  WAITS COST 15)
+troupe_python_test(migration_round_trip SCRIPT round_trip_test.py
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> WAITS COST 15)

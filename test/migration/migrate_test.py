@@ -1,0 +1,303 @@
+"""troupectl migrate, snapshot restore and snapshot status on a real etcd. Usage: migrate_test.py TROUPECTL TROUPE"""
+
+import contextlib
+import hashlib
+import json
+import os
+import pty
+import re
+import shlex
+import signal
+import subprocess
+import threading
+
+from migration_case import ENVIRONMENT, TIMEOUT_SECONDS, TROUPE, TROUPECTL, MigrationCase, main, member_flags
+
+# isort: split
+from auth_client import password_of
+from pausing_proxy import pausing_proxy
+from pki import Authority
+from server_process import ETCD, free_port
+
+ROOT = f"--user=root:{password_of('root')}"
+INTERRUPTED, BAD_ARGUMENTS = 5, 128
+
+
+def fingerprint(directory):
+    """Changes with every write, new name or change of mode."""
+    return {path: path.stat().st_ctime_ns for path in [directory, *directory.rglob("*")]}
+
+
+def endpoints(members):
+    return f"--endpoints={','.join(member.url for member in members)}"
+
+
+def printed_commands(output):
+    return [shlex.split(line) for line in output.splitlines() if line.startswith("  troupe")]
+
+
+class Case(MigrationCase):
+    def setUp(self):
+        super().setUp()
+        self.target = self.troupe()
+
+    def migrate(self, *arguments, code=0):
+        output = self.ctl("migrate", *member_flags(self.target), *arguments, code=code)
+        if code != 0:
+            self.assertEqual(os.listdir(self.target.directory), [], output)
+        return output
+
+    def assert_serves(self, member, key, value):
+        self.assertEqual([pair.value for pair in self.caller(member).call("KV/Range", key=key).kvs], [value])
+
+
+class RunningCluster(Case):
+    def migrate_while(self, etcd, action, *arguments, code):
+        """Calls `action` after etcd has taken the snapshot."""
+        done = []
+        with pausing_proxy(etcd.address, lambda: done.append(action())) as address:
+            output = self.migrate(f"--endpoints={address}", *arguments, code=code)
+        self.assertEqual(len(done), 1)
+        return output
+
+    def test_fails_if_the_source_changes(self):
+        etcd = self.etcd()
+        caller = self.caller(etcd)
+        caller.call("Auth/UserAdd", name="root", password=password_of("root"))
+        caller.call("Auth/UserGrantRole", user="root", role="root")
+        caller.call("Auth/UserAdd", name="alice", password="old")
+
+        def replace_lease():
+            caller.call("Lease/LeaseRevoke", ID=7)
+            caller.call("Lease/LeaseGrant", ID=8, TTL=600)
+
+        for action, message in (
+            (lambda: caller.call("KV/Put", key=b"k"), "its revision went from 1 to 2"),
+            (lambda: caller.call("Lease/LeaseGrant", ID=7, TTL=600), "leases"),
+            (replace_lease, "leases"),
+            (lambda: caller.call("Auth/UserChangePassword", name="alice", password="new"), "auth revision"),
+            (lambda: caller.call("Auth/AuthEnable"), "authentication was enabled"),
+        ):
+            with self.subTest(message):
+                output = self.migrate_while(etcd, action, ROOT, "--save-snapshot=kept.db", code=1)
+                self.assertIn("changed during the migration", output)
+                self.assertIn(message, output)
+                self.assertEqual(list(self.home.glob("kept.db*")), [])
+        self.migrate(endpoints([etcd]), ROOT)
+
+    def test_tolerates_reads_logins_and_a_compaction(self):
+        etcd = self.etcd()
+        root = self.caller(etcd).enable_auth()
+        for value in (b"1", b"2", b"3"):
+            root.call("KV/Put", key=b"k", value=value)
+
+        def read_and_compact():
+            root.login("root").call("KV/Range", key=b"k")
+            root.call("KV/Compact", revision=3, physical=True)
+
+        self.assertIn("the keys match", self.migrate_while(etcd, read_and_compact, ROOT, code=0))
+
+    def test_an_interrupt_leaves_nothing(self):
+        etcd, started = self.etcd(), threading.Event()
+
+        def interrupt():
+            started.wait(TIMEOUT_SECONDS)
+            process.send_signal(signal.SIGINT)
+            process.wait(TIMEOUT_SECONDS)
+
+        with pausing_proxy(etcd.address, interrupt) as address:
+            command = [TROUPECTL, "migrate", f"--endpoints={address}", *member_flags(self.target)]
+            process = subprocess.Popen(command, env=ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+            started.set()
+            errors = process.communicate(timeout=TIMEOUT_SECONDS)[1]
+        self.assertEqual((process.returncode, errors), (INTERRUPTED, b"Error: interrupted; nothing was migrated\n"))
+        self.assertEqual(os.listdir(self.target.directory), [])
+
+    def test_uses_tls_and_needs_the_root_role(self):
+        (etcd,) = self.cluster(ETCD, "etcd", 1)
+        self.start(etcd.secure(Authority(self.home / "pki"), peers=False))
+        root = self.caller(etcd).enable_auth()
+        root.add_user("alice")
+        root.call("KV/Put", key=b"k", value=b"v")
+        flags = [endpoints([etcd]), *etcd.tls.ctl_flags()]
+        self.assertIn("root role", self.migrate(*flags, f"--user=alice:{password_of('alice')}", code=1))
+        output = self.migrate(*flags, ROOT)
+        self.assertIn("authentication is enabled", output)
+        self.assertNotIn(password_of("root"), output)
+
+    def test_prints_commands_that_make_one_cluster_of_three(self):
+        sources = self.cluster(ETCD, "etcd", 3)
+        self.start(*sources)
+        self.caller(sources[2]).call("KV/Put", key=b"k", value=b"v")
+        first, *others = members = self.cluster(TROUPE, "new", 3)
+        flags = [*member_flags(first), "--data-dir=it's $HOME", "--initial-cluster-token=a b"]
+        output = self.ctl("migrate", endpoints(sources), "--save-snapshot", first.directory / "a;b.db", *flags)
+        self.assertEqual(output.count("the hash matches"), 3)
+        self.assertIn("v2", output)
+        *restores, start = printed_commands(output)
+        self.assertEqual(start[:3], ["troupe", "--name=m1", "--data-dir=it's $HOME"])
+        (self.home / "it's $HOME").rename(first.data_dir)
+        for member, restore in zip(others, restores, strict=True):
+            self.ctl(*restore[1:])
+            (self.home / "it's $HOME").rename(member.data_dir)
+        first.arguments += [flag for flag in start[1:] if not flag.startswith("--data-dir")]
+        self.start(*members)
+        for member in members:
+            self.assert_serves(member, b"k", b"v")
+
+    def test_fails_if_the_members_differ(self):
+        sources = self.cluster(ETCD, "etcd", 3)
+        self.start(*sources)
+        self.caller(sources[2]).call("KV/Put", key=b"k", value=b"the good value")
+        self.stop(sources[2])
+        database = sources[2].data_dir / "member/snap/db"
+        database.write_bytes(database.read_bytes().replace(b"the good value", b"the evil value"))
+        self.start(sources[2])
+        self.assertIn(f"{sources[2].url} differs from the snapshot", self.migrate(endpoints(sources), code=1))
+        # After a compaction at the current revision, the hashes are not comparable.
+        self.caller(sources[0]).call("KV/Compact", revision=2, physical=True)
+        self.assertIn(f"{sources[2].url} differs from the snapshot", self.migrate(endpoints(sources), code=1))
+
+    def test_refuses_endpoints_that_are_not_one_running_etcd_cluster(self):
+        self.assertIn("different clusters", self.migrate(endpoints([self.etcd(), self.etcd(name="other")]), code=1))
+        closed = f"127.0.0.1:{free_port()}"
+        self.assertIn(closed, self.migrate(f"--endpoints={closed}", "--command-timeout=200ms", code=1))
+        troupe = self.troupe("running")
+        self.start(troupe)
+        self.assertIn("is not etcd", self.migrate(endpoints([troupe]), code=1))
+
+
+class StoppedMember(Case):
+    def test_is_migrated_and_left_unchanged(self):
+        wal = self.home / "wal"
+        etcd = self.etcd(f"--wal-dir={wal}")
+        self.caller(etcd).call("KV/Put", key=b"k", value=b"v")
+        self.assertRegex(self.migrate(etcd.data_dir, f"--etcd-wal-dir={wal}", code=1), "running|in use")
+        self.stop(etcd)
+        before = fingerprint(etcd.data_dir), fingerprint(wal)
+        self.assertIn("--etcd-wal-dir", self.migrate(etcd.data_dir, code=1))
+        for inside in (f"--data-dir={etcd.data_dir}/member/new", f"--wal-dir={wal}/new"):
+            self.assertIn("is inside", self.migrate(etcd.data_dir, f"--etcd-wal-dir={wal}", inside, code=BAD_ARGUMENTS))
+        self.assertIn("v2", self.migrate(etcd.data_dir, f"--etcd-wal-dir={wal}"))
+        self.assertEqual((fingerprint(etcd.data_dir), fingerprint(wal)), before)
+        self.start(self.target)
+        self.assert_serves(self.target, b"k", b"v")
+
+    def test_is_refused_after_a_kill_until_etcd_has_applied_its_wal(self):
+        etcd = self.etcd("--backend-batch-interval=1h")
+        self.caller(etcd).call("KV/Put", key=b"k", value=b"only in the WAL")
+        etcd.kill()
+        self.assertNotIn(b"only in the WAL", (etcd.data_dir / "member/snap/db").read_bytes())
+        before = fingerprint(etcd.data_dir)
+        self.assertIn("WAL", self.migrate(etcd.data_dir, code=1))
+        self.assertEqual(fingerprint(etcd.data_dir), before)
+        self.start(etcd)
+        self.stop(etcd)
+        self.migrate(etcd.data_dir)
+        self.start(self.target)
+        self.assert_serves(self.target, b"k", b"only in the WAL")
+
+    def test_members_get_one_cluster_id_only_from_equal_states(self):
+        sources, members = self.cluster(ETCD, "etcd", 3), self.cluster(TROUPE, "new", 3)
+        self.start(*sources)
+        self.caller(sources[2]).call("KV/Put", key=b"k", value=b"old")
+        self.stop(sources[2])
+        for source in sources[:2]:
+            self.caller(source).call("KV/Put", key=b"k", value=b"new")
+        self.assert_serves(sources[0], b"k", b"new")
+        for source in sources[:2]:
+            self.stop(source)
+
+        def cluster_id(source, member, *flags):
+            output = self.ctl("migrate", source.data_dir, *member_flags(member), *flags)
+            return re.search(r"of cluster (\w+)", output)[1]
+
+        ids = [cluster_id(source, member) for source, member in zip([*sources[:2], sources[0]], members, strict=True)]
+        self.assertEqual(len(set(ids)), 1)
+        self.assertNotIn(cluster_id(sources[2], members[2], "--data-dir=stale"), ids)
+        self.start(*members)
+        self.assert_serves(members[2], b"k", b"new")
+
+    def test_refuses_bad_arguments(self):
+        for arguments, code, message in (
+            (["a", "b"], BAD_ARGUMENTS, 'unexpected argument "b"'),
+            ([""], BAD_ARGUMENTS, "is empty"),
+            (["a", "--endpoints=127.0.0.1:1"], BAD_ARGUMENTS, "not both"),
+            (["a", "--save-snapshot=b"], BAD_ARGUMENTS, "--save-snapshot"),
+            (["--etcd-wal-dir=a", "--endpoints=127.0.0.1:1"], BAD_ARGUMENTS, "--etcd-wal-dir"),
+            (["a", "--datadir=b"], 1, "Did you mean --data-dir?"),
+            (["a", "--name=other"], 1, "couldn't find local name"),
+            (["missing"], 1, "missing"),
+            ([TROUPECTL], 1, "snapshot restore"),
+        ):
+            with self.subTest(arguments):
+                self.assertIn(message, self.migrate(*arguments, code=code))
+
+
+class SnapshotFile(Case):
+    def setUp(self):
+        super().setUp()
+        self.source = self.etcd()
+        caller = self.caller(self.source)
+        for key in (b"a", b"a", b"b", b"c"):
+            caller.call("KV/Put", key=key, value=b"v")
+        caller.call("KV/DeleteRange", key=b"c")
+        self.file = self.home / "etcd.db"
+        self.ctl("snapshot", "save", self.file, endpoints([self.source]))
+
+    def restore(self, *flags, code=0):
+        return self.ctl("snapshot", "restore", self.file, *member_flags(self.target), *flags, code=code)
+
+    def test_status_agrees_with_etcdctl(self):
+        ours = json.loads(self.ctl("snapshot", "status", self.file, "-w", "json"))
+        theirs = json.loads(subprocess.check_output(["/usr/bin/etcdctl", "snapshot", "status", self.file, "-w", "json"],
+                                                    env=ENVIRONMENT))
+        for field in ("hash", "revision", "totalSize"):
+            self.assertEqual(ours[field], theirs[field], field)
+        self.assertEqual(ours["totalKey"], 2)
+
+    def test_restore_can_bump_the_revision(self):
+        self.assertIn("v2", self.restore("--bump-revision=1000", "--mark-compacted"))
+        self.start(self.target)
+        caller = self.caller(self.target)
+        self.assertEqual(caller.call("KV/Range", key=b"a").header.revision, 1006)
+        self.assertIn("compacted", caller.status("KV/Range", key=b"a", revision=6))
+
+    def test_damaged_files_are_refused(self):
+        good = self.file.read_bytes()
+        flipped, cut = good[:9000] + bytes([good[9000] ^ 1]) + good[9001:], good[:8192]
+        for content in (good[:-1], flipped, cut + hashlib.sha256(cut).digest()):
+            self.file.write_bytes(content)
+            self.assertIn(str(self.file), self.ctl("snapshot", "status", self.file, code=1))
+            self.assertIn(str(self.file), self.restore(code=1))
+            self.assertFalse(self.target.data_dir.exists())
+
+    def test_a_database_without_a_hash_needs_skip_hash_check(self):
+        self.file.write_bytes(self.file.read_bytes()[:-32])
+        self.assertIn("--skip-hash-check", self.restore(code=1))
+        self.restore("--skip-hash-check")
+        self.start(self.target)
+        self.assert_serves(self.target, b"b", b"v")
+
+    def test_a_used_data_directory_is_refused_before_the_download(self):
+        self.restore()
+        before = fingerprint(self.target.data_dir)
+        output = self.ctl("migrate", endpoints([self.source]), *member_flags(self.target), code=1)
+        self.assertRegex(output, "^Error: .* not empty")
+        self.assertEqual(fingerprint(self.target.data_dir), before)
+
+    def test_a_terminal_shows_progress(self):
+        ours, theirs = pty.openpty()
+        self.addCleanup(os.close, ours)
+        command = [TROUPECTL, "migrate", endpoints([self.source]), *member_flags(self.target)]
+        subprocess.run(command, env=ENVIRONMENT, stdout=subprocess.DEVNULL, stderr=theirs, check=True)
+        os.close(theirs)
+        shown = b""
+        with contextlib.suppress(OSError):
+            while data := os.read(ours, 4096):
+                shown += data
+        self.assertRegex(shown, rb"(?s)\] \d+ / \d+ kB downloaded.*\] \d+ / \d+ kB imported")
+
+
+if __name__ == "__main__":
+    main()
