@@ -1,0 +1,12 @@
+# A patch of kubeadm's static pod for etcd: pass this directory to `--patches`. See docs/deployment.md.
+spec:
+  containers:
+    - name: etcd
+      image: troupe:0.1.0
+      securityContext:
+        # Only root may read kubeadm's keys and /var/lib/etcd. As their owner, it needs no capability.
+        runAsUser: 0
+        runAsGroup: 0
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: {drop: [ALL]}
