@@ -1,3 +1,22 @@
 troupe_python_test(deploy_cluster SCRIPT cluster_script_test.py
   ARGUMENTS ${PROJECT_SOURCE_DIR}/deploy/cluster $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS)
 troupe_python_test(deploy_packages SCRIPT packages_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} LABELS unit)
+
+troupe_python_test(container_settings SCRIPT container_settings_test.py
+  ARGUMENTS ${PROJECT_SOURCE_DIR}/deploy $<TARGET_FILE:troupe> ${PROJECT_VERSION} WAITS)
+troupe_python_test(kubernetes_manifests SCRIPT manifests_test.py ARGUMENTS $<TARGET_FILE:troupe>
+  LABELS long TIMEOUT 900)
+
+# image_build compiles the programs again, inside the image. The other tests run that image.
+set(image ${CMAKE_CURRENT_BINARY_DIR}/image)
+troupe_python_test(image_build SCRIPT image_build_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} ${image}
+  LABELS long TIMEOUT 5400 SERIAL)
+troupe_python_test(image_compose SCRIPT compose_test.py ARGUMENTS ${image} LABELS long TIMEOUT 900)
+troupe_python_test(image_statefulset SCRIPT statefulset_test.py ARGUMENTS ${image} LABELS long TIMEOUT 1800)
+troupe_python_test(image_kubeadm SCRIPT kubeadm_image_test.py ARGUMENTS ${image} LABELS long TIMEOUT 900)
+add_test(NAME image_remove COMMAND ${CMAKE_COMMAND} -E rm -rf ${image})
+set_tests_properties(image_build PROPERTIES FIXTURES_SETUP image)
+set_tests_properties(image_compose image_statefulset image_kubeadm PROPERTIES FIXTURES_REQUIRED image)
+set_tests_properties(image_remove PROPERTIES FIXTURES_CLEANUP image LABELS long)
+set_tests_properties(kubernetes_manifests image_build image_compose image_statefulset image_kubeadm
+  PROPERTIES SKIP_RETURN_CODE 77)

@@ -7,7 +7,7 @@ import struct
 import subprocess
 import threading
 
-ADDRESS = ("127.0.0.1", 53)
+PORT = 53
 A, SRV = 1, 33
 NO_ERROR, SERVER_FAILURE, NO_SUCH_NAME = 0, 2, 3
 RESPONSE, TRUNCATED = 0x8580, 0x0200
@@ -22,7 +22,7 @@ def encode_name(name: str) -> bytes:
 class DnsServer:
     """Serves UDP and TCP on port 53, and makes itself the only source of host names besides localhost."""
 
-    def __init__(self) -> None:
+    def __init__(self, address: str = "127.0.0.1") -> None:
         self.records: list[tuple[str, int, bytes]] = []
         self.queries: list[tuple[str, int]] = []
         self.failing = False
@@ -39,9 +39,10 @@ class DnsServer:
                     response = answer(self.rfile.read(int.from_bytes(size, "big")), 0xFFFF)
                     self.wfile.write(struct.pack("!H", len(response)) + response)
 
-        for server in socketserver.UDPServer(ADDRESS, Datagram), socketserver.TCPServer(ADDRESS, Stream):
+        where = (address, PORT)
+        for server in socketserver.UDPServer(where, Datagram), socketserver.TCPServer(where, Stream):
             threading.Thread(target=server.serve_forever, daemon=True).start()
-        files = {"resolv.conf": f"nameserver {ADDRESS[0]}\nsearch .\n", "hosts": "127.0.0.1 localhost\n",
+        files = {"resolv.conf": f"nameserver {address}\nsearch .\n", "hosts": "127.0.0.1 localhost\n",
                  "nsswitch.conf": "passwd: files\ngroup: files\nhosts: files dns\n"}
         for name, text in files.items():
             own, system = pathlib.Path("/run", name), pathlib.Path("/etc", name).resolve()
@@ -57,6 +58,10 @@ class DnsServer:
 
     def add_host(self, name: str, address: str) -> None:
         self.records.append((name, A, socket.inet_aton(address)))
+
+    def move_host(self, name: str, address: str) -> None:
+        """Makes `address` the only record of `name`."""
+        self.records = [*(each for each in self.records if each[0] != name), (name, A, socket.inet_aton(address))]
 
     def add_service(self, name: str, target: str, port: int, priority: int = 0) -> None:
         self.records.append((name, SRV, struct.pack("!HHH", priority, 0, port) + encode_name(target)))
