@@ -5,4 +5,12 @@ install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/LICENSE ${PR
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES ${PROJECT_SOURCE_DIR}/storage/format.md DESTINATION ${CMAKE_INSTALL_DOCDIR}/storage)
 install(FILES troupe.service DESTINATION lib/systemd/system)
+install(DIRECTORY monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe)
 include(cmake/Package.cmake)
+
+# Builds what `cmake --install` needs, without the tests.
+add_custom_target(troupe_installed)
+add_dependencies(troupe_installed ${libraries})
+if(TROUPE_PROGRAMS)
+  add_dependencies(troupe_installed troupe troupectl troupe-bench troupe-lab)
+endif()
