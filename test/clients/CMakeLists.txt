@@ -4,11 +4,14 @@ troupe_python_test(go_client SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:tr
   LABELS long TIMEOUT 900)
 troupe_python_test(go_client_relay SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:troupe> --rounds 20 --relays
   LABELS long TIMEOUT 900)
-troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS $<TARGET_FILE:troupe> Kubernetes
+set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
+troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Kubernetes
   LABELS long TIMEOUT 900)
-troupe_python_test(kube_apiserver_relay SCRIPT kube_apiserver_test.py ARGUMENTS $<TARGET_FILE:troupe> BehindRelay
+troupe_python_test(kube_apiserver_relay SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} BehindRelay
   LABELS long TIMEOUT 900)
-set_tests_properties(kube_apiserver kube_apiserver_relay PROPERTIES SKIP_RETURN_CODE 77)
+troupe_python_test(kube_apiserver_migration SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Migration
+  LABELS long TIMEOUT 900)
+set_tests_properties(kube_apiserver kube_apiserver_relay kube_apiserver_migration PROPERTIES SKIP_RETURN_CODE 77)
 
 # add_client_example(LANGUAGE [options of troupe_test_properties]): the program in apps/examples/clients.
 function(add_client_example language)

@@ -1,6 +1,6 @@
-"""Runs kube-apiserver on three members with mutual TLS, and kills their leader.
+"""Runs kube-apiserver on three members with mutual TLS. Kills their leader, or migrates them from etcd.
 
-Usage: kube_apiserver_test.py TROUPE [Kubernetes|BehindRelay]
+Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|Migration]
 Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
 """
 
@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -18,9 +19,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from etcd_api import Client, EtcdApi
 from pki import CLIENT, SERVER, Authority
 from relay_process import Relay
-from server_process import DIE_WITH_PARENT, founding, free_port, wait_until
+from server_process import DIE_WITH_PARENT, ETCD, founding, free_port, wait_until
 
-PROGRAM = os.path.abspath(sys.argv.pop(1))
+PROGRAM, TROUPECTL = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
 APISERVER = os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver")
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 SKIPPED = 77
@@ -29,7 +30,7 @@ SKIPPED = 77
 class ApiServer:
     """kube-apiserver on a loopback port, with its data in `members`."""
 
-    def __init__(self, directory, ca, members):
+    def __init__(self, directory, ca, members, flags):
         self._port, self._log = free_port(), directory / "kube-apiserver.log"
         self._admin = ca.issue("admin", hosts=(), usage=CLIENT).context()
         storage = ca.issue("kube-apiserver-etcd-client", hosts=(), usage=CLIENT)
@@ -44,7 +45,7 @@ class ApiServer:
                 f"--tls-cert-file={serving.certificate}", f"--tls-private-key-file={serving.key}",
                 f"--client-ca-file={ca.root}", "--authorization-mode=AlwaysAllow", "--anonymous-auth=false",
                 f"--service-account-key-file={accounts.key}", f"--service-account-signing-key-file={accounts.key}",
-                "--service-account-issuer=test", "--service-cluster-ip-range=10.96.0.0/24",
+                "--service-account-issuer=test", "--service-cluster-ip-range=10.96.0.0/24", *flags,
             ], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=directory)
 
     def kill(self):
@@ -76,17 +77,25 @@ def config_map(name, value="v", **metadata):
     return {"metadata": {"name": name, "labels": {"test": "yes"}, **metadata}, "data": {"k": value}}
 
 
-class Kubernetes(unittest.TestCase):
+class ApiServerCase(unittest.TestCase):
+    program, flags = PROGRAM, ("--watch-progress-notify-interval=5s",)
+
     def setUp(self):
-        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        ca = Authority(directory / "pki")
-        self.members = founding(3, PROGRAM, directory, ["--watch-progress-notify-interval=5s"], authority=ca)
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.ca = Authority(self.directory / "pki")
+        self.members = founding(3, self.program, self.directory, self.flags, authority=self.ca)
+        self.start_members()
+        self.start_api_server()
+
+    def start_members(self):
         for member in self.members:
             self.addCleanup(member.kill)
             member.start()
         for member in self.members:
             member.wait_ready()
-        self.server = ApiServer(directory, ca, self.endpoints(directory, ca))
+
+    def start_api_server(self, *flags):
+        self.server = ApiServer(self.directory, self.ca, self.endpoints(self.directory, self.ca), flags)
         self.addCleanup(self.server.kill)
         self.wait_for("GET", "/readyz")
         self.wait_for("GET", "/api/v1/namespaces/default")
@@ -107,6 +116,15 @@ class Kubernetes(unittest.TestCase):
         self.assertEqual(status, 200, body)
         return json.loads(body)
 
+    def watch(self, version):
+        """The response, with one event of the test's objects per line."""
+        connection = self.server.connect()
+        self.addCleanup(connection.close)
+        connection.request("GET", f"{CONFIG_MAPS}?watch=1&labelSelector=test&resourceVersion={version}")
+        return connection.getresponse()
+
+
+class Kubernetes(ApiServerCase):
     def listed(self):
         """The names of the test's objects, read in pages."""
         names, token = [], ""
@@ -122,11 +140,7 @@ class Kubernetes(unittest.TestCase):
 
     def test_serves_writes_lists_and_a_watch_across_a_leader_kill(self):
         before, after = ([f"{prefix}-{n:02}" for n in range(30)] for prefix in ("a", "b"))
-        version = self.get(CONFIG_MAPS)["metadata"]["resourceVersion"]
-        connection = self.server.connect()
-        self.addCleanup(connection.close)
-        connection.request("GET", f"{CONFIG_MAPS}?watch=1&labelSelector=test&resourceVersion={version}")
-        watch = connection.getresponse()
+        watch = self.watch(self.get(CONFIG_MAPS)["metadata"]["resourceVersion"])
 
         self.create(before)
         self.assertEqual(self.listed(), before)
@@ -160,6 +174,69 @@ class BehindRelay(Kubernetes):
     def endpoints(self, directory, ca):
         flags = ["--watch-progress-notify-interval=5s", *self.members[0].tls.ctl_flags()]
         return [self.enterContext(Relay(PROGRAM, directory / "relay", self.members, flags).secure(ca))]
+
+
+class Migration(ApiServerCase):
+    program, flags = ETCD, ()
+
+    def objects(self, version):
+        """Every stored object of every listable resource as of `version`, by resource and UID."""
+        groups = [f"/apis/{each['preferredVersion']['groupVersion']}" for each in self.get("/apis")["groups"]]
+        paths = [
+            f"{group}/{resource['name']}"
+            for group in ["/api/v1", *groups]
+            for resource in self.get(group)["resources"]
+            if "watch" in resource["verbs"]
+        ]
+        return {
+            (path, item["metadata"]["uid"]): item
+            for path in paths
+            for item in self.get(f"{path}?resourceVersion={version}&resourceVersionMatch=Exact")["items"]
+        }
+
+    def migrate(self):
+        """Replaces the etcd members with Troupe's."""
+        sources = self.members
+        self.members = founding(3, PROGRAM, self.directory / "troupe", ApiServerCase.flags, authority=self.ca)
+        for member in self.members:
+            subprocess.run([
+                TROUPECTL, "migrate", f"--endpoints={','.join(each.url for each in sources)}",
+                *sources[0].tls.ctl_flags(), f"--name={member.name}", f"--data-dir={member.data_dir}",
+                f"--initial-advertise-peer-urls={member.peer_url}", f"--initial-cluster={member.initial_cluster}",
+            ], check=True, timeout=300)
+        for source in sources:
+            source.signal(signal.SIGTERM)
+        self.start_members()
+
+    def test_keeps_objects_and_resource_versions_and_resumes_a_watch(self):
+        self.create(f"a-{n:02}" for n in range(30))
+        event = {"metadata": {"name": "leased"}, "involvedObject": {"namespace": "default"}}
+        self.wait_for("POST", "/api/v1/namespaces/default/events", event, (201, 409))
+        watch_from = self.get(CONFIG_MAPS)["metadata"]["resourceVersion"]
+        self.create(["b"])
+        self.assertEqual(self.server.request("DELETE", f"{CONFIG_MAPS}/a-00")[0], 200)
+        status, body = self.server.request("PUT", f"{CONFIG_MAPS}/a-01", config_map("a-01", "changed"))
+        self.assertEqual(status, 200, body)
+        version = json.loads(body)["metadata"]["resourceVersion"]
+        before = self.objects(version)
+        self.assertGreater(len({path for path, _ in before}), 5)
+        watch = self.watch(watch_from)
+        missed = [json.loads(watch.readline()) for _ in range(3)]
+        self.assertEqual([each["type"] for each in missed], ["ADDED", "DELETED", "MODIFIED"])
+        current = self.get(CONFIG_MAPS)["items"]
+
+        self.server.kill()
+        self.migrate()
+        # A restarted watch cache has no older events, whatever the store is. Without it, Troupe serves the watch.
+        self.start_api_server("--watch-cache-sizes=configmaps#0")
+
+        self.assertEqual(self.objects(version), before)
+        self.assertEqual(self.get(CONFIG_MAPS)["items"], current)
+        watch = self.watch(watch_from)
+        self.assertEqual([json.loads(watch.readline()) for _ in missed], missed)
+        update = config_map("a-01", "on Troupe", resourceVersion=version)
+        self.assertEqual([self.server.request("PUT", f"{CONFIG_MAPS}/a-01", update)[0] for _ in range(2)], [200, 409])
+        self.assertEqual(json.loads(watch.readline())["object"]["data"], {"k": "on Troupe"})
 
 
 if __name__ == "__main__":
