@@ -49,7 +49,7 @@ int request_downgrade(context& it, pb::DowngradeRequest::DowngradeAction action,
     it.err << "Warning: this cluster runs Troupe, which only records a downgrade. Its data format "
               "and feature level do not change.\n"
               "To return to an older release of Troupe, restore a backup taken with that release. "
-              "To move to etcd, use make-mirror.\n";
+              "To move to etcd, use snapshot convert.\n";
   return exit_success;
 }
 
