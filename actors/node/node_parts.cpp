@@ -37,17 +37,11 @@ namespace {
 /// Keeps a deadline from overflowing.
 constexpr std::chrono::years longest_drain{1};
 
-std::size_t scheduler_workers(const thread_config& threads) {
-  if (threads.scheduler_workers > 0)
-    return threads.scheduler_workers;
-  return std::thread::hardware_concurrency() > 2 ? 2 : 1;
-}
-
 struct core_system_config : caf::actor_system_config {
   explicit core_system_config(const thread_config& threads) {
     register_messages(*this);
     set("scheduler.policy", caf::atom("sharing"));
-    set("scheduler.max-threads", scheduler_workers(threads));
+    set("scheduler.max-threads", std::size_t{threads.scheduler_workers});
   }
 };
 
