@@ -48,7 +48,7 @@ class ClientLog(unittest.TestCase):
         self.assertIn("TLS handshake", line["error"])
 
     def test_logs_when_it_runs_out_of_file_descriptors(self):
-        self.start(command=["prlimit", "--nofile=200", BINARY])
+        self.start("--client-io-threads=1", command=["prlimit", "--nofile=200", BINARY])
         for _ in range(101):
             self.connect()
         self.assertEqual(self.logged("too many open files")["limit"], 100)
