@@ -93,6 +93,12 @@ snapshot_status status_of_backup(const std::string& path, restore_progress& show
 }
 
 snapshot_status status_of_etcd_file(const std::string& path, restore_progress& shown) {
+  // A database consists of whole pages, and a snapshot adds its hash to them.
+  if (const auto rest = backup::open_file(path).bytes % backup::file_alignment;
+      rest != 0 && rest != backup::sha256_bytes)
+    throw command_failed(exit_error, path
+                                       + ": the file is truncated: it ends with neither a whole "
+                                         "page nor a SHA-256 hash");
   const auto status = etcd::read_status(path, shown.for_etcd_file());
   return {.hash = status.hash,
           .revision = status.revision,
