@@ -222,9 +222,9 @@ class StoppedMember(Case):
         for arguments, code, message in (
             (["a", "b"], BAD_ARGUMENTS, 'unexpected argument "b"'),
             ([""], BAD_ARGUMENTS, "is empty"),
-            (["a", "--endpoints=127.0.0.1:1"], BAD_ARGUMENTS, "not both"),
+            (["a", endpoints([self.target])], BAD_ARGUMENTS, "not both"),
             (["a", "--save-snapshot=b"], BAD_ARGUMENTS, "--save-snapshot"),
-            (["--etcd-wal-dir=a", "--endpoints=127.0.0.1:1"], BAD_ARGUMENTS, "--etcd-wal-dir"),
+            (["--etcd-wal-dir=a", endpoints([self.target])], BAD_ARGUMENTS, "--etcd-wal-dir"),
             (["a", "--datadir=b"], 1, "Did you mean --data-dir?"),
             (["a", "--name=other"], 1, "couldn't find local name"),
             (["missing"], 1, "missing"),

@@ -16,7 +16,8 @@ from server_process import ETCD, Server, founding
 TROUPECTL, TROUPE = (os.path.abspath(path) for path in sys.argv[1:3])
 TIMEOUT_SECONDS = 120
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD")}
-SERVER_FLAGS = (CHEAP_HASHES, "--heartbeat-interval=20", "--election-timeout=200")
+# For single members only: on a busy machine, a cluster would lose its leader.
+QUICK_START = ("--heartbeat-interval=20", "--election-timeout=200")
 
 
 def member_flags(member: Server) -> list[str]:
@@ -41,7 +42,8 @@ class MigrationCase(unittest.TestCase):
 
     def cluster(self, program: str, name: str, count: int, *flags: str) -> list[Server]:
         """Members that are not started yet."""
-        members: list[Server] = founding(count, program, self.home / name, [*SERVER_FLAGS, *flags])
+        arguments = [CHEAP_HASHES, *(QUICK_START if count == 1 else ()), *flags]
+        members: list[Server] = founding(count, program, self.home / name, arguments)
         for member in members:
             self.addCleanup(member.kill)
         return members
