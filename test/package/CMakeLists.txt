@@ -25,3 +25,10 @@ troupe_python_test(package_installed SCRIPT package_test.py ARGUMENTS ${argument
 troupe_python_test(package_subdirectory SCRIPT package_test.py ARGUMENTS ${arguments} Subdirectory)
 troupe_python_test(package_fetch_content SCRIPT package_test.py ARGUMENTS ${arguments} Fetched
   LABELS long SERIAL TIMEOUT 7200)
+
+troupe_python_test(package_man_pages SCRIPT man_pages_test.py
+  ARGUMENTS ${PROJECT_SOURCE_DIR}/deploy/packaging/man_pages.py
+    $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe-bench> $<TARGET_FILE:troupe-lab>)
+troupe_python_test(package_debian SCRIPT debian_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
+  LABELS long TIMEOUT 3600)
+set_tests_properties(package_debian PROPERTIES SKIP_RETURN_CODE 77)
