@@ -1,0 +1,93 @@
+#include "storage/etcd/export_snapshot.hpp"
+
+#include "storage/backup/backup_file.hpp"
+#include "storage/etcd/database.hpp"
+#include "storage/etcd/file_hashes.hpp"
+#include "storage/etcd/import.hpp"
+#include "storage/etcd/record_index.hpp"
+#include "storage/etcd/staged_file.hpp"
+#include "storage/mvcc/digest.hpp"
+#include "storage/storage_error.hpp"
+
+namespace troupe::etcd {
+
+namespace {
+
+/// Checks every page, and compares the records in the file with those that were written.
+void verify_records(const database& file, const bbolt_writer& writer,
+                    const progress_callback& on_progress) {
+  progress_meter meter{on_progress, phase::verify, file.pages().bytes()};
+  file.pages().visit_buckets([&](std::string_view name, bbolt_reader::cursor& records) {
+    std::uint32_t checksum = 0;
+    while (records.next()) {
+      checksum = extend_crc(extend_crc(checksum, records.key()), records.value());
+      meter.update(records.bytes_read());
+    }
+    if (checksum != writer.checksum(name))
+      file.file().fail_damaged("the bucket " + std::string{name} + " is not what was written");
+  });
+}
+
+/// Compares the state that etcd will load from the file with what the backup says about itself.
+void verify_state(const database& file, const export_report& expected,
+                  const std::string& backup_path, const progress_callback& on_progress) {
+  const record_index index{file, INT64_MAX, on_progress};
+  if (index.revision() != expected.source.revision || file.compacted() != expected.source.compacted
+      || index.live_keys() != expected.content.keys)
+    backup::refuse_damaged(backup_path, "its history does not lead to its revision and keys");
+  // A backup of feature level 0 has no state hash.
+  if (expected.source.feature_level == 0)
+    return;
+  std::uint64_t keys_hash = 0;
+  progress_meter meter{on_progress, phase::verify, file.pages().bytes()};
+  database::key_cursor records{file, meter};
+  for (key_record record; records.next(record);)
+    if (index.is_live(record))
+      keys_hash += mvcc::hash_of(record.kv);
+  if (keys_hash != expected.source.keys_hash)
+    backup::refuse_damaged(backup_path, "its keys do not match the state hash in the header");
+}
+
+} // namespace
+
+export_report export_snapshot(const std::string& backup_path, const std::string& snapshot_path,
+                              const export_options& options) {
+  const auto report_progress = [&](std::string_view step, std::uint64_t done, std::uint64_t total) {
+    if (options.on_progress)
+      options.on_progress(step, done, total);
+  };
+  const auto input = backup::open_file(backup_path);
+  if (is_etcd_file(backup_path))
+    throw storage::storage_error{errc::data_foreign,
+                                 backup_path + " already is an etcd snapshot or database"};
+  std::uint64_t bytes_read = 0;
+  backup::backup_reader reader{backup_path, [&](std::span<std::byte> out) {
+                                 const auto got = input.from(out);
+                                 bytes_read += got;
+                                 report_progress("read", bytes_read, input.bytes);
+                                 return got;
+                               }};
+
+  staged_file output{snapshot_path};
+  const auto& path = output.staging_path();
+  bbolt_writer writer{output.descriptor(), path, bucket::all};
+  export_report report{.source = reader.about()};
+  report.content = convert_backup(reader, writer,
+                                  {.sort_directory = output.scratch_path(),
+                                   .sort_buffer_bytes = options.sort_buffer_bytes,
+                                   .on_sorted = std::bind_front(report_progress, "sorted")});
+  const progress_callback on_pass = [&](phase pass, std::uint64_t done, std::uint64_t total) {
+    report_progress(pass == phase::checksum ? "hashed" : "verified", done, total);
+  };
+  report.bytes = writer.finish(on_pass);
+
+  const database written{path};
+  written.check_trailer(on_pass);
+  verify_records(written, writer, on_pass);
+  verify_state(written, report, backup_path, on_pass);
+  report.kv_hash = hash_kv(path, std::nullopt, on_pass).hash;
+  output.commit();
+  return report;
+}
+
+} // namespace troupe::etcd
