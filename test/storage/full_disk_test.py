@@ -1,4 +1,4 @@
-"""On a full disk the server and a restore exit with status 1, the cause and the path, and lose nothing.
+"""On a full disk the server, a restore and a conversion exit with status 1, the cause and the path, and lose nothing.
 
 Usage: full_disk_test.py TROUPE TROUPECTL
 """
@@ -122,6 +122,23 @@ class FullDisk(StorageCase):
         self.assertGreater(pages, 0)
         os.truncate(self.filler, 0)
         self.assert_holds(self.start(self.server), 50)
+
+    def test_conversion_for_etcd(self):
+        source = self.make_server("source")
+        self.fill(self.start(source), 50)
+        self.assertEqual(self.ctl("--endpoints", source.address, "compaction", "40").returncode, 0)
+        backup = self.home / "backup"
+        self.assertEqual(self.ctl("--endpoints", source.address, "snapshot", "save", backup).returncode, 0)
+        for pages in FREE_PAGES:
+            self.leave_free(pages)
+            convert = self.ctl("snapshot", "convert", "--to=etcd", backup, self.server.data_dir)
+            if convert.returncode == 0:
+                break
+            with self.subTest(free_pages=pages):
+                self.assert_reports_full_disk(convert.returncode, convert.stderr.splitlines()[-1])
+                self.assertEqual(os.listdir(self.disk), ["filler"])
+        self.assertGreater(pages, 0)
+        self.assertEqual(convert.returncode, 0)
 
 
 if __name__ == "__main__":

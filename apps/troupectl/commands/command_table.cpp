@@ -168,6 +168,14 @@ std::span<const command> commands() {
      "An interrupted restore leaves no usable data directory; run it again.\n"
      "Set --bump-revision above the number of revisions written since the backup. Clients then\n"
      "never see a revision twice, and their old watches fail as compacted."},
+    {"snapshot convert", "--to etcd <backup> <snapshot>",
+     "Converts a backup file into a snapshot that etcd can restore", snapshot_convert,
+     snapshot_convert_flags, "snapshot convert --to etcd backup.db etcd.db",
+     "Keys keep their revisions and history. Leases, users and roles carry over; v2 data and\n"
+     "alarms do not. The snapshot is for etcd 3.4 and later, and its file must not exist yet.\n"
+     "It is built and verified in the directory <snapshot>.part, which needs up to twice the\n"
+     "snapshot's size. An interrupted conversion leaves no snapshot; run it again.",
+     "", true},
     {"move-leader",
      "<transferee-member-id>",
      "Transfers leadership to another member",

@@ -68,6 +68,10 @@ int snapshot_status_command(context&);
 int snapshot_restore(context&);
 extern const std::vector<flag> snapshot_restore_flags;
 
+// snapshot_convert.cpp
+int snapshot_convert(context&);
+extern const std::vector<flag> snapshot_convert_flags;
+
 // mirror.cpp
 int make_mirror(context&);
 extern const std::vector<flag> make_mirror_flags;
