@@ -4,7 +4,6 @@ Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|Migration
 Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
 """
 
-import http.client
 import json
 import os
 import pathlib
@@ -16,61 +15,16 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from api_server import ApiServer
 from etcd_api import Client, EtcdApi
-from pki import CLIENT, SERVER, Authority
+from pki import Authority
 from relay_process import Relay
-from server_process import DIE_WITH_PARENT, ETCD, founding, free_port, wait_until
+from server_process import ETCD, founding, wait_until
 
 PROGRAM, TROUPECTL = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
 APISERVER = os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver")
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 SKIPPED = 77
-
-
-class ApiServer:
-    """kube-apiserver on a loopback port, with its data in `members`."""
-
-    def __init__(self, directory, ca, members, flags):
-        self._port, self._log = free_port(), directory / "kube-apiserver.log"
-        self._admin = ca.issue("admin", hosts=(), usage=CLIENT).context()
-        storage = ca.issue("kube-apiserver-etcd-client", hosts=(), usage=CLIENT)
-        serving, accounts = ca.issue("kube-apiserver", usage=SERVER), ca.issue("accounts", key_type="rsa")
-        with self._log.open("wb") as log:
-            self._process = subprocess.Popen([
-                *DIE_WITH_PARENT, APISERVER,
-                f"--etcd-servers={','.join(member.url for member in members)}",
-                f"--etcd-cafile={ca.root}", f"--etcd-certfile={storage.certificate}", f"--etcd-keyfile={storage.key}",
-                "--bind-address=127.0.0.1", f"--secure-port={self._port}",
-                "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
-                f"--tls-cert-file={serving.certificate}", f"--tls-private-key-file={serving.key}",
-                f"--client-ca-file={ca.root}", "--authorization-mode=AlwaysAllow", "--anonymous-auth=false",
-                f"--service-account-key-file={accounts.key}", f"--service-account-signing-key-file={accounts.key}",
-                "--service-account-issuer=test", "--service-cluster-ip-range=10.96.0.0/24", *flags,
-            ], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=directory)
-
-    def kill(self):
-        self._process.kill()
-        self._process.wait()
-
-    def log_tail(self):
-        return "\n".join(self._log.read_text().splitlines()[-20:])
-
-    def connect(self):
-        return http.client.HTTPSConnection("127.0.0.1", self._port, timeout=120, context=self._admin)
-
-    def request(self, method, path, body=None):
-        """Returns the HTTP status, 0 without a response, and the body."""
-        if self._process.poll() is not None:
-            raise AssertionError(f"kube-apiserver ended with {self._process.returncode}\n{self.log_tail()}")
-        connection = self.connect()
-        try:
-            connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
-            response = connection.getresponse()
-            return response.status, response.read()
-        except OSError:
-            return 0, b""
-        finally:
-            connection.close()
 
 
 def config_map(name, value="v", **metadata):
@@ -95,7 +49,7 @@ class ApiServerCase(unittest.TestCase):
             member.wait_ready()
 
     def start_api_server(self, *flags):
-        self.server = ApiServer(self.directory, self.ca, self.endpoints(self.directory, self.ca), flags)
+        self.server = ApiServer(APISERVER, self.directory, self.ca, self.endpoints(self.directory, self.ca), flags)
         self.addCleanup(self.server.kill)
         self.wait_for("GET", "/readyz")
         self.wait_for("GET", "/api/v1/namespaces/default")
