@@ -4,8 +4,8 @@ In a `console` block, a line that starts with "$ " is a command, and the lines a
 - "..." in the output matches any text within a line. Ids, durations and remaining TTLs may differ.
 - A command must succeed, unless the next one is `echo $?`.
 - If the output ends with "^C", the command is stopped once it has printed that output.
-In an `sh` block, ./deploy/run, ./deploy/cluster and `troupe relay` start the built server. Free ports replace the
-documented ones.
+In an `sh` block, ./deploy/run, ./deploy/cluster, `troupe relay` and `troupe --name=default` start the built server.
+Free ports replace the documented ones.
 """
 
 import contextlib
@@ -22,7 +22,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from relay_process import Relay
-from server_process import DIE_WITH_PARENT, READY, Server, free_port, wait_until
+from server_process import DIE_WITH_PARENT, ETCD, READY, Server, free_port, wait_until
 
 CLUSTER_PORTS = (2379, 2380, 2389, 2390, 2399, 2400)
 VARIABLE_TEXT = re.compile(r"\b[0-9a-f]{12,16}\b|(?<=took = )\S+|(?<=remaining\()\d+")
@@ -82,6 +82,12 @@ class Session(unittest.TestCase):
         server = self.servers.enter_context(Server(TROUPE, self.directory / "node", flags))
         self.ports = {2379: int(server.address.split(":")[1])}
         self.environment["ETCDCTL_ENDPOINTS"] = server.address
+
+    def replace_server(self, program, flags=()):
+        """Stops all servers and starts one, for a page whose commands name their endpoint."""
+        self.servers.close()
+        server = self.servers.enter_context(Server(program, self.directory, flags))
+        self.ports = {2379: int(server.address.split(":")[1])}
 
     def start_relay(self, endpoints, url, flags):
         port = url.rpartition(":")[2]
@@ -165,6 +171,8 @@ class Session(unittest.TestCase):
                             self.start_cluster(size)
                         case ["troupe", "relay", "--endpoints", endpoints, "--listen-client-urls", url, *flags]:
                             self.start_relay(endpoints, url, flags)
+                        case ["troupe", "--name=default", *flags]:
+                            self.replace_server(TROUPE, ["--name=default", "--initial-cluster=", *flags])
                         case ["./test/run"]:
                             pass  # It runs this test.
                         case _:
@@ -191,6 +199,13 @@ class Session(unittest.TestCase):
     def test_relays(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.assertGreater(self.run_page("docs/watchers.md", until="## Subscribe in the same process"), 7)
+
+    def test_migration(self):
+        self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
+        self.replace_server(ETCD)
+        for value in ("hello", "bonjour"):
+            self.run_step(Step(f"troupectl --endpoints=127.0.0.1:2379 put greeting {value}", ["OK"]))
+        self.assertEqual(self.run_page("docs/migration.md"), 4)
 
     def test_v2(self):
         self.assertEqual(self.run_page("docs/v2.md"), 4)
