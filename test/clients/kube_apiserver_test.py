@@ -196,6 +196,6 @@ class Migration(ApiServerCase):
 if __name__ == "__main__":
     if not APISERVER:
         print("skipped: needs kube-apiserver in PATH or in KUBE_APISERVER. To get it, run: "
-              "micromamba create -y -p build/kubernetes -c conda-forge kubernetes-server")
+              "micromamba create -y -p build/kubernetes-server -c conda-forge kubernetes-server")
         sys.exit(SKIPPED)
     unittest.main()
