@@ -234,7 +234,9 @@ restored_directory restore_troupe_backup(const restore_order& order, storage::fi
 
 restored_directory restore_etcd_file(const restore_order& order, storage::file_system& files) {
   const etcd::database source{order.backup};
-  return make_directory(order, files, [&](auto& engine, const auto& rules, auto& result) {
+  return make_directory(order, files, [&](auto& engine, auto rules, auto& result) {
+    // The engine throttles flushes for 10 ms after the start of each write, so write seldom.
+    rules.batch_bytes *= 8;
     if (!order.skip_digest)
       source.check_trailer(order.import_options.on_progress);
     const auto& report =

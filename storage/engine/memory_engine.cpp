@@ -1,6 +1,7 @@
 #include "storage/engine/memory_engine.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/engine/version_history.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -112,7 +113,7 @@ private:
 };
 
 /// Reads a fixed state, or the engine's current one if there is none.
-class memory_engine::view final : public read_view {
+class memory_engine::view final : public read_view, public version_history {
 public:
   view(const memory_engine& owner, std::shared_ptr<const state> fixed)
       : owner_(owner), fixed_{owner, std::move(fixed)} {}
@@ -142,6 +143,13 @@ public:
         break;
     }
     return found::yes;
+  }
+
+  void visit_all_versions(const version_visitor& visitor) const override {
+    const auto s = pin();
+    for (const auto& [key, versions] : s.content->data)
+      for (auto version = versions.rbegin(); version != versions.rend(); ++version)
+        visitor(key, version->first, version->second);
   }
 
   bool get(family where, std::string_view key, std::string& value) const override {

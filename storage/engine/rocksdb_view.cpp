@@ -66,6 +66,35 @@ void rocksdb_view::visit_uncached(std::int64_t at, const shower& show) const {
   scan(options, family::data, {}, std::nullopt, at, show);
 }
 
+void rocksdb_view::visit_all_versions(const version_visitor& visitor) const {
+  const timestamp first{0};
+  const timestamp last{UINT64_MAX};
+  const auto from = first.slice();
+  const auto to = last.slice();
+  auto options = read_options();
+  options.iter_start_ts = &from;
+  options.timestamp = &to;
+  options.fill_cache = false;
+  std::string previous;
+  scan(options, family::data, {}, std::nullopt, INT64_MAX,
+       [&](std::string_view internal, std::string_view value) {
+         // With a range of timestamps RocksDB returns internal keys: the user key, the timestamp,
+         // the entry type (1: a value), and 7 bytes of the sequence number.
+         constexpr std::size_t suffix_bytes = 16;
+         ensure(internal.size() >= suffix_bytes, "an internal key has a timestamp and a type");
+         const auto key = internal.substr(0, internal.size() - suffix_bytes);
+         std::uint64_t stamp = 0;
+         std::memcpy(&stamp, internal.data() + key.size(), sizeof stamp);
+         const auto stamped = internal.substr(0, key.size() + sizeof stamp);
+         // Of two writes at one revision the later comes first.
+         if (!key.empty() && stamped != previous)
+           visitor(key, static_cast<std::int64_t>(stamp / db_.per_revision),
+                   internal[stamped.size()] == 1 ? std::optional{value} : std::nullopt);
+         previous = stamped;
+         return true;
+       });
+}
+
 bool rocksdb_view::get(family where, std::string_view key, std::string& value) const {
   ensure(where != family::data, "a plain family");
   const auto status = get(read_options(), where, key, value);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "storage/engine/engine.hpp"
+#include "storage/engine/version_history.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -14,7 +15,7 @@ namespace troupe::storage {
 struct rocksdb_database;
 
 /// Reads what is in the database now, or a snapshot of it.
-class rocksdb_view final : public read_view {
+class rocksdb_view final : public read_view, public version_history {
 public:
   /// @param fixed is released with the view; none: whatever is written meanwhile is seen.
   rocksdb_view(const rocksdb_database& db, const rocksdb::Snapshot* fixed);
@@ -30,6 +31,7 @@ public:
   void visit(family where, std::string_view begin, std::optional<std::string_view> end,
              const shower& show) const override;
   std::unique_ptr<read_view::walker> walk(family where) const override;
+  void visit_all_versions(const version_visitor& visitor) const override;
 
   /// As `visit_versions` over all keys, bypassing the block cache.
   void visit_uncached(std::int64_t at, const shower& show) const;

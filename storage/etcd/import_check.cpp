@@ -1,10 +1,12 @@
 #include "storage/etcd/import_check.hpp"
 
+#include "storage/engine/version_history.hpp"
 #include "storage/etcd/plain_records.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/storage_error.hpp"
 
+#include <algorithm>
 #include <functional>
 
 namespace troupe::etcd {
@@ -24,7 +26,7 @@ public:
 
   void run() {
     check_history();
-    check_live_keys();
+    check_versions();
     check_plain_records();
     meter_.finish();
   }
@@ -41,15 +43,15 @@ private:
     require(!next_event(record), "the history");
   }
 
-  /// Reads the file up to its next event, and checks or adds up all records on the way.
+  /// Reads the file up to its next event, and adds up all records on the way.
   bool next_event(key_record& record) {
     while (records_.next(record)) {
       if (record.kind == key_record::type::put && plan_.index.is_live(record))
         add_live_key(record.kv);
       if (plan_.is_event(record))
         return true;
-      if (plan_.is_version(record) && !plan_.index.is_live(record))
-        check_version(record, stored_version(record.kv.key, plan_.from.compacted()));
+      if (plan_.is_version(record))
+        versions_hash_ += mvcc::hash_of(record.kv);
     }
     return false;
   }
@@ -66,43 +68,50 @@ private:
               && (at.sub == record.at.sub || at.main == plan_.from.compacted())
               && deletion == (event.kind == mvcc::event_record::type::deletion),
             "the history");
-    // The digest covers the live versions, without a random read for each.
-    if (!deletion && !plan_.index.is_live(record))
-      check_version(record,
-                    event.replaced.empty() ? stored_version(event.key, at.main) : event.replaced);
+    if (deletion)
+      return;
+    const auto hash = mvcc::hash_of(record.kv);
+    if (event.replaced.empty())
+      versions_hash_ += hash;
+    else
+      require(hash == mvcc::hash_of_version(event.key, event.replaced), "a past version of a key");
   }
 
-  /// Empty if there is none. Valid until the next call.
-  std::string_view stored_version(std::string_view key, std::int64_t at) {
-    if (store_.get_version(key, at, stored_) != storage::read_view::found::yes)
-      stored_.clear();
-    return stored_;
-  }
-
-  void check_version(const key_record& record, std::string_view stored) {
-    encode_put(record.kv, expected_);
-    require(stored == expected_, "a past version of a key");
-  }
-
-  void check_live_keys() {
-    std::uint64_t hash = 0;
+  void check_versions() {
+    std::uint64_t live_hash = 0;
+    std::uint64_t all_hash = 0;
+    std::string previous;
     auto done = plan_.from.pages().bytes();
-    store_.visit_versions({}, std::nullopt, INT64_MAX,
-                          [&](std::string_view key, std::string_view version) {
-                            hash += mvcc::hash_of_version(key, version);
-                            meter_.update(done += key.size() + version.size());
-                            return true;
-                          });
-    require(hash == keys_hash_, "the current keys");
+    dynamic_cast<const storage::version_history&>(store_).visit_all_versions(
+      [&](std::string_view key, std::int64_t at, std::optional<std::string_view> version) {
+        if (version) {
+          mvcc::key_head head;
+          mvcc::decode_head(*version, head);
+          require(at == head.mod_revision || (at == 0 && is_compacted(head.mod_revision)),
+                  "the revision of a version");
+          const auto hash = mvcc::hash_of_version(key, *version);
+          all_hash += hash;
+          live_hash += key != previous ? hash : 0;
+          meter_.update(done += key.size() + version->size());
+        }
+        previous = key;
+      });
+    require(live_hash == keys_hash_, "the current keys");
+    require(all_hash == versions_hash_, "a past version of a key");
+  }
+
+  bool is_compacted(std::int64_t at) const {
+    return !plan_.keeps_history || at <= plan_.from.compacted();
   }
 
   void check_plain_records() {
     std::uint64_t expected = 0;
+    std::string found;
     import_report unused;
     convert_plain_records(
       plan_.from,
       [&](family where, std::string_view key, std::string_view value) {
-        require(store_.get(where, key, stored_) && stored_ == value, "a lease, user or role");
+        require(store_.get(where, key, found) && found == value, "a lease, user or role");
         ++expected;
       },
       unused);
@@ -133,9 +142,8 @@ private:
   database::key_cursor records_;
   // Of the file.
   std::uint64_t keys_hash_ = 0;
+  std::uint64_t versions_hash_ = 0;
   std::uint64_t attachments_hash_ = 0;
-  std::string stored_;
-  std::string expected_;
 };
 
 } // namespace

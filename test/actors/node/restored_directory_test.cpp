@@ -8,6 +8,7 @@
 #include "storage/raft_log/raft_log.hpp"
 #include "storage/storage_error.hpp"
 #include "test/storage/backup_file.hpp"
+#include "test/storage/etcd/etcd_image.hpp"
 
 #include <cstdlib>
 #include <filesystem>
@@ -210,6 +211,39 @@ TEST_F(restored_directory_test, two_restores_do_not_meet) {
   } catch (const storage_error& error) {
     EXPECT_EQ(error.code(), errc::data_locked);
   }
+}
+
+TEST_F(restored_directory_test, etcd_files_with_equal_content_restore_to_one_cluster) {
+  etcd::fixture::etcd_image image;
+  const auto restore_to = [&](const std::string& directory) {
+    std::ofstream{root / "backup", std::ios::binary} << etcd::fixture::with_trailer(image.build());
+    return restore_backup(order(directory), files).identity.cluster;
+  };
+  // Two changes of one key in a revision, then a compaction, then more history.
+  image.put({2, 0}, "a", "1");
+  image.put({3, 0}, "b", "1");
+  image.erase({3, 1}, "b");
+  image.schedule_compaction(3);
+  image.put({4, 0}, "a", "2");
+  image.put({4, 1}, "a", "3");
+  const auto first = restore_to("1");
+  image.page_bytes = 4096;
+  EXPECT_EQ(restore_to("2"), first);
+  image.put({5, 0}, "a", "4");
+  EXPECT_NE(restore_to("3"), first);
+}
+
+TEST_F(restored_directory_test, failed_etcd_import_leaves_nothing) {
+  std::ofstream{root / "backup", std::ios::binary} << etcd::fixture::etcd_image{}.build();
+  auto wanted = order();
+  EXPECT_THAT(refusal(wanted), HasSubstr("snapshot missing hash"));
+  EXPECT_FALSE(fs::exists(wanted.data_dir));
+  wanted.skip_digest = true;
+  wanted.confirm_import = [](const auto&) {
+    throw storage_error{errc::canceled, "source changed"};
+  };
+  EXPECT_EQ(refusal(wanted), "source changed");
+  EXPECT_FALSE(fs::exists(wanted.data_dir));
 }
 
 } // namespace
