@@ -1,3 +1,4 @@
+#include "actors/client/dial/search_domain.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
 #include "apps/troupe/help.hpp"
 #include "apps/troupe/relay_flags.hpp"
@@ -69,6 +70,7 @@ int run_relay(const std::string& command, std::span<const std::string> arguments
 } // namespace
 
 int main(int argc, char** argv) {
+  dial::work_around_root_search_domain();
   // A client that goes away must not end the process, and only serve() takes signals.
   std::signal(SIGPIPE, SIG_IGN);
   block_end_signals();

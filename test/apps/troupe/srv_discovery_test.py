@@ -187,6 +187,16 @@ class Clients(WithDns):
         self.addCleanup(proxy.kill)
         return proxy
 
+    def test_single_label_names_resolve_with_the_root_as_search_domain(self):
+        member = self.serve("m1", "_etcd-client")
+        self.dns.add_host("m1", "127.0.0.1")
+        self.assertEqual(self.name(f"--endpoints=m1:{port_of(member.address)}"), "m1")
+        self.dns.add_service(f"_etcd-client._tcp.{DOMAIN}", "m1", port_of(member.address))
+        self.dns.move_host(host_of(member), "127.0.0.2")
+        proxy = self.proxy("--insecure-discovery")
+        self.start([proxy])
+        self.assertEqual(self.name("--endpoints", proxy.address), "m1")
+
     def test_troupectl_uses_the_records_in_the_order_of_their_priority(self):
         self.assert_fails(f"_etcd-client._tcp.{DOMAIN}: no such record", "-d", DOMAIN)
         members = [self.serve("m2", "_etcd-client", priority=2), self.serve("m1", "_etcd-client", priority=1)]
