@@ -202,7 +202,7 @@ class Plain(ImageCase):
             claim = self.kubelet.claim(f"data-{name}")
             shell = self.start(self.kubelet.spec(volume_shell(claim.name)["spec"], "troupe-shell"), new_address())
             shutil.copyfile(self.kubelet.claim("troupe-backups") / newest, claim / "backup.db")
-            shell.output("mv", "-T", "data", "data.old")
+            shell.output("sh", "-c", '[ ! -e data ] || mv -T data "data.before-$(date -u +%Y%m%dT%H%M%SZ)"')
             shell.output("troupectl", "snapshot", "restore", "backup.db", "--data-dir=data", f"--name={name}",
                          f"--initial-advertise-peer-urls={self.peer_url(name)}", f"--initial-cluster={cluster}")
         self.kubelet.config_maps["troupe-bootstrap"] = {"state": "existing"}
