@@ -26,6 +26,10 @@ using storage::storage_error;
 
 const std::string lock_name = "LOCK";
 
+/// The files that a restore writes beside the volumes, apart from its lock and its marker.
+const std::array<std::string, 2> identity_names{
+  data_directory::identity_name, std::string{data_directory::identity_name} + ".new"};
+
 /// The names of the data in a directory; none if there is no directory.
 std::vector<std::string> names_in(const fs::path& directory) {
   std::vector<std::string> names;
@@ -58,7 +62,7 @@ struct target {
   }
 };
 
-/// Durably removes everything but the marker of an unfinished restore.
+/// Durably removes what a restore writes, except for the marker of an unfinished one.
 void remove_content(const target& where, storage::file_system& files) {
   for (const auto& volume : where.volumes()) {
     if (!fs::exists(volume))
@@ -68,9 +72,8 @@ void remove_content(const target& where, storage::file_system& files) {
     fs::remove(volume / lock_name);
     files.sync_directory(volume.string());
   }
-  for (const auto& name : where.other_names())
-    if (name != data_directory::restoring_name)
-      fs::remove_all(where.root / name);
+  for (const auto& name : identity_names)
+    fs::remove(where.root / name);
   files.sync_directory(where.root.string());
 }
 
@@ -173,6 +176,12 @@ void check_target(const target& where) {
     throw storage_error{errc::data_foreign, "data-dir \"" + where.root.string()
                                               + "\" not empty or could not be read; restore into a "
                                                 "new or empty directory"};
+  for (const auto& name : where.other_names())
+    if (name != data_directory::restoring_name && std::ranges::count(identity_names, name) == 0)
+      throw storage_error{errc::data_foreign, "data-dir \"" + where.root.string()
+                                                + "\" is not empty: beside an incomplete restore "
+                                                  "it holds "
+                                                + name + "; move that elsewhere"};
   // Files outside the data directory may be another member's, even after an unfinished restore.
   if (!unfinished || !is_within(where.log, where.root) || where.log == where.root)
     check_new_wal_dir(where.log, where.root);
@@ -185,8 +194,8 @@ restored_directory make_directory(const restore_order& order, storage::file_syst
   check_target(where);
   // Children before their parents: a failed restore removes the directories that it created.
   std::vector<fs::path> created;
-  for (const auto& path : {root / "state", where.log, root})
-    if (!fs::exists(fs::symlink_status(path)))
+  for (auto path : {root / "state", where.log})
+    for (; !fs::exists(fs::symlink_status(path)); path = path.parent_path())
       created.push_back(path);
   fs::create_directories(root.parent_path());
   data_directory directory{files, root.string()};
@@ -234,6 +243,11 @@ restored_directory restore_troupe_backup(const restore_order& order, storage::fi
 
 restored_directory restore_etcd_file(const restore_order& order, storage::file_system& files) {
   const etcd::database source{order.backup};
+  // A running etcd overwrites the pages of its database while they are read.
+  if (!source.has_trailer() && !source.file().try_lock_shared())
+    throw storage_error{errc::data_locked,
+                        order.backup
+                          + " is locked: etcd is still running; stop it, or take a snapshot"};
   return make_directory(order, files, [&](auto& engine, auto rules, auto& result) {
     // The engine throttles flushes for 10 ms after the start of each write, so write seldom.
     rules.batch_bytes *= 8;

@@ -18,7 +18,7 @@ namespace troupe {
 struct restore_order {
   /// Path to a Troupe backup, an etcd snapshot or the database of a stopped etcd member.
   std::string backup;
-  /// Must not exist, be empty, or hold an unfinished restore. lost+found and empty `log/` and
+  /// Must not exist, be empty, or hold only an unfinished restore. lost+found and empty `log/` and
   /// `state/` directories, which may be symlinks or mount points, count as empty.
   std::string data_dir;
   /// Of this member; one of `initial_cluster`.
@@ -63,7 +63,7 @@ void check_restore_order(const restore_order& order);
 /// After an exception nothing of it is left.
 /// @throws storage_error of backup::backup_reader or etcd::import_database, or a disk failure;
 /// `data_foreign` if `data_dir` is in use or `name` is not a member's; `data_locked` if another
-/// restore into it runs.
+/// restore into it runs, or if etcd has the source open.
 restored_directory restore_backup(const restore_order& order, storage::file_system& files);
 
 } // namespace troupe

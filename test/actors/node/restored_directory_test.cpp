@@ -157,7 +157,7 @@ TEST_F(restored_directory_test, refused_backup_leaves_nothing) {
   bytes[bytes.size() / 2] ^= 1;
   std::ofstream{root / "backup", std::ios::binary} << bytes;
   EXPECT_THAT(refusal(order("a/b")), HasSubstr("corrupt"));
-  EXPECT_FALSE(fs::exists(root / "a" / "b"));
+  EXPECT_FALSE(fs::exists(root / "a"));
   fs::create_directories(root / "empty");
   EXPECT_THAT(refusal(order("empty")), HasSubstr("corrupt"));
   EXPECT_TRUE(fs::is_empty(root / "empty"));
@@ -199,6 +199,29 @@ TEST_F(restored_directory_test, unfinished_restore_starts_nowhere_and_is_done_ag
   EXPECT_NE(identity_of("data"), made.identity);
   storage::rocksdb_engine state{root / "data/state", {}};
   EXPECT_EQ(mvcc::store{state}.revision(), 52) << "nothing is left of the first";
+}
+
+TEST_F(restored_directory_test, retry_keeps_a_backup_stored_beside_the_unfinished_restore) {
+  auto wanted = order();
+  data_directory{files, wanted.data_dir}.begin_restore();
+  wanted.backup = (root / "data" / "only copy").string();
+  fs::rename(root / "backup", wanted.backup);
+  EXPECT_THAT(refusal(wanted), HasSubstr("it holds only copy"));
+  fs::rename(wanted.backup, root / "backup");
+  std::ofstream{root / "data" / "identity.new"} << "torn";
+  EXPECT_EQ(refusal(order()), "");
+}
+
+TEST_F(restored_directory_test, failure_keeps_a_file_that_appeared_during_the_restore) {
+  std::ofstream{root / "backup", std::ios::binary}
+    << etcd::fixture::with_trailer(etcd::fixture::etcd_image{}.build());
+  auto wanted = order();
+  wanted.confirm_import = [&](const auto&) {
+    std::ofstream{root / "data" / "file"} << "mine";
+    throw storage_error{errc::canceled, "source changed"};
+  };
+  EXPECT_EQ(refusal(wanted), "source changed");
+  EXPECT_EQ(files.list(wanted.data_dir), std::vector<std::string>{"file"});
 }
 
 TEST_F(restored_directory_test, two_restores_do_not_meet) {
