@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <sstream>
 
 namespace troupe::etcd {
 
@@ -39,6 +40,18 @@ std::uint64_t newest_received_database(const std::filesystem::path& directory) {
   return newest;
 }
 
+/// A removed member's database is consistent with its WAL, but lacks the cluster's later writes.
+void refuse_removed(const database& source, member_id member, const std::string& data_dir) {
+  std::ostringstream id;
+  id << std::hex << member.value;
+  // etcd 3.4's restore keeps the list of removed members, and may give out the same ids again.
+  if (source.find(bucket::members_removed, id.str()) && !source.find(bucket::members, id.str()))
+    throw storage_error{errc::data_outdated,
+                        "the etcd member " + id.str() + " in " + data_dir
+                          + " was removed from its cluster, and lacks all later writes; use the "
+                            "directory of a current member"};
+}
+
 } // namespace
 
 stopped_member::stopped_member(const std::string& data_dir, const std::string& wal_dir)
@@ -64,6 +77,7 @@ stopped_member::stopped_member(const std::string& data_dir, const std::string& w
   const auto log = read_wal(
     wal_dir.empty() ? (std::filesystem::path{data_dir} / "member" / "wal").string() : wal_dir,
     consistent_index_);
+  refuse_removed(source, log.member, data_dir);
   if (log.first_write)
     refuse("the WAL holds writes that it lacks, the first", *log.first_write,
            " (with etcd 3.4, put a key just before the stop: it does not record the index of a "

@@ -14,7 +14,7 @@ class stopped_member {
 public:
   /// @param wal_dir etcd's --wal-dir; empty: `data_dir`/member/wal.
   /// @throws storage_error data_locked if etcd is running, data_outdated if the database lacks
-  /// writes; data_foreign, data_damaged, data_newer, io_error.
+  /// writes or the member was removed; data_foreign, data_damaged, data_newer, io_error.
   explicit stopped_member(const std::string& data_dir, const std::string& wal_dir = {});
 
   /// The file to import. It has no SHA-256 trailer.

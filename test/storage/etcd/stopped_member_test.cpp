@@ -111,6 +111,18 @@ TEST_F(stopped_member_test, rejects_wal_that_ends_before_the_database) {
   EXPECT_THAT(check(wal_image{}.bytes), HasSubstr("the WAL is incomplete"));
 }
 
+TEST_F(stopped_member_test, rejects_removed_member_unless_it_is_listed_again) {
+  etcd_image image;
+  image.set(bucket::meta, consistent_index_key, encode_number(3));
+  image.set(bucket::members, "8", "{}");
+  image.set(bucket::members_removed, "7", "removed");
+  directory.write("member/snap/db", image.build());
+  EXPECT_THAT(check(wal.bytes), HasSubstr("was removed from its cluster"));
+  image.set(bucket::members, "7", "{}");
+  directory.write("member/snap/db", image.build());
+  EXPECT_EQ(check(wal.bytes), "");
+}
+
 TEST_F(stopped_member_test, finds_separate_wal_directory) {
   directory.write(std::string{"elsewhere/"} + first_file, wal.bytes);
   EXPECT_THAT(error_of([&] { stopped_member{directory.path()}; }), HasSubstr("--wal-dir"));
