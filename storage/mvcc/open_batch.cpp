@@ -137,7 +137,9 @@ void open_batch::move_attachment(std::string_view key, lease_id from, lease_id t
     return;
   if (from != lease_id{}) {
     erase(family::lease, attachment_key(from, key));
-    leases_.detach(from);
+    // A key imported from etcd without its lease is not attached to a later lease of that id.
+    if (const auto* cached = leases_.find(from); cached != nullptr && cached->key == key)
+      leases_.detach(from);
   }
   if (to != lease_id{}) {
     put(family::lease, attachment_key(to, key), {});

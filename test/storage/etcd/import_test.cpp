@@ -295,6 +295,16 @@ TEST_F(import_test, keeps_leases_and_keys_whose_lease_is_missing) {
   EXPECT_EQ(lease.remaining_ttl_seconds(), 17);
 }
 
+TEST_F(import_test, key_with_missing_lease_does_not_affect_a_new_lease_of_that_id) {
+  image.put({2, 0}, "orphan", "1", {8});
+  run();
+  store->add_lease({8}, "record");
+  store->begin()->put("attached", "1", {8}, false);
+  store->begin()->put("orphan", "2", {}, false);
+  store->commit({{1}, {2}});
+  EXPECT_THAT(store->walk_leases().keys_of({8}, 9), ElementsAre("attached"));
+}
+
 TEST_F(import_test, keeps_users_roles_and_auth_state) {
   image.set(bucket::auth, auth_enabled_key, "\x01");
   image.set(bucket::auth, auth_revision_key, encode_number(12));
