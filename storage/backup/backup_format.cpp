@@ -78,7 +78,10 @@ void check_preamble(std::string_view bytes, const std::string& file) {
                           + ": this is a database of etcd, not a backup of Troupe; import it with "
                             "`troupectl snapshot restore`"};
   if (!bytes.starts_with(magic))
-    throw storage_error{errc::data_foreign, file + ": this is not a Troupe backup file"};
+    throw storage_error{errc::data_foreign,
+                        file
+                          + ": this is not a Troupe backup file or an etcd snapshot; if it is "
+                            "compressed or an archive, unpack it first"};
   if (get<std::uint32_t>(bytes, at_preamble_checksum)
       != checksum(bytes.substr(0, at_preamble_checksum)))
     refuse_damaged(file, "header checksum mismatch");

@@ -1,6 +1,7 @@
 """troupectl migrate, snapshot restore and snapshot status on a real etcd. Usage: migrate_test.py TROUPECTL TROUPE"""
 
 import contextlib
+import gzip
 import hashlib
 import json
 import os
@@ -14,7 +15,7 @@ import threading
 from migration_case import ENVIRONMENT, TIMEOUT_SECONDS, TROUPE, TROUPECTL, MigrationCase, main, member_flags
 
 # isort: split
-from auth_client import password_of
+from auth_client import password_of, prefix
 from pausing_proxy import pausing_proxy
 from pki import Authority
 from server_process import ETCD, free_port
@@ -118,9 +119,11 @@ class RunningCluster(Case):
         self.start(etcd.secure(Authority(self.home / "pki"), peers=False))
         root = self.caller(etcd).enable_auth()
         root.add_user("alice")
+        root.add_user("reader", prefix("READ", b"m"))
         root.call("KV/Put", key=b"k", value=b"v")
         flags = [endpoints([etcd]), *etcd.tls.ctl_flags()]
-        self.assertIn("root role", self.migrate(*flags, f"--user=alice:{password_of('alice')}", code=1))
+        for user in ("alice", "reader"):
+            self.assertIn("root role", self.migrate(*flags, f"--user={user}:{password_of(user)}", code=1))
         output = self.migrate(*flags, ROOT)
         self.assertIn("authentication is enabled", output)
         self.assertNotIn(password_of("root"), output)
@@ -192,6 +195,8 @@ class StoppedMember(Case):
         self.assertIn("WAL", self.migrate(etcd.data_dir, code=1))
         self.assertEqual(fingerprint(etcd.data_dir), before)
         self.start(etcd)
+        # Hash commits the database. etcd reports that it is ready before it handles SIGTERM.
+        self.caller(etcd).call("Maintenance/Hash")
         self.stop(etcd)
         self.migrate(etcd.data_dir)
         self.start(self.target)
@@ -224,6 +229,8 @@ class StoppedMember(Case):
             ([""], BAD_ARGUMENTS, "is empty"),
             (["a", endpoints([self.target])], BAD_ARGUMENTS, "not both"),
             (["a", "--save-snapshot=b"], BAD_ARGUMENTS, "--save-snapshot"),
+            (["--save-snapshot=.", endpoints([self.target])], BAD_ARGUMENTS, "is a directory"),
+            ([f"--save-snapshot={self.target.data_dir}/b", endpoints([self.target])], BAD_ARGUMENTS, "must be outside"),
             (["--etcd-wal-dir=a", endpoints([self.target])], BAD_ARGUMENTS, "--etcd-wal-dir"),
             (["a", "--datadir=b"], 1, "Did you mean --data-dir?"),
             (["a", "--name=other"], 1, "couldn't find local name"),
@@ -275,9 +282,18 @@ class SnapshotFile(Case):
     def test_a_database_without_a_hash_needs_skip_hash_check(self):
         self.file.write_bytes(self.file.read_bytes()[:-32])
         self.assertIn("--skip-hash-check", self.restore(code=1))
-        self.restore("--skip-hash-check")
+        self.assertIn("may also lack the last writes", self.restore("--skip-hash-check"))
         self.start(self.target)
         self.assert_serves(self.target, b"b", b"v")
+
+    def test_other_sources_get_advice(self):
+        self.file.write_bytes(gzip.compress(self.file.read_bytes(), compresslevel=0))
+        self.assertIn("unpack it first", self.restore(code=1))
+        self.file = self.source.data_dir
+        self.assertIn("use 'troupectl migrate'", self.restore(code=1))
+        self.file = self.source.data_dir / "member/snap/db"
+        self.assertIn("etcd is still running", self.restore("--skip-hash-check", code=1))
+        self.assertFalse(self.target.data_dir.exists())
 
     def test_a_used_data_directory_is_refused_before_the_download(self):
         self.restore()

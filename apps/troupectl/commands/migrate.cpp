@@ -86,13 +86,28 @@ void check_migrate_arguments(const context& it) {
   }
 }
 
-/// Refuses output directories that overlap etcd's, which must stay unchanged.
-void check_apart_from_etcd(const std::string& theirs, const restore_order& order) {
+/// Follows symlinks. An empty path is inside nothing, and has nothing inside.
+bool resolves_within(const std::string& inner, const std::string& outer) {
   const auto resolved = [](const std::string& path) {
     return absolute_path(std::filesystem::weakly_canonical(absolute_path(path)));
   };
-  const auto refuse_within = [&](const std::string& inner, const std::string& outer) {
-    if (!inner.empty() && !outer.empty() && is_within(resolved(inner), resolved(outer)))
+  return !inner.empty() && !outer.empty() && is_within(resolved(inner), resolved(outer));
+}
+
+/// Refuses a --save-snapshot that would fail only after the download.
+void check_snapshot_path(const std::string& path, const restore_order& order) {
+  if (std::filesystem::is_directory(path))
+    throw command_failed(exit_bad_arguments,
+                         "--save-snapshot " + path + " is a directory; name a file");
+  if (resolves_within(path, order.data_dir) || resolves_within(path, order.wal_dir))
+    throw command_failed(exit_bad_arguments,
+                         "--save-snapshot " + path + " must be outside --data-dir and --wal-dir");
+}
+
+/// Refuses output directories that overlap etcd's, which must stay unchanged.
+void check_apart_from_etcd(const std::string& theirs, const restore_order& order) {
+  const auto refuse_within = [](const std::string& inner, const std::string& outer) {
+    if (resolves_within(inner, outer))
       throw command_failed(exit_bad_arguments,
                            inner + " is inside " + outer
                              + "; Troupe's directories must be separate from etcd's");
@@ -154,6 +169,7 @@ restored_directory import_download(context& it, restore_order order, running_sou
 
 restored_directory migrate_running_cluster(context& it, restore_order order) {
   check_restore_order(order);
+  check_snapshot_path(it.flags().text("save-snapshot"), order);
   // Ctrl-C must still end the password prompt.
   it.connection();
   keep_signals();

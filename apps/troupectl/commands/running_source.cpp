@@ -22,8 +22,9 @@ auto at_endpoint(const std::string& endpoint, Function calls) {
   } catch (const login_failed& error) {
     throw command_failed(error.code, endpoint + ": " + error.what(), error.detail);
   } catch (const call_failed& error) {
+    // etcd 3.4 refuses a snapshot with the status Unknown.
     const bool needs_root =
-      error.status == status_permission_denied || error.message.ends_with("user name is empty");
+      error.message.ends_with("permission denied") || error.message.ends_with("user name is empty");
     throw command_failed(exit_error,
                          endpoint + ": " + error.what()
                            + (needs_root ? "; set --user to a user with the root role" : ""),

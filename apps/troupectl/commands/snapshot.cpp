@@ -1,3 +1,4 @@
+#include "actors/node/etcd_files.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/commands/snapshot_download.hpp"
@@ -157,6 +158,10 @@ int snapshot_restore(context& it) try {
     throw command_failed(exit_bad_arguments, "snapshot restore requires exactly one argument");
   auto order = restore_order_of(it);
   order.backup = it.arguments[0];
+  if (std::filesystem::is_directory(order.backup) && holds_etcd_data(order.backup))
+    throw command_failed(exit_error, order.backup
+                                       + " is an etcd data directory, not a snapshot; use "
+                                         "'troupectl migrate'");
   order.skip_digest = it.flags().boolean("skip-hash-check");
   restore_progress shown(it);
   const interrupt on_signal([&] { shown.cancel(); });
@@ -164,6 +169,11 @@ int snapshot_restore(context& it) try {
   it.out << "Snapshot of revision " << made.from.revision << " restored to "
          << it.for_out(order.data_dir) << '\n';
   print_restored(it, made);
+  if (made.imported && order.skip_digest)
+    it.err
+      << "Warning: without its hash, damage to the file's values cannot be detected. A copy of "
+         "member/snap/db may also lack the last writes; 'troupectl migrate' checks the WAL for "
+         "them.\n";
   return exit_success;
 } catch (const restore_canceled&) {
   throw command_failed(exit_interrupted, "interrupted; nothing was restored");
