@@ -80,12 +80,13 @@ std::string mask_bytes(std::string_view text) {
     const bool is_kept = code == 0 || code == '\t' || code == '\n' || code == '\r' || code == 0x85
                          || (code >= ' ' && code <= '~') || (code >= 0xa0 && code < 0xfffe)
                          || (code > 0xffff && code < first_masked_byte);
+    const auto size = is_kept ? static_cast<std::size_t>(end - text.data()) : 1;
     if (is_kept)
-      result.append(text.data(), end);
+      result += text.substr(0, size);
     else
       utf8::encode(first_masked_byte + static_cast<unsigned char>(text[0]),
                    std::back_inserter(result));
-    text.remove_prefix(is_kept ? static_cast<std::size_t>(end - text.data()) : 1);
+    text.remove_prefix(size);
   }
   return result;
 }

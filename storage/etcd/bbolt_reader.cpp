@@ -24,7 +24,7 @@ constexpr std::uint32_t big_endian_magic = 0xEDDA0CED;
 template <class Struct>
 Struct load(std::string_view bytes) {
   Struct value;
-  std::memcpy(&value, bytes.data(), sizeof value);
+  std::memcpy(&value, &bytes.front(), sizeof value);
   return value;
 }
 

@@ -21,7 +21,7 @@ void check_storage_version(const input_file& file, std::string_view text) {
     return;
   std::pair version{0U, 0U};
   const auto* end = text.data() + text.size();
-  const auto major = std::from_chars(text.data(), end, version.first);
+  const auto major = std::from_chars(text.data(), text.data() + text.size(), version.first);
   if (major.ec != std::errc{} || major.ptr == end || *major.ptr != '.'
       || std::from_chars(major.ptr + 1, end, version.second).ec != std::errc{}
       || text.find_first_not_of("0123456789.") != std::string_view::npos)

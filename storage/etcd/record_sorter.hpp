@@ -8,7 +8,7 @@
 
 namespace rocksdb {
 
-class DB;
+class DB; // NOLINT(readability-identifier-naming): RocksDB's name.
 
 } // namespace rocksdb
 

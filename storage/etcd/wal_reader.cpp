@@ -183,8 +183,8 @@ private:
 
 std::optional<std::uint64_t> parse_file_number(std::string_view digits) {
   std::uint64_t number = 0;
-  const auto* end = digits.data() + digits.size();
-  if (digits.size() != 16 || std::from_chars(digits.data(), end, number, 16).ptr != end)
+  const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
+  if (digits.size() != 16 || parsed.ptr != digits.data() + digits.size())
     return std::nullopt;
   return number;
 }

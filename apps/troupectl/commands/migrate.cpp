@@ -130,7 +130,8 @@ restored_directory migrate_stopped_member(context& it, restore_order order) {
   const etcd::stopped_member source{directory, wal_directory};
   restore_progress shown(it);
   const interrupt on_signal([&] { shown.cancel(); });
-  it.out << "Importing the database of etcd member " << go::hex(source.member().value) << std::endl;
+  it.out << "Importing the database of etcd member " << go::hex(source.member().value) << '\n'
+         << std::flush;
   order.backup = source.database_path();
   order.skip_digest = true;
   auto made = run_restore(order, shown);
@@ -150,12 +151,12 @@ restored_directory import_download(context& it, restore_order order, running_sou
     throw command_failed(exit_error, source.first_endpoint()
                                        + " is not etcd; to copy a Troupe cluster, use 'troupectl "
                                          "snapshot save' and 'troupectl snapshot restore'");
-  it.out << "Importing the snapshot" << std::endl;
+  it.out << "Importing the snapshot\n" << std::flush;
   order.confirm_import = [&](const etcd::import_report& imported) {
     source.compare(order.backup, imported);
     source.check_unchanged(imported);
     shown.check_canceled();
-    it.out << "The revision, leases and auth state of the source are unchanged" << std::endl;
+    it.out << "The revision, leases and auth state of the source are unchanged\n" << std::flush;
     on_verified();
   };
   return run_restore(order, shown);
@@ -180,7 +181,7 @@ restored_directory migrate_running_cluster(context& it, restore_order order) {
     shown.cancel();
     source.cancel();
   });
-  it.out << "Taking a snapshot of " << it.for_out(source.first_endpoint()) << std::endl;
+  it.out << "Taking a snapshot of " << it.for_out(source.first_endpoint()) << '\n' << std::flush;
   try {
     if (const auto& path = it.flags().text("save-snapshot"); !path.empty()) {
       saved_file file{path};

@@ -74,7 +74,8 @@ void print_import(context& it, const etcd::import_report& report) {
          << " and " << count_text(report.roles, "role") << "; authentication is "
          << (report.auth_enabled ? "enabled" : "disabled") << '\n'
          << "Data of the v2 API was not imported: etcd keeps it outside its database and snapshots"
-         << std::endl;
+         << '\n'
+         << std::flush;
   for (const auto& alarm : report.alarms)
     it.err << "Warning: the " << alarm.type_name() << " alarm of etcd member "
            << go::hex(alarm.member.value) << " was not imported\n";

@@ -163,7 +163,8 @@ void running_source::compare(const std::string& path, const etcd::import_report&
                              + "; nothing was migrated.\nOne of them is corrupt. Find it with "
                                "'troupectl endpoint hashkv', and leave it out of --endpoints.");
     it_.out << "Compared with " << it_.for_out(endpoint) << ": "
-            << (by_hash ? "the hash matches" : "the keys match") << std::endl;
+            << (by_hash ? "the hash matches" : "the keys match") << '\n'
+            << std::flush;
   }
 }
 

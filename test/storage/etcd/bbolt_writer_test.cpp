@@ -14,7 +14,7 @@
 namespace troupe::etcd {
 namespace {
 
-class BboltWriter : public testing::Test {
+class bbolt_writer_test : public testing::Test {
 protected:
   using records = std::map<std::string, std::string>;
 
@@ -95,7 +95,7 @@ protected:
   std::uint64_t pages_in_tree = 0;
 };
 
-TEST_F(BboltWriter, BuildsBalancedTreeForEveryRecordCount) {
+TEST_F(bbolt_writer_test, builds_balanced_tree_for_every_record_count) {
   for (const std::size_t key_bytes : {900, 3000}) {
     records written;
     std::size_t depth = 0;
@@ -107,7 +107,7 @@ TEST_F(BboltWriter, BuildsBalancedTreeForEveryRecordCount) {
   }
 }
 
-TEST_F(BboltWriter, WritesRecordsOfEverySize) {
+TEST_F(bbolt_writer_test, writes_records_of_every_size) {
   std::mt19937 random{1};
   records written{{key_of(5000, bbolt::max_key_bytes), std::string(3 << 20, 'v')}};
   for (std::size_t n = 0; n < 1000; ++n)
@@ -118,7 +118,7 @@ TEST_F(BboltWriter, WritesRecordsOfEverySize) {
     write_and_check({{key_of(0, 7), std::string(size, 'v')}, {key_of(1, 7), ""}});
 }
 
-TEST_F(BboltWriter, WastesLittleSpaceOnValuesOfHalfAPage) {
+TEST_F(bbolt_writer_test, wastes_little_space_on_values_of_half_a_page) {
   records written;
   for (std::size_t n = 0; n < 500; ++n)
     written.emplace(key_of(n, 17), std::string(2100, 'v'));
@@ -126,7 +126,7 @@ TEST_F(BboltWriter, WastesLittleSpaceOnValuesOfHalfAPage) {
   EXPECT_LT(bytes.size(), 500 * 2100 * 6 / 5);
 }
 
-TEST_F(BboltWriter, ReportsFullDisk) {
+TEST_F(bbolt_writer_test, reports_full_disk) {
   const int full = ::open("/dev/full", O_RDWR | O_CLOEXEC);
   ASSERT_GE(full, 0);
   try {

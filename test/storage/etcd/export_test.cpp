@@ -16,12 +16,12 @@
 namespace troupe::etcd {
 namespace {
 
-class Export : public testing::Test {
+class export_test : public testing::Test {
 protected:
   using family = storage::family;
   using records = std::map<std::string, std::string>;
 
-  Export() {
+  export_test() {
     std::filesystem::create_directory(directory);
   }
 
@@ -117,7 +117,7 @@ protected:
   std::uint64_t applied = 0;
 };
 
-TEST_F(Export, WritesAllBucketsAndNoVersionOrCompactionKeysForNewStore) {
+TEST_F(export_test, writes_all_buckets_and_no_version_or_compaction_keys_for_new_store) {
   convert();
   EXPECT_THAT(bbolt_reader{snapshot_path}.bucket_names(), testing::ElementsAreArray(bucket::all));
   for (const auto name : bucket::all)
@@ -125,7 +125,7 @@ TEST_F(Export, WritesAllBucketsAndNoVersionOrCompactionKeysForNewStore) {
   EXPECT_EQ(bucket_of(bucket::auth).at("authRevision"), encode_number(1));
 }
 
-TEST_F(Export, RenumbersVersionsBelowCompactionAndKeepsSubRevisionsFromThere) {
+TEST_F(export_test, renumbers_versions_below_compaction_and_keeps_sub_revisions_from_there) {
   change({"z", "d", "y"});
   change({"c", "old"});
   change({"x", "-old", "tmp", "-tmp", "b"});
@@ -141,7 +141,7 @@ TEST_F(Export, RenumbersVersionsBelowCompactionAndKeepsSubRevisionsFromThere) {
   EXPECT_EQ(report.content.changes, 4U);
 }
 
-TEST_F(Export, KeepsVersionsWhoseEventsARestoreDropped) {
+TEST_F(export_test, keeps_versions_whose_events_a_restore_dropped) {
   change({"c"});
   change({"b", "a"});
   const auto original = backup_bytes();
@@ -157,7 +157,7 @@ TEST_F(Export, KeepsVersionsWhoseEventsARestoreDropped) {
   }
 }
 
-TEST_F(Export, ReplayOfRandomHistoryGivesTheKeysOfEveryRevision) {
+TEST_F(export_test, replay_of_random_history_gives_the_keys_of_every_revision) {
   std::mt19937 random{1};
   for (int round = 0; round < 6; ++round) {
     store->raise_feature_level(round / 3);
@@ -191,7 +191,7 @@ TEST_F(Export, ReplayOfRandomHistoryGivesTheKeysOfEveryRevision) {
   }
 }
 
-TEST_F(Export, WritesLeasesWithoutRemainingTtl) {
+TEST_F(export_test, writes_leases_without_remaining_ttl) {
   put_lease(-1, 60);
   put_lease(7, 600);
   store->begin()->put("attached", "v", {7}, false);
@@ -201,13 +201,13 @@ TEST_F(Export, WritesLeasesWithoutRemainingTtl) {
   EXPECT_EQ(decode_key_value(bucket_of(bucket::key).begin()->second).value().lease.value, 7);
 }
 
-TEST_F(Export, RefusesLeaseWhoseExpiryWouldOverflow) {
+TEST_F(export_test, refuses_lease_whose_expiry_would_overflow) {
   put_lease(7, 10'000'000'000);
   save(backup_bytes());
   EXPECT_THAT(refusal(), testing::HasSubstr("invalid id or TTL"));
 }
 
-TEST_F(Export, RefusesEnabledAuthWithoutRoot) {
+TEST_F(export_test, refuses_enabled_auth_without_root) {
   record::AuthSettings settings;
   settings.set_enabled(true);
   settings.set_revision(42);
@@ -221,13 +221,13 @@ TEST_F(Export, RefusesEnabledAuthWithoutRoot) {
             (records{{"authEnabled", "\1"}, {"authRevision", encode_number(42)}}));
 }
 
-TEST_F(Export, RefusesNameThatBboltCannotStore) {
+TEST_F(export_test, refuses_name_that_bbolt_cannot_store) {
   put_user(std::string(32'769, 'u'), {});
   save(backup_bytes());
   EXPECT_THAT(refusal(), testing::HasSubstr("a user has a name of 32769 bytes"));
 }
 
-TEST_F(Export, RefusesKeysThatDoNotMatchTheStateHash) {
+TEST_F(export_test, refuses_keys_that_do_not_match_the_state_hash) {
   store->raise_feature_level(1);
   change({"a", "b"});
   auto bytes = backup_bytes();
@@ -241,7 +241,7 @@ TEST_F(Export, RefusesKeysThatDoNotMatchTheStateHash) {
   EXPECT_THAT(refusal(), testing::HasSubstr("state hash"));
 }
 
-TEST_F(Export, RefusesTruncatedOrChangedBackup) {
+TEST_F(export_test, refuses_truncated_or_changed_backup) {
   change({"a", "b"});
   change({"-a", "c"});
   change({"d"});
@@ -257,7 +257,7 @@ TEST_F(Export, RefusesTruncatedOrChangedBackup) {
   }
 }
 
-TEST_F(Export, LeavesNothingWhenCanceledInAnyStep) {
+TEST_F(export_test, leaves_nothing_when_canceled_in_any_step) {
   change({"a"});
   change({"b"});
   store->compact(3);
@@ -271,7 +271,7 @@ TEST_F(Export, LeavesNothingWhenCanceledInAnyStep) {
   }
 }
 
-TEST_F(Export, KeepsFileThatAppearsDuringTheConversion) {
+TEST_F(export_test, keeps_file_that_appears_during_the_conversion) {
   const auto intrude = [&](std::string_view step, std::uint64_t, std::uint64_t) {
     if (step == "hashed")
       std::ofstream{snapshot_path} << "other";
