@@ -27,6 +27,14 @@ bool is_empty(const log_group& group) {
   return !group.state && group.entries.empty();
 }
 
+/// Whether the segment's entries average more than 16 KiB. Zero-filling doubles the bytes written
+/// to a new file, and for such entries that takes longer than growing the file with each batch.
+bool has_large_entries(const log_segment& newest, log_index last) {
+  constexpr std::uint64_t large_entry_bytes = std::uint64_t{16} << 10;
+  const auto entries = last - newest.base().index;
+  return entries > 0 && newest.end() / entries > large_entry_bytes;
+}
+
 void check_groups(std::span<const log_group> groups, log_index before, log_index last) {
   for (const auto& group : groups) {
     if (group.entries.empty())
@@ -172,6 +180,8 @@ void raft_log::close_batch() {
 
 void raft_log::prepare_ahead() {
   change([&] {
+    if (has_large_entries(segments_.back(), last().index))
+      return;
     try {
       segments_.back().fill_ahead(options_.fill_bytes, options_.segment_bytes);
     } catch (const storage_error& failure) {
@@ -277,7 +287,9 @@ std::uint64_t raft_log::next_file_bytes_due() const {
   if (!leaves_chores_ || lacks_room_ || written < half)
     return 0;
   const auto piece = std::max<std::uint64_t>(options_.fill_bytes, block_bytes);
-  const auto pieces = 1 + (written - half) * zeros_per_written_byte / piece;
+  const auto pieces = has_large_entries(segments_.back(), last().index)
+                        ? 1
+                        : 1 + (written - half) * zeros_per_written_byte / piece;
   return std::min(pieces * piece, options_.segment_bytes);
 }
 

@@ -71,6 +71,24 @@ TEST_F(LogChores, AFileThatIsOnlyBegunIsWrittenAllTheSame) {
   expect_all_entries();
 }
 
+TEST_F(LogChores, LargeEntriesGrowTheFilesWithoutZeroFill) {
+  // With its record and batch headers, each entry takes 10 blocks.
+  const auto entries = make_entries(1, 8, 1, 9 * block_bytes);
+  const auto append_large = [&](std::size_t first, std::size_t count) {
+    for (const auto& large : std::span{entries}.subspan(first, count)) {
+      log->append(make_state(1), {&large, 1});
+      log->prepare_ahead();
+      do_chores();
+    }
+  };
+  append_large(0, 5);
+  EXPECT_EQ(blocks_of(1), 51u);
+  EXPECT_EQ(blocks_of(2), 6u) << "the next file is still created in the background";
+  append_large(5, 3);
+  EXPECT_EQ(blocks_of(2), 21u);
+  EXPECT_EQ(reopen(log).entries, entries);
+}
+
 TEST_F(LogChores, ARestartRemovesAFileThatIsOnlyBegun) {
   append(35);
   do_chores();
