@@ -37,7 +37,6 @@ std::optional<nanoseconds> timeout_unit(char unit) {
 constexpr char hex_digits[] = "0123456789ABCDEF";
 
 // Reserving what a client merely announces would let it take memory without sending anything.
-constexpr std::size_t max_reserved_bytes = 65'536;
 constexpr std::size_t reserved_per_received_byte = 8;
 
 } // namespace
@@ -180,10 +179,10 @@ message_assembler::result message_assembler::feed(std::string_view& bytes) {
       return result::more;
     if (!read_prefix())
       return result::bad;
-    body_.reserve(
-      std::min({length_, max_reserved_bytes, reserved_per_received_byte * bytes.size()}));
   }
   auto n = std::min(bytes.size(), length_ - body_.size());
+  if (const auto received = body_.size() + n; received > body_.capacity())
+    body_.reserve(std::min(length_, reserved_per_received_byte * received));
   body_.append(bytes.substr(0, n));
   bytes.remove_prefix(n);
   if (body_.size() < length_)
