@@ -1,5 +1,6 @@
 add_subdirectory(counters)
 add_subdirectory(failure)
+add_subdirectory(inlining)
 add_subdirectory(log)
 add_subdirectory(port)
 add_subdirectory(resources)

@@ -1,0 +1,71 @@
+#include "actors/runtime/inlining/scheduler.hpp"
+
+#include "actors/runtime/inlining/notifier_count.hpp"
+
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+#include <caf/policy/work_sharing.hpp>
+#include <caf/scheduler/coordinator.hpp>
+#include <mutex>
+
+namespace troupe::inlining {
+
+namespace {
+
+class inlining_policy : public caf::policy::work_sharing {
+public:
+  struct coordinator_data : work_sharing::coordinator_data {
+    using work_sharing::coordinator_data::coordinator_data;
+
+    limits bounds;
+    notifier_count notifiers;
+  };
+
+  template <class Coordinator>
+  void central_enqueue(Coordinator* self, caf::resumable* job) {
+    if (auto* local = run_queue::current(); local != nullptr && local->offer(job, *self))
+      return;
+    auto& shared = self->data();
+    queue_type node{job};
+    std::unique_lock lock{shared.lock};
+    shared.queue.splice(shared.queue.end(), node);
+    shared.notifiers.unlock_and(lock, [&] { shared.cv.notify_one(); });
+  }
+
+  template <class Worker>
+  void internal_enqueue(Worker* self, caf::resumable* job) {
+    central_enqueue(self->parent(), job);
+  }
+
+  /// Runs the jobs that have opted in, and returns the first other one for the worker to run.
+  template <class Worker>
+  caf::resumable* dequeue(Worker* self) {
+    for (;;) {
+      auto* job = work_sharing::dequeue(self);
+      if (class_of_job(*job) == actor_class::scheduled)
+        return job;
+      run_queue woken{*self, thread_kind::general, self->parent()->data().bounds};
+      woken.run_first(job, *self->parent());
+    }
+  }
+};
+
+using inlining_scheduler = caf::scheduler::coordinator<inlining_policy>;
+
+} // namespace
+
+void use_scheduler(caf::actor_system_config& config, const limits& bounds) {
+  config.module_factories.emplace_back(
+    [bounds](caf::actor_system& system) -> caf::actor_system::module* {
+      auto* result = new inlining_scheduler{system};
+      result->data().bounds = bounds;
+      return result;
+    });
+}
+
+const limits* limits_of(caf::actor_system& system) {
+  auto* scheduler = dynamic_cast<inlining_scheduler*>(&system.scheduler());
+  return scheduler != nullptr ? &scheduler->data().bounds : nullptr;
+}
+
+} // namespace troupe::inlining
