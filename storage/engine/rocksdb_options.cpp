@@ -139,6 +139,9 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   if (which == family::data || which == family::v2)
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   if (which == family::data) {
+    // The index takes about 1 % of the data. Once it outgrows the cache, a miss reads one 4 KiB
+    // partition instead of a file's whole index.
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     family.comparator = rocksdb::BytewiseComparatorWithU64Ts();
     // A put of a new key asks whether it is there: the filter spares the search of the write
     // buffer.
