@@ -2,7 +2,6 @@
 
 #include <caf/actor_cast.hpp>
 #include <caf/logger.hpp>
-#include <caf/scheduled_actor.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 #include <thread>
 #include <utility>
@@ -14,15 +13,6 @@ namespace {
 thread_local job_train* running_here = nullptr;
 
 } // namespace
-
-void fetch_memory_of(const caf::abstract_actor* watcher) {
-  // From its control block on: itself, and its behavior, allocated right after it.
-  constexpr std::size_t bytes = 1408;
-  constexpr std::size_t cache_line = 64;
-  const auto* first = reinterpret_cast<const char*>(caf::actor_control_block::from(watcher));
-  for (std::size_t i = 0; i < bytes; i += cache_line)
-    __builtin_prefetch(first + i, 1);
-}
 
 job_train::job_train(caf::actor_system& system, std::shared_ptr<const void> token)
     : caf::execution_unit(&system), token_(std::move(token)) {}
@@ -52,12 +42,8 @@ caf::resumable::resume_result job_train::resume(caf::execution_unit* context,
   caf::logger::set_current_actor_system(nullptr);
   running_here = this;
   // One message each, as `deliver` needs it; it also costs CAF less.
-  for (const auto first_ones = jobs_.size(); done_ < first_ones;) {
-    // Once more: those who were woken after it have taken its place in the cache.
-    if (done_ + 1 < first_ones)
-      fetch_memory_of(static_cast<caf::scheduled_actor*>(jobs_[done_ + 1]));
+  for (const auto first_ones = jobs_.size(); done_ < first_ones;)
     run(jobs_[done_++], *context, 1);
-  }
   running_here = nullptr;
   beyond_ = context;
   while (done_ < jobs_.size())

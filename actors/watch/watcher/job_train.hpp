@@ -12,10 +12,6 @@
 
 namespace troupe::watch {
 
-/// Prefetches what a watcher touches from `enqueue` to the end of its run. Many do not fit a cache,
-/// and waiting for their memory was a fifth of the time it took to tell a million of them.
-void fetch_memory_of(const caf::abstract_actor* watcher);
-
 /// Actors that are woken together and run one behind the other, as one job of the scheduler: they
 /// pass its queue, which all workers share, once and not once each. Give the train as execution
 /// unit to whatever wakes them, then let it leave. Whom they wake by their own context runs behind
@@ -40,7 +36,6 @@ public:
   /// For these actors.
   void deliver(const delivery_sink& session, watch_delivery&& what);
 
-  /// @param job a `caf::scheduled_actor`.
   void exec_later(caf::resumable* job) override;
 
   resume_result resume(caf::execution_unit* context, std::size_t max_throughput) override;
