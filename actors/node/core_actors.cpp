@@ -227,8 +227,6 @@ std::vector<vital_actor> vital_actors(const core_actors& core) {
   result.push_back(vital("history", core.history, true));
   result.push_back(vital("watch hub history", core.hub_history, true));
   result.push_back(vital("watch hub", core.hub));
-  if (core.side_worker)
-    result.push_back(vital("side worker", core.side_worker));
   result.push_back(vital("watches", core.watches));
   for (const auto& reader : core.readers)
     result.push_back(vital("reader", reader, true));
@@ -310,12 +308,6 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   const auto hub = std::make_shared<watch::hub_host>(
     data.store->revision(), core.hub_history, meter,
     watch::hub_limits{.waiting_bytes = shares.pending_event_bytes});
-  hub->on_wake = [&engine = *data.engine](std::size_t woken) { engine.note_other_work(woken); };
-  if (threads.detach_side_worker) {
-    core.side_worker =
-      system.spawn<caf::detached>(watch::side_worker_behavior, system.scheduler().max_throughput());
-    hub->aside.emplace(core.side_worker);
-  }
   core.hub = system.spawn(watch::hub_behavior, hub);
   core.watches = spawn_watches(system, config, data, meter, core, time);
 
@@ -473,7 +465,6 @@ std::vector<caf::strong_actor_ptr> core_actors::all() const {
   add(store);
   add(watches);
   add(hub);
-  add(side_worker);
   add(history);
   add(hub_history);
   add(keeper);

@@ -20,7 +20,6 @@
 #include "actors/storage/storage_actor.hpp"
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/session/watch_service.hpp"
-#include "actors/watch/watcher/side_worker.hpp"
 
 #include <caf/actor_system.hpp>
 #include <chrono>
@@ -54,8 +53,6 @@ struct core_actors {
   watch::history_actor history;
   watch::history_actor hub_history;
   watch::hub_actor hub;
-  /// None unless it has a thread.
-  watch::side_worker_actor side_worker;
   watch::watch_service_actor watches;
   lease::lease_manager_actor leases;
   recipe::recipe_actor recipes;

@@ -3,9 +3,9 @@ troupe_library(troupe_watch_session ACTORS
   SOURCES session/session.cpp watcher/subscriber.cpp session/watch_service.cpp watcher/watcher.cpp
   LINKS troupe_answer_router troupe_failure troupe_messages_caf troupe_watch_session_core troupe_watch_train)
 
-# How many actors are woken together, and where they run.
+# Runs actors that are woken together as one scheduler job.
 troupe_library(troupe_watch_train ACTORS
-  SOURCES watcher/job_train.cpp watcher/side_worker.cpp
+  SOURCES watcher/job_train.cpp
   LINKS troupe_failure troupe_messages_caf troupe_watch_session_core)
 
 # The decisions of these; pure.

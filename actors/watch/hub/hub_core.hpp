@@ -16,7 +16,8 @@
 namespace troupe::watch {
 
 struct hub_limits {
-  /// Watchers woken at a time; the next ones when a tick comes.
+  /// Watchers woken at a time; the next ones when a tick comes. This bounds how long a fan-out
+  /// delays the other actors on the scheduler, and so Raft's heartbeats.
   std::size_t slice = 1000;
   /// After so many woken without a pause they are a load that lasts: from then on a slice is
   /// `slice_of_long_run`, which costs a quarter of the rate and leaves the others their time.
@@ -56,10 +57,6 @@ struct hub_output {
   std::optional<wanted_previous> to_fill;
   /// A tick is wanted, as soon as the watchers woken so far, if any, have run.
   bool wants_tick = false;
-  /// This is a slice of a long run (`hub_limits::long_run`), and more changes wait: somebody writes
-  /// meanwhile. The host takes it off the scheduler if it can. That is slower, and so not done for
-  /// a run that holds up no writer.
-  bool gives_way = false;
 };
 
 /// Takes in what the applier publishes and says which watcher to tell of what. Batches are told one
@@ -278,7 +275,6 @@ private:
       plan_.reset();
     if (resting() && !tick_wanted_)
       tick_wanted_ = out.wants_tick = true;
-    out.gives_way = in_long_run() && !queue_.empty();
     if (!plan_ && !gap_ && queue_.empty())
       run_ = 0;
     note_sent(out);

@@ -9,7 +9,6 @@
 #include <caf/make_counted.hpp>
 #include <caf/send.hpp>
 #include <cstddef>
-#include <optional>
 #include <utility>
 
 namespace troupe::watch {
@@ -19,9 +18,6 @@ namespace {
 /// Watchers of one job: long enough that its queue costs little, short enough that the others
 /// behind it wait a fraction of a millisecond and, on the scheduler, several workers share a slice.
 constexpr std::size_t train_length = 64;
-
-/// Watchers ahead of the one that is woken, whose memory is fetched meanwhile.
-constexpr std::ptrdiff_t fetched_ahead = 3;
 
 hub_pending pending_of(const publish& news) {
   hub_pending result{.first = news.first, .last = news.last, .term = news.term};
@@ -44,12 +40,8 @@ public:
 
   ~slice_end() {
     if (auto hub = caf::actor_cast<hub_actor>(hub_))
-      hub->enqueue(nullptr, caf::make_message_id(), caf::make_message(tick{}),
-                   aside ? &*aside : nullptr);
+      hub->enqueue(nullptr, caf::make_message_id(), caf::make_message(tick{}), nullptr);
   }
-
-  /// Where it goes on, unless it is awake already. Empty: on the scheduler.
-  std::optional<side_unit> aside;
 
 private:
   /// The hub holds on to the end of its slice.
@@ -65,14 +57,11 @@ void hub_host::wake(const hub_core<watcher_face>::output& out, caf::execution_un
   caf::intrusive_ptr<job_train> train;
   std::size_t aboard = 0;
   const auto* next = out.watchers.data();
-  const auto* const end = next + out.watchers.size();
   for (const auto& [what, watchers] : out.wake_ups) {
     const auto message = caf::make_message(what);
     for (std::size_t i = 0; i < watchers; ++i) {
       if (!train)
         train = caf::make_counted<job_train>(where.system(), slice);
-      if (end - next > fetched_ahead)
-        fetch_memory_of(caf::actor_cast<caf::abstract_actor*>(*next[fetched_ahead]));
       (**next++)->enqueue(nullptr, caf::make_message_id(), message, train.get());
       if (++aboard % train_length == 0)
         std::exchange(train, nullptr)->leave(where);
@@ -85,9 +74,7 @@ void hub_host::wake(const hub_core<watcher_face>::output& out, caf::execution_un
 void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointer self) {
   if (!slice && (out.wants_tick || !out.wake_ups.empty()))
     slice = std::make_shared<slice_end>(hub_actor{self});
-  if (on_wake && !out.watchers.empty())
-    on_wake(out.watchers.size());
-  wake(out, out.gives_way && aside ? *aside : *self->context());
+  wake(out, *self->context());
   for (; out.progress_answers > 0; --out.progress_answers) {
     const auto& asked = questions.front();
     caf::anon_send(asked.reply_to, progress_point{asked.request, core.sent(), core.term()});
@@ -98,11 +85,8 @@ void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointe
     caf::anon_send<caf::message_priority::high>(
       history, fill_previous{out.to_fill->request, std::move(out.to_fill->batch),
                              std::move(out.to_fill->which), hub_actor{self}});
-  if (out.wants_tick) {
-    if (out.gives_way)
-      slice->aside = aside;
+  if (out.wants_tick)
     slice.reset();
-  }
   meter->watches.pending_events.set(static_cast<std::int64_t>(core.waiting_events()));
 }
 

@@ -3,7 +3,6 @@
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/hub/hub_core.hpp"
-#include "actors/watch/watcher/side_worker.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -12,7 +11,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <unordered_map>
 #include <vector>
 
@@ -32,16 +30,12 @@ struct hub_host {
   hub_core<watcher_face> core;
   history_actor history;
   metrics::meter meter;
-  /// Told how many watchers a step wakes, on the hub's thread. May be empty; must not wait.
-  std::function<void(std::size_t)> on_wake;
   /// In a relay: returns a revision that may not be published yet. Registrations begin after it,
   /// and the history must serve it. Runs on the hub's thread, and never decreases.
   std::function<std::int64_t()> acknowledged_revision;
   /// In a relay: takes each `requested` question for progress, and asks it again without that flag
   /// once the upstream's current revision is published. Runs on the hub's thread.
   std::function<void(const ask_progress&)> defer_progress;
-  /// Where a long run gives way to writes, the hub's part of it too. Empty: on the scheduler.
-  std::optional<side_unit> aside;
   /// Until the applier has caught up: registrations wait, so that nobody takes for news what comes
   /// from before the start. Few: the service holds its clients back as long.
   bool caught_up = false;

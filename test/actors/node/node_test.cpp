@@ -110,27 +110,23 @@ TEST_F(node_test, a_program_watches_its_own_node) {
   running->shutdown(0ms);
 }
 
-TEST_F(node_test, beside_writes_very_many_subscribers_leave_the_scheduler_and_end_with_the_node) {
+TEST_F(node_test, one_scheduler_worker_serves_puts_and_shuts_down_during_a_large_fan_out) {
+  constexpr std::size_t subscribers = 20'000;
   auto config = config_of("n1");
   config.threads.scheduler_workers = 1;
-  std::atomic<std::thread::id> first_thread;
-  std::atomic<bool> on_another = false;
-  const watch::subscriber_callbacks calls{.on_events = [&](const watch::watch_events&) {
-    const auto here = std::this_thread::get_id();
-    if (std::thread::id first; !first_thread.compare_exchange_strong(first, here) && first != here)
-      on_another = true;
-  }};
+  std::atomic<std::size_t> callbacks = 0;
+  const watch::subscriber_callbacks calls{
+    .on_events = [&](const watch::watch_events&) { ++callbacks; }};
   auto running = node::launch(config);
   std::vector<watch::subscription> subscriptions;
-  for (int i = 0; i < 20'000; ++i)
+  for (std::size_t i = 0; i < subscribers; ++i)
     subscriptions.push_back(running->subscribe({mvcc::key_range::of("a", "")}, 0, calls));
   kv_client client{*running};
-  // A put is answered long before all have heard of it.
   const auto until = std::chrono::steady_clock::now() + 30s;
-  while (!on_another && std::chrono::steady_clock::now() < until)
+  while (callbacks < 2 * subscribers && std::chrono::steady_clock::now() < until)
     ASSERT_TRUE(client.put("a", "1").ok());
   running->shutdown(0ms);
-  EXPECT_TRUE(on_another);
+  EXPECT_GE(callbacks, 2 * subscribers);
 }
 
 TEST_F(node_test, a_program_elsewhere_watches_a_node) {

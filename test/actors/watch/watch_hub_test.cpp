@@ -24,10 +24,8 @@ struct watch_hub_test : test::actor_fixture {
     start({});
   }
 
-  void start(hub_limits limits, const side_worker_actor& side_worker = {}) {
+  void start(hub_limits limits) {
     auto host = std::make_shared<hub_host>(store.revision(), history, metrics::meter{}, limits);
-    if (side_worker)
-      host->aside.emplace(side_worker);
     hub = own(system.spawn(hub_behavior, std::move(host)));
     caught_up(true);
   }
@@ -182,88 +180,29 @@ TEST_F(watch_hub_test, the_next_slice_runs_behind_the_watchers_of_this_one) {
   EXPECT_EQ(awake(), 5);
 }
 
-/// Ten watchers of "a", of whom all but the first four make a long run.
-struct long_run_test : watch_hub_test {
-  long_run_test() {
-    start({.slice = 4, .long_run = 4, .slice_of_long_run = 2}, side_worker);
-    for (int i = 0; i < 10; ++i)
-      watch(key_a());
-    run();
-  }
-
-  std::ptrdiff_t have_heard(std::size_t times) {
-    return std::ranges::count_if(
-      watchers, [&](auto& who) { return who->template all<watch_events>().size() == times; });
-  }
-
-  /// Until the side worker alone has something to do.
-  void run_the_others() {
-    const auto* aside = caf::actor_cast<caf::abstract_actor*>(side_worker);
-    const auto is_other = [&](caf::resumable* job) {
-      return dynamic_cast<caf::abstract_actor*>(job) != aside;
-    };
-    for (;;) {
-      const auto next = std::ranges::find_if(sched.jobs, is_other);
-      if (next == sched.jobs.end())
-        return;
-      step_any(static_cast<std::uint64_t>(next - sched.jobs.begin()));
-    }
-  }
-
-  side_worker_actor side_worker = own(system.spawn(side_worker_behavior, std::size_t{1}));
-};
-
-TEST_F(long_run_test, beside_writes_it_takes_place_on_the_side_worker) {
-  put("a", "1");
-  put("b", "1");
-  run_the_others();
-  EXPECT_EQ(have_heard(1), 4);
-  while (step(side_worker))
-    continue;
-  EXPECT_EQ(have_heard(1), 10) << "the hub's steps between the slices took place there too";
-}
-
-TEST_F(long_run_test, where_nobody_writes_it_stays_on_the_scheduler) {
-  put("a", "1");
-  run_the_others();
-  EXPECT_EQ(have_heard(1), 10);
-}
-
-TEST_F(long_run_test, the_next_one_begins_on_the_scheduler_again) {
-  put("a", "1");
-  put("b", "1");
+// The other actor stands for Raft's, which share the scheduler's queue with the watchers.
+TEST_F(watch_hub_test, another_actor_waits_for_at_most_one_slice_of_a_large_fan_out) {
+  constexpr hub_limits limits{.slice = 100, .long_run = 300, .slice_of_long_run = 10};
+  start(limits);
+  for (int i = 0; i < 500; ++i)
+    watch(key_a());
+  test::recorder<tick> other{system};
+  own(other.actor);
   run();
-  put("a", "2");
-  put("b", "2");
-  run_the_others();
-  EXPECT_EQ(have_heard(2), 4);
-}
-
-TEST_F(long_run_test, the_hub_answers_while_the_side_worker_stands_still) {
-  put("a", "1");
-  put("b", "1");
-  run_the_others();
-  put("a", "2");
-  auto& late = watch(key_a());
-  run_the_others();
-  const auto registered = late.take<watches_registered>();
-  ASSERT_TRUE(registered);
-  EXPECT_EQ(registered->published, 4);
-  run();
-  for (std::size_t i = 0; i < 10; ++i)
-    EXPECT_EQ(heard(*watchers[i]), (texts{"a=1", "a=2"}));
-  EXPECT_EQ(heard(late), texts{});
-}
-
-TEST_F(long_run_test, what_a_side_worker_leaves_behind_goes_to_the_scheduler) {
-  put("a", "1");
-  put("b", "1");
-  // The first job waits behind this message; the later ones find nobody.
-  caf::anon_send_exit(side_worker, caf::exit_reason::kill);
-  run_the_others();
-  ASSERT_EQ(have_heard(1), 4);
-  run();
-  EXPECT_EQ(have_heard(1), 10);
+  const auto woken = [&] {
+    std::size_t sum = 0;
+    for (const auto& watcher : watchers)
+      sum += watcher->all<watch_events>().size();
+    return sum;
+  };
+  while (woken() < 2 * watchers.size()) {
+    const auto before = woken();
+    put("a", "1");
+    send(other.actor, tick{});
+    while (!other.take<tick>())
+      ASSERT_TRUE(step_any());
+    EXPECT_LE(woken() - before, before < limits.long_run ? limits.slice : limits.slice_of_long_run);
+  }
 }
 
 TEST_F(watch_hub_test, goes_on_where_it_rested_without_a_watcher_to_wait_for) {

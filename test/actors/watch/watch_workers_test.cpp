@@ -4,11 +4,9 @@
 #include "messages/type_ids.hpp"
 #include "test/support/recorder.hpp"
 
-#include <atomic>
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 #include <caf/atom.hpp>
-#include <caf/scheduler/abstract_coordinator.hpp>
 #include <caf/send.hpp>
 #include <chrono>
 #include <condition_variable>
@@ -122,26 +120,16 @@ publish news_of(std::int64_t revision) {
           .events = std::make_shared<std::vector<mvcc::event>>(1, std::move(event))};
 }
 
-/// @param aside every few slices make a long run, so that watchers change between the scheduler and
-/// a side worker all the time.
-void expect_each_change_once_and_in_order(bool aside) {
+void expect_each_change_once_and_in_order(const hub_limits& limits) {
   constexpr std::int32_t streams = 2;
   constexpr std::int64_t watches = 64;
   constexpr std::int64_t revisions = 4000;
   several_workers config;
   clients seen;
-  std::atomic<std::size_t> woken = 0;
   caf::actor_system system{config};
   const test::recorder<read_history, fill_previous> history{system};
-  auto of_hub = std::make_shared<hub_host>(
-    0, history.actor, metrics::meter{},
-    aside ? hub_limits{.slice = 40, .long_run = 80, .slice_of_long_run = 24} : hub_limits{});
-  // It ends with its last handle.
-  if (aside)
-    of_hub->aside.emplace(
-      system.spawn<caf::detached>(side_worker_behavior, system.scheduler().max_throughput()));
-  of_hub->on_wake = [&](std::size_t watchers) { woken += watchers; };
-  const auto hub = system.spawn(hub_behavior, std::move(of_hub));
+  const auto hub = system.spawn(
+    hub_behavior, std::make_shared<hub_host>(0, history.actor, metrics::meter{}, limits));
   auto host = std::make_shared<watch_service_host>();
   host->hub = hub;
   host->history = history.actor;
@@ -159,9 +147,6 @@ void expect_each_change_once_and_in_order(bool aside) {
   }
   const auto all = streams * (revisions + (watches - 1) * revisions / 2);
   EXPECT_TRUE(seen.have(0, static_cast<std::size_t>(all)));
-  // One wake-up may bring several changes.
-  EXPECT_GE(woken, static_cast<std::size_t>(streams * watches));
-  EXPECT_LE(woken, static_cast<std::size_t>(all));
 
   for (const auto& [watch, heard] : seen.seen()) {
     const auto step = watch.second == 0 ? 1 : 2;
@@ -175,11 +160,11 @@ void expect_each_change_once_and_in_order(bool aside) {
 }
 
 TEST(watch_workers, every_watch_hears_of_each_change_once_and_in_order) {
-  expect_each_change_once_and_in_order(false);
+  expect_each_change_once_and_in_order({});
 }
 
-TEST(watch_workers, so_it_does_where_long_runs_go_to_a_side_worker) {
-  expect_each_change_once_and_in_order(true);
+TEST(watch_workers, events_stay_in_order_across_small_slices) {
+  expect_each_change_once_and_in_order({.slice = 40, .long_run = 80, .slice_of_long_run = 24});
 }
 
 } // namespace
