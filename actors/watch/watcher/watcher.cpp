@@ -1,6 +1,7 @@
 #include "actors/watch/watcher/watcher.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/watch/watcher/job_train.hpp"
 
 #include <algorithm>
@@ -131,6 +132,7 @@ watcher_actor::behavior_type watcher_behavior(watcher_pointer self,
     caf::anon_send(self->state.context->session, watch_failed{reason});
     return reason;
   });
+  inlining::set_class(self, inlining::actor_class::client);
   auto& state = self->state;
   state.context = context;
   state.config = config;
