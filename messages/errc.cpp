@@ -176,6 +176,8 @@ std::string to_string(errc code) {
     return "permission not granted";
   case errc::gateway_common_name:
     return "gateway common name";
+  case errc::invalid_page_token:
+    return "invalid page token";
   }
   return "error " + std::to_string(static_cast<unsigned>(code));
 }

@@ -105,6 +105,9 @@ enum class errc : std::uint8_t {
   permission_not_given,
   permission_not_granted,
   gateway_common_name,
+
+  // The page token of a listing does not belong to its prefix.
+  invalid_page_token,
 };
 
 /// The name of the code in lower case with blanks, for logs.

@@ -57,6 +57,7 @@ enum class rpc_method : std::uint8_t {
   election_leader,
   election_observe,
   election_resign,
+  keys_list,
   health_check,
   health_watch,
   reflection_v1,

@@ -148,6 +148,8 @@ rpc_answer read_core::answer(const read_call& call,
     return open_stream(call, source);
   case rpc_method::kv_txn:
     return transaction(call, *source);
+  case rpc_method::keys_list:
+    return list(call, *source);
   case rpc_method::cluster_member_list:
     return member_list(call);
   case rpc_method::maintenance_alarm:

@@ -130,6 +130,9 @@ private:
                      std::chrono::nanoseconds took) const;
   rpc_answer member_list(const read_call& call);
 
+  // In read_list.cpp.
+  rpc_answer list(const read_call& call, const mvcc::snapshot& source);
+
   // In read_v2.cpp.
   rpc_answer v2_query(const read_call& call);
 

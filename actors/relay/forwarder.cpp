@@ -180,6 +180,9 @@ void forwarder::classify(open_call& call) {
   case rpc_method::kv_txn:
     traits = traits_of<pb::TxnRequest>(call.start.body);
     break;
+  case rpc_method::keys_list:
+    traits = {.lists = true};
+    break;
   case rpc_method::kv_range_stream:
   case rpc_method::maintenance_snapshot:
     call.window = &transfers_;

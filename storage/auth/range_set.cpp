@@ -28,6 +28,17 @@ const mvcc::key_range* range_set::find(std::string_view key) const {
   return &*std::prev(after);
 }
 
+std::span<const mvcc::key_range> range_set::overlapping(const mvcc::key_range& range) const {
+  if (range.empty())
+    return {};
+  const auto first = std::partition_point(ranges_.begin(), ranges_.end(), [&](const auto& own) {
+    return own.end && *own.end <= range.begin;
+  });
+  const auto last = std::partition_point(
+    first, ranges_.end(), [&](const auto& own) { return !range.end || own.begin < *range.end; });
+  return {first, last};
+}
+
 bool range_set::contains(std::string_view key) const {
   return find(key) != nullptr;
 }

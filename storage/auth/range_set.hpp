@@ -2,6 +2,7 @@
 
 #include "storage/mvcc/key_range.hpp"
 
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -22,6 +23,9 @@ public:
 
   /// Returns the largest range of the set that contains `key`, or null.
   const mvcc::key_range* find(std::string_view key) const;
+
+  /// Returns the ranges of the set that share a key with `range`, ascending and not clipped.
+  std::span<const mvcc::key_range> overlapping(const mvcc::key_range& range) const;
 
 private:
   /// Ascending, with a gap between any two.

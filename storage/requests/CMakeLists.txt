@@ -6,10 +6,10 @@ troupe_library(troupe_kv_checks
   SOURCES key_cover.cpp kv_checks.cpp request_parser.cpp
   LINKS troupe_messages troupe_messages_proto)
 
-# Ranges over a source; pure.
+# Ranges and listings over a source; pure.
 troupe_library(troupe_range_query
-  SOURCES range_query.cpp range_stream.cpp
-  LINKS troupe_storage_mvcc troupe_messages troupe_messages_proto)
+  SOURCES list_query.cpp range_query.cpp range_stream.cpp
+  LINKS troupe_storage_auth troupe_storage_mvcc troupe_messages troupe_messages_proto)
 
 # What a request of the log does to the store; pure.
 troupe_library(troupe_kv_apply

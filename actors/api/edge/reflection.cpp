@@ -3,6 +3,7 @@
 #include "actors/api/edge/status_table.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/health.pb.h"
+#include "messages/proto/keys.pb.h"
 #include "messages/proto/reflection.pb.h"
 #include "messages/proto/v3election.pb.h"
 #include "messages/proto/v3lock.pb.h"
@@ -68,6 +69,7 @@ public:
   public_schemas() {
     copy(v3lockpb::LockRequest::descriptor()->file());
     copy(v3electionpb::LeaderRequest::descriptor()->file());
+    copy(troupepb::ListRequest::descriptor()->file());
     copy(grpc::health::v1::HealthCheckRequest::descriptor()->file());
     add(reflection_schema("v1"));
     add(reflection_schema("v1alpha"));

@@ -120,6 +120,7 @@ constexpr auto rows = std::to_array<status_row>({
   {errc::gateway_common_name, invalid_argument,
    "CommonName of client sending a request against gateway will be ignored and not used as "
    "expected"},
+  {errc::invalid_page_token, invalid_argument, "page_token is not from a listing of this prefix"},
 });
 
 constexpr bool in_order() {
@@ -130,7 +131,7 @@ constexpr bool in_order() {
 }
 
 static_assert(in_order());
-static_assert(rows.size() == static_cast<std::size_t>(errc::gateway_common_name) + 1);
+static_assert(rows.size() == static_cast<std::size_t>(errc::invalid_page_token) + 1);
 
 } // namespace
 

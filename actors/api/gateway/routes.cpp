@@ -61,6 +61,7 @@ constexpr auto table = std::to_array<route>({
   {"election/leader", rpc_method::election_leader},
   {"election/observe", rpc_method::election_observe},
   {"election/resign", rpc_method::election_resign},
+  {"keys/list", rpc_method::keys_list},
 });
 
 } // namespace

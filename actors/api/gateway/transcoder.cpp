@@ -3,6 +3,7 @@
 #include "actors/api/gateway/request_json.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/health.pb.h"
+#include "messages/proto/keys.pb.h"
 #include "messages/proto/rpc.pb.h"
 #include "messages/proto/v3election.pb.h"
 #include "messages/proto/v3lock.pb.h"
@@ -29,6 +30,7 @@ std::string url_of(const google::protobuf::Descriptor& type) {
 const google::protobuf::DescriptorPool& schemas() {
   ensure(v3lockpb::LockRequest::descriptor() != nullptr, "the schema of Lock is linked");
   ensure(v3electionpb::LeaderRequest::descriptor() != nullptr, "the schema of Election is linked");
+  ensure(troupepb::ListRequest::descriptor() != nullptr, "the schema of Keys is linked");
   ensure(grpc::health::v1::HealthCheckRequest::descriptor() != nullptr,
          "the schema of Health is linked");
   return *etcdserverpb::RangeRequest::descriptor()->file()->pool();

@@ -1,6 +1,7 @@
 #include "actors/api/service/request_judge.hpp"
 
 #include "messages/ensure.hpp"
+#include "messages/proto/keys.pb.h"
 #include "messages/v2.hpp"
 #include "storage/auth/request_access.hpp"
 #include "storage/requests/kv_checks.hpp"
@@ -135,6 +136,12 @@ judged_request request_judge::judge_read(const call_event& call) {
   case rpc_method::kv_range_stream: {
     auto result = take(range_, call.body, check_stream);
     result.serializable = range_.serializable();
+    return result;
+  }
+  case rpc_method::keys_list: {
+    troupepb::ListRequest list;
+    auto result = take(list, call.body, nothing_to_refuse);
+    result.serializable = list.serializable();
     return result;
   }
   case rpc_method::cluster_member_list: {

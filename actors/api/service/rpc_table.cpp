@@ -58,6 +58,7 @@ constexpr auto rules = std::to_array<rpc_rule>({
   {rpc_method::election_leader, rpc_path::recipe, rpc_guard::per_message, true, false, rpc_rate_class::write},
   {rpc_method::election_observe, rpc_path::recipe, rpc_guard::per_message, true, false, rpc_rate_class::write},
   {rpc_method::election_resign, rpc_path::recipe, rpc_guard::per_message, true, false, rpc_rate_class::write},
+  {rpc_method::keys_list, rpc_path::read, rpc_guard::key_permission, true, false, rpc_rate_class::read},
   {rpc_method::health_check, rpc_path::edge, rpc_guard::nothing, false, false, rpc_rate_class::control},
   {rpc_method::health_watch, rpc_path::edge, rpc_guard::nothing, false, false, rpc_rate_class::control},
   {rpc_method::reflection_v1, rpc_path::edge, rpc_guard::nothing, false, false, rpc_rate_class::control},

@@ -2,6 +2,7 @@
 
 #include "actors/api/service/rpc_table.hpp"
 #include "messages/peer.hpp"
+#include "messages/proto/keys.pb.h"
 #include "messages/proto/rpc.pb.h"
 #include "messages/proto/v2.pb.h"
 #include "storage/requests/request_parser.hpp"
@@ -332,6 +333,10 @@ bool service_core::is_beyond_a_learner(const call_event& call) const {
   if (call.method == rpc_method::v2_read) {
     v2::Request request;
     return !parse_accepted(request, call.body.view()) || request.quorum();
+  }
+  if (call.method == rpc_method::keys_list) {
+    troupepb::ListRequest request;
+    return !parse_accepted(request, call.body.view()) || !request.serializable();
   }
   etcdserverpb::RangeRequest range;
   return call.method != rpc_method::kv_range || !parse_accepted(range, call.body.view())

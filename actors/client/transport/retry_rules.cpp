@@ -2,6 +2,7 @@
 
 #include "actors/client/dial/token_errors.hpp"
 #include "actors/client/transport/call_of.hpp"
+#include "messages/proto/keys.pb.h"
 
 #include <algorithm>
 #include <array>
@@ -141,6 +142,7 @@ constexpr auto refusals = std::to_array<errc>({
 bool is_read_only(rpc_method method, std::string_view request) {
   switch (method) {
   case rpc_method::kv_range:
+  case rpc_method::keys_list:
   case rpc_method::lease_time_to_live:
   case rpc_method::lease_leases:
   case rpc_method::cluster_member_list:
@@ -167,6 +169,8 @@ bool needs_leader(rpc_method method, std::string_view request) {
   switch (method) {
   case rpc_method::kv_range:
     return !is_serializable_range(request);
+  case rpc_method::keys_list:
+    return !has_flag(request, troupepb::ListRequest::kSerializableFieldNumber);
   case rpc_method::kv_txn:
     return !all_operations(request, [](const wire_field& op) {
       return op.number == pb::RequestOp::kRequestRangeFieldNumber
