@@ -24,6 +24,11 @@ public:
     return blob{owner, {owner.get(), bytes.size()}};
   }
 
+  /// Shares `bytes`, which `owner` keeps alive and unchanged.
+  static blob adopt(std::shared_ptr<const void> owner, std::string_view bytes) {
+    return blob{std::move(owner), bytes};
+  }
+
   std::string_view view() const {
     return view_;
   }

@@ -3,7 +3,9 @@
 #include "messages/blob.hpp"
 #include "messages/rpc.hpp"
 
+#include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -37,6 +39,18 @@ struct http_request {
   std::string common_name;
 };
 
+/// A response body of known size that is generated as the socket drains, on the edge's thread.
+class body_generator {
+public:
+  virtual ~body_generator() = default;
+
+  /// Of the whole body; not 0.
+  virtual std::size_t size() const = 0;
+
+  /// Appends the next `length` bytes to `to`; there must be as many.
+  virtual void generate(std::vector<char>& to, std::size_t length) = 0;
+};
+
 /// The one answer to an `http_request`, or its beginning. Length, date and connection handling are
 /// added by the edge; the body is not sent where the request was a HEAD.
 struct http_response {
@@ -50,6 +64,12 @@ struct http_response {
   bool body_goes_on = false;
   /// Pages of other origins may read it, as far as the edge allows (CORS).
   bool cross_origin = true;
+  /// If set, it is the whole body, and `body` is empty.
+  std::shared_ptr<body_generator> generator;
+
+  std::size_t body_size() const {
+    return generator ? generator->size() : body.size();
+  }
 };
 
 /// The next piece of a body that an `http_response` began; dropped if the request is gone.

@@ -1,7 +1,9 @@
 #pragma once
 
+#include "actors/runtime/resources/thread_defaults.hpp"
 #include "actors/runtime/tls/tls_options.hpp"
 #include "messages/clock.hpp"
+#include "messages/console_file.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -73,23 +75,25 @@ struct thread_config {
   bool detach_member = false;
   bool detach_roles = false;
   bool detach_history = true;
-  /// Who runs the watchers when very many wake beside writes. If not, the scheduler does.
+  /// Has no effect.
   bool detach_side_worker = true;
   /// Who sends snapshots and who takes them in.
   bool detach_snapshots = true;
   /// Large answers take long to write as JSON.
   bool detach_gateway = true;
   /// Threads for reads of single keys; 0 answers them on the scheduler.
-  unsigned point_readers = 1;
+  unsigned point_readers = default_threads().point_readers;
   /// Lists may take long.
   bool detach_list_readers = true;
-  /// Workers of the core system's scheduler; 0: two, or one where there are two processors or less.
-  /// There a second worker mostly takes the processor from the threads above, and puts wait for it.
+  /// Workers of the core system's scheduler; 0 chooses the number from the available CPUs.
   unsigned scheduler_workers = 0;
   /// Actor systems on the client port, each with one multiplexer thread; at least 1.
-  unsigned edge_systems = 1;
+  unsigned edge_systems = default_threads().client_io_threads;
   /// Threads for bcrypt and for signing JWTs; 0 runs them on the scheduler.
-  unsigned password_workers = 2;
+  unsigned password_workers = default_threads().password_workers;
+  /// Runs an idle actor on the thread that sent it a message, which saves a thread wake-up. If
+  /// false, every actor that is not detached runs on a scheduler.
+  bool inline_actors = true;
 };
 
 inline thread_config thread_config::none() {
@@ -98,13 +102,16 @@ inline thread_config thread_config::none() {
           .detach_member = false,
           .detach_roles = false,
           .detach_history = false,
-          .detach_side_worker = false,
           .detach_snapshots = false,
           .detach_gateway = false,
           .point_readers = 0,
           .detach_list_readers = false,
+          .edge_systems = 1,
           .password_workers = 0};
 }
+
+/// Which client listeners serve the web console.
+enum class console_mode : std::uint8_t { loopback, on, off };
 
 /// All that a node is told at launch. The daemon fills it from flags; a test or a program of its
 /// own fills it directly. Every default is the daemon's.
@@ -291,6 +298,14 @@ struct node_config {
 
   /// Serves etcd's v2 API under /v2/. Every member applies v2 writes, with or without it.
   bool enable_v2 = false;
+
+  /// The console is served only with `json_gateway` and `console_files`.
+  console_mode console = console_mode::loopback;
+  /// The daemon sets these; the libraries do not contain them.
+  std::vector<console_file> console_files = {};
+
+  /// Uses RocksDB's own memtable, a skip list, instead of Troupe's. The files are the same.
+  bool skiplist_memtable = false;
 };
 
 } // namespace troupe

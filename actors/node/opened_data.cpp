@@ -32,7 +32,6 @@ namespace {
 /// Shares of the memory budget; what is left is for connections, messages and the log's tail.
 constexpr std::uint64_t engine_share = 2;
 constexpr std::uint64_t head_cache_share = 8;
-constexpr std::uint64_t lease_cache_share = 16;
 
 std::vector<founding_member> founders(const node_config& config) {
   if (!config.initial_cluster.empty())
@@ -160,8 +159,7 @@ void open_state(opened_data& data, std::unique_ptr<storage::engine> engine,
   data.engine = std::move(engine);
   data.store = std::make_unique<mvcc::store>(
     *data.engine,
-    mvcc::store_options{.head_cache_bytes = config.memory_budget_bytes / head_cache_share,
-                        .lease_cache_bytes = config.memory_budget_bytes / lease_cache_share});
+    mvcc::store_options{.head_cache_bytes = config.memory_budget_bytes / head_cache_share});
 }
 
 /// In place of the state that is not to be used.
@@ -351,12 +349,12 @@ storage::recovered_log recover_log(storage::file_system& files, const std::strin
 }
 
 engine_opener rocksdb_opener(const node_config& config) {
-  const auto memory = config.memory_budget_bytes / engine_share;
-  const auto jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);
-  return [memory, jobs](const std::string& directory, storage::engine_listener listener) {
-    storage::rocksdb_options options;
-    options.memory_bytes = memory;
-    options.background_jobs = jobs;
+  storage::rocksdb_options preset;
+  preset.memory_bytes = config.memory_budget_bytes / engine_share;
+  preset.skiplist_memtable = config.skiplist_memtable;
+  preset.background_jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);
+  return [preset](const std::string& directory, storage::engine_listener listener) {
+    auto options = preset;
     options.listener = std::move(listener);
     return std::make_unique<storage::rocksdb_engine>(directory, options);
   };

@@ -67,6 +67,12 @@ public:
   /// end of the read.
   virtual found get_version(std::string_view key, std::int64_t at, std::string& value) const = 0;
 
+  /// As `get_version`, but from memory only: it never waits for the disk. @returns none if only
+  /// `get_version` can tell, or if the version is larger than `max_bytes`.
+  virtual std::optional<found> get_cached_version(std::string_view key, std::int64_t at,
+                                                  std::size_t max_bytes,
+                                                  std::string& value) const = 0;
+
   using shower = std::function<bool(std::string_view key, std::string_view value)>;
 
   /// Shows the keys of [begin, end) that exist as of `at`, ascending, until `show` returns false;
@@ -75,6 +81,21 @@ public:
   /// meanwhile.
   virtual found visit_versions(std::string_view begin, std::optional<std::string_view> end,
                                std::int64_t at, const shower& show) const = 0;
+
+  /// As `visit_versions`, for background scans: what it reads does not enter the engine's cache.
+  virtual found visit_uncached(std::string_view begin, std::optional<std::string_view> end,
+                               std::int64_t at, const shower& show) const {
+    return visit_versions(begin, end, at, show);
+  }
+
+  /// @param at the revision of the version; may be 0 if that is at or below the floor.
+  /// @param value none for a deletion.
+  using version_visitor = std::function<void(std::string_view key, std::int64_t at,
+                                             std::optional<std::string_view> value)>;
+
+  /// Scans all of `data`: the keys in ascending order, and the versions of each key from the newest
+  /// down. Versions that the floor hides are included until a compaction removes them.
+  virtual void visit_all_versions(const version_visitor& visitor) const = 0;
 
   /// The following: every family but `data`.
   virtual bool get(family where, std::string_view key, std::string& value) const = 0;
@@ -199,10 +220,6 @@ public:
   /// A running or later `compact` returns soon, its work undone or half done; from any thread.
   /// Nothing to do where it is never long.
   virtual void cancel_compactions() {}
-
-  /// The node has other work for its processors, about as much as writing so many records. What the
-  /// engine does in the background may give way to a burst of it. From any thread; never waits.
-  virtual void note_other_work(std::size_t /*records*/) {}
 
   /// Makes `directory`, which must not exist, a store with everything written so far, the floor
   /// included; cheap on the same file system. Makes a flush point.

@@ -1,7 +1,6 @@
 #include "storage/engine/memory_engine.hpp"
 
 #include "messages/ensure.hpp"
-#include "storage/engine/version_history.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -113,7 +112,7 @@ private:
 };
 
 /// Reads a fixed state, or the engine's current one if there is none.
-class memory_engine::view final : public read_view, public version_history {
+class memory_engine::view final : public read_view {
 public:
   view(const memory_engine& owner, std::shared_ptr<const state> fixed)
       : owner_(owner), fixed_{owner, std::move(fixed)} {}
@@ -128,6 +127,16 @@ public:
       return found::no;
     value = *version;
     return found::yes;
+  }
+
+  /// Misses one time in three, by key and revision, so that simulations take both read paths.
+  std::optional<found> get_cached_version(std::string_view key, std::int64_t at,
+                                          std::size_t max_bytes,
+                                          std::string& value) const override {
+    if (!key.empty() && (at + static_cast<unsigned char>(key.back())) % 3 == 0)
+      return std::nullopt;
+    const auto result = get_version(key, at, value);
+    return result == found::yes && value.size() > max_bytes ? std::nullopt : std::optional{result};
   }
 
   found visit_versions(std::string_view begin, std::optional<std::string_view> end, std::int64_t at,

@@ -168,10 +168,6 @@ void rocksdb_engine::cancel_compactions() {
   db_->cancel_compactions = true;
 }
 
-void rocksdb_engine::note_other_work(std::size_t records) {
-  db_->pace->note_other_work(records);
-}
-
 std::unique_ptr<write_batch> rocksdb_engine::make_batch() const {
   return std::make_unique<batch>(*db_);
 }

@@ -28,6 +28,8 @@ struct rocksdb_options {
   /// Threads for flushes and compactions.
   int background_jobs = 2;
   engine_listener listener;
+  /// Uses RocksDB's own memtable instead of the one in rocksdb_memtable.hpp.
+  bool skiplist_memtable = false;
 };
 
 /// RocksDB's write throttling and memory use at one moment.
@@ -63,7 +65,6 @@ public:
   std::int64_t floor() const override;
   void compact(bool data_too) override;
   void cancel_compactions() override;
-  void note_other_work(std::size_t records) override;
   void checkpoint(const std::filesystem::path& directory) override;
   std::optional<std::string> read_checkpoint(const std::filesystem::path& directory,
                                              std::string_view meta_key) const override;

@@ -45,6 +45,34 @@ read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at
   return found::yes;
 }
 
+std::optional<read_view::found> rocksdb_view::get_cached_version(std::string_view key,
+                                                                 std::int64_t at,
+                                                                 std::size_t max_bytes,
+                                                                 std::string& value) const {
+  if (key.empty())
+    return get_version(key, at, value);
+  const auto stamp = db_.seen_from(at);
+  const auto version = stamp.slice();
+  auto options = read_options();
+  options.timestamp = &version;
+  options.read_tier = rocksdb::kBlockCacheTier;
+  count_nothing();
+  value.clear();
+  rocksdb::PinnableSlice pinned{&value};
+  const auto status = db_.db->Get(options, db_.handle(family::data), slice(key), &pinned);
+  if (at < db_.floor)
+    return found::below_floor;
+  if (status.IsNotFound())
+    return found::no;
+  // If the key's file is not open, RocksDB 7.8 reports OK and an empty value instead of Incomplete
+  // (RocksDB pull request 12443). Errors are left to `get_version`.
+  if (!status.ok() || pinned.empty() || pinned.size() > max_bytes)
+    return std::nullopt;
+  if (pinned.IsPinned())
+    value.assign(pinned.data(), pinned.size());
+  return found::yes;
+}
+
 read_view::found rocksdb_view::visit_versions(std::string_view begin,
                                               std::optional<std::string_view> end, std::int64_t at,
                                               const shower& show) const {
@@ -57,13 +85,17 @@ read_view::found rocksdb_view::visit_versions(std::string_view begin,
   return scan(options, family::data, begin, end, at, show);
 }
 
-void rocksdb_view::visit_uncached(std::int64_t at, const shower& show) const {
+read_view::found rocksdb_view::visit_uncached(std::string_view begin,
+                                              std::optional<std::string_view> end, std::int64_t at,
+                                              const shower& show) const {
+  if (at < db_.floor)
+    return found::below_floor;
   const auto stamp = db_.seen_from(at);
   const auto version = stamp.slice();
   auto options = read_options();
   options.timestamp = &version;
   options.fill_cache = false;
-  scan(options, family::data, {}, std::nullopt, at, show);
+  return scan(options, family::data, begin, end, at, show);
 }
 
 void rocksdb_view::visit_all_versions(const version_visitor& visitor) const {

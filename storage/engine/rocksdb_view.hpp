@@ -1,7 +1,6 @@
 #pragma once
 
 #include "storage/engine/engine.hpp"
-#include "storage/engine/version_history.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -15,7 +14,7 @@ namespace troupe::storage {
 struct rocksdb_database;
 
 /// Reads what is in the database now, or a snapshot of it.
-class rocksdb_view final : public read_view, public version_history {
+class rocksdb_view final : public read_view {
 public:
   /// @param fixed is released with the view; none: whatever is written meanwhile is seen.
   rocksdb_view(const rocksdb_database& db, const rocksdb::Snapshot* fixed);
@@ -25,6 +24,8 @@ public:
   rocksdb_view& operator=(const rocksdb_view&) = delete;
 
   found get_version(std::string_view key, std::int64_t at, std::string& value) const override;
+  std::optional<found> get_cached_version(std::string_view key, std::int64_t at,
+                                          std::size_t max_bytes, std::string& value) const override;
   found visit_versions(std::string_view begin, std::optional<std::string_view> end, std::int64_t at,
                        const shower& show) const override;
   bool get(family where, std::string_view key, std::string& value) const override;
@@ -33,8 +34,13 @@ public:
   std::unique_ptr<read_view::walker> walk(family where) const override;
   void visit_all_versions(const version_visitor& visitor) const override;
 
-  /// As `visit_versions` over all keys, bypassing the block cache.
-  void visit_uncached(std::int64_t at, const shower& show) const;
+  found visit_uncached(std::string_view begin, std::optional<std::string_view> end, std::int64_t at,
+                       const shower& show) const override;
+
+  /// The same over all keys.
+  void visit_uncached(std::int64_t at, const shower& show) const {
+    visit_uncached({}, std::nullopt, at, show);
+  }
 
 private:
   class walker;

@@ -1,6 +1,5 @@
 #include "storage/etcd/import_check.hpp"
 
-#include "storage/engine/version_history.hpp"
 #include "storage/etcd/plain_records.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/mvcc/lease_key.hpp"
@@ -82,7 +81,7 @@ private:
     std::uint64_t all_hash = 0;
     std::string previous;
     auto done = plan_.from.pages().bytes();
-    dynamic_cast<const storage::version_history&>(store_).visit_all_versions(
+    store_.visit_all_versions(
       [&](std::string_view key, std::int64_t at, std::optional<std::string_view> version) {
         if (version) {
           mvcc::key_head head;

@@ -19,20 +19,35 @@ std::optional<std::string_view> end_of(const key_range& range) {
   return range.end ? std::optional<std::string_view>{*range.end} : std::nullopt;
 }
 
+key_value to_key_value(std::string_view key, std::string record) {
+  key_head head;
+  record.erase(0, decode_head(record, head));
+  return {std::string{key},  std::move(record), head.create_revision,
+          head.mod_revision, head.version,      head.lease};
+}
+
 } // namespace
 
 errc committed::get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const {
   found.reset();
   std::string value;
   const auto result = view_.get_version(key, at, value);
-  if (result != found_t::yes)
-    return to_errc(result);
-  key_head head;
-  const auto skip = decode_head(value, head);
-  value.erase(0, skip);
-  found = key_value{std::string{key},  std::move(value), head.create_revision,
-                    head.mod_revision, head.version,     head.lease};
-  return errc::none;
+  if (result == found_t::yes)
+    found = to_key_value(key, std::move(value));
+  return to_errc(result);
+}
+
+std::optional<errc> committed::get_cached(std::string_view key, std::int64_t at,
+                                          std::size_t max_bytes,
+                                          std::optional<key_value>& found) const {
+  found.reset();
+  std::string value;
+  const auto result = view_.get_cached_version(key, at, max_bytes, value);
+  if (!result)
+    return std::nullopt;
+  if (*result == found_t::yes)
+    found = to_key_value(key, std::move(value));
+  return to_errc(*result);
 }
 
 errc committed::visit(const key_range& range, std::int64_t at,
@@ -49,7 +64,7 @@ errc committed::visit(const key_range& range, std::int64_t at,
 errc committed::visit_keys(const key_range& range, std::int64_t at,
                            const std::function<bool(std::string_view)>& show) const {
   return to_errc(
-    view_.visit_versions(range.begin, end_of(range), at,
+    view_.visit_uncached(range.begin, end_of(range), at,
                          [&](std::string_view key, std::string_view) { return show(key); }));
 }
 
@@ -72,10 +87,11 @@ errc committed::count(const key_range& range, std::int64_t at, std::int64_t& key
 errc committed::walk(const key_range& range, std::int64_t at, std::int64_t& keys) const {
   if (range.empty())
     return errc::none;
-  return visit_keys(range, at, [&](std::string_view) {
-    ++keys;
-    return true;
-  });
+  return to_errc(
+    view_.visit_versions(range.begin, end_of(range), at, [&](std::string_view, std::string_view) {
+      ++keys;
+      return true;
+    }));
 }
 
 } // namespace troupe::mvcc

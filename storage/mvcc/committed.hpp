@@ -19,8 +19,12 @@ public:
       : view_(view), counts_(counts) {}
 
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const;
+  /// See `snapshot::get_cached`.
+  std::optional<errc> get_cached(std::string_view key, std::int64_t at, std::size_t max_bytes,
+                                 std::optional<key_value>& found) const;
   errc visit(const key_range& range, std::int64_t at,
              const std::function<bool(const key_value_view&)>& show) const;
+  /// For the count index. Does not fill the engine's cache, because it also reads the values.
   errc visit_keys(const key_range& range, std::int64_t at,
                   const std::function<bool(std::string_view)>& show) const;
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const;

@@ -6,10 +6,6 @@
 namespace troupe::mvcc {
 
 bool lease_walk::record_of(lease_id lease, std::string& record) {
-  if (const auto* known = batch_.leases().find(lease)) {
-    record = known->record;
-    return true;
-  }
   bool found = false;
   const auto key = lease_key(lease);
   begun(records_).visit(key, key + '\0', [&](std::string_view, std::string_view bytes) {
@@ -22,11 +18,6 @@ bool lease_walk::record_of(lease_id lease, std::string& record) {
 
 std::vector<std::string> lease_walk::keys_of(lease_id lease, std::size_t most) {
   std::vector<std::string> keys;
-  if (const auto* known = batch_.leases().find(lease)) {
-    if (!known->key.empty())
-      keys.push_back(known->key);
-    return keys;
-  }
   const auto range = attachments_of(lease);
   begun(attachments_).visit(range.begin, *range.end, [&](std::string_view attachment, auto) {
     keys.emplace_back(attached_key(attachment));

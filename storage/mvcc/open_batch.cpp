@@ -16,10 +16,6 @@ key_head head_of(const key_value& kv) {
   return {kv.create_revision, kv.mod_revision, kv.version, kv.lease};
 }
 
-std::optional<lease_id> lease_of(family where, std::string_view key) {
-  return where == family::lease ? lease_of_key(key) : std::nullopt;
-}
-
 /// What a record of `events` says about a change.
 event_record::type record_type(const event& e) {
   if (e.kind == event::type::deletion)
@@ -32,10 +28,10 @@ event_record::type record_type(const event& e) {
 } // namespace
 
 open_batch::open_batch(storage::engine& engine, const committed& below, store_state opened,
-                       std::size_t head_cache_bytes, std::size_t lease_cache_bytes)
+                       std::size_t head_cache_bytes)
     : engine_(engine), below_(below), state_(opened), committed_revision_(opened.revision),
       feature_level_(storage::read_feature_level(engine.latest())), heads_(head_cache_bytes),
-      leases_(lease_cache_bytes), batch_(engine.make_batch()) {}
+      batch_(engine.make_batch()) {}
 
 errc open_batch::get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const {
   found.reset();
@@ -135,16 +131,10 @@ void open_batch::erase(std::string_view key, std::int64_t sub) {
 void open_batch::move_attachment(std::string_view key, lease_id from, lease_id to) {
   if (from == to)
     return;
-  if (from != lease_id{}) {
+  if (from != lease_id{})
     erase(family::lease, attachment_key(from, key));
-    // A key imported from etcd without its lease is not attached to a later lease of that id.
-    if (const auto* cached = leases_.find(from); cached != nullptr && cached->key == key)
-      leases_.detach(from);
-  }
-  if (to != lease_id{}) {
+  if (to != lease_id{})
     put(family::lease, attachment_key(to, key), {});
-    leases_.attach(to, key);
-  }
 }
 
 /// What the key is now.
@@ -206,28 +196,14 @@ void open_batch::raise_feature_level(std::uint32_t level) {
 void open_batch::put(family where, std::string_view key, std::string_view value) {
   state_.digest->put(where, key, value);
   plain_[index(where)].insert_or_assign(std::string{key}, std::string{value});
-  if (const auto lease = lease_of(where, key))
-    leases_.replace_record(*lease, value);
-}
-
-void open_batch::add_lease(lease_id lease, std::string_view record) {
-  put(family::lease, lease_key(lease), record);
-  leases_.add(lease, record);
 }
 
 void open_batch::erase(family where, std::string_view key) {
   state_.digest->erase(where, key);
   plain_[index(where)].insert_or_assign(std::string{key}, std::nullopt);
-  if (const auto lease = lease_of(where, key))
-    leases_.forget(*lease);
 }
 
 bool open_batch::get(family where, std::string_view key, std::string& value) const {
-  const auto lease = lease_of(where, key);
-  if (const auto* known = lease ? leases_.find(*lease) : nullptr) {
-    value = known->record;
-    return true;
-  }
   const auto& over = plain_[index(where)];
   const auto found = over.find(key);
   if (found == over.end())

@@ -4,7 +4,6 @@
 #include "storage/mvcc/committed.hpp"
 #include "storage/mvcc/count_index.hpp"
 #include "storage/mvcc/head_cache.hpp"
-#include "storage/mvcc/lease_cache.hpp"
 #include "storage/mvcc/overlay.hpp"
 #include "storage/mvcc/record.hpp"
 
@@ -25,7 +24,7 @@ namespace troupe::mvcc {
 class open_batch {
 public:
   open_batch(storage::engine& engine, const committed& below, store_state opened,
-             std::size_t head_cache_bytes, std::size_t lease_cache_bytes);
+             std::size_t head_cache_bytes);
 
   /// With what the batch did so far; `applied` is of the last commit.
   const store_state& state() const {
@@ -76,13 +75,6 @@ public:
   /// commit.
   std::unique_ptr<storage::read_view::walker> walk(storage::family where) const;
 
-  /// As `store::add_lease`.
-  void add_lease(lease_id lease, std::string_view record);
-
-  const lease_cache& leases() const {
-    return leases_;
-  }
-
   struct written {
     std::vector<event> events;
     std::vector<count_index::change> changes;
@@ -121,7 +113,6 @@ private:
   std::uint32_t feature_level_;
   storage::version_totals obsoleted_;
   head_cache heads_;
-  lease_cache leases_;
   overlay overlay_;
   std::array<plain_overlay, storage::family_count> plain_;
   std::vector<count_index::change> changes_;

@@ -3,6 +3,7 @@
 #include "storage/mvcc/event.hpp"
 #include "storage/mvcc/source.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 
@@ -13,6 +14,12 @@ namespace troupe::mvcc {
 /// if history that it could read is removed while it is used, reads answer errc::compacted.
 class snapshot : public source {
 public:
+  /// As `get`, but from memory only: it never waits for the disk. @returns none if only `get` can
+  /// tell, or if the stored value is larger than about `max_bytes`.
+  virtual std::optional<errc> get_cached(std::string_view key, std::int64_t at,
+                                         std::size_t max_bytes,
+                                         std::optional<key_value>& found) const = 0;
+
   /// Changes below it may be gone, and are for good soon: at least compacted(), and above it once a
   /// later compaction has begun.
   virtual std::int64_t events_floor() const = 0;

@@ -78,8 +78,8 @@ public:
   state(storage::engine& on, const store_options& options)
       : engine(on), opened(open_state(on.latest())),
         counts(options.count, opened.revision, !has_keys(on.latest())), below(on.latest(), counts),
-        batch(on, below, opened, options.head_cache_bytes, options.lease_cache_bytes),
-        revision(opened.revision), compacted(opened.compacted), events_floor(opened.compacted),
+        batch(on, below, opened, options.head_cache_bytes), revision(opened.revision),
+        compacted(opened.compacted), events_floor(opened.compacted),
         stored_at_open(on.stored_versions()) {}
 
   storage::engine& engine;
@@ -249,6 +249,12 @@ public:
     return readable == errc::none ? of_.below.count(range, at, keys) : readable;
   }
 
+  std::optional<errc> get_cached(std::string_view key, std::int64_t at, std::size_t max_bytes,
+                                 std::optional<key_value>& found) const override {
+    const auto readable = check(at);
+    return readable == errc::none ? of_.below.get_cached(key, at, max_bytes, found) : readable;
+  }
+
   std::int64_t events_floor() const override {
     return of_.events_floor;
   }
@@ -399,10 +405,6 @@ bool store::get(family where, std::string_view key, std::string& value) const {
 void store::visit(family where, std::string_view begin, std::optional<std::string_view> end,
                   const storage::read_view::shower& show) const {
   state_->batch.visit(where, begin, end, show);
-}
-
-void store::add_lease(lease_id lease, std::string_view record) {
-  state_->batch.add_lease(lease, record);
 }
 
 lease_walk store::walk_leases() const {

@@ -43,8 +43,6 @@ struct store_options {
   /// For the heads of keys written last, so that a put need not read the engine.
   std::size_t head_cache_bytes = std::size_t{32} << 20;
   count_limits count;
-  /// For leases with one key at most, so that their end need not read the engine.
-  std::size_t lease_cache_bytes = std::size_t{32} << 20;
 };
 
 /// The result of removing compacted history from the engine.
@@ -100,9 +98,6 @@ public:
   bool get(storage::family where, std::string_view key, std::string& value) const;
   void visit(storage::family where, std::string_view begin, std::optional<std::string_view> end,
              const storage::read_view::shower& show) const;
-
-  /// Puts the first record of a lease. @pre no key has the lease.
-  void add_lease(lease_id lease, std::string_view record);
 
   lease_walk walk_leases() const;
 

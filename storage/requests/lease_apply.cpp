@@ -62,7 +62,7 @@ errc grant(mvcc::store& store, const etcdserverpb::LeaseGrantRequest& request, l
   granted.set_id(lease.value);
   granted.set_ttl_seconds(request.ttl());
   granted.set_granted_at(at.value);
-  store.add_lease(lease, granted.SerializeAsString());
+  store.put(family::lease, mvcc::lease_key(lease), granted.SerializeAsString());
   changes.push_back({lease_change::what::granted, lease, request.ttl(), at});
   response.set_id(lease.value);
   response.set_ttl(request.ttl());

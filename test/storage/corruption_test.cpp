@@ -101,7 +101,7 @@ protected:
     store kv{*engine};
     for (int i = 1; i <= records; ++i) {
       const auto key = "r" + std::to_string(1000 + i);
-      kv.add_lease(lease_id{i}, "lease");
+      kv.put(family::lease, lease_key(lease_id{i}), "lease");
       kv.begin()->put(key + noise(), "value", lease_id{i}, false);
       for (const auto where : {family::auth, family::member, family::meta, family::v2})
         kv.put(where, key, noise());

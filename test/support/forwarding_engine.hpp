@@ -49,10 +49,6 @@ public:
     real_.cancel_compactions();
   }
 
-  void note_other_work(std::size_t records) override {
-    real_.note_other_work(records);
-  }
-
   void checkpoint(const std::filesystem::path& directory) override {
     real_.checkpoint(directory);
   }

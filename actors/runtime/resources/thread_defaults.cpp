@@ -40,4 +40,18 @@ thread_defaults thread_defaults_for(unsigned cpus) {
   };
 }
 
+unsigned io_threads_within(std::uint64_t budget, std::uint64_t bytes_per_thread,
+                           unsigned preferred) {
+  return static_cast<unsigned>(std::clamp<std::uint64_t>(budget / bytes_per_thread, 1, preferred));
+}
+
+const thread_defaults& default_threads() {
+  static const auto defaults = [] {
+    auto result = thread_defaults_for(available_cpus());
+    result.client_io_threads = std::min(result.client_io_threads, 2U);
+    return result;
+  }();
+  return defaults;
+}
+
 } // namespace troupe

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 
 namespace troupe {
@@ -22,5 +23,14 @@ struct thread_defaults {
 };
 
 thread_defaults thread_defaults_for(unsigned cpus);
+
+/// Returns `preferred` (at least 1), lowered to one client I/O thread per `bytes_per_thread` of the
+/// budget. Each thread buffers requests, so a small container on a large host must not get many.
+unsigned io_threads_within(std::uint64_t budget, std::uint64_t bytes_per_thread,
+                           unsigned preferred);
+
+/// Returns the defaults for the CPUs that were available at the first call, with as many client I/O
+/// threads as suit a node's default memory budget.
+const thread_defaults& default_threads();
 
 } // namespace troupe

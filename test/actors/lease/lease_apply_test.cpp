@@ -20,8 +20,7 @@ using testing::IsEmpty;
 
 constexpr apply_identity us{{11}, {7}, {3}};
 
-/// For each budget of the store's lease cache.
-struct lease_apply_test : testing::TestWithParam<std::size_t> {
+struct lease_apply_test : testing::Test {
   lease_apply_test() {
     core.on(raft_status{.role = raft_role::leader, .term = term, .leader = us.member});
   }
@@ -138,7 +137,7 @@ struct lease_apply_test : testing::TestWithParam<std::size_t> {
 
   storage::memory_disk disk;
   storage::memory_engine engine{disk, "state"};
-  mvcc::store store{engine, {.lease_cache_bytes = GetParam()}};
+  mvcc::store store{engine};
   test::inline_applier core{store, us};
   term_t term{2};
   std::uint64_t index = 0;
@@ -146,10 +145,7 @@ struct lease_apply_test : testing::TestWithParam<std::size_t> {
   apply_output out;
 };
 
-INSTANTIATE_TEST_SUITE_P(leases, lease_apply_test, testing::Values(0, 1 << 20),
-                         [](const auto& info) { return info.param == 0 ? "read" : "cached"; });
-
-TEST_P(lease_apply_test, grant_answers_with_id_and_ttl_and_takes_no_revision) {
+TEST_F(lease_apply_test, grant_answers_with_id_and_ttl_and_takes_no_revision) {
   auto answer = read<etcdserverpb::LeaseGrantResponse>(grant(5, 60));
   EXPECT_EQ(answer.id(), 5);
   EXPECT_EQ(answer.ttl(), 60);
@@ -162,7 +158,7 @@ TEST_P(lease_apply_test, grant_answers_with_id_and_ttl_and_takes_no_revision) {
   EXPECT_EQ(out.leases.upto, (entry_id{term, {1}}));
 }
 
-TEST_P(lease_apply_test, id_is_taken_until_it_is_revoked) {
+TEST_F(lease_apply_test, id_is_taken_until_it_is_revoked) {
   grant(-5);
   EXPECT_EQ(grant(-5).error, errc::lease_exists);
   EXPECT_THAT(out.leases.changes, IsEmpty());
@@ -170,7 +166,7 @@ TEST_P(lease_apply_test, id_is_taken_until_it_is_revoked) {
   EXPECT_EQ(grant(-5).error, errc::none);
 }
 
-TEST_P(lease_apply_test, put_needs_a_lease_that_is_there) {
+TEST_F(lease_apply_test, put_needs_a_lease_that_is_there) {
   EXPECT_EQ(put("a", 5).error, errc::lease_not_found);
   grant(5);
   EXPECT_EQ(put("a", 5).error, errc::none);
@@ -179,7 +175,7 @@ TEST_P(lease_apply_test, put_needs_a_lease_that_is_there) {
   EXPECT_EQ(put("a", 5).error, errc::lease_not_found);
 }
 
-TEST_P(lease_apply_test, revocation_deletes_the_keys_in_one_revision_in_their_order) {
+TEST_F(lease_apply_test, revocation_deletes_the_keys_in_one_revision_in_their_order) {
   grant(5);
   put("c", 5);
   put("a", 5);
@@ -192,7 +188,7 @@ TEST_P(lease_apply_test, revocation_deletes_the_keys_in_one_revision_in_their_or
   EXPECT_THAT(attached(5), IsEmpty());
 }
 
-TEST_P(lease_apply_test, revocation_without_keys_takes_no_revision) {
+TEST_F(lease_apply_test, revocation_without_keys_takes_no_revision) {
   put("a");
   grant(5);
   EXPECT_EQ(read<etcdserverpb::LeaseRevokeResponse>(revoke(5)).header().revision(), 2);
@@ -200,7 +196,7 @@ TEST_P(lease_apply_test, revocation_without_keys_takes_no_revision) {
   EXPECT_EQ(store.revision(), 2);
 }
 
-TEST_P(lease_apply_test, last_put_says_whose_the_key_is) {
+TEST_F(lease_apply_test, last_put_says_whose_the_key_is) {
   grant(5);
   grant(6);
   put("a", 5);
@@ -213,7 +209,7 @@ TEST_P(lease_apply_test, last_put_says_whose_the_key_is) {
   EXPECT_THAT(keys(), ElementsAre("a"));
 }
 
-TEST_P(lease_apply_test, deleted_key_is_nobodys) {
+TEST_F(lease_apply_test, deleted_key_is_nobodys) {
   grant(5);
   put("a", 5);
   etcdserverpb::DeleteRangeRequest request;
@@ -225,7 +221,7 @@ TEST_P(lease_apply_test, deleted_key_is_nobodys) {
   EXPECT_THAT(keys(), ElementsAre("a"));
 }
 
-TEST_P(lease_apply_test, ignored_lease_stays_attached) {
+TEST_F(lease_apply_test, ignored_lease_stays_attached) {
   grant(5);
   put("a", 5);
   auto request = put_request("a", 0);
@@ -234,7 +230,7 @@ TEST_P(lease_apply_test, ignored_lease_stays_attached) {
   EXPECT_THAT(attached(5), ElementsAre("a"));
 }
 
-TEST_P(lease_apply_test, nested_transactions_attach_and_detach_as_they_go) {
+TEST_F(lease_apply_test, nested_transactions_attach_and_detach_as_they_go) {
   grant(5);
   grant(6);
   put("a", 5);
@@ -250,7 +246,7 @@ TEST_P(lease_apply_test, nested_transactions_attach_and_detach_as_they_go) {
   EXPECT_THAT(attached(6), ElementsAre("b", "d"));
 }
 
-TEST_P(lease_apply_test, transaction_with_an_unknown_lease_has_no_effect) {
+TEST_F(lease_apply_test, transaction_with_an_unknown_lease_has_no_effect) {
   grant(5);
   etcdserverpb::TxnRequest request;
   *request.add_success()->mutable_request_put() = put_request("a", 5);
@@ -261,7 +257,7 @@ TEST_P(lease_apply_test, transaction_with_an_unknown_lease_has_no_effect) {
   EXPECT_THAT(attached(5), IsEmpty());
 }
 
-TEST_P(lease_apply_test, neighbours_in_id_and_key_are_kept_apart) {
+TEST_F(lease_apply_test, neighbours_in_id_and_key_are_kept_apart) {
   for (std::int64_t id : {INT64_MAX, INT64_MIN, std::int64_t{-1}, std::int64_t{1}}) {
     grant(id);
     put("k" + std::to_string(id), id);
@@ -273,7 +269,7 @@ TEST_P(lease_apply_test, neighbours_in_id_and_key_are_kept_apart) {
   EXPECT_EQ(keys().size(), 2u);
 }
 
-TEST_P(lease_apply_test, expiry_ends_each_lease_in_a_revision_of_its_own) {
+TEST_F(lease_apply_test, expiry_ends_each_lease_in_a_revision_of_its_own) {
   grant(5); // at 1
   grant(6); // at 2
   grant(7); // at 3
@@ -286,7 +282,7 @@ TEST_P(lease_apply_test, expiry_ends_each_lease_in_a_revision_of_its_own) {
   EXPECT_THAT(out.leases.applied_proposals, ElementsAre(first_lease_counter + 1));
 }
 
-TEST_P(lease_apply_test, expiry_that_has_deleted_many_keys_leaves_the_rest_to_the_next) {
+TEST_F(lease_apply_test, expiry_that_has_deleted_many_keys_leaves_the_rest_to_the_next) {
   grant(5); // at 1
   grant(6); // at 2
   put("other", 6);
@@ -302,7 +298,7 @@ TEST_P(lease_apply_test, expiry_that_has_deleted_many_keys_leaves_the_rest_to_th
   EXPECT_THAT(keys(), IsEmpty());
 }
 
-TEST_P(lease_apply_test, lease_with_more_keys_than_one_entry_may_delete_expires_bit_by_bit) {
+TEST_F(lease_apply_test, lease_with_more_keys_than_one_entry_may_delete_expires_bit_by_bit) {
   grant(5); // at 1
   for (const auto* key : {"a", "b", "c"})
     put(key, 5);
@@ -324,7 +320,7 @@ TEST_P(lease_apply_test, lease_with_more_keys_than_one_entry_may_delete_expires_
   EXPECT_FALSE(stored_leases{store}.lease_exists({5}));
 }
 
-TEST_P(lease_apply_test, expiry_from_another_term_or_of_another_grant_has_no_effect) {
+TEST_F(lease_apply_test, expiry_from_another_term_or_of_another_grant_has_no_effect) {
   grant(5);
   put("a", 5);
   expire({{5, 1}}, {1});
@@ -338,7 +334,7 @@ TEST_P(lease_apply_test, expiry_from_another_term_or_of_another_grant_has_no_eff
   EXPECT_THAT(revoked(), ElementsAre(5));
 }
 
-TEST_P(lease_apply_test, leases_and_checkpoints_survive_a_restart) {
+TEST_F(lease_apply_test, leases_and_checkpoints_survive_a_restart) {
   grant(5, 1000);
   grant(6, 10);
   grant(7, 10);

@@ -16,6 +16,7 @@ using namespace std::chrono_literals;
 
 TEST(client_port, an_answer_that_comes_after_its_end_goes_nowhere) {
   node_config config;
+  config.threads.edge_systems = 1;
   config.listen_client = {{"127.0.0.1", 0}};
   metrics::node_metrics metrics{{member_id{1}, "3.6", "3.6", 0}, metrics::metrics_detail::basic};
   service::edge_face edge;

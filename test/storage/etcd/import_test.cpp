@@ -298,7 +298,7 @@ TEST_F(import_test, keeps_leases_and_keys_whose_lease_is_missing) {
 TEST_F(import_test, key_with_missing_lease_does_not_affect_a_new_lease_of_that_id) {
   image.put({2, 0}, "orphan", "1", {8});
   run();
-  store->add_lease({8}, "record");
+  store->put(family::lease, mvcc::lease_key({8}), "record");
   store->begin()->put("attached", "1", {8}, false);
   store->begin()->put("orphan", "2", {}, false);
   store->commit({{1}, {2}});
