@@ -3,7 +3,7 @@ add_subdirectory(embedded)
 # What a data directory is, and how a backup becomes one; no CAF, for programs beside the node.
 troupe_library(troupe_data_directory COLD
   SOURCES data_directory.cpp etcd_files.cpp identity.cpp log_directory.cpp restored_directory.cpp
-  LINKS troupe_log troupe_storage_etcd troupe_storage_log troupe_messages_membership OpenSSL::Crypto)
+  LINKS troupe_log troupe_resources troupe_storage_etcd troupe_storage_log troupe_messages_membership OpenSSL::Crypto)
 
 troupe_library(troupe_peer_url_matcher COLD SOURCES peer_url_matcher.cpp LINKS troupe_log troupe_peer_door)
 
