@@ -3,6 +3,7 @@
 #include "messages/errc.hpp"
 #include "messages/features.hpp"
 #include "messages/lease.hpp"
+#include "messages/member_status.hpp"
 #include "messages/membership.hpp"
 #include "messages/peer.hpp"
 #include "messages/raft.hpp"
@@ -67,6 +68,8 @@ CAF_ADD_TYPE_ID(troupe, (troupe::state_mark_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::state_wanted_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::lead_promise))
 CAF_ADD_TYPE_ID(troupe, (troupe::features_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::status_request_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::status_report_v1))
 // Between a node and the programs that watch it as remote actors.
 CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::started_v1))

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/peer/status_exchange.hpp"
 #include "actors/runtime/counters/counter.hpp"
 #include "messages/ids.hpp"
 
@@ -64,13 +65,20 @@ public:
   }
 
   void forget(member_id member) {
+    status_.set_link(member, {});
     std::scoped_lock lock{mutex_};
     figures_.erase(member);
+  }
+
+  /// The figures that the peers report of themselves, on request.
+  status_exchange& status() {
+    return status_;
   }
 
 private:
   mutable std::mutex mutex_;
   std::map<member_id, std::shared_ptr<peer_figures>> figures_;
+  status_exchange status_;
 };
 
 } // namespace troupe::peer

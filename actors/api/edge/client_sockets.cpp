@@ -42,7 +42,9 @@ void client_sockets::add(caf::io::connection_handle handle, const listener_mode&
                          time_point now) {
   auto remote = real_ ? peer_address(static_cast<int>(handle.id())) : "test";
   auto& c = clients_.add(handle, config_, std::move(remote), now);
-  c.link.set_transport({.serves_grpc = mode.serves_grpc, .serves_http = mode.serves_http});
+  c.link.set_transport({.serves_grpc = mode.serves_grpc,
+                        .serves_http = mode.serves_http,
+                        .serves_console = mode.serves_console});
   c.handshaking = mode.tls;
   if (mode.tls && !draining_)
     handshakes_.add(c.number,

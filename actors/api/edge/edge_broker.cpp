@@ -222,8 +222,13 @@ void edge_host::finish_round() {
 void edge_host::write_logs() {
   for (const auto& warning : std::exchange(sockets_.shared().warnings, {}))
     write_log(warning);
-  for (const auto& call : std::exchange(sockets_.shared().slow_calls, {}))
+  for (const auto& call : std::exchange(sockets_.shared().slow_calls, {})) {
     write_log(call);
+    if (parts_.rpcs)
+      parts_.rpcs->add_slow({parts_.clock->now(), call.method->method, call.took,
+                             call.request_bytes, call.response_bytes,
+                             static_cast<unsigned>(call.code)});
+  }
 }
 
 void edge_host::hand_on() {
@@ -255,7 +260,8 @@ void edge_host::hand_on() {
 void edge_host::hand_on(http_request&& request) {
   parts_.counters->http_requests.add(1);
   const auto* c = sockets_.find(request.call.connection);
-  if (auto answer = config_.http.answer_at_once(request, c != nullptr && c->link.transport().tls))
+  if (auto answer = config_.http.answer_at_once(request, c != nullptr && c->link.transport().tls,
+                                                c != nullptr && c->link.transport().serves_console))
     return on(*answer);
   if (auto redirect = redirect_to_clean_path(request))
     return on(*redirect);

@@ -2,8 +2,12 @@
 
 #include "actors/api/edge/grpc_wire.hpp"
 #include "actors/api/edge/http_message.hpp"
+#include "actors/api/edge/url_path.hpp"
 
 #include <algorithm>
+#include <arpa/inet.h>
+#include <boost/beast/core/string.hpp>
+#include <utility>
 
 namespace troupe {
 
@@ -43,7 +47,71 @@ std::string misdirected(std::string_view host) {
            "(CVE-2018-5702).\n\n";
 }
 
+bool accepts_host(const http_rules& rules, const http_request& request, bool tls) {
+  return tls || allows_all(rules.hosts) || contains(rules.hosts, name_of(request.host));
+}
+
+/// DNS rebinding needs a name that the attacker controls, so every IP address is accepted. TLS
+/// makes no difference: a user may have accepted a certificate for another name.
+bool is_console_host(const http_rules& rules, std::string_view host) {
+  std::string name{name_of(host)};
+  if (name.starts_with('[') && name.ends_with(']'))
+    name = name.substr(1, name.size() - 2);
+  const auto is_name = [&](const std::string& known) {
+    return known != "*" && boost::beast::iequals(known, name);
+  };
+  in6_addr address{};
+  return inet_pton(AF_INET, name.c_str(), &address) == 1
+         || inet_pton(AF_INET6, name.c_str(), &address) == 1 || is_name("localhost")
+         || std::ranges::any_of(rules.console_hosts, is_name)
+         || std::ranges::any_of(rules.hosts, is_name);
+}
+
+std::optional<http_response> screen_console_request(const http_rules& rules,
+                                                    const http_request& request, bool tls,
+                                                    bool served) {
+  if (!served)
+    return plain_refusal(request.call, 404,
+                         "the console is not served on this listener: it needs a member's client "
+                         "port, the JSON gateway, and a loopback address or --console=on\n");
+  if (!accepts_host(rules, request, tls) || !is_console_host(rules, request.host))
+    return plain_refusal(request.call, 421,
+                         "the console is not served under this host name; add the name to "
+                         "--host-whitelist\n");
+  if (request.method != "GET" && request.method != "HEAD") {
+    auto refusal = plain_refusal(request.call, 405, "Method Not Allowed\n");
+    refusal.headers.emplace_back("Allow", "GET, HEAD");
+    return refusal;
+  }
+  if (!request.path.starts_with(console_prefix))
+    return http_response{
+      .call = request.call, .status = 307, .headers = {{"Location", std::string{console_prefix}}}};
+  return redirect_to_clean_path(request);
+}
+
 } // namespace
+
+bool is_console_path(std::string_view path) {
+  return path.starts_with(console_prefix) || path == "/console";
+}
+
+http_response with_console_headers(http_response response) {
+  const http_header fixed[] = {
+    {"Content-Security-Policy",
+     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+     "form-action 'none'; base-uri 'none'; frame-ancestors 'none'; "
+     "require-trusted-types-for 'script'"},
+    {"Cross-Origin-Opener-Policy", "same-origin"},
+    {"Cross-Origin-Resource-Policy", "same-origin"},
+    {"Referrer-Policy", "no-referrer"},
+    {"X-Content-Type-Options", "nosniff"},
+    {"X-Frame-Options", "DENY"}};
+  for (const auto& header : fixed)
+    if (std::ranges::find(response.headers, header) == response.headers.end())
+      response.headers.push_back(header);
+  response.cross_origin = false;
+  return response;
+}
 
 std::string_view http_rules::allowed_origin(std::string_view origin) const {
   if (allows_all(origins))
@@ -51,9 +119,14 @@ std::string_view http_rules::allowed_origin(std::string_view origin) const {
   return contains(origins, origin) ? origin : std::string_view{};
 }
 
-std::optional<http_response> http_rules::answer_at_once(const http_request& request,
-                                                        bool tls) const {
-  if (!tls && !allows_all(hosts) && !contains(hosts, name_of(request.host)))
+std::optional<http_response> http_rules::answer_at_once(const http_request& request, bool tls,
+                                                        bool serves_console) const {
+  if (is_console_path(request.path)) {
+    if (auto response = screen_console_request(*this, request, tls, serves_console))
+      return with_console_headers(std::move(*response));
+    return std::nullopt;
+  }
+  if (!accepts_host(*this, request, tls))
     return plain_refusal(request.call, 421, misdirected(name_of(request.host)));
   // Browsers send a form POST to any origin without a preflight; CORS only hides the response.
   const auto origin = header_value(request, "origin");

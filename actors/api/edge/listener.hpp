@@ -15,6 +15,7 @@ struct listener_mode {
   bool tls = false;
   bool serves_grpc = true;
   bool serves_http = true;
+  bool serves_console = false;
 };
 
 /// A listening socket; closes it unless it is released.

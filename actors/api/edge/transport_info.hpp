@@ -13,6 +13,7 @@ struct transport_info {
   bool serves_grpc = true;
   /// False on `--listen-client-urls` if `--listen-client-http-urls` is set.
   bool serves_http = true;
+  bool serves_console = false;
 };
 
 } // namespace troupe

@@ -31,6 +31,8 @@ struct node_metrics::parts {
 
   std::vector<prometheus::MetricFamily> collect() const;
 
+  member_id member;
+  std::int64_t quota_bytes;
   std::string server_id;
   bool is_relay;
   metrics_detail detail;
@@ -52,8 +54,8 @@ struct node_metrics::parts {
 
 node_metrics::parts::parts(const metrics_identity& identity, metrics_detail detail,
                            std::shared_ptr<node_counters> counters)
-    : server_id(hex(identity.member)), is_relay(identity.is_relay), detail(detail),
-      counters(std::move(counters)),
+    : member(identity.member), quota_bytes(identity.quota_bytes), server_id(hex(identity.member)),
+      is_relay(identity.is_relay), detail(detail), counters(std::move(counters)),
       health_success(BuildCounter()
                        .Name("etcd_server_health_success")
                        .Help("The total number of successful health checks")
@@ -165,6 +167,33 @@ void node_metrics::check_answered(std::string_view page, std::string_view check,
   parts_->check_results.Add({{"type", type}, {"name", name}}).Set(ok ? 1 : 0);
   parts_->checks.Add({{"type", type}, {"name", name}, {"status", ok ? "success" : "error"}})
     .Increment();
+}
+
+std::vector<std::shared_ptr<const rpc_counters>> node_metrics::calls() const {
+  const std::scoped_lock lock{parts_->mutex};
+  std::vector<std::shared_ptr<const rpc_counters>> result;
+  for (const auto* sources : {&parts_->edges, &parts_->callers})
+    for (const auto& source : *sources)
+      result.push_back(source.calls);
+  return result;
+}
+
+status_report_v1 node_metrics::status() const {
+  const auto number = [](const gauge& of) { return static_cast<std::uint64_t>(of.value()); };
+  const auto& from = *parts_->counters;
+  const std::scoped_lock lock{parts_->mutex};
+  const auto store = parts_->store ? parts_->store() : store_numbers{};
+  return {.member = parts_->member,
+          .role = from.raft.learner.value() != 0 ? raft_role::learner
+                                                 : static_cast<raft_role>(from.raft.role.value()),
+          .term = {number(from.raft.term)},
+          .leader = {number(from.raft.leader)},
+          .commit = {number(from.raft.committed_index)},
+          .applied = {number(from.apply.applied_index)},
+          .db_bytes = store.bytes.value_or(0),
+          .db_bytes_in_use = store.bytes_in_use.value_or(0),
+          .quota_bytes = parts_->quota_bytes,
+          .quarantined = from.maintenance.quarantined.value() != 0};
 }
 
 std::string node_metrics::text() const {

@@ -4,6 +4,7 @@
 #include "actors/runtime/counters/edge_counters.hpp"
 #include "actors/runtime/counters/rpc_counters.hpp"
 #include "messages/ids.hpp"
+#include "messages/member_status.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -11,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::metrics {
 
@@ -83,6 +85,12 @@ public:
   /// One check of /livez or /readyz ran. `page` is "livez" or "readyz"; `check` is one of our
   /// names, never a client's text.
   void check_answered(std::string_view page, std::string_view check, bool ok);
+
+  /// Returns the call counters of all edges and callers.
+  std::vector<std::shared_ptr<const rpc_counters>> calls() const;
+
+  /// Returns this member's present figures.
+  status_report_v1 status() const;
 
   /// The page of a scrape, in Prometheus' text format 0.0.4.
   std::string text() const;

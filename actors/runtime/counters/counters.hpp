@@ -1,7 +1,9 @@
 #pragma once
 
 #include "actors/runtime/counters/counter.hpp"
+#include "actors/runtime/counters/recent_events.hpp"
 #include "messages/alarms.hpp"
+#include "messages/clock.hpp"
 #include "messages/errc.hpp"
 #include "messages/raft.hpp"
 
@@ -12,6 +14,7 @@
 #include <iterator>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -36,11 +39,51 @@ private:
   std::array<counter, causes> counts_;
 };
 
+/// The start of a term with a leader, as this member saw it.
+struct election {
+  time_point at;
+  term_t term;
+  member_id leader;
+  /// 0 for the first leader since this member started.
+  member_id previous_leader;
+  /// How long this member knew no leader before.
+  std::chrono::nanoseconds leaderless{0};
+};
+
+/// Derives the recent elections from a member's status updates.
+class election_history {
+public:
+  /// To be called by one actor only.
+  void note(const raft_status& status, time_point now) {
+    if (status.leader == member_id{}) {
+      leaderless_since_ = leaderless_since_.value_or(now);
+      return;
+    }
+    const auto since = std::exchange(leaderless_since_, std::nullopt).value_or(now);
+    if (status.term == last_.term)
+      return;
+    last_ = {now, status.term, status.leader, last_.leader, now - since};
+    events_.add(last_);
+  }
+
+  /// Thread-safe.
+  std::vector<election> newest_first() const {
+    return events_.newest_first();
+  }
+
+private:
+  election last_;
+  std::optional<time_point> leaderless_since_;
+  recent_events<election> events_;
+};
+
 /// Leadership, as member tells of it.
 struct raft_counters {
   gauge leader;
   gauge leads;
   gauge learner;
+  /// A `raft_role`.
+  gauge role;
   gauge committed_index;
   gauge last_index;
   gauge term;
@@ -50,10 +93,13 @@ struct raft_counters {
   /// Learner promotions that this member handled as leader.
   counter promote_successes;
   failure_counter promote_failures;
+  election_history elections;
 
   /// To be called by one actor only. A leader change is a leader that is known now and was not the
   /// one before; that a leader was lost does not count.
-  void note(const raft_status& status) {
+  void note(const raft_status& status, time_point at = {}) {
+    elections.note(status, at);
+    role.set(static_cast<std::int64_t>(status.role));
     auto now = static_cast<std::int64_t>(status.leader.value);
     if (now != 0 && now != leader.value())
       leader_changes.add();

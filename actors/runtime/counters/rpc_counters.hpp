@@ -1,12 +1,16 @@
 #pragma once
 
 #include "actors/runtime/counters/counter.hpp"
+#include "actors/runtime/counters/recent_events.hpp"
+#include "messages/clock.hpp"
 #include "messages/rpc_method.hpp"
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string_view>
+#include <vector>
 
 namespace troupe::metrics {
 
@@ -42,6 +46,26 @@ struct api_versions {
   }
 };
 
+/// False for streams, and for Lock and Campaign, which wait by design.
+inline bool has_latency(const rpc_shape& method) {
+  return !method.client_stream && !method.server_stream && method.method != rpc_method::lock_lock
+         && method.method != rpc_method::election_campaign;
+}
+
+/// 25 us to 13 s.
+using latency_histogram = histogram<doubling_bounds<25 * microsecond, 20>>;
+
+/// A call that took longer than `--warning-unary-request-duration`. Holds no text of the client.
+struct slow_request {
+  time_point ended;
+  rpc_method method = rpc_method::kv_range;
+  std::chrono::nanoseconds took{0};
+  std::size_t request_bytes = 0;
+  std::size_t response_bytes = 0;
+  /// The gRPC status code.
+  unsigned code = 0;
+};
+
 /// What the calls of one edge came to. Each edge has its own and alone counts in it, on its
 /// multiplexer's thread; any thread reads.
 class rpc_counters {
@@ -71,8 +95,25 @@ public:
   /// A call that began has ended, with this gRPC code. @pre code < grpc_code_count.
   void handled(rpc_method method, std::size_t code, std::chrono::nanoseconds took) {
     row(method).handled[code].add_alone();
+    if (has_latency(shape_of(method)))
+      latency_.observe_alone(took);
     if (durations_)
       (*durations_)[static_cast<std::size_t>(method)].observe_alone(took);
+  }
+
+  /// Of all calls with `has_latency`.
+  const latency_histogram& latency() const {
+    return latency_;
+  }
+
+  /// Thread-safe.
+  void add_slow(const slow_request& request) {
+    slow_.add(request);
+  }
+
+  /// Newest first.
+  std::vector<slow_request> slow_requests() const {
+    return slow_.newest_first();
   }
 
   struct method_counters {
@@ -105,6 +146,8 @@ private:
   std::array<method_counters, rpc_method_count> methods_;
   std::array<std::array<counter, api_versions::count>, 2> clients_;
   std::unique_ptr<durations> durations_;
+  latency_histogram latency_;
+  recent_events<slow_request> slow_;
 };
 
 } // namespace troupe::metrics
