@@ -2,6 +2,7 @@
 
 #include "actors/apply/membership_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "storage/auth/auth_state.hpp"
 
@@ -181,6 +182,7 @@ void applier_host::report() {
 applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<applier_state> self,
                                               const std::shared_ptr<applier_host>& host) {
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::client);
   self->state.host = host;
   host->start(self);
   return {

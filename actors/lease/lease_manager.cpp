@@ -2,6 +2,7 @@
 
 #include "actors/auth/audit_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>
@@ -199,6 +200,7 @@ void take(manager_pointer self, const Step& step) {
 lease_manager_actor::behavior_type
 lease_manager_behavior(manager_pointer self, const std::shared_ptr<lease_manager_host>& host) {
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::client);
   self->state.host = host;
   return {
     [=](const call_batch& batch) { take(self, [&](auto& host) { host.on(batch); }); },

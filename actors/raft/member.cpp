@@ -8,6 +8,7 @@
 #include "actors/raft/learner.hpp"
 #include "actors/raft/pre_candidate.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "messages/ensure.hpp"
 
 #include <algorithm>
@@ -116,6 +117,7 @@ void deliver(member_pointer self, const lease_letter& letter) {
 member_actor::behavior_type member(member_pointer self, const std::shared_ptr<replica>& first,
                                    bool detached) {
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::raft);
   self->state.first = first;
   self->state.applied = first->applied_index();
   // Without a state one that is as new as its own was will do.

@@ -7,6 +7,7 @@
 #include "actors/raft/reporter.hpp"
 #include "actors/raft/role.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 
 #include <optional>
 #include <utility>
@@ -112,6 +113,7 @@ template <class State, class Core>
 role_actor::behavior_type host_role(role_actor::stateful_pointer<State> self,
                                     const role_launch& launch, Core core) {
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::raft);
   auto& state = self->state;
   state.core.emplace(std::move(core));
   state.world.emplace(self, launch);

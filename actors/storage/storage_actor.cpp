@@ -1,6 +1,7 @@
 #include "actors/storage/storage_actor.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/thread_owner.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "messages/peer.hpp"
 #include "storage/storage_error.hpp"
@@ -12,7 +13,7 @@ namespace troupe::storage {
 
 namespace {
 
-using storage_pointer = storage_actor::stateful_pointer<storage_state>;
+using storage_pointer = inlining::thread_owner<storage_actor::stateful_base<storage_state>>*;
 
 /// Warns at etcd's threshold.
 void warn_if_slow(std::chrono::nanoseconds took) {
@@ -61,6 +62,8 @@ void write(storage_pointer self) {
   self->send(state.config.member, persisted{state.collected.back().batch, log.last()});
   warn_if_slow(took);
   state.collected.clear();
+  if (log.needs_preparing())
+    self->before_blocking();
   log.prepare_ahead();
   hand_out_chore(self);
   state.written_since_timer = true;

@@ -178,9 +178,14 @@ void raft_log::close_batch() {
   });
 }
 
+bool raft_log::needs_preparing() const {
+  return !has_large_entries(segments_.back(), last().index)
+         && segments_.back().needs_filling(options_.fill_bytes, options_.segment_bytes);
+}
+
 void raft_log::prepare_ahead() {
   change([&] {
-    if (has_large_entries(segments_.back(), last().index))
+    if (!needs_preparing())
       return;
     try {
       segments_.back().fill_ahead(options_.fill_bytes, options_.segment_bytes);

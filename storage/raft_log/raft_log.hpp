@@ -85,6 +85,9 @@ public:
   /// need not grow the file. Often no I/O.
   void prepare_ahead();
 
+  /// Whether `prepare_ahead` would write.
+  bool needs_preparing() const;
+
   /// The entry right before the first that can be read.
   entry_id before_first() const {
     return index_.before_first();

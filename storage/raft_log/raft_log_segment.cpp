@@ -162,7 +162,7 @@ void log_segment::rewrite(std::uint64_t begin) {
 
 void log_segment::fill_ahead(std::uint64_t step_bytes, std::uint64_t segment_bytes) {
   auto step_end = std::min(segment_bytes, filled_ + step_bytes);
-  if (filled_ >= end_ + step_bytes)
+  if (!needs_filling(step_bytes, segment_bytes))
     return;
   while (filled_ < step_end) {
     auto part = std::span{zeros}.first(std::min<std::uint64_t>(zeros_bytes, step_end - filled_));

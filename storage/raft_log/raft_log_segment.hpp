@@ -94,6 +94,11 @@ public:
   /// file (DESIGN 4): one step, and only if less than a step is left ahead.
   void fill_ahead(std::uint64_t step_bytes, std::uint64_t segment_bytes);
 
+  /// Whether `fill_ahead` would write.
+  bool needs_filling(std::uint64_t step_bytes, std::uint64_t segment_bytes) const {
+    return filled_ < end_ + step_bytes && filled_ < segment_bytes;
+  }
+
   /// Writes once more what stands from `begin` to end(), see `file::write_durable`.
   void rewrite(std::uint64_t begin);
 

@@ -1,6 +1,7 @@
 #include "actors/api/service/service_actor.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>
@@ -14,6 +15,10 @@ service_host::service_host(service_core core, service_peers peers,
     : core(std::move(core)), peers(std::move(peers)), time(std::move(time)) {}
 
 namespace {
+
+/// One message can release all waiting reads, so with more than these the service does not run
+/// inline.
+constexpr std::size_t max_inline_waiting_reads = 64;
 
 /// Logs the requests that one step of the core has failed or retried.
 void log_failures(const service_output& out, const service_limits& limits) {
@@ -75,6 +80,9 @@ void service_host::carry_out(service_output&& out, service_actor::pointer self) 
   log_failures(out, core.limits());
   edges.send(std::move(out.answers));
   meter->reads.waiting.set(static_cast<std::int64_t>(core.waiting_reads()));
+  inlining::set_class(self, core.waiting_reads() <= max_inline_waiting_reads
+                              ? inlining::actor_class::client
+                              : inlining::actor_class::scheduled);
 }
 
 void service_host::start(auth::password_job&& job, service_actor::pointer self) {
@@ -119,6 +127,7 @@ void log_leader(const raft_status& before, const raft_status& now) {
 service_actor::behavior_type service_behavior(service_actor::stateful_pointer<service_state> self,
                                               const std::shared_ptr<service_host>& host) {
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::client);
   self->state.host = host;
   host->core.set_unix_seconds(host->time->unix_seconds());
   // Runs one step of the core and carries its output out.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/runtime/inlining/multiplexer.hpp"
 #include "messages/type_ids.hpp"
 
 #include <caf/actor_system_config.hpp>
@@ -11,8 +12,11 @@ namespace troupe {
 
 /// Of an actor system that serves one port of the node: a loop for its brokers, and one worker.
 struct port_system_config : caf::actor_system_config {
-  port_system_config() {
-    load<caf::io::middleman>();
+  explicit port_system_config(bool inline_actors = false) {
+    if (inline_actors)
+      inlining::use_multiplexer(*this, inlining::thread_kind::general);
+    else
+      load<caf::io::middleman>();
     register_messages(*this);
     set("scheduler.policy", caf::atom("sharing"));
     set("scheduler.max-threads", std::size_t{1});

@@ -1,6 +1,7 @@
 #include "actors/watch/session/session.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 
 #include <caf/send.hpp>
 #include <chrono>
@@ -121,6 +122,7 @@ session_actor::behavior_type session_behavior(session_pointer self, const sessio
   self->set_exit_handler([self](const caf::exit_msg&) {
     step(self, [](session_core& core, session_output& out) { core.end(out); });
   });
+  inlining::set_class(self, inlining::actor_class::client);
   self->state.host = std::make_unique<session_host>(config);
   self->state.host->context = std::make_shared<watcher_context>(
     watcher_context{.hub = config.hub,

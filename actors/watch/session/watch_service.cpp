@@ -1,6 +1,7 @@
 #include "actors/watch/session/watch_service.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
@@ -234,6 +235,7 @@ void end_with_status(service_pointer self, const rpc_answer& status) {
 watch_service_actor::behavior_type
 watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service_host>& host) {
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::client);
   self->set_exit_handler([self](const caf::exit_msg& message) { end(self, message.reason); });
   // Also where no handler runs: a node that fails kills its actors.
   self->attach_functor([host](const caf::error&) { end_sessions(*host, caf::exit_reason::kill); });
