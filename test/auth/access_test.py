@@ -100,6 +100,8 @@ CASES = [
     Case("Election/Leader", KEYS, lambda s: {"name": s.leader().name}),
     Case("Election/Observe", KEYS, lambda s: {"name": s.leader().name}),
     Case("Election/Resign", KEYS, lambda s: {"leader": s.leader()}),
+    Case("Keys/List", IDENTITY),
+    Case("Keys/List", IDENTITY, lambda _: {"prefix": KEY, "serializable": True}),
     Case("Health/Check", NOTHING),
     Case("Health/Watch", NOTHING),
     Case("ServerReflection/v1", NOTHING, lambda _: {"list_services": "*"}),
