@@ -11,7 +11,7 @@ troupe_library(troupe_ctl COLD
     commands/watch_arguments.cpp printers/fields.cpp printers/json.cpp printers/protobuf.cpp printers/rows.cpp
     printers/simple.cpp printers/table.cpp record_reader.cpp commands/downgrade.cpp commands/metrics_page.cpp
     srv_endpoints.cpp scratch_file.cpp commands/migrate.cpp commands/restoring.cpp commands/running_source.cpp
-    commands/snapshot_download.cpp commands/snapshot_convert.cpp
+    commands/snapshot_download.cpp commands/snapshot_convert.cpp commands/list_pages.cpp
   ALONE password.cpp commands/auth_commands.cpp commands/dialog.cpp commands/member.cpp
   LINKS troupe_client_grpc troupe_client_recipes troupe_data_directory troupe_dial troupe_messages troupe_messages_proto
     troupe_peer_url_matcher troupe_options troupe_storage_etcd_export)

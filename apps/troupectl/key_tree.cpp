@@ -12,9 +12,9 @@ std::string_view first_part(std::string_view rest) {
   return slash == rest.npos ? rest : rest.substr(0, slash + 1);
 }
 
-void add_to(key_sums& sums, std::uint64_t bytes) {
-  ++sums.keys;
-  sums.bytes += bytes;
+void add_to(key_sums& sums, key_sums more) {
+  sums.keys += more.keys;
+  sums.bytes += more.bytes;
 }
 
 std::size_t entries_of(const key_node& one) {
@@ -31,9 +31,8 @@ key_tree::key_tree(std::string_view prefix, tree_shape shape,
     : base_(prefix.rfind('/') == prefix.npos ? 0 : prefix.rfind('/') + 1), shape_(shape),
       done_(std::move(done)) {}
 
-void key_tree::add(std::string_view key, std::uint64_t value_bytes) {
-  auto bytes = key.size() + value_bytes;
-  add_to(total_, bytes);
+void key_tree::add(std::string_view key, key_sums sums) {
+  add_to(total_, sums);
   auto rest = key.substr(base_);
   // What is left of the key behind the open entries that it is in.
   std::size_t level = 0;
@@ -50,7 +49,7 @@ void key_tree::add(std::string_view key, std::uint64_t value_bytes) {
       break;
   }
   for (auto& one : path_)
-    add_to(one.sums, bytes);
+    add_to(one.sums, sums);
 }
 
 void key_tree::open(std::string_view name) {

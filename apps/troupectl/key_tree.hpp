@@ -38,8 +38,9 @@ class key_tree {
 public:
   key_tree(std::string_view prefix, tree_shape shape, std::function<void(const key_node&)> done);
 
-  /// `key` starts with the prefix and comes behind all before it.
-  void add(std::string_view key, std::uint64_t value_bytes);
+  /// Adds a key, or a folder of the deepest level with the sums of some or all of its keys. `key`
+  /// starts with the prefix, and is not less than the one added before.
+  void add(std::string_view key, key_sums sums);
 
   /// Behind the last key. Gives the last entry.
   void finish();

@@ -9,6 +9,7 @@ std::span<const command> added_commands() {
      "Lists the keys and prefixes one level below a prefix, with counts and sizes", ls, ls_flags,
      "ls\n"
      "ls /services/\n"
+     "ls /services/ --no-sizes\n"
      "ls /services/ -o json",
      "Keys are split at '/'. A name that ends in '/' stands for all keys below it; pass it as the\n"
      "prefix to list them. Sizes are the total bytes of keys and values."},

@@ -1,17 +1,24 @@
 #include "apps/troupectl/commands/added.hpp"
-#include "apps/troupectl/commands/range_pages.hpp"
+#include "apps/troupectl/commands/list_pages.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/key_tree.hpp"
 #include "apps/troupectl/progress.hpp"
 
+#include <algorithm>
+#include <cstdint>
 #include <iomanip>
 #include <ostream>
 
 namespace troupe::ctl {
 
+constexpr flag no_sizes_flag{
+  "no-sizes", flag_kind::boolean, "false",
+  "Omit the sizes, so that Troupe counts the keys of a prefix without reading them"};
+
 const std::vector<flag> ls_flags{
+  no_sizes_flag,
   {"rev", flag_kind::integer, "0", "Read at this revision; 0 means the latest"},
 };
 
@@ -20,6 +27,7 @@ const std::vector<flag> tree_flags{
   {"width", flag_kind::integer, "100",
    "Maximum number of entries under each prefix below the first level; the rest are summed in one "
    "line. 0 means no limit"},
+  no_sizes_flag,
   {"rev", flag_kind::integer, "0", "Read at this revision; 0 means the latest"},
 };
 
@@ -28,10 +36,10 @@ namespace {
 /// One line per entry, those below drawn as branches.
 class tree_text {
 public:
-  explicit tree_text(context& it) : it_(it) {}
+  tree_text(context& it, bool sizes) : it_(it), sizes_(sizes) {}
 
   void heading() {
-    it_.out << "      KEYS       SIZE  NAME\n";
+    it_.out << (sizes_ ? "      KEYS       SIZE  NAME\n" : "      KEYS  NAME\n");
   }
 
   void entry(const key_node& top) {
@@ -41,8 +49,10 @@ public:
 
 private:
   void line(const key_sums& sums, const std::string& name) {
-    it_.out << std::setw(10) << sums.keys << ' ' << std::setw(10) << go::human_bytes(sums.bytes)
-            << "  " << name << '\n';
+    it_.out << std::setw(10) << sums.keys;
+    if (sizes_)
+      it_.out << ' ' << std::setw(10) << go::human_bytes(sums.bytes);
+    it_.out << "  " << name << '\n';
   }
 
   void below(const key_node& above, const std::string& indent) {
@@ -61,20 +71,22 @@ private:
   }
 
   context& it_;
+  bool sizes_;
 };
 
 /// One object per entry, under its whole path.
-void print_json(context& it, const key_node& one, const std::string& above) {
+void print_json(context& it, const key_node& one, const std::string& above, bool sizes) {
   auto path = above + one.name;
   bool prefix = one.name.ends_with('/');
   it.out << "{\"path\":" << go::json_bytes(path, it.form()) << ",\"kind\":\""
-         << (prefix ? "prefix" : "key") << "\",\"keys\":" << one.sums.keys
-         << ",\"bytes\":" << one.sums.bytes;
+         << (prefix ? "prefix" : "key") << "\",\"keys\":" << one.sums.keys;
+  if (sizes)
+    it.out << ",\"bytes\":" << one.sums.bytes;
   if (one.left_out > 0)
     it.out << ",\"left_out\":" << one.left_out;
   it.out << "}\n";
   for (const auto& each : one.below)
-    print_json(it, each, path);
+    print_json(it, each, path, sizes);
 }
 
 int show_tree(context& it, tree_shape shape) {
@@ -83,36 +95,40 @@ int show_tree(context& it, tree_shape shape) {
                          "takes one prefix at most: " + std::string{"ls [PREFIX], tree [PREFIX]"});
   auto prefix = it.arguments.empty() ? std::string{} : it.arguments[0];
   bool json = it.json_lines();
-  auto wanted = range_of_prefix(prefix);
-  wanted.revision = it.flags().integer("rev");
+  const bool sizes = !it.flags().boolean("no-sizes");
+  troupepb::ListRequest request;
+  request.set_prefix(prefix);
+  request.set_revision(it.flags().integer("rev"));
+  request.set_depth(static_cast<std::uint32_t>(std::min<std::size_t>(shape.depth, UINT32_MAX)));
+  request.set_sizes(sizes);
   client from(bounded(it.connection()));
-  range_pages pages(from, wanted);
-  tree_text text(it);
+  list_pages pages(from, request);
+  tree_text text(it, sizes);
   progress shown(it, "keys");
   auto base = prefix.substr(0, prefix.rfind('/') + 1);
   key_tree tree(prefix, shape, [&](const key_node& one) {
     shown.hide();
     if (json)
-      print_json(it, one, base);
+      print_json(it, one, base, sizes);
     else
       text.entry(one);
   });
-  // Sizes need the values: a Range of keys only says nothing about them.
-  pb::RangeResponse page;
+  troupepb::ListResponse page;
   bool any = pages.next(page);
   if (any && !json)
     text.heading();
   for (; any; any = pages.next(page)) {
-    for (const auto& kv : page.kvs())
-      tree.add(kv.key(), kv.value().size());
+    for (const auto& entry : page.entries())
+      tree.add(entry.key(), {entry.count(), static_cast<std::uint64_t>(entry.size())});
     shown.update(tree.total().keys, pages.count());
     it.check_output();
   }
   tree.finish();
   shown.hide();
   if (!json)
-    it.out << tree.total().keys << " keys, " << go::human_bytes(tree.total().bytes)
-           << ", as of revision " << pages.revision() << '\n';
+    it.out << tree.total().keys << " keys, "
+           << (sizes ? go::human_bytes(tree.total().bytes) + ", " : "") << "as of revision "
+           << pages.revision() << '\n';
   return exit_success;
 }
 

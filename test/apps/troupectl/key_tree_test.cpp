@@ -24,7 +24,7 @@ std::vector<std::string> tree_of(std::string_view prefix, const std::vector<std:
   std::vector<std::string> out;
   key_tree tree(prefix, shape, [&](const key_node& one) { out.push_back(text_of(one)); });
   for (const auto& key : keys)
-    tree.add(key, 10);
+    tree.add(key, {1, key.size() + 10});
   tree.finish();
   return out;
 }
@@ -64,10 +64,10 @@ TEST(KeyTree, KeepsABoundedNumberOfEntriesBelowOneOfTheFirstLevel) {
 TEST(KeyTree, GivesAnEntryAsSoonAsItIsComplete) {
   int given = 0;
   key_tree tree("", {.depth = 2}, [&](const key_node&) { ++given; });
-  tree.add("a/1", 0);
-  tree.add("a/2", 0);
+  tree.add("a/1", {1, 3});
+  tree.add("a/2", {1, 3});
   EXPECT_EQ(given, 0);
-  tree.add("b", 0);
+  tree.add("b", {1, 1});
   EXPECT_EQ(given, 1);
   tree.finish();
   EXPECT_EQ(given, 2);
