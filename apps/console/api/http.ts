@@ -1,0 +1,94 @@
+// Sends one HTTP request to the member that served the page, and classifies failures.
+
+export type Failure = "unreachable" | "unavailable" | "login" | "denied" | "compacted" | "rejected";
+
+/** A failed request. The message is a sentence for the user. */
+export class ApiError extends Error {
+  constructor(readonly failure: Failure, message: string) {
+    super(message);
+  }
+
+  /** True if a retry may succeed. A write that failed in this way may have been applied. */
+  get transient(): boolean {
+    return this.failure === "unreachable" || this.failure === "unavailable";
+  }
+}
+
+export function failedWith(error: unknown, failure: Failure): boolean {
+  return error instanceof ApiError && error.failure === failure;
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+export function unreachable(): ApiError {
+  return new ApiError("unreachable", "The server cannot be reached.");
+}
+
+const KNOWN_ERRORS: [RegExp, Failure, string][] = [
+  [/user name is empty|invalid auth token|revision of auth store is old/, "login", "Log in to continue."],
+  [/authentication failed/, "rejected", "The user name or password is wrong."],
+  [/permission denied/, "denied", "Your user does not have permission for this. An administrator can grant it."],
+  [/has been compacted/, "compacted", "This revision has been compacted and can no longer be read."],
+  [/future revision/, "rejected", "The store has not reached this revision."],
+  [/space exceeded/, "rejected", "The store has reached its quota. Delete keys and compact the history first."],
+  [/too large|larger than max/, "rejected", "The request exceeds the server's limit, --max-request-bytes."],
+  [/no leader/, "unavailable", "The cluster has no leader."],
+  [/timed out|deadline exceeded/, "unavailable", "The cluster did not respond in time."],
+  [/too many requests/, "unavailable", "The server is overloaded."],
+  [/^CommonName of client/, "rejected", "The browser sent a client certificate with a common name, which the server "
+    + "refuses while authentication is on. Use a certificate without one."],
+];
+
+/** The gRPC codes that mean that the server did not execute the request. */
+const REJECTIONS = [3, 5, 6, 8, 9, 11, 12, 15];
+
+export interface Status {
+  code?: number;
+  message?: string;
+}
+
+export function errorOf({ code = 2, message = "" }: Status): ApiError {
+  const known = KNOWN_ERRORS.find(([pattern]) => pattern.test(message));
+  if (known) return new ApiError(known[1], known[2]);
+  const reason = message.replace(/^etcdserver: |\.?\s*$/g, "");
+  return new ApiError(REJECTIONS.includes(code) ? "rejected" : "unavailable", `The server reports: ${reason}.`);
+}
+
+/** POSTs `body` as JSON, or GETs without one. `path` is relative to the page. Throws an ApiError unless it gets 200. */
+export async function send(path: string, body: object | undefined, token: string, signal: AbortSignal) {
+  let response: Response;
+  let text: string;
+  try {
+    response = await fetch(path, {
+      method: body ? "POST" : "GET",
+      body: body ? JSON.stringify(body, (_, value: unknown) => typeof value === "bigint" ? `${value}` : value) : null,
+      headers: token ? { Authorization: token } : {},
+      cache: "no-store",
+      signal,
+    });
+    if (response.ok) return response;
+    text = await response.text();
+  } catch {
+    throw unreachable();
+  }
+  let status: Status;
+  try {
+    status = JSON.parse(text) as Status;
+  } catch {
+    // Plain text comes from the HTTP layer or from a proxy.
+    if (response.status === 502) throw unreachable();
+    status = { code: response.status < 500 ? 3 : 14, message: text.slice(0, 300) || `status ${response.status}` };
+  }
+  throw errorOf(status);
+}
+
+export async function fetchJson<T>(path: string, body: object | undefined, token: string, timeoutMs: number) {
+  const response = await send(path, body, token, AbortSignal.timeout(timeoutMs));
+  try {
+    return await response.json() as T;
+  } catch {
+    throw unreachable();
+  }
+}

@@ -1,0 +1,107 @@
+// Polls the serving member's report on the cluster. The poll also detects that the server is lost, or back.
+
+import { poll } from "../ui/poll";
+import { nameLabel } from "../text/bytes";
+import { authorized } from "./gateway";
+import { fetchJson } from "./http";
+
+export interface Member {
+  /** Hexadecimal, as are all member IDs in a report. */
+  id: string;
+  name: string;
+  clientURLs: string[];
+  isLearner: boolean;
+  state: "ok" | "unreachable" | "silent" | "unstarted";
+  status: {
+    role: "leader" | "follower" | "candidate" | "learner";
+    term: number;
+    leader: string | null;
+    /** In log entries. */
+    lag: number;
+    dbSize: number;
+    quota: number | null;
+    quarantined: boolean;
+  } | null;
+}
+
+/** Counts since the member started. `buckets` has one element per bound, and one for the overflow. */
+export interface Histogram {
+  count: number;
+  sumMs: number;
+  boundsMs: number[];
+  buckets: number[];
+}
+
+export interface Counters {
+  uptimeMs: number;
+  requests: number;
+  latency: Histogram;
+  fsync: Histogram;
+}
+
+/** Times are Unix milliseconds on the serving member's clock. The lists of events are null unless the user is root. */
+export interface Report {
+  now: number;
+  clusterId: string;
+  memberId: string;
+  revision: number;
+  auth: { enabled: boolean; user: string; root: boolean };
+  membersKnown: boolean;
+  members: Member[];
+  alarms: { member: string; type: string }[];
+  counters: Counters;
+  elections: {
+    time: number; term: number; leader: string; previousLeader: string | null; leaderlessMs: number
+  }[] | null;
+  slowThresholdMs: number;
+  slowRequests: { time: number; method: string; durationMs: number; responseBytes: number; code: number }[] | null;
+}
+
+const INTERVAL_MS = 2000;
+const TIMEOUT_MS = 6000;
+const KEPT_COUNTERS = 150;
+
+class Monitor extends EventTarget {
+  /** The latest report. It stays while the server is lost. */
+  report: Report | undefined;
+  /** Why the latest poll failed. */
+  error: unknown;
+  /** The counters of the latest reports, oldest first. */
+  readonly samples: (Counters & { receivedAt: number })[] = [];
+
+  start(): void {
+    poll(new AbortController().signal, INTERVAL_MS, async () => {
+      this.report = await authorized((token) => fetchJson<Report>("api/cluster", undefined, token, TIMEOUT_MS));
+      this.error = undefined;
+      this.samples.push({ ...this.report.counters, receivedAt: Date.now() });
+      this.samples.splice(0, this.samples.length - KEPT_COUNTERS);
+      this.dispatchEvent(new Event("change"));
+    }, (error) => {
+      this.error = error;
+      this.dispatchEvent(new Event("change"));
+    });
+  }
+
+  /** Calls `listener` now and after each poll. */
+  subscribe(signal: AbortSignal, listener: () => void): void {
+    this.addEventListener("change", listener, { signal });
+    listener();
+  }
+
+  /** True if the serving member cannot serve linearizable reads: it knows no leader, or is a learner. */
+  get readsLocally(): boolean {
+    const own = this.report && servingMember(this.report);
+    return own !== undefined && (own.isLearner || own.status?.leader === null);
+  }
+}
+
+export const monitor = new Monitor();
+
+export function servingMember(report: Report): Member | undefined {
+  return report.members.find((member) => member.id === report.memberId);
+}
+
+/** The member's name for display, or its ID if it has none or was removed. */
+export function memberName(report: Report, id: string): string {
+  return nameLabel(report.members.find((member) => member.id === id)?.name ?? "") || id;
+}

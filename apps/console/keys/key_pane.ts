@@ -1,0 +1,68 @@
+// Shows one key, and keeps it up to date.
+
+import { currentAccess } from "../api/access";
+import { ApiError, failedWith } from "../api/http";
+import { covers, singleKey } from "../api/key_range";
+import { type KeyValue, readKey } from "../api/kv";
+import type { Bytes } from "../text/bytes";
+import { formatSize } from "../text/format";
+import { type Child, h, patch, replace } from "../ui/dom";
+import { poll } from "../ui/poll";
+import { ValueView } from "../ui/value_view";
+import { badge, button, card, emptyState, failureNotice, leaseLink, loading } from "../ui/widgets";
+import { createKey, deleteKey, editKey } from "./change_dialog";
+import { HistoryCard } from "./history_card";
+import { pathHeader } from "./path_header";
+
+function summary({ value, version, modRevision, createRevision, lease }: KeyValue): Child {
+  return [
+    `${formatSize(value.length)} · version ${version} · revision ${modRevision}`,
+    ` · created at revision ${createRevision}`,
+    lease !== 0n && [" · lease ", leaseLink(lease)],
+  ];
+}
+
+/** `changed` is called after each write that the pane makes. `select` picks the version that the history shows. */
+export function keyPane(signal: AbortSignal, key: Bytes, changed: () => void) {
+  const header = h("div", {}, pathHeader(key, "\u00a0"));
+  const failure = h("div", { role: "alert" });
+  const content = h("div", { class: "stack" }, loading());
+  const value = new ValueView();
+  const valueCard = card("Value", value.formats, value.element);
+  const absent = h("section", { class: "card" },
+    emptyState("This key does not exist", "It was deleted, its lease expired, or it was never created."));
+  const written = () => {
+    refresh();
+    changed();
+  };
+  const history = new HistoryCard(signal, key, written);
+  let shown: { current: KeyValue | undefined } | undefined;
+
+  const refresh = poll(signal, 2000, async () => {
+    const access = await currentAccess();
+    if (!covers(access.read, singleKey(key))) throw new ApiError("denied", "Your user may not read this key.");
+    const writable = covers(access.write, singleKey(key));
+    if (!shown || (await readKey(key, { keys_only: true }))?.modRevision !== shown.current?.modRevision) {
+      const latest = await readKey(key);
+      if (latest) value.show(latest.value);
+      if (!shown || !latest !== !shown.current) replace(content, latest ? valueCard : absent, history.element);
+      shown = { current: latest };
+    }
+    const { current } = shown;
+    history.update(current, writable);
+    patch(failure);
+    patch(header, pathHeader(key, current ? summary(current) : "No current value",
+      !writable && badge("plain", "Read only"),
+      writable && current && button("Delete…", () => { deleteKey(current, written); }, "danger"),
+      writable && (current
+        ? button("Edit", () => { editKey(current, written); }, "primary")
+        : button("Create", () => { createKey(key, written); }, "primary"))));
+  }, (error) => {
+    patch(failure, failureNotice(error));
+    if (!failedWith(error, "denied")) return;
+    shown = undefined;
+    replace(content);
+    patch(header, pathHeader(key, "No access"));
+  });
+  return { element: h("div", { class: "stack" }, header, failure, content), select: history.select };
+}

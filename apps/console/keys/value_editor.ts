@@ -1,0 +1,66 @@
+// Edits a value as text, as text with escapes, or as hex.
+
+import {
+  type Bytes, escapeBytes, fromHex, fromText, HIDDEN_IN_VALUE, toHex, toText, unescapeBytes,
+} from "../text/bytes";
+import { h, patch } from "../ui/dom";
+import { readableText } from "../ui/value_view";
+import { segmented } from "../ui/widgets";
+
+type Mode = "Text" | "Escaped" | "Hex";
+
+const HINTS = {
+  Text: "Saved as UTF-8.",
+  Escaped: "Write any byte as \\xNN, and a backslash as \\\\.",
+  Hex: "Two digits per byte. White space is ignored.",
+};
+
+/**
+ * Returns undefined if a textarea would hide or alter the value. It turns CR and CRLF into LF, which can be undone only
+ * if every line ends in CRLF.
+ */
+function plainText(value: Bytes): { text: string; crlf: boolean } | undefined {
+  const crlf = value.includes("\r\n") && !/(?<!\r)\n/.test(value);
+  const text = toText(crlf ? value.replaceAll("\r\n", "\n") : value);
+  return text === undefined || HIDDEN_IN_VALUE.test(text) ? undefined : { text, crlf };
+}
+
+export class ValueEditor {
+  readonly element: HTMLElement;
+  readonly area = h("textarea", { id: "value", rows: "14", spellcheck: "false", autocapitalize: "off" });
+  private readonly modes = h("div");
+  private readonly hint = h("p", { class: "hint", role: "status" });
+  private mode: Mode = "Text";
+  private crlf = false;
+
+  constructor(value: Bytes) {
+    const header = h("div", { class: "field-header" }, h("label", { for: "value" }, "Value"), this.modes);
+    this.element = h("div", {}, header, this.area, this.hint);
+    this.write(value, plainText(value) ? "Text" : readableText(value) === undefined ? "Hex" : "Escaped");
+    this.area.setSelectionRange(0, 0);
+  }
+
+  /** Undefined while the hex digits are invalid. */
+  get value(): Bytes | undefined {
+    const text = this.area.value;
+    if (this.mode === "Text") return fromText(this.crlf ? text.replaceAll("\n", "\r\n") : text);
+    return this.mode === "Hex" ? fromHex(text) : unescapeBytes(text);
+  }
+
+  private write(value: Bytes | undefined, mode: Mode): void {
+    const plain = value !== undefined && mode === "Text" ? plainText(value) : undefined;
+    if (value === undefined || (mode === "Text" && !plain)) {
+      const reason = value === undefined ? "Fix the hex digits first." : "Text cannot show every byte of this value.";
+      patch(this.hint, h("span", { class: "deleted" }, reason));
+      return;
+    }
+    this.mode = mode;
+    this.crlf = plain?.crlf ?? false;
+    this.area.value = plain?.text
+      ?? (mode === "Hex" ? toHex(value, " ").replace(/ (.{1,47})/g, "$1\n") : escapeBytes(value, HIDDEN_IN_VALUE));
+    patch(this.hint, HINTS[mode], this.crlf && " Lines keep their CRLF endings.");
+    patch(this.modes, segmented("Edit as", ["Text", "Escaped", "Hex"], mode, (next) => {
+      this.write(this.value, next);
+    }));
+  }
+}

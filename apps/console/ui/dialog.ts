@@ -1,0 +1,87 @@
+// A modal dialog around one write.
+
+import { ApiError, messageOf } from "../api/http";
+import { type Child, h, replace } from "./dom";
+import { button, notice } from "./widgets";
+
+export interface DialogOptions {
+  title: string;
+  body: Child;
+  /** The text of the confirming button. */
+  action: string;
+  destructive?: boolean;
+  submit: () => Promise<void>;
+  /** True while closing would lose the user's input. */
+  hasDraft?: () => boolean;
+}
+
+export class Dialog {
+  readonly confirm: HTMLButtonElement;
+  readonly cancel = button("Cancel", () => { if (!this.busy) this.close(); });
+  private readonly element: HTMLDialogElement;
+  private readonly status = h("div", { class: "status", role: "alert" });
+  private readonly lifetime = new AbortController();
+  private busy = false;
+
+  /** Opens the dialog. It outlives a change of route, so that Back does not lose a draft. */
+  constructor({ title, body, action, destructive = false, submit, hasDraft }: DialogOptions) {
+    this.confirm = h("button", { class: destructive ? "danger solid" : "primary" }, action);
+    // The second click of a double click must not confirm what the first one brought up.
+    this.confirm.onclick = (event) => event.detail < 2;
+    this.cancel.autofocus = !hasDraft;
+    const form = h("form", {},
+      h("h2", { id: "dialog-title" }, title),
+      h("div", { class: "body" }, this.status, body),
+      h("footer", {}, this.cancel, this.confirm));
+    this.element = h("dialog", { "class": "write", "aria-labelledby": "dialog-title" }, form);
+
+    form.onsubmit = (event) => {
+      event.preventDefault();
+      void this.run(submit);
+    };
+    const { signal } = this.lifetime;
+    document.addEventListener("keydown", (event) => {
+      if (document.querySelector("#login[open]")) return;
+      if (event.key === "Enter" && (event.ctrlKey || event.metaKey) && hasDraft) form.requestSubmit();
+      if (event.key === "Escape" && (this.busy || hasDraft?.())) {
+        event.preventDefault();
+        this.cancel.focus();
+      }
+    }, { signal });
+    addEventListener("beforeunload", (event) => {
+      if (hasDraft?.() && !document.querySelector("#login[open]")) event.preventDefault();
+    }, { signal });
+    this.element.onclose = () => { this.close(); };
+    document.body.append(this.element);
+    this.element.showModal();
+  }
+
+  /** Replaces the message above the body. */
+  show(...message: Child[]): void {
+    replace(this.status, message);
+    this.status.scrollIntoView({ block: "nearest" });
+  }
+
+  /** Runs a write unless one is in flight, and shows its failure. */
+  async run(write: () => Promise<void>): Promise<void> {
+    if (this.busy) return;
+    this.busy = true;
+    this.element.ariaBusy = "true";
+    try {
+      await write();
+    } catch (error) {
+      this.show(error instanceof ApiError && error.transient
+        ? notice("warn", "The outcome is unknown", `${error.message} The change may or may not have been applied. `
+          + "It is safe to try again: a retry never overwrites a newer change.")
+        : notice("bad", "Nothing was changed", messageOf(error)));
+    }
+    this.busy = false;
+    this.element.ariaBusy = "false";
+  }
+
+  close(): void {
+    this.lifetime.abort();
+    this.element.close();
+    this.element.remove();
+  }
+}

@@ -1,0 +1,86 @@
+// Shows the difference between two values, line by line.
+
+import { type ArrayChange, diffArrays } from "diff";
+import type { Bytes } from "../text/bytes";
+import { plural } from "../text/format";
+import { indentJson } from "../text/json";
+import { h } from "./dom";
+import { hexDump, readableText, visibleText } from "./value_view";
+import { emptyState } from "./widgets";
+
+const CONTEXT_LINES = 3;
+const MAX_ROWS = 600;
+/** Rows for one run of added or removed lines, so that a long removal leaves room for what replaced it. */
+const MAX_RUN_ROWS = 200;
+const MAX_COMPARISONS = 1_000_000;
+
+/** Both values in the most readable form that still tells them apart. */
+function comparable(before: Bytes, after: Bytes): [string, string] {
+  const [a, b] = [readableText(before), readableText(after)];
+  if (a === undefined || b === undefined) return [hexDump(before), hexDump(after)];
+  const [jsonA, jsonB] = [a && indentJson(a), b && indentJson(b)];
+  return jsonA !== undefined && jsonB !== undefined && jsonA !== jsonB ? [jsonA, jsonB] : [a, b];
+}
+
+/** Lines keep their line feed. Long ones are split, so that every row is small. */
+function splitLines(text: string): string[] {
+  return text.match(/[^\n]{1,500}\n?|\n/gu) ?? [];
+}
+
+/** The diff takes quadratic time for unrelated values. Past a budget, all from the first difference on is changed. */
+function changesOf(before: string[], after: string[]): ArrayChange<string>[] {
+  let budget = MAX_COMPARISONS;
+  const comparator = (a: string, b: string) => {
+    if (--budget < 0) throw new RangeError("too many differences");
+    return a === b;
+  };
+  try {
+    return diffArrays(before, after, { comparator });
+  } catch {
+    const shorter = Math.min(before.length, after.length);
+    let head = 0;
+    while (head < shorter && before[head] === after[head]) head++;
+    return [
+      { value: before.slice(0, head) },
+      { value: before.slice(head), removed: true },
+      { value: after.slice(head), added: true },
+    ];
+  }
+}
+
+/** An absent key compares as an empty value. */
+export function diffView(before: Bytes = "", after: Bytes = ""): HTMLElement {
+  if (before === after) return emptyState(before ? "The values are equal" : "The value is empty");
+  const [a, b] = comparable(before, after);
+  const changes = changesOf(splitLines(a), splitLines(b));
+  const rows: HTMLElement[] = [];
+  const note = (text: string) => rows.push(h("div", { class: "skipped" }, text));
+  const add = (tag: "ins" | "del" | "div", lines: string[]) => {
+    for (const line of lines) rows.push(h(tag, {}, visibleText(line.replace(/\n$/, ""))));
+  };
+  for (const [index, { value: lines, added, removed }] of changes.entries()) {
+    if (rows.length > MAX_ROWS) {
+      note("Further changes are not shown");
+      break;
+    }
+    if (added || removed) {
+      add(added ? "ins" : "del", lines.slice(0, MAX_RUN_ROWS));
+      const rest = lines.length - MAX_RUN_ROWS;
+      if (rest > 0) note(`${plural(rest, "more line")} ${added ? "added" : "removed"}`);
+      continue;
+    }
+    const head = index === 0 ? 0 : CONTEXT_LINES;
+    const tail = index === changes.length - 1 ? 0 : CONTEXT_LINES;
+    if (lines.length <= head + tail + 1) {
+      add("div", lines);
+    } else {
+      add("div", lines.slice(0, head));
+      note(plural(lines.length - head - tail, "unchanged line"));
+      add("div", lines.slice(lines.length - tail));
+    }
+  }
+  if (a && b && a.endsWith("\n") !== b.endsWith("\n")) {
+    note(`The final line feed was ${b.endsWith("\n") ? "added" : "removed"}`);
+  }
+  return h("div", { "class": "diff", "tabindex": "0", "role": "group", "aria-label": "Changes" }, rows);
+}
