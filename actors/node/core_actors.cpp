@@ -8,6 +8,7 @@
 #include "actors/node/quarantine.hpp"
 #include "actors/node/v2_handler.hpp"
 #include "actors/raft/reporter.hpp"
+#include "actors/runtime/inlining/thread_owner.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/watch/history/history.hpp"
 #include "actors/watch/hub/watch_hub.hpp"
@@ -35,6 +36,13 @@ auto spawn_host(caf::actor_system& system, bool detached, Behavior behavior, Hos
   return detached ? system.spawn<caf::detached>(behavior, shared) : system.spawn(behavior, shared);
 }
 
+/// The store actor, as a `thread_owner`.
+apply::store_actor::behavior_type inlining_store_behavior(
+  inlining::thread_owner<apply::store_actor::stateful_base<apply::store_actor_state>>* self,
+  const std::shared_ptr<apply::store_host>& host) {
+  return apply::store_behavior(self, host);
+}
+
 /// Sets `core.store` and `core.applier`. @pre `core.keeper` is set.
 void spawn_apply(caf::actor_system& system, const node_config& config, const opened_data& data,
                  const metrics::meter& meter, const std::optional<state_transfer>& transfer,
@@ -58,7 +66,7 @@ void spawn_apply(caf::actor_system& system, const node_config& config, const ope
   if (data.quarantine)
     loop.quarantine(data.applied());
   core.store =
-    spawn_host(system, config.threads.detach_applier, apply::store_behavior, std::move(store));
+    spawn_host(system, config.threads.detach_applier, inlining_store_behavior, std::move(store));
   apply::applier_host applier{std::move(loop), core.store, core.keeper, time};
   applier.features = {data.identity.member, data.features.bootstrap};
   core.applier = spawn_host(system, false, apply::applier_behavior, std::move(applier));

@@ -1,6 +1,7 @@
 #include "actors/watch/hub/watch_hub.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/watch/watcher/job_train.hpp"
 
 #include <algorithm>
@@ -113,6 +114,7 @@ void hub_host::enroll_early() {
 hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> self,
                                       const std::shared_ptr<hub_host>& host) {
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::client);
   self->state.host = host;
   using output = hub_core<watcher_face>::output;
   return {

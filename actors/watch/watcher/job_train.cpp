@@ -1,7 +1,9 @@
 #include "actors/watch/watcher/job_train.hpp"
 
+#include <algorithm>
 #include <caf/actor_cast.hpp>
 #include <caf/logger.hpp>
+#include <caf/scheduled_actor.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 #include <thread>
 #include <utility>
@@ -29,6 +31,14 @@ void job_train::leave(caf::execution_unit& context) {
   context.exec_later(this);
 }
 
+bool job_train::may_run_inline() const {
+  constexpr std::size_t max_inline_jobs = 8;
+  return jobs_.size() <= max_inline_jobs && std::ranges::all_of(jobs_, [](caf::resumable* job) {
+           return inlining::class_of(*static_cast<caf::scheduled_actor*>(job))
+                  != inlining::actor_class::scheduled;
+         });
+}
+
 void job_train::exec_later(caf::resumable* job) {
   if (beyond_)
     beyond_->exec_later(job);
@@ -38,6 +48,7 @@ void job_train::exec_later(caf::resumable* job) {
 
 caf::resumable::resume_result job_train::resume(caf::execution_unit* context,
                                                 std::size_t max_throughput) {
+  const bool is_short = may_run_inline();
   // For its log, which nobody reads here, CAF notes under a lock who runs.
   caf::logger::set_current_actor_system(nullptr);
   running_here = this;
@@ -52,7 +63,8 @@ caf::resumable::resume_result job_train::resume(caf::execution_unit* context,
   token_.reset();
   // Linux lets a thread that woke up wait for 3 ms behind one that computes, and a put passes
   // several threads: here is where they may have the CPU.
-  std::this_thread::yield();
+  if (!is_short)
+    std::this_thread::yield();
   return done;
 }
 

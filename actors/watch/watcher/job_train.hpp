@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/watch/watcher/watcher.hpp"
 
 #include <caf/abstract_actor.hpp>
@@ -18,7 +19,10 @@ namespace troupe::watch {
 /// them in the same train, after all of them; whoever is woken after that is left to the scheduler.
 ///
 /// Watchers of one session that follow each other deliver to it by one message.
-class job_train : public caf::ref_counted, public caf::resumable, public caf::execution_unit {
+class job_train : public caf::ref_counted,
+                  public caf::resumable,
+                  public caf::execution_unit,
+                  public inlining::inline_job {
 public:
   /// @param token is let go of when all have run and the sessions have taken what they delivered.
   /// Whoever waits for that before waking more bounds what a busy session finds in its mailbox.
@@ -36,6 +40,10 @@ public:
   /// For these actors.
   void deliver(const delivery_sink& session, watch_delivery&& what);
 
+  /// True for a few actors that have all opted in. Subscribers never do: they call a user's code.
+  bool may_run_inline() const override;
+
+  /// @param job a `caf::scheduled_actor`.
   void exec_later(caf::resumable* job) override;
 
   resume_result resume(caf::execution_unit* context, std::size_t max_throughput) override;
