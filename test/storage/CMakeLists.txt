@@ -29,7 +29,7 @@ troupe_library(store_model SOURCES store_model.cpp LINKS troupe_storage_mvcc)
 troupe_test(store_model_test SOURCES store_model_test.cpp LINKS engine_machine store_model COST 20)
 troupe_test(store_test SOURCES digest_test.cpp store_test.cpp LINKS engine_machine store_model)
 troupe_test(store_threads_test SOURCES store_threads_test.cpp LINKS engine_machine troupe_storage_mvcc TIMEOUT 300)
-troupe_test(lease_cache_test SOURCES lease_cache_test.cpp LINKS troupe_storage_mvcc)
+troupe_test(lease_walk_test SOURCES lease_walk_test.cpp LINKS troupe_storage_mvcc)
 troupe_test(count_index_test SOURCES count_index_test.cpp LINKS troupe_storage_mvcc)
 
 troupe_test(backup_test SOURCES backup_test.cpp backup_file_test.cpp

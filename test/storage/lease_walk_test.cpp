@@ -1,5 +1,4 @@
 #include "storage/engine/memory_engine.hpp"
-#include "storage/mvcc/lease_cache.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/mvcc/store.hpp"
 
@@ -13,49 +12,10 @@
 namespace troupe::mvcc {
 namespace {
 
-constexpr std::size_t plenty = 1 << 20;
-
-TEST(lease_cache, keeps_a_lease_while_it_has_one_key_at_most) {
-  lease_cache cache{plenty};
-  cache.add({5}, "granted");
-  cache.attach({5}, "a");
-  cache.detach({5});
-  EXPECT_EQ(cache.find({5})->key, "");
-  cache.attach({5}, "b");
-  cache.replace_record({5}, "noted");
-  EXPECT_EQ(cache.find({5})->key, "b");
-  EXPECT_EQ(cache.find({5})->record, "noted");
-  cache.attach({5}, "c");
-  EXPECT_EQ(cache.find({5}), nullptr);
-  EXPECT_EQ(cache.bytes(), 0U);
-}
-
-TEST(lease_cache, a_change_does_not_bring_in_a_lease_whose_keys_it_does_not_know) {
-  lease_cache cache{plenty};
-  cache.replace_record({5}, "noted");
-  cache.attach({5}, "a");
-  cache.detach({5});
-  EXPECT_EQ(cache.find({5}), nullptr);
-}
-
-TEST(lease_cache, stays_within_its_budget_and_has_room_again_when_leases_end) {
-  lease_cache cache{1000};
-  for (std::int64_t id = 1; id <= 100; ++id) {
-    cache.add({id}, "granted");
-    EXPECT_LE(cache.bytes(), 1000U);
-  }
-  EXPECT_NE(cache.find({1}), nullptr);
-  EXPECT_EQ(cache.find({100}), nullptr);
-  cache.attach({1}, std::string(1000, 'k'));
-  EXPECT_EQ(cache.find({1}), nullptr);
-  cache.add({101}, "granted");
-  EXPECT_NE(cache.find({101}), nullptr);
-}
-
-/// A store, and what it should know of leases.
+/// A store, and a model of its leases.
 class leased_store {
 public:
-  leased_store(std::size_t cache_bytes, unsigned seed) : cache_bytes_(cache_bytes), random_(seed) {
+  explicit leased_store(unsigned seed) : random_(seed) {
     open();
   }
 
@@ -64,7 +24,7 @@ public:
     const auto key = "k" + std::to_string(random_() % 6);
     const auto record = std::to_string(random_());
     if (!records_.contains(lease)) {
-      store_->add_lease(lease, records_[lease] = record);
+      store_->put(storage::family::lease, lease_key(lease), records_[lease] = record);
       return;
     }
     switch (random_() % 7) {
@@ -102,7 +62,7 @@ public:
 private:
   void open() {
     store_.reset();
-    store_.emplace(engine_, store_options{.lease_cache_bytes = cache_bytes_});
+    store_.emplace(engine_);
   }
 
   std::vector<std::string> keys_of(lease_id lease) const {
@@ -130,7 +90,6 @@ private:
     records_.erase(lease);
   }
 
-  const std::size_t cache_bytes_;
   std::mt19937 random_;
   storage::memory_disk disk_;
   storage::memory_engine engine_{disk_, "state"};
@@ -140,14 +99,12 @@ private:
   std::map<std::string, lease_id> leases_of_keys_;
 };
 
-TEST(lease_cache, a_store_says_the_same_of_leases_whether_it_keeps_none_some_or_all) {
-  for (const auto cache_bytes : {std::size_t{0}, std::size_t{500}, plenty}) {
-    for (unsigned seed = 1; seed <= 10; ++seed) {
-      leased_store leased{cache_bytes, seed};
-      for (int step = 0; step < 500; ++step) {
-        leased.change();
-        ASSERT_NO_FATAL_FAILURE(leased.check()) << cache_bytes << " bytes, seed " << seed;
-      }
+TEST(lease_walk, matches_a_model_across_changes_commits_and_restarts) {
+  for (unsigned seed = 1; seed <= 10; ++seed) {
+    leased_store leased{seed};
+    for (int step = 0; step < 500; ++step) {
+      leased.change();
+      ASSERT_NO_FATAL_FAILURE(leased.check()) << "seed " << seed;
     }
   }
 }
