@@ -74,7 +74,7 @@ struct relay_config {
   std::vector<std::string> cors = {"*"};
   std::vector<std::string> host_whitelist = {"*"};
   /// I/O threads of the client port. At least 1.
-  unsigned client_io_threads = 1;
+  unsigned client_io_threads = default_threads().client_io_threads;
 
   /// Called at most once, on any thread, when a broken invariant has stopped the relay. Must not
   /// wait for the relay.
