@@ -57,7 +57,7 @@ std::filesystem::path memory_machine::path(const std::string& directory) const {
   return directory;
 }
 
-rocksdb_machine::rocksdb_machine() {
+rocksdb_machine::rocksdb_machine(bool skiplist_memtable) : skiplist_memtable_(skiplist_memtable) {
   auto name = (std::filesystem::temp_directory_path() / "troupe_engine_XXXXXX").string();
   if (!::mkdtemp(name.data()))
     throw std::system_error{errno, std::generic_category(), "mkdtemp"};
@@ -72,6 +72,7 @@ rocksdb_machine::~rocksdb_machine() {
 std::unique_ptr<engine> rocksdb_machine::open(const std::string& directory) {
   rocksdb_options options;
   options.memory_bytes = 16 << 20;
+  options.skiplist_memtable = skiplist_memtable_;
   return std::make_unique<rocksdb_engine>(path(directory), options);
 }
 
@@ -92,10 +93,12 @@ std::filesystem::path rocksdb_machine::path(const std::string& directory) const 
 std::unique_ptr<engine_machine> make_machine(engine_kind kind) {
   if (kind == engine_kind::memory)
     return std::make_unique<memory_machine>();
-  return std::make_unique<rocksdb_machine>();
+  return std::make_unique<rocksdb_machine>(kind == engine_kind::rocksdb_skiplist);
 }
 
 std::string kind_name(engine_kind kind) {
+  if (kind == engine_kind::rocksdb_skiplist)
+    return "rocksdb_skiplist";
   return kind == engine_kind::memory ? "memory" : "rocksdb";
 }
 

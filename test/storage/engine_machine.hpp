@@ -36,7 +36,7 @@ private:
 
 class rocksdb_machine final : public engine_machine {
 public:
-  rocksdb_machine();
+  explicit rocksdb_machine(bool skiplist_memtable = false);
   ~rocksdb_machine() override;
 
   std::unique_ptr<engine> open(const std::string& directory) override;
@@ -46,10 +46,11 @@ public:
   std::filesystem::path path(const std::string& directory) const override;
 
 private:
+  bool skiplist_memtable_;
   std::filesystem::path root_;
 };
 
-enum class engine_kind { memory, rocksdb };
+enum class engine_kind { memory, rocksdb, rocksdb_skiplist };
 
 std::unique_ptr<engine_machine> make_machine(engine_kind kind);
 

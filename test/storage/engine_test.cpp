@@ -491,8 +491,9 @@ TEST_P(engine_test, a_walk_finds_its_way_through_much_that_was_erased) {
   EXPECT_THAT(shown, ElementsAre(key_of(0), key_of(1000), key_of(2000)));
 }
 
-INSTANTIATE_TEST_SUITE_P(both, engine_test,
-                         testing::Values(engine_kind::memory, engine_kind::rocksdb),
+INSTANTIATE_TEST_SUITE_P(engines, engine_test,
+                         testing::Values(engine_kind::memory, engine_kind::rocksdb,
+                                         engine_kind::rocksdb_skiplist),
                          [](const auto& info) { return kind_name(info.param); });
 
 } // namespace

@@ -388,8 +388,9 @@ TEST_P(store_test, unreadable_records_are_damage) {
   EXPECT_THROW(store{*engine}, storage::storage_error);
 }
 
-INSTANTIATE_TEST_SUITE_P(both, store_test,
-                         testing::Values(engine_kind::memory, engine_kind::rocksdb),
+INSTANTIATE_TEST_SUITE_P(engines, store_test,
+                         testing::Values(engine_kind::memory, engine_kind::rocksdb,
+                                         engine_kind::rocksdb_skiplist),
                          [](const auto& info) { return storage::kind_name(info.param); });
 
 } // namespace
