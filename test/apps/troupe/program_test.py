@@ -142,6 +142,15 @@ class Running(unittest.TestCase):
                         "point-readers": 1, "password-workers": 1, "rocksdb-threads": 2}
             self.assertEqual({name: line[name] for name in expected}, expected)
 
+    def test_serves_with_inline_execution_off(self):
+        client = Client(self.start("--inline-actors=false").address)
+        self.addCleanup(client.close)
+        key, value = b"\x0a\x01k", b"\x05value"
+        self.assertTrue(client.call("KV/Put", key + b"\x12" + value).ok)
+        read = client.call("KV/Range", key)
+        self.assertTrue(read.ok)
+        self.assertIn(value, read.payload)
+
     def test_metrics_and_health_have_a_port_of_their_own(self):
         address = f"127.0.0.1:{free_port()}"
         server = self.start("--listen-metrics-urls", f"http://{address}", "--host-whitelist", "127.0.0.1")
