@@ -142,7 +142,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   const auto descriptors = family_descriptors(options, db_->cache);
   auto database = database_options(options, db_->cache);
-  db_->pace = std::make_shared<rocksdb_pace>(database.write_buffer_manager, burst_bytes(options));
+  db_->pace = std::make_shared<rocksdb_pace>();
   database.listeners.push_back(db_->gate);
   database.listeners.push_back(db_->durable);
   database.listeners.push_back(db_->pace);
@@ -174,7 +174,7 @@ std::unique_ptr<write_batch> rocksdb_engine::make_batch() const {
 
 void rocksdb_engine::write(write_batch& changes) {
   const std::lock_guard writing{db_->gate->writing};
-  db_->pace->wrote(static_cast<batch&>(changes).changes.Count(), rocksdb_pace::clock::now());
+  db_->pace->wrote(rocksdb_pace::clock::now());
   write_to_all_families(changes);
 }
 

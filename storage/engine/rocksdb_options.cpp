@@ -115,10 +115,12 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   // Sizes count the blocks of write buffers whole, and every batch touches every family: with
   // blocks of a megabyte a store of nothing would seem to take eight.
   family.arena_block_size = which == family::data ? std::size_t{256} << 10 : std::size_t{32} << 10;
-  // Those behind a flush are sealed when half full. Writes are delayed only beyond the room for a
-  // burst, and stopped before the buffers outgrow `memory_bytes`.
+  // Memtables that wait for a flush are sealed when half full. Writes are delayed once they hold
+  // `backlog_bytes`, and stopped before they outgrow `memory_bytes`.
+  const auto backlog_bytes =
+    std::min(write_buffer_bytes(options) * 5 / 2, options.memory_bytes / 8 * 5);
   family.max_write_buffer_number =
-    2 + static_cast<int>(2 * burst_bytes(options) / write_buffer_bytes(options));
+    2 + static_cast<int>(2 * backlog_bytes / write_buffer_bytes(options));
   // Writes wait for compactions only when these have not rested for a while. The other families'
   // files pile up behind a long one of `data`, and each of them would slow writes down once more.
   family.level0_slowdown_writes_trigger =
@@ -148,7 +150,8 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
     family.memtable_prefix_bloom_size_ratio = 0.02;
     family.memtable_whole_key_filtering = true;
   }
-  family.memtable_factory = make_memtable_factory(*family.comparator);
+  if (!options.skiplist_memtable)
+    family.memtable_factory = make_memtable_factory(*family.comparator);
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return family;
 }
@@ -171,10 +174,6 @@ bool is_unreadable(const rocksdb::Status& status) {
 }
 
 } // namespace
-
-std::size_t burst_bytes(const rocksdb_options& options) {
-  return std::min(write_buffer_bytes(options) * 5 / 2, options.memory_bytes / 8 * 5);
-}
 
 rocksdb::DBOptions database_options(const rocksdb_options& options,
                                     const std::shared_ptr<rocksdb::Cache>& cache) {

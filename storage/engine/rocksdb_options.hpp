@@ -2,7 +2,6 @@
 
 #include "storage/engine/rocksdb_engine.hpp"
 
-#include <cstddef>
 #include <filesystem>
 #include <memory>
 #include <rocksdb/db.h>
@@ -10,9 +9,6 @@
 #include <vector>
 
 namespace troupe::storage {
-
-/// What the write buffers may hold before a flush stops giving way to a burst of work.
-std::size_t burst_bytes(const rocksdb_options& options);
 
 /// Settings of the whole database; `cache` and the write buffers share the memory of `options`.
 rocksdb::DBOptions database_options(const rocksdb_options& options,

@@ -3,7 +3,6 @@
 #include "storage/engine/engine.hpp"
 
 #include <algorithm>
-#include <cmath>
 #include <ctime>
 #include <limits>
 #include <optional>
@@ -16,7 +15,6 @@ namespace troupe::storage {
 namespace {
 
 using namespace std::chrono_literals;
-using fractional_seconds = std::chrono::duration<double>;
 
 constexpr auto shortest_stint = 500us;
 
@@ -34,25 +32,9 @@ constexpr auto over_after = 10ms;
 constexpr double rest_of_flush = 1.5;
 constexpr double rest_of_compaction = 2;
 constexpr double rest_beside_flush = 16;
-constexpr double rest_in_burst = 100;
-
-// A burst: the recent rate of records is well above the usual one. What lasts becomes usual.
-constexpr auto recent_span = 100ms;
-constexpr auto usual_span = 5s;
-constexpr double burst_begins_above = 1.25;
-/// Lower: the rate also sags when processors are short, the worst moment to take up the work again.
-constexpr double burst_ends_below = 1.1;
-/// Per second; fewer take less than a tenth of a processor.
-constexpr double least_burst_rate = 20'000;
 
 /// What this thread last asked with; empty unless it flushes or compacts.
 thread_local std::optional<rocksdb::Env::IOPriority> priority_of_thread;
-
-/// The next value of an exponential moving average with the time constant `span`, per second.
-double averaged(double rate, fractional_seconds span, std::size_t records,
-                fractional_seconds passed) {
-  return rate * std::exp(-passed / span) + static_cast<double>(records) / span.count();
-}
 
 std::ptrdiff_t flushed_files_of(const rocksdb::CompactionJobInfo& info) {
   if (info.cf_name != name(family::data) || info.base_input_level != 0)
@@ -81,32 +63,15 @@ void step_back_once() {
 } // namespace
 
 // Reads too: a compaction that drops what it reads writes nothing for long.
-rocksdb_pace::rocksdb_pace(std::shared_ptr<const rocksdb::WriteBufferManager> buffers,
-                           std::size_t burst_bytes)
-    : RateLimiter(Mode::kAllIo), buffers_(std::move(buffers)), burst_bytes_(burst_bytes) {}
-
-void rocksdb_pace::wrote(std::size_t records, clock::time_point now) {
-  const auto passed = now - last_write_.exchange(now);
-  if (const auto other = other_work_.exchange(0); passed < recent_span)
-    records += other;
-  recent_rate_ = averaged(recent_rate_, recent_span, records, passed);
-  usual_rate_ = averaged(usual_rate_, usual_span, records, passed);
-  const auto factor = burst_ ? burst_ends_below : burst_begins_above;
-  burst_ = recent_rate_ > std::max(factor * usual_rate_, least_burst_rate);
-}
+rocksdb_pace::rocksdb_pace() : RateLimiter(Mode::kAllIo) {}
 
 double rocksdb_pace::rest_per_work(rocksdb::Env::IOPriority priority, clock::time_point now) const {
   if (priority == rocksdb::Env::IO_USER || now >= last_write_.load() + over_after)
     return 0;
-  const bool can_wait = waiters_ == 0;
   if (priority == rocksdb::Env::IO_HIGH)
-    return can_wait && burst_ && buffers_->memory_usage() < burst_bytes_ ? rest_in_burst
-                                                                         : rest_of_flush;
-  auto rest = rest_of_compaction;
-  if (can_wait && burst_)
-    rest = rest_in_burst;
-  else if (can_wait && now < last_flush_work_.load() + over_after)
-    rest = rest_beside_flush;
+    return rest_of_flush;
+  const bool yields_to_flush = waiters_ == 0 && now < last_flush_work_.load() + over_after;
+  const auto rest = yields_to_flush ? rest_beside_flush : rest_of_compaction;
   const auto slack = static_cast<double>(many_flushed_files - flushed_files_)
                      / (many_flushed_files - few_flushed_files);
   return std::clamp(slack, 0.0, 1.0) * rest;

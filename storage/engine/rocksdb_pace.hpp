@@ -5,10 +5,8 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <rocksdb/listener.h>
 #include <rocksdb/rate_limiter.h>
-#include <rocksdb/write_buffer_manager.h>
 
 namespace troupe::storage {
 
@@ -16,10 +14,8 @@ namespace troupe::storage {
 /// its threads rests after every half of a millisecond of work. What it has waited for a processor
 /// anyway counts as rest, save a last bit.
 ///
-/// In a burst of work, as when very many leases end or watchers wake, both almost stand still: a
-/// flush as long as the write buffers have room for the burst. A compaction also gives way to a
-/// flush. Its rests shrink as flushed files pile up, so that it makes up for that little by little,
-/// before writes have to wait for it.
+/// A compaction sleeps longer while a flush runs. Its sleeps shrink as L0 files pile up, so that it
+/// catches up before writes stall.
 ///
 /// Linux lets a thread that has just woken wait for some milliseconds behind one that computes, and
 /// a put wakes several, one after the other. At half of the rate that two processors can take, the
@@ -65,15 +61,11 @@ public:
     rocksdb_pace& pace_;
   };
 
-  /// @param burst_bytes flushes give way to a burst while `buffers` hold less.
-  rocksdb_pace(std::shared_ptr<const rocksdb::WriteBufferManager> buffers, std::size_t burst_bytes);
+  rocksdb_pace();
 
-  /// A batch of so many records is written. By one thread at a time; all that follows by any.
-  void wrote(std::size_t records, clock::time_point now);
-
-  /// Counts as so many records more of the next batch, if that follows closely on the last.
-  void note_other_work(std::size_t records) {
-    other_work_ += records;
+  /// Records that a batch is being written. Thread-safe, as is all that follows.
+  void wrote(clock::time_point now) {
+    last_write_ = now;
   }
 
   /// So many L0 files of `data` were merged into one by CompactFiles, which notifies no listener.
@@ -115,15 +107,6 @@ public:
 private:
   double rest_per_work(rocksdb::Env::IOPriority priority, clock::time_point now) const;
 
-  const std::shared_ptr<const rocksdb::WriteBufferManager> buffers_;
-  const std::size_t burst_bytes_;
-
-  // The writer's: records per second, averaged over a short and over a long time.
-  double recent_rate_ = 0;
-  double usual_rate_ = 0;
-
-  std::atomic<std::size_t> other_work_ = 0;
-  std::atomic<bool> burst_ = false;
   std::atomic<int> waiters_ = 0;
   std::atomic<clock::time_point> last_write_;
   std::atomic<clock::time_point> last_flush_work_;

@@ -24,19 +24,10 @@ protected:
     worked_ += work;
     now_ += waiting + work;
     if (somebody_writes)
-      pace.wrote(1, now_);
+      pace.wrote(now_);
     const auto rest = pace.rest_of(current_, priority, worked_, now_);
     now_ += rest;
     return rest;
-  }
-
-  void write_for(nanoseconds span, std::size_t records_per_second,
-                 std::size_t other_work_per_second = 0) {
-    for (const auto end = now_ + span; now_ < end; now_ += 1ms) {
-      pace.note_other_work(other_work_per_second / 1000);
-      pace.wrote(records_per_second / 1000, now_);
-    }
-    current_.began = now_;
   }
 
   void flush(family which, int times) {
@@ -56,10 +47,7 @@ protected:
     return info;
   }
 
-  static constexpr std::size_t burst_bytes = 1000;
-  std::shared_ptr<rocksdb::WriteBufferManager> buffers =
-    std::make_shared<rocksdb::WriteBufferManager>(400);
-  rocksdb_pace pace{buffers, burst_bytes};
+  rocksdb_pace pace;
   rocksdb::Env::IOPriority priority = rocksdb::Env::IO_LOW;
   bool somebody_writes = true;
 
@@ -111,63 +99,11 @@ TEST_F(rocksdb_pace_test, a_compaction_gives_way_to_a_flush) {
   EXPECT_EQ(rest_after(500us), 1ms);
 }
 
-TEST_F(rocksdb_pace_test, a_compaction_gives_way_to_a_burst_until_that_is_usual) {
-  write_for(60s, 100'000);
-  EXPECT_EQ(rest_after(500us), 1ms);
-  write_for(8s, 200'000);
-  EXPECT_EQ(rest_after(500us), 50ms);
-  write_for(1s, 200'000);
-  EXPECT_EQ(rest_after(500us), 1ms);
-}
-
-TEST_F(rocksdb_pace_test, a_burst_goes_on_at_a_rate_that_would_not_begin_one) {
-  write_for(60s, 100'000);
-  write_for(300ms, 124'000);
-  EXPECT_EQ(rest_after(500us), 1ms);
-  write_for(200ms, 200'000);
-  write_for(500ms, 124'000);
-  EXPECT_EQ(rest_after(500us), 50ms);
-  write_for(300ms, 100'000);
-  EXPECT_EQ(rest_after(500us), 1ms);
-}
-
-TEST_F(rocksdb_pace_test, other_work_is_a_burst_too_until_it_is_usual) {
-  write_for(60s, 100'000);
-  write_for(3s, 100'000, 500'000);
-  EXPECT_EQ(rest_after(500us), 50ms);
-  write_for(10s, 100'000, 500'000);
-  EXPECT_EQ(rest_after(500us), 1ms);
-}
-
-TEST_F(rocksdb_pace_test, other_work_of_a_time_without_writes_is_no_burst_afterwards) {
-  pace.note_other_work(1'000'000);
-  rest_after(500us, 1s);
-  EXPECT_EQ(rest_after(500us), 1ms);
-}
-
-TEST_F(rocksdb_pace_test, a_flush_gives_way_to_a_burst_while_the_write_buffers_have_room) {
+TEST_F(rocksdb_pace_test, an_awaited_compaction_does_not_yield_to_a_flush) {
+  const rocksdb_pace::waiter waiter{pace};
   priority = rocksdb::Env::IO_HIGH;
-  buffers->ReserveMem(burst_bytes - 1);
-  write_for(1s, 200'000);
-  EXPECT_EQ(rest_after(500us), 50ms);
-  buffers->ReserveMem(1);
-  write_for(1s, 200'000);
-  EXPECT_EQ(rest_after(500us), 750us);
-}
-
-TEST_F(rocksdb_pace_test, nothing_gives_way_to_a_burst_while_somebody_waits) {
-  write_for(1s, 200'000);
-  {
-    const rocksdb_pace::waiter waiter{pace};
-    EXPECT_EQ(rest_after(500us), 1ms);
-    priority = rocksdb::Env::IO_HIGH;
-    EXPECT_EQ(rest_after(500us), 750us);
-  }
-  EXPECT_EQ(rest_after(500us), 50ms);
-}
-
-TEST_F(rocksdb_pace_test, few_writes_are_no_burst) {
-  write_for(1s, 10'000);
+  EXPECT_EQ(rest_after(1ms), 1500us);
+  priority = rocksdb::Env::IO_LOW;
   EXPECT_EQ(rest_after(500us), 1ms);
 }
 
@@ -178,8 +114,6 @@ TEST_F(rocksdb_pace_test, rests_shrink_as_flushed_files_pile_up) {
   flush(family::data, 8);
   EXPECT_EQ(rest_after(1ms), 1ms);
   flush(family::data, 8);
-  EXPECT_EQ(rest_after(1ms), 0ms);
-  write_for(1s, 200'000);
   EXPECT_EQ(rest_after(1ms), 0ms);
 }
 
@@ -216,7 +150,7 @@ long sleeps_while_deleting(rocksdb_pace& pace, int files) {
 }
 
 TEST_F(rocksdb_pace_test, a_flush_rests_between_the_files_it_deletes_and_a_reader_does_not) {
-  pace.wrote(1, rocksdb_pace::clock::now() + 48h); // Writes go on, however slow the machine is.
+  pace.wrote(rocksdb_pace::clock::now() + 48h); // Writes go on, however slow the machine is.
   std::thread{[&] {
     EXPECT_LT(sleeps_while_deleting(pace, 40), 20);
     pace.Request(1, rocksdb::Env::IO_HIGH, nullptr);
