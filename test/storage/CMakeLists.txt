@@ -50,6 +50,7 @@ set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 troupe_python_test(corrupt_table SCRIPT corrupt_table_test.py ARGUMENTS ${programs} $<TARGET_FILE:split_tables>)
 troupe_python_test(corrupt_table_full_size SCRIPT corrupt_table_test.py ARGUMENTS ${programs} LABELS long TIMEOUT 300)
 troupe_python_test(maintenance_log SCRIPT maintenance_log_test.py ARGUMENTS ${programs} WAITS)
+troupe_python_test(memtable_switch SCRIPT memtable_switch_test.py ARGUMENTS ${programs})
 troupe_python_test(full_disk SCRIPT full_disk_test.py ARGUMENTS ${programs} COST 15)
 set_tests_properties(full_disk PROPERTIES SKIP_RETURN_CODE 77)
 
