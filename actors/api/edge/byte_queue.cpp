@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe {
@@ -16,9 +17,10 @@ constexpr std::size_t piece_bytes = 4'096;
 void byte_queue::append(std::string_view bytes) {
   if (bytes.empty())
     return;
-  if (pieces_.empty() || pieces_.back().size() + bytes.size() > piece_bytes)
+  if (pieces_.empty() || pieces_.back().generator
+      || pieces_.back().bytes.size() + bytes.size() > piece_bytes)
     pieces_.emplace_back();
-  pieces_.back().append(bytes);
+  pieces_.back().bytes.append(bytes);
   bytes_ += bytes.size();
 }
 
@@ -26,22 +28,34 @@ void byte_queue::append(std::string&& bytes) {
   if (bytes.size() < piece_bytes)
     return append(std::string_view{bytes});
   bytes_ += bytes.size();
-  pieces_.push_back(std::move(bytes));
+  pieces_.push_back({.bytes = std::move(bytes)});
+}
+
+void byte_queue::append(std::shared_ptr<body_generator> generator) {
+  bytes_ += generator->size();
+  pieces_.push_back({.generator = std::move(generator)});
 }
 
 std::string_view byte_queue::front() const {
-  return empty() ? std::string_view{} : std::string_view{pieces_.front()}.substr(offset_);
+  if (empty() || pieces_.front().generator)
+    return {};
+  return std::string_view{pieces_.front().bytes}.substr(offset_);
 }
 
 void byte_queue::move_to(std::vector<char>& to, std::size_t length) {
   ensure(length <= bytes_, "only what is there is sent");
   while (length > 0) {
-    auto part = front().substr(0, length);
-    to.insert(to.end(), part.begin(), part.end());
-    length -= part.size();
-    bytes_ -= part.size();
-    offset_ += part.size();
-    if (offset_ == pieces_.front().size()) {
+    const auto& [bytes, generator] = pieces_.front();
+    const auto size = generator ? generator->size() : bytes.size();
+    const auto part = std::min(length, size - offset_);
+    if (generator)
+      generator->generate(to, part);
+    else
+      to.insert(to.end(), bytes.data() + offset_, bytes.data() + offset_ + part);
+    length -= part;
+    bytes_ -= part;
+    offset_ += part;
+    if (offset_ == size) {
       pieces_.pop_front();
       offset_ = 0;
     }

@@ -1,7 +1,10 @@
 #pragma once
 
+#include "messages/http.hpp"
+
 #include <cstddef>
 #include <deque>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +20,9 @@ public:
   /// As `append`, but takes over the memory unless there is little in it.
   void append(std::string&& bytes);
 
+  /// The bytes are generated when they leave.
+  void append(std::shared_ptr<body_generator> generator);
+
   void append(const char* text) {
     append(std::string_view{text});
   }
@@ -29,7 +35,7 @@ public:
     return bytes_ == 0;
   }
 
-  /// What leaves first, as far as it lies together; empty if nothing is left.
+  /// What leaves first, as far as it lies together; empty if nothing is left or it is generated.
   std::string_view front() const;
 
   /// Moves the first `length` bytes to the end of `to`; there must be as many.
@@ -38,7 +44,13 @@ public:
   void clear();
 
 private:
-  std::deque<std::string> pieces_;
+  struct piece {
+    std::string bytes;
+    /// If set, `bytes` is empty.
+    std::shared_ptr<body_generator> generator;
+  };
+
+  std::deque<piece> pieces_;
   /// Bytes of the first piece that have left.
   std::size_t offset_ = 0;
   std::size_t bytes_ = 0;

@@ -250,6 +250,8 @@ void http1_session::answer(http_response response, std::int64_t unix_seconds) {
     owes_writable_ = true;
     append_part(std::move(response.body), false);
   } else {
+    if (response.generator && !head_)
+      output_.append(std::move(response.generator));
     append_body(std::move(response.body));
     complete_answer();
   }

@@ -193,7 +193,7 @@ void http2_session::answer(http_response response, time_point now, std::int64_t 
   now_ = now;
   // Requests that were admitted together can have more response than the budget has room for.
   const auto& budget = *shared_.output;
-  if (!response.body_goes_on && response.body.size() >= output_budget::min_shared_bytes
+  if (!response.body_goes_on && response.body_size() >= output_budget::min_shared_bytes
       && unsent_bytes_ > budget.limit()
       && (budget.used() > budget.limit() || budget.overflow() > 0)) {
     shared_.warnings.push_back({client_warning::what::rejected_call, remote_,
@@ -236,7 +236,7 @@ void http2_session::respond_http(http2_stream& s, http_response response,
   s.responded = true;
   s.owes_writable = response.body_goes_on;
   under_way_.remove(std::exchange(s.under_way, 0));
-  push_http(s, std::move(response.body));
+  push_http(s, std::move(response.body), std::move(response.generator));
   if (!response.body_goes_on)
     end_http(s);
   const nghttp2_data_provider provider{{.ptr = &s}, http2_callbacks::read_data};
@@ -254,16 +254,21 @@ void http2_session::on_http_frame_sent(http2_stream& s, const nghttp2_frame& fra
   }
 }
 
-void http2_session::push_http(http2_stream& s, std::string bytes) {
-  if (bytes.empty() || s.http->is_head)
+void http2_session::push_http(http2_stream& s, std::string bytes,
+                              std::shared_ptr<body_generator> generator) {
+  const auto size = generator ? generator->size() : bytes.size();
+  if (size == 0 || s.http->is_head)
     return;
   if (s.unsent.empty()) {
     s.last_progress = now_;
     due_in(limits_.stall_timeout);
   }
-  unsent_bytes_ += bytes.size();
-  auto charge = shared_.output->charge(bytes.size() + output_budget::reference_bytes);
-  s.unsent.push_bundle(blob{std::move(bytes)}, std::move(charge));
+  unsent_bytes_ += size;
+  auto charge = shared_.output->charge(size + output_budget::reference_bytes);
+  if (generator)
+    s.unsent.push_generated(std::move(generator), std::move(charge));
+  else
+    s.unsent.push_bundle(blob{std::move(bytes)}, std::move(charge));
 }
 
 void http2_session::refuse_http(http2_stream& s, unsigned status) {

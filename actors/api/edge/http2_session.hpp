@@ -139,7 +139,9 @@ private:
   void respond_http(http2_stream& s, http_response response,
                     std::optional<std::int64_t> unix_seconds);
   void on_http_frame_sent(http2_stream& s, const nghttp2_frame& frame);
-  void push_http(http2_stream& s, std::string bytes);
+  /// Queues `bytes`, or the body of `generator` if that is set.
+  void push_http(http2_stream& s, std::string bytes,
+                 std::shared_ptr<body_generator> generator = nullptr);
   /// Responds with an error, or resets the stream if its response has begun.
   void refuse_http(http2_stream& s, unsigned status);
   /// Ends the response after the queued bytes, and frees the request.

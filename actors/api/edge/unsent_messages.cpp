@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <utility>
@@ -26,6 +27,12 @@ void unsent_messages::push_bundle(blob bundle, output_charge charge) {
   add({std::move(bundle), {}, size, std::move(charge)});
 }
 
+void unsent_messages::push_generated(std::shared_ptr<body_generator> generator,
+                                     output_charge charge) {
+  const auto size = generator->size();
+  add({{}, {}, size, std::move(charge), std::move(generator)});
+}
+
 void unsent_messages::add(piece&& added) {
   bytes_ += added.size;
   pieces_.push_back(std::move(added));
@@ -38,18 +45,28 @@ std::string_view unsent_messages::piece::from(std::size_t at, std::string_view p
   return at < head.size() ? head.view().substr(at) : tail.view().substr(at - head.size());
 }
 
+std::size_t unsent_messages::move_part_to(std::vector<char>& to, std::size_t length) const {
+  const auto& piece = pieces_[first_];
+  if (piece.generator) {
+    length = std::min(length, piece.size - offset_);
+    piece.generator->generate(to, length);
+    return length;
+  }
+  const auto message_size = piece.head.size() + piece.tail.size();
+  const auto prefix = grpc_prefix(message_size);
+  auto part = piece.from(offset_, {prefix.data(), piece.size - message_size}).substr(0, length);
+  to.insert(to.end(), part.begin(), part.end());
+  return part.size();
+}
+
 void unsent_messages::move_to(std::vector<char>& to, std::size_t length) {
   ensure(length <= bytes_, "only what is there is sent");
   bytes_ -= length;
   while (length > 0) {
-    const auto& piece = pieces_[first_];
-    const auto message_size = piece.head.size() + piece.tail.size();
-    const auto prefix = grpc_prefix(message_size);
-    auto part = piece.from(offset_, {prefix.data(), piece.size - message_size}).substr(0, length);
-    to.insert(to.end(), part.begin(), part.end());
-    length -= part.size();
-    offset_ += part.size();
-    if (offset_ == piece.size) {
+    const auto moved = move_part_to(to, length);
+    length -= moved;
+    offset_ += moved;
+    if (offset_ == pieces_[first_].size) {
       pieces_[first_++] = {};
       offset_ = 0;
     }

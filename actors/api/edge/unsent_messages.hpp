@@ -3,8 +3,10 @@
 #include "actors/runtime/port/output_budget.hpp"
 #include "messages/answer_bundle.hpp"
 #include "messages/blob.hpp"
+#include "messages/http.hpp"
 
 #include <cstddef>
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +21,9 @@ public:
 
   /// Messages that have their prefixes.
   void push_bundle(blob bundle, output_charge charge = {});
+
+  /// An HTTP body that is generated as it leaves.
+  void push_generated(std::shared_ptr<body_generator> generator, output_charge charge);
 
   /// Bytes left, prefixes included.
   std::size_t bytes() const {
@@ -48,12 +53,16 @@ private:
     /// With the prefix of the message; a bundle gets none.
     std::size_t size = 0;
     output_charge charge;
+    /// If set, `head` and `tail` are empty.
+    std::shared_ptr<body_generator> generator;
 
     /// The rest of the part that holds byte `at`.
     std::string_view from(std::size_t at, std::string_view prefix) const;
   };
 
   void add(piece&& added);
+  /// Appends up to `length` bytes of the first piece, and returns how many.
+  std::size_t move_part_to(std::vector<char>& to, std::size_t length) const;
 
   /// The first `first_` of them are done.
   std::vector<piece> pieces_;

@@ -113,6 +113,8 @@ private:
     bool responded = false;
     /// The answer of a method that has one.
     std::string json;
+    /// Replaces `json` if the answer is large.
+    std::shared_ptr<body_generator> generator;
     /// The single request of the call: a read may be repeated.
     blob request;
     /// Room for the response to a repeated read.

@@ -1,5 +1,6 @@
 #include "actors/api/gateway/transcoder.hpp"
 
+#include "actors/api/gateway/json_body.hpp"
 #include "actors/api/gateway/request_json.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/health.pb.h"
@@ -63,6 +64,7 @@ transcoder::transcoder() {
     const auto* method = pool.FindMethodByName(name);
     ensure(method != nullptr, "the schemas have every method");
     types_.push_back({.request = method->input_type(),
+                      .answer = method->output_type(),
                       .request_url = url_of(*method->input_type()),
                       .answer_url = url_of(*method->output_type())});
   }
@@ -91,6 +93,10 @@ std::optional<std::string> transcoder::answer(rpc_method method, const std::stri
   if (!status.ok())
     return std::nullopt;
   return result;
+}
+
+std::shared_ptr<body_generator> transcoder::generate_answer(rpc_method method, blob message) const {
+  return make_json_body(*types_[static_cast<std::size_t>(method)].answer, std::move(message));
 }
 
 std::string status_json(grpc_code code, std::string_view text) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/edge/status_table.hpp"
+#include "messages/http.hpp"
 #include "messages/rpc_method.hpp"
 
 #include <memory>
@@ -44,9 +45,13 @@ public:
   /// Writes an encoded answer of this method; none if the bytes are no such message.
   std::optional<std::string> answer(rpc_method method, const std::string& message) const;
 
+  /// The same text, generated piece by piece; null unless `make_json_body` covers the message.
+  std::shared_ptr<body_generator> generate_answer(rpc_method method, blob message) const;
+
 private:
   struct types {
     const google::protobuf::Descriptor* request;
+    const google::protobuf::Descriptor* answer;
     std::string request_url;
     std::string answer_url;
   };

@@ -123,6 +123,21 @@ TEST_F(gateway_core_test, a_call_goes_out_and_its_answer_comes_back) {
   EXPECT_EQ(counted(rpc_method::kv_range).handled[0].value(), 1u);
 }
 
+TEST_F(gateway_core_test, the_json_of_a_large_response_is_left_to_a_generator) {
+  const auto call = post("/v3/kv/range", R"({"key":"YQ=="})").calls.at(0);
+  etcdserverpb::RangeResponse response;
+  response.add_kvs()->set_value(std::string(300'000, '\0'));
+  const auto sent =
+    answer(reply_with(call.call, blob{response.SerializeAsString()})).responses.at(0);
+  EXPECT_EQ(sent.body, "");
+  ASSERT_TRUE(sent.generator);
+  std::vector<char> text;
+  sent.generator->generate(text, sent.body_size());
+  EXPECT_TRUE(std::string(text.begin(), text.end())
+              == R"({"kvs":[{"value":")" + std::string(400'000, 'A') + R"("}]})");
+  EXPECT_EQ(counted(rpc_method::kv_range).handled[0].value(), 1U);
+}
+
 class gateway_full_budget : public gateway_core_test {
 protected:
   gateway_output answer_large(const call_event& call, bool only_read = true) {

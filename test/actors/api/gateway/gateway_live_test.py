@@ -132,6 +132,22 @@ class GatewayTest(unittest.TestCase):
         self.fails("/v3/kv/put", {"value": b64("1")})
         self.fails("/v3/kv/put", {**key, "value": b64("1"), "ignore_value": True})
 
+    def test_large_responses_on_one_connection(self):
+        for number in range(6):
+            self.equal("/v3/kv/put", {"key": b64(f"large/{number}"), "value": b64(str(number) * (900_000 + number))})
+        everything = {"key": b64("large/"), "range_end": b64("large0")}
+        listed = self.equal("/v3/kv/range", everything)
+        self.equal("/v3/kv/txn", {"success": [{"request_range": everything}]})
+        connection = http.client.HTTPConnection(self.troupe.address, timeout=60)
+        self.addCleanup(connection.close)
+        for _ in range(2):
+            connection.request("POST", "/v3/kv/range", json.dumps(everything))
+            response = connection.getresponse()
+            body = response.read()
+            self.assertEqual(int(response.headers["Content-Length"]), len(body))
+            self.assertTrue(json.loads(body) == listed)
+        self.equal("/v3/kv/deleterange", {**everything, "prev_kv": True})
+
     def test_cluster_and_maintenance(self):
         self.equal("/v3/cluster/member/list")
         theirs, ours = self.both("/v3/maintenance/status")
