@@ -1,6 +1,7 @@
 #include "actors/read/reader.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/resources/thread_name.hpp"
 
 #include <utility>
 
@@ -9,6 +10,7 @@ namespace troupe::read {
 reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reader_state> self,
                                             const std::shared_ptr<reader_host>& host) {
   self->set_exception_handler(failure_of);
+  name_own_thread(self, "troupe-reader");
   self->state.host = host;
   const auto report_damage = [self] {
     auto& host = *self->state.host;

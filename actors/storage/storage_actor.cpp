@@ -3,6 +3,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/inlining/thread_owner.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/thread_name.hpp"
 #include "messages/peer.hpp"
 #include "storage/storage_error.hpp"
 
@@ -115,6 +116,7 @@ log_read read(const raft_log& log, const read_log& wanted) {
 
 storage_actor::behavior_type storage(storage_pointer self, const storage_config& config) {
   self->set_exception_handler(failure_of);
+  name_own_thread(self, "troupe-log");
   self->link_to(config.member);
   self->state.config = config;
   if (config.keeper)

@@ -2,6 +2,7 @@
 
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/thread_name.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "storage/storage_error.hpp"
 
@@ -27,6 +28,7 @@ void save_bootstrap_id(const store_host& host, const configuration& members) {
 store_actor::behavior_type store_behavior(store_actor::stateful_pointer<store_actor_state> self,
                                           const std::shared_ptr<store_host>& host) {
   self->set_exception_handler(failure_of);
+  name_own_thread(self, "troupe-store");
   self->state.host = host;
   save_bootstrap_id(*host, host->core.overview().members.now);
   return {

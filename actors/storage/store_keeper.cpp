@@ -2,6 +2,7 @@
 
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/thread_name.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/storage_error.hpp"
 
@@ -145,6 +146,7 @@ store_keeper_actor::behavior_type
 store_keeper_behavior(store_keeper_actor::stateful_pointer<store_keeper_state> self,
                       const std::shared_ptr<store_keeper_host>& host) {
   self->set_exception_handler(failure_of);
+  name_own_thread(self, "troupe-keeper");
   self->state.host = host;
   begin_counting(self);
   // History that a crash left behind.

@@ -1,6 +1,7 @@
 #include "actors/api/edge/entrance.hpp"
 
 #include "actors/api/edge/client_doorman.hpp"
+#include "actors/runtime/resources/thread_name.hpp"
 
 #include <algorithm>
 #include <caf/io/abstract_broker.hpp>
@@ -11,6 +12,9 @@
 namespace troupe {
 
 void entrance::open() {
+  // With real sockets, this is the edge's own I/O thread.
+  if (std::ranges::any_of(doors_, [](const auto& door) { return door.descriptor >= 0; }))
+    name_this_thread("troupe-io");
   for (auto door : std::exchange(doors_, {})) {
     if (door.descriptor >= 0)
       acceptors_.push_back(add_client_doorman(broker_, door.descriptor));
