@@ -105,9 +105,8 @@ watch::watch_service_actor spawn_watches(caf::actor_system& system, const node_c
   return system.spawn(watch::watch_service_behavior, std::move(host));
 }
 
-read::reader_actor spawn_reader(caf::actor_system& system, bool detached, const node_config& config,
-                                const opened_data& data, const metrics::meter& meter,
-                                const core_actors& actors, std::shared_ptr<const clock> time) {
+read::read_core read_core_of(const node_config& config, const opened_data& data,
+                             const metrics::meter& meter, const core_actors& actors) {
   read::read_core core{*data.store,
                        *data.engine,
                        {.cluster = data.identity.cluster,
@@ -118,8 +117,14 @@ read::reader_actor spawn_reader(caf::actor_system& system, bool detached, const 
   core.check_callers(actors.auth);
   core.limit_requests({.response_bytes = config.max_response_bytes,
                        .txn_reads = {config.max_txn_read_keys, config.max_txn_read_bytes}});
+  return core;
+}
+
+read::reader_actor spawn_reader(caf::actor_system& system, bool detached, const node_config& config,
+                                const opened_data& data, const metrics::meter& meter,
+                                const core_actors& actors, std::shared_ptr<const clock> time) {
   return spawn_host(system, detached, read::reader_behavior,
-                    read::reader_host{std::move(core), std::move(time)});
+                    read::reader_host{read_core_of(config, data, meter, actors), std::move(time)});
 }
 
 snapshot::sender_actor spawn_sender(caf::actor_system& system, const node_config& config,
@@ -339,6 +344,9 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                                .recipes = core.recipes,
                                .keeper = core.keeper,
                                .password_workers = core.password_workers};
+  peers.read_from_memory =
+    std::bind_front(&read::read_core::answer_from_memory,
+                    std::make_shared<read::read_core>(read_core_of(config, data, meter, core)));
   if (seams.around_service)
     seams.around_service(core, peers);
   service::service_host service{service_core_of(config, data, jwt), std::move(peers), time};

@@ -7,6 +7,7 @@
 #include "messages/version.hpp"
 #include "storage/auth/request_access.hpp"
 #include "storage/requests/alarms.hpp"
+#include "storage/requests/cached_source.hpp"
 #include "storage/requests/downgrade.hpp"
 #include "storage/requests/kv_apply.hpp"
 #include "storage/requests/membership.hpp"
@@ -105,6 +106,34 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
     }
   }
   send(std::move(answers));
+}
+
+std::optional<rpc_answer> read_core::answer_from_memory(const read_call& call,
+                                                        const raft_status& raft, time_point now) {
+  if (call.method != rpc_method::kv_range || call.body.size() > max_cached_read_bytes
+      || call.deadline <= now)
+    return std::nullopt;
+  raft_ = raft;
+  const auto snapshot = take_snapshot();
+  parse(range_request_, call.body);
+  // Every failure is left to a reader: it writes the audit record of a denial, retries after a
+  // compaction and reports corruption.
+  if (auth::check_request(*auth_, caller_of(call.sender), range_request_) != errc::none)
+    return std::nullopt;
+  range_response_.Clear();
+  const auto start = meter_.now();
+  const cached_source source{*snapshot, max_cached_read_bytes};
+  answer_room room{limits_.response_bytes};
+  try {
+    if (evaluate(source, range_request_, range_response_, room) != errc::none || source.missed())
+      return std::nullopt;
+  } catch (const storage::storage_error&) {
+    return std::nullopt;
+  }
+  meter_->reads.batch_reads.observe(1);
+  auto answer = finish_range(call.call, errc::none, start);
+  answer.only_read = true;
+  return answer;
 }
 
 std::vector<rpc_answer> read_core::on(const read_stream_event& event, time_point now) {
@@ -212,12 +241,20 @@ rpc_answer read_core::range(const read_call& call, const mvcc::snapshot& source)
                     && engine_.sizes().total() < limits_.response_bytes;
   const auto error = build_within(
     limits_.response_bytes, fits ? limits_.response_bytes : unmeasured_bytes, range_response_,
-    [&](answer_room& room) { return evaluate(brief, range_request_, range_response_, room); },
+    [&](answer_room& room) {
+      range_keys_.clear();
+      return evaluate(brief, range_request_, range_response_, room, &range_keys_);
+    },
     [&] { return measure(brief, range_request_, limits_.response_bytes); });
   if (brief.cut()) {
     range_response_ = {};
+    range_keys_.clear();
     return leave(call);
   }
+  return finish_range(call.call, error, start);
+}
+
+rpc_answer read_core::finish_range(call_id call, errc error, time_point start) {
   const auto took = meter_.since(start);
   meter_->reads.range_duration[error == errc::none ? 1 : 0].observe(took);
   note_duration("read-only range ", range_request_, took);
@@ -225,7 +262,14 @@ rpc_answer read_core::range(const read_call& call, const mvcc::snapshot& source)
     meter_->reads.ranges.add();
     fill(*range_response_.mutable_header());
   }
-  auto result = reply_within_limit(call.call, error, range_response_);
+  if (error == errc::none && range_keys_.keys() > 0) {
+    auto message = range_keys_.finish(range_response_);
+    if (message.size() <= limits_.response_bytes)
+      return reply_with(call, std::move(message));
+    error = errc::message_too_large;
+  }
+  range_keys_.clear();
+  auto result = reply_within_limit(call, error, range_response_);
   if (result.error == errc::message_too_large || result.message.size() > kept_message_bytes)
     range_response_ = {};
   return result;

@@ -10,6 +10,7 @@
 #include "storage/mvcc/store.hpp"
 #include "storage/requests/backup_stream.hpp"
 #include "storage/requests/brief_source.hpp"
+#include "storage/requests/range_encoder.hpp"
 #include "storage/requests/range_stream.hpp"
 #include "storage/requests/request_limits.hpp"
 
@@ -17,6 +18,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,6 +42,8 @@ public:
   /// A streamed answer comes in parts of about this size.
   static constexpr std::size_t stream_part_bytes = 512 << 10;
   static constexpr std::size_t portion_bytes = 1 << 20;
+  /// `answer_from_memory` leaves a larger request or value to a reader.
+  static constexpr std::size_t max_cached_read_bytes = 32 << 10;
   /// Streams that may be open; each pins a snapshot. One more is refused.
   static constexpr std::size_t max_streams = 1024;
   /// Backups that may be under way; each holds back what compactions would remove.
@@ -82,6 +86,12 @@ public:
   /// at once. Calls whose deadline has passed when their turn comes cost nothing.
   void on(const read_batch& batch, const clock& time, const sender& send);
 
+  /// Answers a successful get of one small key as `on` would, if that needs no disk access; it
+  /// never blocks. @returns none for every other call, which has then left no trace and is due for
+  /// `on`.
+  std::optional<rpc_answer> answer_from_memory(const read_call& call, const raft_status& raft,
+                                               time_point now);
+
   /// The next part of a stream, if it still exists.
   std::vector<rpc_answer> on(const read_stream_event& event, time_point now);
 
@@ -120,6 +130,8 @@ private:
   rpc_answer answer_newest(const read_call& call, std::shared_ptr<const mvcc::snapshot>& source);
   rpc_answer answer(const read_call& call, const std::shared_ptr<const mvcc::snapshot>& source);
   rpc_answer range(const read_call& call, const mvcc::snapshot& source);
+  /// Counts the range in `range_request_` and replies with its result.
+  rpc_answer finish_range(call_id call, errc error, time_point start);
   rpc_answer transaction(const read_call& call, const mvcc::snapshot& source);
   rpc_answer leave(const read_call& call);
   /// Replies unless there is an error or the response exceeds the limit.
@@ -185,6 +197,7 @@ private:
   // Parsed into and answered from again and again, so that their buffers stay.
   etcdserverpb::RangeRequest range_request_;
   etcdserverpb::RangeResponse range_response_;
+  range_encoder range_keys_;
 };
 
 } // namespace troupe::read

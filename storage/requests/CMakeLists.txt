@@ -8,7 +8,7 @@ troupe_library(troupe_kv_checks
 
 # Ranges and listings over a source; pure.
 troupe_library(troupe_range_query
-  SOURCES list_query.cpp range_query.cpp range_stream.cpp
+  SOURCES list_query.cpp range_encoder.cpp range_query.cpp range_stream.cpp
   LINKS troupe_storage_auth troupe_storage_mvcc troupe_messages troupe_messages_proto)
 
 # What a request of the log does to the store; pure.

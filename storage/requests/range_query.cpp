@@ -1,6 +1,7 @@
 #include "storage/requests/range_query.hpp"
 
 #include "storage/requests/key_value_message.hpp"
+#include "storage/requests/range_encoder.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -113,12 +114,14 @@ void truncate(key_value_list& kvs, std::int64_t limit, answer_room& room) {
 /// A range of more than one key with limit, filter and order.
 class list_query {
 public:
-  list_query(const RangeRequest& request, RangeResponse& response, answer_room& room)
+  /// @param encoder takes the keys if it is not null. @pre then the request does not sort.
+  list_query(const RangeRequest& request, RangeResponse& response, answer_room& room,
+             range_encoder* encoder = nullptr)
       : filter_(request), order_(request),
         limit_(request.limit() > 0 ? request.limit() : unlimited), keys_only_(request.keys_only()),
         more_fetched_(order_.sorts() && !order_.needs_all() && !filter_.active()
                       && limit_ != unlimited),
-        response_(response), room_(room) {}
+        response_(response), room_(room), encoder_(encoder) {}
 
   errc run(const mvcc::source& source, const key_range& range, std::int64_t at) {
     auto error = source.visit(range, at, [this](const key_value_view& kv) { return take(kv); });
@@ -146,7 +149,8 @@ private:
     if (!filter_.passes(kv.mod_revision, kv.create_revision))
       return true;
     auto& kvs = *response_.mutable_kvs();
-    if (!holds_all() && kvs.size() >= limit_ + (more_fetched_ ? 1 : 0)) {
+    const auto held = encoder_ ? encoder_->keys() : kvs.size();
+    if (!holds_all() && held >= limit_ + (more_fetched_ ? 1 : 0)) {
       response_.set_more(true);
       cut_short_ = true;
       return false;
@@ -155,6 +159,10 @@ private:
     const auto bytes = kv.key.size() + (with_value ? kv.value.size() : 0);
     if (!room_.take(bytes))
       return false;
+    if (encoder_) {
+      encoder_->add(kv, with_value);
+      return true;
+    }
     unsorted_bytes_ += bytes;
     assign(*kvs.Add(), kv, with_value);
     if (holds_all() && kvs.size() > limit_
@@ -196,6 +204,7 @@ private:
   const bool more_fetched_;
   RangeResponse& response_;
   answer_room& room_;
+  range_encoder* const encoder_;
   std::int64_t seen_ = 0;
   /// Taken since the last sort.
   std::size_t unsorted_bytes_ = 0;
@@ -203,9 +212,10 @@ private:
 };
 
 errc evaluate_list(const mvcc::source& source, const RangeRequest& request, const key_range& range,
-                   std::int64_t at, RangeResponse& response, answer_room& room) {
+                   std::int64_t at, RangeResponse& response, answer_room& room,
+                   range_encoder* encoder) {
   if (!arrangement{request}.sorts())
-    return list_query{request, response, room}.run(source, range, at);
+    return list_query{request, response, room, encoder}.run(source, range, at);
   answer_room held{room.left() + sort_slack_bytes};
   const auto error = list_query{request, response, held}.run(source, range, at);
   std::size_t bytes = 0;
@@ -236,6 +246,11 @@ errc evaluate_one(const mvcc::source& source, const RangeRequest& request, std::
 
 errc evaluate(const mvcc::source& source, const RangeRequest& request, RangeResponse& response,
               answer_room& room) {
+  return evaluate(source, request, response, room, nullptr);
+}
+
+errc evaluate(const mvcc::source& source, const RangeRequest& request, RangeResponse& response,
+              answer_room& room, range_encoder* encoder) {
   auto at = request.revision() > 0 ? request.revision() : source.revision();
   if (auto error = source.check(at); error != errc::none)
     return error;
@@ -244,7 +259,7 @@ errc evaluate(const mvcc::source& source, const RangeRequest& request, RangeResp
     return evaluate_one(source, request, at, response, room);
   auto range = key_range::of(request.key(), request.range_end());
   if (!request.count_only())
-    return evaluate_list(source, request, range, at, response, room);
+    return evaluate_list(source, request, range, at, response, room, encoder);
   std::int64_t count = 0;
   auto error = source.count(range, at, count);
   response.set_count(count);

@@ -12,6 +12,8 @@
 
 namespace troupe::read {
 
+class range_encoder;
+
 using key_value_list = google::protobuf::RepeatedPtrField<mvccpb::KeyValue>;
 
 /// Answers a range over one source: keys, `more`, `count`, and of the header the revision, which is
@@ -23,6 +25,11 @@ using key_value_list = google::protobuf::RepeatedPtrField<mvccpb::KeyValue>;
 /// that have to be held. On failure `response` is unspecified.
 errc evaluate(const mvcc::source& source, const etcdserverpb::RangeRequest& request,
               etcdserverpb::RangeResponse& response, answer_room& room);
+
+/// The same, but the keys of a list that needs no sorting go to `encoder` instead of `response`.
+/// @pre `encoder` is empty or null.
+errc evaluate(const mvcc::source& source, const etcdserverpb::RangeRequest& request,
+              etcdserverpb::RangeResponse& response, answer_room& room, range_encoder* encoder);
 
 /// Returns a lower bound of the bytes of keys and values in the response, without building it.
 /// Reads at least the keys that `evaluate` reads, unless the result reaches `enough` first.

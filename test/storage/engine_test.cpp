@@ -124,6 +124,46 @@ TEST_P(engine_test, a_key_has_a_version_at_each_revision) {
   EXPECT_EQ(get("b", 5), "none");
 }
 
+TEST_P(engine_test, a_cached_read_is_right_or_declines) {
+  // More files than RocksDB opens at its start, each with its own key.
+  constexpr int keys = 24;
+  const auto key = [](int i) { return std::string(1, static_cast<char>('a' + i)); };
+  for (int i = 0; i < keys; ++i) {
+    put_version(key(i), i + 2, "value of " + key(i));
+    store->flush();
+  }
+  erase_version(key(0), 30);
+  store->flush();
+  store->raise_floor(28);
+  reopen();
+  const auto count_hits = [&](std::int64_t at, std::size_t max_bytes) {
+    int hits = 0;
+    for (int i = 0; i < keys; ++i) {
+      std::string value = "stale";
+      const auto result = store->latest().get_cached_version(key(i), at, max_bytes, value);
+      if (!result)
+        continue;
+      ++hits;
+      const auto expected = at < 28              ? found::below_floor
+                            : at >= 30 && i == 0 ? found::no
+                                                 : found::yes;
+      EXPECT_EQ(result, expected) << key(i) << " at " << at;
+      EXPECT_TRUE(result != found::yes || value == "value of " + key(i)) << key(i) << ": " << value;
+    }
+    return hits;
+  };
+  EXPECT_LT(count_hits(29, 100), keys);
+  EXPECT_LT(count_hits(29, 100), keys) << "a miss loads nothing";
+  for (int i = 0; i < keys; ++i) {
+    get(key(i), 29);
+    get(key(i), 30);
+  }
+  EXPECT_GE(count_hits(29, 100), keys * 2 / 3);
+  EXPECT_GE(count_hits(30, 100), keys * 2 / 3);
+  EXPECT_GE(count_hits(27, 100), keys * 2 / 3);
+  EXPECT_EQ(count_hits(29, 5), 0);
+}
+
 TEST_P(engine_test, keys_are_any_bytes_in_unsigned_order) {
   put_version("a", 2, "1");
   put_version("a\0"s, 2, "2");

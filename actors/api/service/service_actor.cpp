@@ -55,6 +55,13 @@ void service_host::carry_out(service_output&& out, service_actor::pointer self) 
     self->send(peers.member, request);
   if (out.to_confirm)
     self->send(peers.member, *out.to_confirm);
+  // Waking a reader costs more than one read. Batches go to the pool, which can use other cores.
+  if (out.points.size() == 1 && peers.read_from_memory) {
+    if (auto answer = peers.read_from_memory(out.points.front(), core.raft(), time->now())) {
+      out.answers.push_back(std::move(*answer));
+      out.points.clear();
+    }
+  }
   if (!out.points.empty()) {
     auto& reader = peers.point_readers[next_reader++ % peers.point_readers.size()];
     self->send(reader, read_batch{std::move(out.points), core.raft(), core.applied_index()});
@@ -153,7 +160,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
       step([&](service_core& core, service_output& out) { core.on(done, out); });
     },
     [=](const raft_status& status) {
-      self->state.host->meter->raft.note(status);
+      self->state.host->meter->raft.note(status, self->state.host->time->now());
       log_leader(self->state.host->core.raft(), status);
       const bool news = tells_of_leadership(self->state.host->core.raft(), status);
       if (status.leader != self->state.host->core.raft().leader)

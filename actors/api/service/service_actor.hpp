@@ -9,7 +9,9 @@
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
+#include <functional>
 #include <memory>
+#include <optional>
 
 namespace troupe::service {
 
@@ -76,6 +78,9 @@ struct service_peers {
   keeper_sink keeper;
   /// The idle ones; at first `service_limits::password_workers` of them.
   std::vector<auth::password_worker> password_workers;
+  /// Tried first for a lone point read: `read_core::answer_from_memory`. May be null.
+  std::function<std::optional<rpc_answer>(const read_call&, const raft_status&, time_point)>
+    read_from_memory;
 };
 
 struct service_host {

@@ -4,6 +4,7 @@
 #include "storage/engine/memory_engine.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/requests/downgrade.hpp"
+#include "storage/requests/range_query.hpp"
 #include "storage/v2/tree.hpp"
 #include "test/support/auth_fixture.hpp"
 #include "test/support/hand_clock.hpp"
@@ -130,6 +131,112 @@ TEST_F(read_core_test, checks_the_role_of_a_v2_caller) {
   call.sender = std::make_shared<const caller>(test::certificate_of("alice"));
   read({call});
   EXPECT_EQ(portions.at(0).at(0).error, errc::permission_denied);
+}
+
+read_call range_call(const std::string& request) {
+  return {.body = blob{test::parse<etcdserverpb::RangeRequest>(request).SerializeAsString()}};
+}
+
+TEST_F(read_core_test, lists_are_encoded_as_protobuf_would_encode_them) {
+  for (const auto* key : {"a", "b", "c", "d"})
+    put(key, key[0] == 'c' ? "" : "value", {key[0] == 'b' ? -7 : 0});
+  for (const auto* options :
+       {"", "limit: 2", "limit: 4", "keys_only: true", "min_mod_revision: 3 limit: 1",
+        "max_create_revision: 1", "revision: 3", "count_only: true", "sort_order: DESCEND",
+        "sort_order: ASCEND limit: 3"}) {
+    const auto request = "key: 'a' range_end: 'z' " + std::string{options};
+    etcdserverpb::RangeResponse expected;
+    answer_room room;
+    ASSERT_EQ(
+      evaluate(*store.snapshot(), test::parse<etcdserverpb::RangeRequest>(request), expected, room),
+      errc::none);
+    expected.mutable_header()->set_cluster_id(9);
+    expected.mutable_header()->set_member_id(1);
+    expected.mutable_header()->set_raft_term(4);
+    read({range_call(request)});
+    EXPECT_EQ(portions.back().at(0).message.view(), expected.SerializeAsString()) << options;
+  }
+}
+
+TEST_F(read_core_test, the_response_limit_counts_the_encoding_of_a_list) {
+  put("a", std::string(1'000, 'v'));
+  core.limit_requests({.response_bytes = 1'010});
+  read({range_call("key: 'a' range_end: 'z'"), range_call("key: 'b' range_end: 'z'")});
+  EXPECT_EQ(portions.at(0).at(0).error, errc::message_too_large);
+  EXPECT_LT(portions.at(0).at(1).message.size(), 20U);
+}
+
+struct memory_read_test : read_core_test {
+  memory_read_test() {
+    core.count_in(meter);
+  }
+
+  std::optional<rpc_answer> from_memory(const read_call& call) {
+    return core.answer_from_memory(call, {.term = {4}}, now);
+  }
+
+  /// How many of three keys are answered from memory. The engine misses exactly one of them.
+  int hits(const std::string& options, const caller_ptr& sender = nullptr) {
+    int result = 0;
+    for (const auto* key : keys) {
+      auto call = range_call("key: '" + std::string{key} + "' " + options);
+      call.sender = sender;
+      result += from_memory(call) ? 1 : 0;
+    }
+    return result;
+  }
+
+  static constexpr const char* keys[] = {"a", "b", "c"};
+  metrics::meter meter;
+};
+
+TEST_F(memory_read_test, a_hit_equals_the_answer_of_a_reader) {
+  for (const auto* key : keys)
+    put(key, "value");
+  int answered = 0;
+  for (const auto* key : {"a", "b", "c", "x", "y", "z"}) {
+    const auto call = get(key);
+    const auto hit = from_memory(call);
+    if (!hit)
+      continue;
+    ++answered;
+    read({call});
+    EXPECT_EQ(hit->message, portions.back().at(0).message);
+    EXPECT_EQ(hit->call, call.call);
+    EXPECT_TRUE(hit->ends && hit->only_read);
+  }
+  EXPECT_EQ(answered, 4);
+  EXPECT_EQ(meter->reads.ranges.value(), 8U) << "a miss is not counted";
+}
+
+TEST_F(memory_read_test, leaves_scans_and_failures_to_a_reader) {
+  for (const auto* key : keys)
+    put(key, "value");
+  compact();
+  EXPECT_EQ(hits(""), 2);
+  for (const auto* options : {"range_end: 'z'", "count_only: true", "revision: 2", "revision: 9"})
+    EXPECT_EQ(hits(options), 0) << options;
+  for (const auto* key : keys)
+    EXPECT_FALSE(from_memory(get(key, 0, now)));
+  EXPECT_FALSE(from_memory({.method = rpc_method::maintenance_status}));
+}
+
+TEST_F(memory_read_test, leaves_large_values_to_a_reader) {
+  for (const auto* key : keys)
+    put(key, std::string(read_core::max_cached_read_bytes + 1, 'v'));
+  EXPECT_EQ(hits(""), 0);
+}
+
+TEST_F(memory_read_test, does_not_answer_a_caller_without_permission) {
+  test::memory_auth users;
+  users.enable();
+  const auto shared = std::make_shared<auth::shared_auth_state>();
+  shared->set(users.users.take_update().value().state);
+  core.check_callers(shared);
+  EXPECT_EQ(hits("", std::make_shared<const caller>(test::certificate_of("root"))), 2);
+  EXPECT_EQ(hits("", std::make_shared<const caller>(test::certificate_of("alice"))), 1)
+    << "may not read c";
+  EXPECT_EQ(hits(""), 0);
 }
 
 TEST_F(read_core_test, call_out_of_time_costs_no_read) {

@@ -42,5 +42,31 @@ TEST_F(service_actor_test, cancels_a_postponed_stream_before_it_starts_it_again)
   EXPECT_EQ(received, (message_log{"cancel", "read"}));
 }
 
+TEST_F(service_actor_test, tries_only_a_lone_get_from_memory) {
+  service_peers peers;
+  peers.point_readers = {own(system.spawn(logging_reader, &received))};
+  peers.read_from_memory = [this](const read_call& read, const raft_status&, time_point) {
+    const bool hit = read.call.stream == 1;
+    received.emplace_back(hit ? "hit" : "miss");
+    return hit ? std::optional{reply_with(read.call, {})} : std::nullopt;
+  };
+  auto host = std::make_shared<service_host>(service_core{{}, {{{2}, {5}}, {{2}, {5}}}}, peers,
+                                             std::make_shared<test::hand_clock>(1h));
+  auto actor = own(system.spawn(service_behavior, host));
+  etcdserverpb::RangeRequest request;
+  request.set_key("a");
+  request.set_serializable(true);
+  const call_event cached{.call = {.stream = 1}, .body = blob{request.SerializeAsString()}};
+  const call_event uncached{.call = {.stream = 2}, .body = cached.body};
+  const auto steps_for = [&](std::vector<call_event> calls) {
+    send(actor, call_batch{std::move(calls)});
+    run();
+    return std::exchange(received, {});
+  };
+  EXPECT_EQ(steps_for({cached}), (message_log{"hit"}));
+  EXPECT_EQ(steps_for({uncached}), (message_log{"miss", "read"}));
+  EXPECT_EQ(steps_for({cached, uncached}), (message_log{"read"}));
+}
+
 } // namespace
 } // namespace troupe::service
