@@ -17,6 +17,8 @@ constexpr std::string_view json_type = "application/json";
 constexpr std::string_view metadata_prefix = "grpc-metadata-";
 /// A smaller response is sent even if the output budget is full.
 constexpr std::size_t min_postponed_bytes = 65'536;
+/// The JSON of a message from this size on is generated as the socket drains.
+constexpr std::size_t min_generated_bytes = 262'144;
 constexpr std::chrono::milliseconds retry_interval{50};
 
 /// What the header of a request says about the call.
@@ -354,10 +356,15 @@ void gateway_core::on(call& c, const rpc_answer& answer, gateway_output& out) {
 
 bool gateway_core::take_message(call& c, const rpc_answer& answer, gateway_output& out) {
   const auto size = c.response_bytes = answer.message.size() + answer.tail.size();
-  std::string message;
-  message.reserve(size);
-  message.append(answer.message.view()).append(answer.tail.view());
-  auto json = json_.answer(c.shape->method, message);
+  if (!c.shape->server_stream && answer.tail.empty() && size >= min_generated_bytes)
+    c.generator = json_.generate_answer(c.shape->method, answer.message);
+  std::optional<std::string> json{std::in_place};
+  if (!c.generator) {
+    std::string message;
+    message.reserve(size);
+    message.append(answer.message.view()).append(answer.tail.view());
+    json = json_.answer(c.shape->method, message);
+  }
   if (!json) {
     grpc_refusal why{grpc_code::internal, "failed to encode the response as JSON"};
     answer.ends ? fail(c, why, out) : abandon(c, why, out);
@@ -382,7 +389,9 @@ void gateway_core::finish(call& c, gateway_output& out) {
     out.parts.push_back({c.http, {}, true});
   } else {
     auto response = success(c.http);
-    if (!c.shape->server_stream)
+    if (c.generator)
+      response.generator = std::move(c.generator);
+    else if (!c.shape->server_stream)
       response.body = c.json.empty() ? "{}" : std::move(c.json);
     out.responses.push_back(std::move(response));
   }
@@ -414,9 +423,13 @@ void gateway_core::count_end(const call& c, grpc_code code, gateway_output& out)
   const auto took = now_ - c.started;
   if (counters_)
     counters_->handled(c.shape->method, static_cast<std::size_t>(code), took);
-  if (is_slow_call(*c.shape, took, config_.slow_call_duration))
-    out.slow_calls.push_back(
-      {c.shape, c.metadata->remote, took, c.request_bytes, c.response_bytes, code});
+  if (!is_slow_call(*c.shape, took, config_.slow_call_duration))
+    return;
+  out.slow_calls.push_back(
+    {c.shape, c.metadata->remote, took, c.request_bytes, c.response_bytes, code});
+  if (counters_)
+    counters_->add_slow({now_, c.shape->method, took, c.request_bytes, c.response_bytes,
+                         static_cast<unsigned>(code)});
 }
 
 void gateway_core::forget(call& c) {

@@ -96,8 +96,11 @@ void call::close(grpc_code code, std::size_t response_bytes) {
     return;
   const auto took = loop().now() - created_;
   session_->server().count_end(shape_.method, code, took);
-  if (is_slow_call(shape_, took, settings().limits.slow_call_duration))
-    write_log(slow_call{&shape_, remote_name, took, request_bytes_, response_bytes, code});
+  if (!is_slow_call(shape_, took, settings().limits.slow_call_duration))
+    return;
+  write_log(slow_call{&shape_, remote_name, took, request_bytes_, response_bytes, code});
+  settings().counters->add_slow({settings().time->now(), shape_.method, took, request_bytes_,
+                                 response_bytes, static_cast<unsigned>(code)});
 }
 
 void call::on_answer(charged_answer&& received) {
