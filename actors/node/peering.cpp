@@ -121,6 +121,7 @@ open_peer_network(const node_config& config, const opened_data& data,
   for (auto* span : {&result.timing.greeting, &result.dial_patience})
     *span = std::max(*span, timeout / 2);
   result.filter = std::move(filter);
+  result.inline_actors = config.threads.inline_actors;
   result.seed = draw_seed();
   result.time = std::move(time);
   result.counters = std::move(counters);

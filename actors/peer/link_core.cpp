@@ -26,9 +26,17 @@ link_core::step link_core::watch(time_point now, bool progressed) {
     heard_ = now;
   if (now - heard_ >= timing_.silence)
     return failed(now);
-  if (now - pinged_ < timing_.ping_interval)
+  if (now < next_ping())
     return {};
   return ping(now);
+}
+
+time_point link_core::next_ping() const {
+  return pinged_ + until_next_multiple(pinged_, timing_.ping_interval);
+}
+
+std::chrono::nanoseconds link_core::until_next_deadline(time_point now) const {
+  return std::max(std::min(next_ping(), heard_ + timing_.silence), now) - now;
 }
 
 link_core::step link_core::ping(time_point now) {

@@ -12,7 +12,7 @@ namespace troupe::peer {
 
 /// The spans of one link. All of them are longer than the tick of its host.
 struct link_timing {
-  /// How often the other end is asked for a sign of life.
+  /// A ping is sent at each multiple of this on the clock.
   std::chrono::milliseconds ping_interval{250};
   /// Without any sign for so long the connection is given up.
   std::chrono::milliseconds silence{1000};
@@ -25,6 +25,13 @@ struct link_timing {
   /// Pause after a hello was refused, by either end.
   std::chrono::milliseconds refused_pause{2000};
 };
+
+/// Returns the time until the clock reaches the next multiple of `period`. Timers that use it
+/// expire together, and wake their thread once.
+inline std::chrono::nanoseconds until_next_multiple(time_point now,
+                                                    std::chrono::nanoseconds period) {
+  return period - now.time_since_epoch() % period;
+}
 
 /// When a link does what. Pure.
 ///
@@ -65,6 +72,10 @@ public:
   /// end has taken some too: as good as a pong, which may wait behind them.
   step on_tick(time_point now, bool progressed);
 
+  /// Returns the time until the next ping or the silence timeout, whichever is first.
+  /// @pre the link is up.
+  std::chrono::nanoseconds until_next_deadline(time_point now) const;
+
   step connected(time_point now);
 
   /// The other end said hello, and both accepted.
@@ -87,6 +98,7 @@ public:
 private:
   step watch(time_point now, bool progressed);
   step ping(time_point now);
+  time_point next_ping() const;
   step wait(time_point now, std::chrono::nanoseconds pause);
   std::chrono::nanoseconds next_pause();
 

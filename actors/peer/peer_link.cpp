@@ -3,12 +3,14 @@
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/io/scribe.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/node_id.hpp>
+#include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <set>
 #include <utility>
@@ -30,6 +32,21 @@ void tell(link_pointer self, const std::string& why) {
               {{"remote-peer-id", hex(self->state.host->config.peer)}, {"error", why}});
 }
 
+void schedule_tick(link_pointer self) {
+  auto& state = self->state;
+  const std::chrono::nanoseconds delay =
+    state.core->up() ? state.core->until_next_deadline(now(self)) : state.host->config.tick;
+  state.next_tick = self->clock().now() + delay;
+  self->scheduled_send(self, state.next_tick, tick{});
+}
+
+/// Writes to the socket on this thread. CAF's broker would first have to wake the I/O thread.
+/// @pre the link is up.
+void transmit(link_pointer self, const caf::message& content, std::size_t size_hint) {
+  const auto& state = self->state;
+  state.socket->send(encode_for_peer(*self->ctrl(), *state.remote, content, size_hint));
+}
+
 void drop_connection(link_pointer self) {
   auto& state = self->state;
   if (state.wire)
@@ -37,6 +54,7 @@ void drop_connection(link_pointer self) {
   if (state.remote)
     self->demonitor(caf::actor_cast<caf::actor_addr>(state.remote));
   state.wire.reset();
+  state.socket.reset();
   state.remote.reset();
 }
 
@@ -55,6 +73,8 @@ void tell_reachable(link_pointer self, bool reachable) {
     self->send(host.network.listener, link_lost{peer});
     if (state.outdated)
       self->quit();
+    else
+      schedule_tick(self);
   }
 }
 
@@ -85,7 +105,7 @@ void open(link_pointer self, connection& opened) {
     host.config.filter->track(host.config.peer, state.wire);
   state.sent = 0;
   auto port = opened.other_end.port;
-  auto scribe = make_peer_scribe(*host.multiplexer, std::move(opened), state.wire);
+  auto scribe = make_peer_scribe(*host.multiplexer, std::move(opened), state.wire, &state.socket);
   carry_out(self, state.core->connected(now(self)));
   // The answer may belong to a connection that was given up meanwhile.
   auto is_present = [self, wire = state.wire] { return self->state.wire == wire; };
@@ -123,14 +143,15 @@ void carry_out(link_pointer self, const link_core::step& step) {
   if (step.dial)
     start_dialing(self);
   if (step.ping && state.remote)
-    self->send(caf::actor_cast<session_face>(state.remote), ping_v1{*step.ping});
+    transmit(self, caf::make_message(ping_v1{*step.ping}), 0);
   if (step.reachable)
     tell_reachable(self, *step.reachable);
 }
 
 void on_tick(link_pointer self) {
   auto& state = self->state;
-  self->delayed_send(self, state.host->config.tick, tick{});
+  if (self->clock().now() < state.next_tick)
+    return;
   bool progressed = false;
   if (state.wire) {
     auto sent = state.wire->sent();
@@ -143,6 +164,7 @@ void on_tick(link_pointer self) {
   if (step.hang_up)
     tell(self, before == link_core::phase::up ? "ping timed out" : "handshake timed out");
   carry_out(self, step);
+  schedule_tick(self);
 }
 
 bool from_other_end(link_pointer self) {
@@ -205,6 +227,27 @@ void on_pong(link_pointer self, const pong_v1& pong) {
     self->state.figures->round_trip.observe(*took);
 }
 
+void offer_status_requests(link_pointer self) {
+  const auto& host = *self->state.host;
+  host.network.counters->status().set_link(
+    host.config.peer, [link = self->address()](const status_request_v1& request) {
+      if (const auto alive = caf::actor_cast<caf::actor>(link))
+        caf::anon_send(alive, request);
+    });
+}
+
+void ask_status(link_pointer self, const status_request_v1& request) {
+  using responder = caf::typed_actor<caf::reacts_to<status_request_v1>>;
+  if (self->state.core->up() && !from_other_end(self))
+    self->send(caf::actor_cast<responder>(self->state.remote), request);
+}
+
+void on_status(link_pointer self, const status_report_v1& report) {
+  const auto& host = *self->state.host;
+  if (self->state.core->up() && from_other_end(self) && report.member == host.config.peer)
+    host.network.counters->status().deliver(report);
+}
+
 /// What the other end says back, since it has no link to this member; as a session passes it on.
 void take_back(link_pointer self, member_id named) {
   auto& state = self->state;
@@ -235,14 +278,13 @@ void pass_on(link_pointer self, const Message& what) {
   auto& state = self->state;
   if (from_other_end(self))
     return take_back(self, sender_of(what));
-  auto step = state.core->pass(now(self), size_of(what));
+  const auto size = size_of(what);
+  auto step = state.core->pass(now(self), size);
   if (!step) {
     state.figures->sent_failures.add();
     return answer_for(self, what);
   }
-  state.remote->enqueue(caf::actor_cast<caf::strong_actor_ptr>(self), caf::make_message_id(),
-                        self->current_mailbox_element()->move_content_to_message(),
-                        self->context());
+  transmit(self, self->current_mailbox_element()->move_content_to_message(), size);
   carry_out(self, *step);
 }
 
@@ -273,6 +315,7 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
   state.figures = host->network.counters->of(host->config.peer);
   state.connector = self->spawn<caf::detached>(connector_behavior, host->config.way);
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::raft);
   // Whoever is at the other end can send these: neither ends the link nor fills the log.
   self->set_exit_handler([](const caf::exit_msg&) {});
   self->set_default_handler(caf::drop);
@@ -289,6 +332,7 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
   });
   // It ends without a word when the node has failed.
   self->monitor(host->network.manager);
+  offer_status_requests(self);
   return {
     [=](const request_vote& what) { pass_on(self, what); },
     [=](const request_vote_reply& what) { pass_on(self, what); },
@@ -316,6 +360,8 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
         refuse(self, refused.reason, true);
     },
     [=](const pong_v1& pong) { on_pong(self, pong); },
+    [=](const status_request_v1& request) { ask_status(self, request); },
+    [=](const status_report_v1& report) { on_status(self, report); },
     [=](const end_peers& order) {
       self->state.outdated = true;
       if (!order.when_lost || !self->state.core->up())

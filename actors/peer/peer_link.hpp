@@ -5,6 +5,7 @@
 #include "actors/peer/link_core.hpp"
 #include "actors/peer/link_filter.hpp"
 #include "actors/peer/peer_counters.hpp"
+#include "actors/peer/peer_socket.hpp"
 #include "actors/peer/wire.hpp"
 
 #include <caf/actor.hpp>
@@ -29,7 +30,9 @@ using peer_link_actor =
                             // link starts with the first.
                             caf::reacts_to<features_v1>,
                             // From the manager.
-                            caf::reacts_to<end_peers>>;
+                            caf::reacts_to<end_peers>,
+                            // From the `status_exchange`, and the response of the other end.
+                            caf::reacts_to<status_request_v1>, caf::reacts_to<status_report_v1>>;
 
 /// What a link and a session need to know of their network.
 struct network_parts {
@@ -49,6 +52,7 @@ struct link_config {
   hello_v1 hello;
   link_timing timing;
   std::uint64_t seed = 0;
+  /// While the link is not up. A link that is up sleeps until its next deadline.
   std::chrono::milliseconds tick{50};
   /// On their way to the other end, above which messages are dropped.
   std::uint64_t max_unconfirmed_bytes = 0;
@@ -78,12 +82,15 @@ struct link_state {
   std::shared_ptr<peer_figures> figures;
   /// Of the present connection; null while there is none.
   std::shared_ptr<peer::wire> wire;
+  std::shared_ptr<peer_socket> socket;
   /// The session at the other end; null until CAF's handshake is over.
   caf::strong_actor_ptr remote;
   /// What this member announces; empty until the manager has sent it.
   std::optional<features_v1> own_features;
   /// What the other end has announced on the present connection.
   features_v1 peer_features;
+  /// On CAF's clock. A tick that arrives earlier is from a timer that was replaced.
+  time_point next_tick{};
   /// As of the last tick.
   std::uint64_t sent = 0;
   /// What was last said of a failure, so that the log tells it once.

@@ -74,7 +74,7 @@ struct peer_network::parts {
   peer_config config;
   std::shared_ptr<tls::tls_context> tls;
   std::shared_ptr<waiting_room> room;
-  peer_system_config system_config;
+  peer_system_config system_config{config.inline_actors};
   std::unique_ptr<caf::actor_system> system;
   /// Connections in and connections out are apart, so that two members that connect to each other
   /// at the same time have two connections and not one that each takes for redundant.

@@ -62,6 +62,8 @@ struct peer_config {
   std::function<void(member_id peer, hello_refusal reason, bool by_peer)> refused;
   /// Null: links connect to all peers.
   std::shared_ptr<link_filter> filter = {};
+  /// See `thread_config::inline_actors`.
+  bool inline_actors = true;
 };
 
 /// The peer port of one member and its links to all others: an actor system of its own, with one

@@ -1,112 +1,73 @@
 #include "actors/peer/peer_scribe.hpp"
 
-#include <caf/io/network/interfaces.hpp>
-#include <caf/io/network/stream_impl.hpp>
+#include <caf/callback.hpp>
+#include <caf/io/basp/header.hpp>
+#include <caf/io/basp/instance.hpp>
+#include <caf/io/network/stream.hpp>
 #include <caf/make_counted.hpp>
-#include <caf/policy/tcp.hpp>
+#include <caf/scoped_execution_unit.hpp>
+#include <caf/serializer.hpp>
 #include <utility>
 
 namespace troupe::peer {
 
 namespace {
 
+using caf::io::network::default_multiplexer;
 using caf::io::network::native_socket;
+using caf::io::network::operation;
 using caf::io::network::rw_state;
 
-/// What waits to be sent is in two buffers of CAF's stream: the one that is being sent, and the one
-/// that is being filled and takes its place when it is empty. Neither shows how far it has come, so
-/// this counts what was put into the second, from its growth.
-struct filling {
-  std::size_t size = 0;
-};
-
-class plain_policy {
+/// CAF's stream over a `peer_socket`, and its own I/O policy. The output is queued in the socket,
+/// so the stream's write buffer only collects the broker's next message.
+class peer_stream final : public caf::io::network::stream {
 public:
-  plain_policy(std::shared_ptr<wire> shared, std::shared_ptr<filling> buffer)
-      : wire_(std::move(shared)), buffer_(std::move(buffer)) {}
+  peer_stream(default_multiplexer& multiplexer, native_socket descriptor, peer_socket& socket)
+      : stream(multiplexer, descriptor), socket_(socket) {}
 
-  rw_state read_some(std::size_t& moved, native_socket socket, void* to, std::size_t size) {
-    moved = 0;
-    if (wire_->hung_up())
-      return rw_state::failure;
-    auto result = caf::policy::tcp::read_some(moved, socket, to, size);
-    wire_->receive(moved);
-    return result;
+  void handle_event(operation op) override {
+    if (op != operation::write || socket_.flush())
+      handle_event_impl(op, *this);
   }
-
-  rw_state write_some(std::size_t& moved, native_socket socket, const void* from,
-                      std::size_t size) {
-    moved = 0;
-    if (size == 0)
-      return rw_state::indeterminate;
-    auto result = caf::policy::tcp::write_some(moved, socket, from, size);
-    note_sent(moved, size);
-    return result;
-  }
-
-  bool must_read_more(native_socket, std::size_t) {
-    return false;
-  }
-
-protected:
-  void note_sent(std::size_t moved, std::size_t size) {
-    wire_->send(moved);
-    // The stream now sends what was being filled.
-    if (moved == size)
-      buffer_->size = 0;
-  }
-
-  std::shared_ptr<wire> wire_;
-  std::shared_ptr<filling> buffer_;
-};
-
-class tls_policy : public plain_policy {
-public:
-  tls_policy(std::shared_ptr<wire> shared, std::shared_ptr<filling> buffer, tls::session session)
-      : plain_policy(std::move(shared), std::move(buffer)), session_(std::move(session)) {}
 
   rw_state read_some(std::size_t& moved, native_socket, void* to, std::size_t size) {
-    moved = 0;
-    if (wire_->hung_up())
-      return rw_state::failure;
-    auto result = state_of(session_.read(to, size, moved));
-    wire_->receive(moved);
-    return result;
+    const auto result = socket_.read({static_cast<char*>(to), size});
+    moved = result.value_or(0);
+    return result ? rw_state::success : rw_state::failure;
   }
 
-  rw_state write_some(std::size_t& moved, native_socket, const void* from, std::size_t size) {
+  /// Runs once the socket's queue is empty, and makes the stream stop polling for writability.
+  static rw_state write_some(std::size_t& moved, native_socket, const void*, std::size_t) {
     moved = 0;
-    if (size == 0)
-      return rw_state::indeterminate;
-    auto result = state_of(session_.write(from, size, moved));
-    note_sent(moved, size);
-    return result;
+    return rw_state::indeterminate;
   }
 
-  bool must_read_more(native_socket, std::size_t threshold) {
-    return session_.pending() >= threshold;
+  bool must_read_more(native_socket, std::size_t) const {
+    return socket_.has_buffered_input();
   }
 
 private:
-  static rw_state state_of(tls::outcome outcome) {
-    return outcome == tls::outcome::closed || outcome == tls::outcome::failed ? rw_state::failure
-                                                                              : rw_state::success;
-  }
-
-  tls::session session_;
+  peer_socket& socket_;
 };
 
-template <class Policy>
 class peer_scribe final : public caf::io::scribe {
 public:
-  template <class... Policy_arguments>
-  peer_scribe(caf::io::network::default_multiplexer& multiplexer, native_socket socket,
-              host_and_port other_end, std::shared_ptr<wire> shared, Policy_arguments&&... more)
-      : scribe(caf::io::network::conn_hdl_from_socket(socket)), other_end_(std::move(other_end)),
-        wire_(std::move(shared)),
-        stream_(multiplexer, socket, wire_, buffer_, std::forward<Policy_arguments>(more)...) {}
+  peer_scribe(default_multiplexer& multiplexer, native_socket descriptor, host_and_port other_end,
+              std::shared_ptr<wire> shared, std::shared_ptr<peer_socket> socket)
+      : scribe(caf::io::network::conn_hdl_from_socket(descriptor)),
+        other_end_(std::move(other_end)), wire_(std::move(shared)), socket_(std::move(socket)),
+        stream_(multiplexer, descriptor, *socket_) {
+    socket_->on_full([&multiplexer, alive = alive_] {
+      multiplexer.post([alive] {
+        if (auto* self = *alive; self != nullptr && !self->detached())
+          self->stream_.force_empty_write(self);
+      });
+    });
+  }
 
   ~peer_scribe() override {
+    *alive_ = nullptr;
+    socket_->close();
     wire_->release();
   }
 
@@ -137,9 +98,8 @@ public:
   }
 
   void flush() override {
-    wire_->queue(wr_buf().size() - buffer_->size);
-    stream_.flush(this);
-    buffer_->size = wr_buf().size();
+    if (!wr_buf().empty())
+      socket_->send(std::exchange(wr_buf(), {}));
   }
 
   std::string addr() const override {
@@ -161,21 +121,42 @@ public:
 private:
   host_and_port other_end_;
   std::shared_ptr<wire> wire_;
-  std::shared_ptr<filling> buffer_ = std::make_shared<filling>();
+  std::shared_ptr<peer_socket> socket_;
+  /// Points to this scribe until it is destroyed. Dereferenced only on the I/O thread.
+  std::shared_ptr<peer_scribe*> alive_ = std::make_shared<peer_scribe*>(this);
   bool launched_ = false;
-  caf::io::network::stream_impl<Policy> stream_;
+  peer_stream stream_;
 };
 
 } // namespace
 
-caf::io::scribe_ptr make_peer_scribe(caf::io::network::default_multiplexer& multiplexer,
-                                     connection from, std::shared_ptr<wire> shared) {
-  auto socket = from.socket.release();
-  if (from.tls)
-    return caf::make_counted<peer_scribe<tls_policy>>(
-      multiplexer, socket, std::move(from.other_end), std::move(shared), std::move(*from.tls));
-  return caf::make_counted<peer_scribe<plain_policy>>(multiplexer, socket,
-                                                      std::move(from.other_end), std::move(shared));
+caf::io::scribe_ptr make_peer_scribe(default_multiplexer& multiplexer, connection from,
+                                     std::shared_ptr<wire> shared,
+                                     std::shared_ptr<peer_socket>* socket) {
+  const auto descriptor = from.socket.release();
+  auto made = std::make_shared<peer_socket>(descriptor, std::move(from.tls), shared);
+  if (socket != nullptr)
+    *socket = made;
+  return caf::make_counted<peer_scribe>(multiplexer, descriptor, std::move(from.other_end),
+                                        std::move(shared), std::move(made));
+}
+
+std::vector<char> encode_for_peer(const caf::actor_control_block& sender,
+                                  const caf::actor_control_block& receiver,
+                                  const caf::message& content, std::size_t size_hint) {
+  namespace basp = caf::io::basp;
+  constexpr std::size_t header_and_type_names = 256;
+  const auto one_way = caf::make_message_id().integer_value();
+  basp::header header{
+    basp::message_type::direct_message, 0, 0, one_way, sender.id(), receiver.id()};
+  const std::vector<caf::strong_actor_ptr> no_stages;
+  auto payload = caf::make_callback(
+    [&](caf::serializer& sink) -> caf::error { return sink(no_stages, content); });
+  caf::scoped_execution_unit context{sender.home_system};
+  std::vector<char> bytes;
+  bytes.reserve(header_and_type_names + size_hint);
+  basp::instance::write(&context, bytes, header, &payload);
+  return bytes;
 }
 
 } // namespace troupe::peer

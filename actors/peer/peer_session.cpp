@@ -2,6 +2,7 @@
 
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <caf/actor_cast.hpp>
@@ -86,6 +87,15 @@ void pass_on(session_pointer self, member_id named) {
   raft::forward_current(self, state.host->member);
 }
 
+void report_status(session_pointer self, const status_request_v1& request) {
+  using requester = caf::typed_actor<caf::reacts_to<status_report_v1>>;
+  const auto& state = self->state;
+  if (state.peer == member_id{} || !from_other_end(self))
+    return;
+  if (const auto report = state.host->network.counters->status().respond(request))
+    self->send(caf::actor_cast<requester>(state.remote), *report);
+}
+
 void answer_back(session_pointer self, const say_back& answer) {
   auto& state = self->state;
   if (state.peer == member_id{})
@@ -101,10 +111,11 @@ void answer_back(session_pointer self, const say_back& answer) {
 void on_tick(session_pointer self) {
   auto& state = self->state;
   const auto& config = state.host->config;
-  self->delayed_send(self, config.tick, tick{});
   auto received = state.host->wire->received();
   auto since = received - std::exchange(state.received, received);
   bool known = state.peer != member_id{};
+  self->delayed_send(
+    self, until_next_multiple(now(self), known ? config.serving_tick : config.tick), tick{});
   if (known) {
     state.figures->received_bytes.add(since);
     if (since > 0)
@@ -128,6 +139,7 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
   state.host = host;
   state.heard = now(self);
   self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::raft);
   // Whoever is at the other end can send these: they neither end the session nor fill the log.
   self->set_exit_handler([](const caf::exit_msg&) {});
   self->set_default_handler(caf::drop);
@@ -170,6 +182,7 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
         self->send(caf::actor_cast<link_face>(self->state.remote), pong_v1{ping.number});
     },
     [=](const tick&) { on_tick(self); },
+    [=](const status_request_v1& request) { report_status(self, request); },
     [=](const end_session&) { self->quit(); },
     [=](const say_back& answer) { answer_back(self, answer); },
   };

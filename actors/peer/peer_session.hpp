@@ -22,7 +22,8 @@ namespace troupe::peer {
 ///        |  +--refused-- (told so; ends at the deadline if the other end does not)
 ///        +--too late, lost--> ended
 using peer_session_actor =
-  session_face::extend<caf::reacts_to<tick>, caf::reacts_to<end_session>, caf::reacts_to<say_back>>;
+  session_face::extend<caf::reacts_to<tick>, caf::reacts_to<end_session>, caf::reacts_to<say_back>,
+                       caf::reacts_to<status_request_v1>>;
 
 struct session_config {
   host_and_port other_end;
@@ -31,6 +32,9 @@ struct session_config {
   /// Without a byte for so long the connection is given up.
   std::chrono::milliseconds silence{3000};
   std::chrono::milliseconds tick{50};
+  /// Replaces `tick` once the hello was accepted. Equal to the links' ping interval, so that the
+  /// timers of all connections expire together.
+  std::chrono::milliseconds serving_tick = link_timing{}.ping_interval;
 };
 
 struct session_host {

@@ -1,5 +1,6 @@
 #include "actors/peer/peer_system.hpp"
 
+#include "actors/runtime/inlining/multiplexer.hpp"
 #include "actors/runtime/port/random_node_id.hpp"
 #include "messages/type_ids.hpp"
 
@@ -7,8 +8,11 @@
 
 namespace troupe::peer {
 
-peer_system_config::peer_system_config() {
-  load<caf::io::middleman, caf::io::network::default_multiplexer>();
+peer_system_config::peer_system_config(bool inline_actors) {
+  if (inline_actors)
+    inlining::use_multiplexer(*this, inlining::thread_kind::peer_io);
+  else
+    load<caf::io::middleman, caf::io::network::default_multiplexer>();
   load<random_node_id>();
   register_messages(*this);
   set("scheduler.policy", caf::atom("sharing"));

@@ -9,7 +9,8 @@ namespace troupe::peer {
 
 /// Of an actor system that speaks CAF's protocol between members, over connections of our own.
 struct peer_system_config : caf::actor_system_config {
-  peer_system_config();
+  /// With `inline_actors`, the I/O thread runs the idle actors that a peer's message wakes.
+  explicit peer_system_config(bool inline_actors = false);
 };
 
 /// CAF's broker for its protocol, without what that keeps for ever for each process it hears of: an

@@ -41,7 +41,7 @@ public:
   /// Ends the connection; whoever waits for it on either side hears of it. Any thread, repeatable.
   void hang_up();
 
-  // By the owner of the socket alone:
+  // For the scribe and its `peer_socket`, which never count the same direction concurrently:
 
   /// Whether a message of this size may come. A refused one ends the connection.
   bool admit(std::size_t bytes);

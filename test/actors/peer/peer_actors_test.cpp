@@ -41,7 +41,7 @@ using link_stand_in =
                  forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                  snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
                  state_mark_v1, state_wanted_v1, tick, hello_v1, hello_refused_v1, pong_v1,
-                 features_v1, end_peers>;
+                 features_v1, end_peers, status_request_v1, status_report_v1>;
 using remote_link = test::recorder<hello_v1, hello_refused_v1, pong_v1, features_v1>;
 
 class peer_actors : public test::actor_fixture {

@@ -4,11 +4,14 @@
 #include "actors/peer/hello_rules.hpp"
 #include "actors/peer/link_core.hpp"
 #include "actors/peer/newcomer.hpp"
+#include "actors/peer/peer_socket.hpp"
 #include "actors/peer/waiting_room.hpp"
 #include "actors/peer/wire.hpp"
 
 #include <array>
 #include <gtest/gtest.h>
+#include <string>
+#include <sys/socket.h>
 
 namespace troupe::peer {
 namespace {
@@ -192,6 +195,19 @@ TEST_F(link_core_test, a_pong_is_a_sign_of_life_and_tells_the_round_trip) {
   EXPECT_FALSE(tick(timing.silence - 1ms).hang_up);
 }
 
+TEST_F(link_core_test, next_deadline_is_the_next_multiple_of_the_ping_interval_or_the_timeout) {
+  now += 100ms;
+  bring_up();
+  EXPECT_EQ(core.until_next_deadline(now), 150ms);
+  EXPECT_FALSE(tick(149ms).ping);
+  EXPECT_TRUE(tick(4ms).ping);
+  EXPECT_EQ(core.until_next_deadline(now), 247ms) << "a late tick does not shift the next one";
+  EXPECT_TRUE(tick(747ms).ping);
+  EXPECT_EQ(core.until_next_deadline(now), 100ms) << "no pong came";
+  EXPECT_EQ(core.until_next_deadline(now + 1s), 0ms);
+  EXPECT_TRUE(tick(100ms).hang_up);
+}
+
 TEST_F(link_core_test, a_large_message_on_its_way_is_a_sign_of_life) {
   bring_up();
   for (int i = 0; i < 20; ++i)
@@ -269,6 +285,78 @@ TEST(wire, knows_its_backlog_and_refuses_what_is_too_large) {
   EXPECT_FALSE(it.hung_up());
   EXPECT_FALSE(it.admit(101));
   EXPECT_TRUE(it.hung_up());
+}
+
+class peer_socket_test : public ::testing::Test {
+protected:
+  peer_socket_test() {
+    near.on_full([this] { ++times_full; });
+  }
+
+  static std::array<unique_socket, 2> socket_pair() {
+    std::array<int, 2> pair{};
+    EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair.data()), 0);
+    return {unique_socket{pair[0]}, unique_socket{pair[1]}};
+  }
+
+  void send(const std::string& text) {
+    near.send({text.begin(), text.end()});
+  }
+
+  std::string read(std::size_t size) {
+    std::string result(size, '\0');
+    result.resize(far.read(result).value());
+    return result;
+  }
+
+  std::array<unique_socket, 2> ends = socket_pair();
+  std::shared_ptr<wire> line = std::make_shared<wire>(ends[0].get(), 100);
+  peer_socket near{ends[0].get(), std::nullopt, line};
+  peer_socket far{ends[1].get(), std::nullopt, std::make_shared<wire>(ends[1].get(), 100)};
+  int times_full = 0;
+};
+
+TEST_F(peer_socket_test, sends_at_once_and_reads_several_messages_ahead) {
+  send("head");
+  send("payload");
+  EXPECT_EQ(times_full, 0);
+  EXPECT_EQ(line->sent(), 11U);
+  EXPECT_EQ(read(4), "head");
+  EXPECT_TRUE(far.has_buffered_input());
+  EXPECT_EQ(read(100), "payload");
+  EXPECT_FALSE(far.has_buffered_input());
+  EXPECT_EQ(read(4), "");
+  send("more");
+  EXPECT_EQ(read(4), "more");
+}
+
+TEST_F(peer_socket_test, queues_behind_a_full_socket_in_order) {
+  const std::string large(std::size_t{4} << 20, 'x');
+  send(large);
+  send("last");
+  EXPECT_EQ(times_full, 1);
+  EXPECT_EQ(line->sent() + line->backlog(), large.size() + 4);
+  EXPECT_FALSE(near.flush());
+  std::string received;
+  for (int i = 0; i < 10'000 && received.size() < large.size() + 4; ++i) {
+    received += read(i % 2 == 0 ? 100 : 100'000);
+    near.flush();
+  }
+  EXPECT_TRUE(received == large + "last");
+  EXPECT_EQ(line->backlog(), 0U);
+}
+
+TEST_F(peer_socket_test, failed_write_hangs_up_without_a_signal) {
+  ends[1] = unique_socket{};
+  send("lost");
+  EXPECT_TRUE(line->hung_up());
+  EXPECT_EQ(times_full, 0);
+}
+
+TEST_F(peer_socket_test, sends_nothing_after_close) {
+  near.close();
+  send("late");
+  EXPECT_EQ(read(4), "");
 }
 
 TEST(endpoint, reads_what_etcd_takes_as_a_peer_url) {

@@ -372,6 +372,22 @@ TEST_F(secured_network, carries_large_messages_both_ways) {
   EXPECT_TRUE(one.now().lost.empty() && two.now().lost.empty());
 }
 
+TEST_F(secured_network, keeps_the_order_of_small_messages_behind_large_ones) {
+  member_stand_in one{1, with(authority.issue())}, two{2, with(authority.issue())};
+  introduce({&one, &two});
+  ASSERT_TRUE(one.await_link({2}));
+  constexpr std::size_t count = 300;
+  for (std::size_t i = 0; i < count; ++i) {
+    auto rpc = append_of(one, i % 100 == 0 ? 3'000'000 : i * 70);
+    rpc.read_round = i;
+    one.say({2}, std::move(rpc));
+  }
+  ASSERT_TRUE(two.await(appends_from({1}, count)));
+  const auto arrived = two.now().appends;
+  EXPECT_TRUE(std::ranges::is_sorted(arrived, {}, &append::read_round));
+  EXPECT_TRUE(one.now().lost.empty());
+}
+
 TEST_F(secured_network, failed_handshakes_do_not_harm_a_link) {
   member_stand_in one{1, with(authority.issue())}, two{2, with(authority.issue())};
   introduce({&one, &two});
