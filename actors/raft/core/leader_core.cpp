@@ -304,8 +304,19 @@ output leader_core::on(const read_index_request& request) {
 
 output leader_core::on(const forward_read& request) {
   output step;
-  await({request.from, request.boot, request.round}, step);
+  const waiting_read read{request.from, request.boot, request.round};
+  if (has_committed_in_term() && is_quorum_with(request.from))
+    answer(read, errc::none, state_.commit_index(), step);
+  else
+    await(read, step);
   return finish(std::move(step));
+}
+
+// A round proves that no majority had moved to a later term when the read began. A forwarded read
+// proves that for its sender: a member forwards only to the leader of its current term, after the
+// read began, and this member's term has not fallen since it led that term.
+bool leader_core::is_quorum_with(member_id sender) const {
+  return is_quorum(state_.voters(), [&](member_id id) { return id == self_ || id == sender; });
 }
 
 void leader_core::await(waiting_read read, output& step) {

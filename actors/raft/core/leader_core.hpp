@@ -125,6 +125,9 @@ private:
   void drop_who_left();
 
   // Reads.
+  /// Whether this member and the sender of a forwarded read are a quorum, so that it needs no
+  /// round.
+  bool is_quorum_with(member_id sender) const;
   void await(waiting_read read, output& step);
   /// Answers the reads whose round is complete, and begins the next round if reads wait for it.
   void serve_reads(output& step);

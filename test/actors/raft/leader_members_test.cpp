@@ -293,17 +293,41 @@ TEST(leader_core, takes_nothing_from_who_is_no_member) {
   EXPECT_EQ(sent<forward_refused>(step, {9}, false).size(), 1u);
 }
 
-TEST(leader_core, answers_a_forwarded_read_by_its_own_rounds) {
-  established leader;
-  const auto round = leader.round_asked(leader.core.on(forward_read{third, {7}, 9}));
+TEST(leader_core, answers_a_learners_forwarded_read_after_a_round) {
+  established leader{standing{.term = 1, .learners = {fourth}}};
+  const auto round = leader.round_asked(leader.core.on(forward_read{fourth, {7}, 9}));
   auto step = leader.accepted(1, second, round);
   EXPECT_THAT(step.reads, IsEmpty());
+  EXPECT_THAT(sent<forward_read_reply>(step, fourth, false),
+              ElementsAre(forward_read_reply{{7}, 9, errc::none, {1}}));
+  leader.core.on(forward_read{fourth, {7}, 10});
+  step = leader.core.on(append_reply{.term = {2}, .follower = second});
+  EXPECT_THAT(sent<forward_read_reply>(step, fourth, false),
+              ElementsAre(forward_read_reply{{7}, 10, errc::leader_changed, {}}));
+}
+
+TEST(leader_core, answers_a_forwarded_read_without_a_round_if_its_sender_completes_a_quorum) {
+  established leader;
+  const auto step = leader.core.on(forward_read{third, {7}, 9});
+  EXPECT_EQ(step.to_send_now.size(), 1U);
   EXPECT_THAT(sent<forward_read_reply>(step, third, false),
               ElementsAre(forward_read_reply{{7}, 9, errc::none, {1}}));
-  leader.core.on(forward_read{third, {7}, 10});
-  step = leader.core.on(append_reply{.term = {2}, .follower = second});
-  EXPECT_THAT(sent<forward_read_reply>(step, third, false),
-              ElementsAre(forward_read_reply{{7}, 10, errc::leader_changed, {}}));
+}
+
+TEST(leader_core, forwarded_read_needs_a_round_with_four_voters) {
+  established leader{standing{.term = 1, .voters = {us, second, third, fourth}}};
+  auto step = leader.core.on(forward_read{third, {7}, 9});
+  EXPECT_THAT(sent<forward_read_reply>(step, third, false), IsEmpty());
+  const auto round = leader.round_asked(step);
+  leader.accepted(1, third, round);
+  step = leader.accepted(1, second, round);
+  EXPECT_EQ(sent<forward_read_reply>(step, third, false).size(), 1U);
+}
+
+TEST(leader_core, forwarded_read_waits_for_the_first_commit_of_the_term) {
+  leading leader{{.term = 1}};
+  const auto step = leader.core.on(forward_read{third, {7}, 9});
+  EXPECT_THAT(sent<forward_read_reply>(step, third, false), IsEmpty());
 }
 
 TEST(leader_core, reads_that_wait_are_bounded) {
