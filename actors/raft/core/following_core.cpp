@@ -67,6 +67,7 @@ output following_core::on(const append& rpc) {
                      .success = false,
                      .match = {},
                      .read_round = rpc.read_round};
+  const auto commit_before = state_.commit_index();
   // What lies before the kept tail is applied here, so it equals the leader's (paper 5.4.3).
   if (rpc.prev.index >= log.before_first().index && !log.holds(rpc.prev)) {
     reply.match = meeting_hint(rpc.prev);
@@ -78,7 +79,16 @@ output following_core::on(const append& rpc) {
     reply.success = true;
     reply.match = state_.is_overrun() ? std::min(last, state_.applied_index()) : last;
   }
-  step.to_send_durable.push_back({rpc.leader, reply});
+  // The leader needs no response to an append that only raised the commit index. Two appends in a
+  // row never go without one, so heartbeats keep confirming the quorum.
+  const bool only_commits = state_.commit_index() > commit_before && rpc.entries.empty()
+                            && rpc.confirmed == reply.match && last_reply_ == reply;
+  if (only_commits) {
+    last_reply_.reset();
+  } else {
+    last_reply_ = reply;
+    step.to_send_durable.push_back({rpc.leader, reply});
+  }
   step = finish(std::move(step));
   // A promotion ends this role, and with it the reply that waits for the disk. The next role
   // replies instead; otherwise the leader would send the commit index only with its next heartbeat.
@@ -248,6 +258,7 @@ void following_core::forward(const propose& request, output& step) const {
   step.to_send_now.push_back({state_.leader(), std::move(part)});
 }
 
+// Only ever to the leader of the current term: `leader_core::is_quorum_with` relies on that.
 void following_core::forward(const forwarded_read& read, output& step) const {
   step.to_send_now.push_back(
     {state_.leader(), forward_read{state_.id(), state_.hard().boot, read.round}});

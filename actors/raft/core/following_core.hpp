@@ -3,6 +3,7 @@
 #include "actors/raft/core/role_core.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -71,6 +72,8 @@ private:
   void fail_reads(output& step);
 
   std::vector<forwarded_read> reads_;
+  /// The response to the previous append; empty if that needed none.
+  std::optional<append_reply> last_reply_;
   /// The newest round for which the leader of a term was promised anything.
   std::pair<term_t, std::uint64_t> promised_;
 };

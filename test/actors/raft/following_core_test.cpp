@@ -28,6 +28,42 @@ TEST(learner_core, leaves_the_append_that_promotes_it_for_the_follower_to_acknow
   EXPECT_EQ(reply->match, log_index{1});
 }
 
+/// A follower that has acknowledged three entries, none of which is committed yet.
+struct acknowledged_follower {
+  acknowledged_follower() {
+    core.on(append_of(1, at(1, 3), {}));
+  }
+
+  bool responds_to_commit(std::uint64_t commit, std::uint64_t confirmed = 3,
+                          std::uint64_t read_round = 0) {
+    auto rpc = append_of(1, at(1, 3), {}, commit);
+    rpc.confirmed = {confirmed};
+    rpc.read_round = read_round;
+    return answer<append_reply>(core.on(rpc)).has_value();
+  }
+
+  follower_core core{make_replica({.term = 1, .log = {1, 1, 1}})};
+};
+
+TEST(follower_core, does_not_respond_to_a_commit_notification) {
+  acknowledged_follower member;
+  EXPECT_FALSE(member.responds_to_commit(1));
+  EXPECT_EQ(member.core.state().commit_index(), log_index{1});
+}
+
+TEST(follower_core, never_skips_two_responses_in_a_row) {
+  acknowledged_follower member;
+  EXPECT_FALSE(member.responds_to_commit(1));
+  EXPECT_TRUE(member.responds_to_commit(2));
+  EXPECT_FALSE(member.responds_to_commit(3));
+}
+
+TEST(follower_core, responds_to_heartbeats_read_rounds_and_a_leader_that_lacks_its_match) {
+  EXPECT_TRUE(acknowledged_follower{}.responds_to_commit(0));
+  EXPECT_TRUE(acknowledged_follower{}.responds_to_commit(1, 3, 1));
+  EXPECT_TRUE(acknowledged_follower{}.responds_to_commit(1, 2));
+}
+
 // --- who hears a leader (thesis 4.2.3, 9.6)
 
 TEST(follower_core, who_hears_a_leader_does_not_vote_4_2_3) {
