@@ -381,6 +381,15 @@ void client_sockets::tick(time_point now, heard& out) {
   pump_touched(now, out);
 }
 
+time_point client_sockets::idle_until(time_point now) {
+  // Handshakes, postponed reads and the output budget are polled.
+  const auto& budget = *shared().output;
+  if (draining_ || !handshakes_.empty() || !shared().postponed_reads.empty() || budget.used() > 0
+      || budget.oversized() > 0)
+    return now;
+  return std::min(clients_.next_check(), next_hang_up_check_);
+}
+
 void client_sockets::evict_stalled(time_point now, heard& out) {
   const auto& budget = *shared().output;
   const auto shortage = shortages_.poll(budget);

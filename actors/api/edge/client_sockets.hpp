@@ -74,6 +74,9 @@ public:
   /// Looks after those whose time has come.
   void tick(time_point now, heard& out);
 
+  /// Until this time `tick` has nothing to do, unless an event comes first.
+  time_point idle_until(time_point now);
+
   /// Lets all take no more calls, also those that are still to come.
   void drain(time_point now);
 

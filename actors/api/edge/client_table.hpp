@@ -84,6 +84,11 @@ public:
   /// A client whose time has come; null if there is none left.
   client* next_due(time_point now);
 
+  /// `next_due` returns no client before this time.
+  time_point next_check() const {
+    return checks_.empty() ? time_point::max() : checks_.top().when;
+  }
+
   template <class F>
   void for_each(F f) {
     for (auto& slot : slots_)

@@ -28,7 +28,10 @@ namespace troupe {
 namespace {
 
 /// Period of the edge's own work; never leaves the edge.
-struct edge_tick {};
+struct edge_tick {
+  /// Only the newest timer counts.
+  std::uint64_t number = 0;
+};
 
 } // namespace
 
@@ -63,7 +66,7 @@ public:
 
   void serve();
   void drain(std::chrono::milliseconds patience);
-  void tick();
+  void tick(edge_tick timer);
   void finish_round();
 
   void on(const caf::io::new_connection_msg& msg);
@@ -76,6 +79,8 @@ public:
   void on(handshake_step& step);
 
 private:
+  void schedule_tick(time_point now, time_point due);
+  void note_activity();
   void note_lag(time_point now);
   void hand_on();
   void hand_on(http_request&& request);
@@ -95,6 +100,11 @@ private:
   /// Empty outside of `hand_on`.
   http_batch v2_input_;
   time_point next_tick_;
+  std::uint64_t tick_number_ = 0;
+  /// Something has happened since the last tick.
+  bool active_ = false;
+  /// Ticks are being skipped until the next deadline or event.
+  bool idle_ = false;
   time_point drain_deadline_ = time_point::max();
   /// RLIMIT_NOFILE allows fewer connections than were configured.
   bool limited_by_descriptors_ = false;
@@ -127,8 +137,22 @@ edge_host::edge_host(broker_pointer self, const edge_config& config, const edge_
     tls_worker_ = spawn_tls_worker(self_->system(), config_.certificates);
     self_->link_to(tls_worker_);
   }
-  next_tick_ = parts_.clock->now() + config_.tick;
-  self_->delayed_send(self_, config_.tick, edge_tick{});
+  const auto now = parts_.clock->now();
+  schedule_tick(now, now + config_.tick);
+}
+
+void edge_host::schedule_tick(time_point now, time_point due) {
+  next_tick_ = due;
+  self_->delayed_send(self_, due - now, edge_tick{++tick_number_});
+}
+
+/// Any event may set a deadline, so it resumes the regular ticks.
+void edge_host::note_activity() {
+  active_ = true;
+  if (!std::exchange(idle_, false))
+    return;
+  if (const auto now = parts_.clock->now(); now + config_.tick < next_tick_)
+    schedule_tick(now, now + config_.tick);
 }
 
 void edge_host::serve() {
@@ -152,6 +176,7 @@ void edge_host::grant_accepts() {
 }
 
 void edge_host::on(const caf::io::new_connection_msg& msg) {
+  note_activity();
   sockets_.add(msg.handle, entrance_.mode_of(msg.source), parts_.clock->now());
   entrance_.count_in();
 }
@@ -173,6 +198,7 @@ void edge_host::on(handshake_step& step) {
 }
 
 void edge_host::on(rpc_answers& msg) {
+  note_activity();
   const auto now = parts_.clock->now();
   parts_.counters->answers.add(msg.answers.size());
   for (auto& answer : msg.answers) {
@@ -210,6 +236,7 @@ void edge_host::on(http_body_parts& msg) {
 }
 
 void edge_host::finish_round() {
+  note_activity();
   rounds_.ended();
   hand_on();
   sockets_.pump_touched(parts_.clock->now(), heard_);
@@ -293,7 +320,9 @@ void edge_host::note_lag(time_point now) {
   parts_.counters->max_loop_lag_microseconds.raise_to(static_cast<std::uint64_t>(micros));
 }
 
-void edge_host::tick() {
+void edge_host::tick(edge_tick timer) {
+  if (timer.number != tick_number_)
+    return;
   const auto now = parts_.clock->now();
   note_lag(now);
   parts_.counters->request_bytes_held.set(sockets_.shared().requests + sockets_.shared().under_way);
@@ -310,8 +339,11 @@ void edge_host::tick() {
     self_->quit();
     return;
   }
-  next_tick_ = now + config_.tick;
-  self_->delayed_send(self_, config_.tick, edge_tick{});
+  auto due = std::exchange(active_, false) ? now : sockets_.idle_until(now);
+  if (tls_worker_)
+    due = std::min(due, next_certificate_check_);
+  idle_ = due > now + config_.tick;
+  schedule_tick(now, idle_ ? due : now + config_.tick);
 }
 
 void edge_host::drain(std::chrono::milliseconds patience) {
@@ -319,6 +351,7 @@ void edge_host::drain(std::chrono::milliseconds patience) {
     return;
   const auto now = parts_.clock->now();
   drain_deadline_ = now + patience;
+  note_activity();
   entrance_.give_up();
   sockets_.drain(now);
   sockets_.pump_touched(now, heard_);
@@ -340,7 +373,7 @@ broker_face::behavior_type run_edge(broker_pointer self, const edge_config& conf
     [&host](handshake_step& step) { host.on(step); },
     [&host](serve_clients) { host.serve(); },
     [&host](drain_clients msg) { host.drain(msg.patience); },
-    [&host](edge_tick) { host.tick(); },
+    [&host](edge_tick timer) { host.tick(timer); },
     [&host](end_of_round) { host.finish_round(); },
   };
 }

@@ -93,6 +93,10 @@ public:
   /// Ends handshakes that are overdue or stalled, and polls address checks.
   void tick(time_point now);
 
+  bool empty() const {
+    return handshakes_.empty();
+  }
+
   /// Forgets all connections, without events.
   void clear();
 

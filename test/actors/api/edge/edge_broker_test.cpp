@@ -134,6 +134,24 @@ TEST_F(edge_broker_test, deadlines_are_kept_by_the_tick) {
   EXPECT_EQ(events[0].kind, call_event::what::cancel);
 }
 
+TEST_F(edge_broker_test, idle_edge_skips_ticks_and_keeps_a_deadline_that_is_set_meanwhile) {
+  start();
+  auto a = connect(10);
+  grpc_peer peer;
+  exchange(peer, a);
+  pass(3 * config.tick);
+  ASSERT_FALSE(sched.clock().schedule().empty());
+  EXPECT_GT(sched.clock().schedule().begin()->first - sched.clock().now(), 1s);
+  auto id = peer.call(put, framed("x"), true, {{"grpc-timeout", "300m"}});
+  exchange(peer, a);
+  pass(250ms);
+  exchange(peer, a);
+  EXPECT_EQ(peer.of(id).status(), "");
+  pass(config.tick);
+  exchange(peer, a);
+  EXPECT_EQ(peer.of(id).status(), "4 context deadline exceeded");
+}
+
 TEST_F(edge_broker_test, a_client_that_says_nothing_is_closed) {
   start();
   auto a = connect(10);
