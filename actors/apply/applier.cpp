@@ -219,8 +219,12 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
     },
     [=](const tick&) {
       auto& host = *self->state.host;
-      for (const auto& listener : host.seldom_listeners)
-        caf::anon_send(listener, host.core.progress());
+      const auto progress = host.core.progress();
+      if (const auto sent = std::exchange(host.seldom_progress, progress);
+          sent.upto != progress.upto || sent.flushed != progress.flushed
+          || sent.alarms != progress.alarms)
+        for (const auto& listener : host.seldom_listeners)
+          caf::anon_send(listener, progress);
       apply_output out;
       host.core.on_tick(host.time->now(), out);
       host.core.propose_v2_expiry(host.time->unix_nanoseconds(), out);

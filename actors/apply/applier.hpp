@@ -25,7 +25,7 @@ using compaction_sink = caf::typed_actor<caf::reacts_to<propose>>;
 /// Introduces who wants to know how far the state has come.
 struct follow_applied {
   applied_sink listener;
-  /// Told once a tick is enough: each message may wake a thread.
+  /// Sends changes only once per tick, because each message may wake a thread.
   bool seldom = false;
 };
 
@@ -143,6 +143,8 @@ struct applier_host {
   service::answer_router edges;
   std::vector<applied_sink> listeners;
   std::vector<applied_sink> seldom_listeners;
+  /// As last sent to `seldom_listeners` on a tick.
+  applied seldom_progress;
   std::vector<members_sink> member_listeners;
   /// As last published.
   configuration members;
