@@ -23,8 +23,9 @@ troupe_python_test(compare_etcd_short SCRIPT compare_etcd
 troupe_python_test(compare_etcd_self_test SCRIPT matrix_test.py LABELS long)
 troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${programs} --calls 2000 --rounds 1
   LABELS long)
-troupe_python_test(large_keyspace_short SCRIPT large_keyspace ARGUMENTS ${programs} --keys 20000 --step 5000
-  LABELS long)
+troupe_python_test(large_keyspace_short SCRIPT large_keyspace
+  ARGUMENTS ${programs} ${on_disk} --sizes 0.01 0.02 --seconds 0.2 LABELS long)
+troupe_python_test(serial_stages_short SCRIPT serial_stages ARGUMENTS ${programs} ${on_disk} --seconds 1 LABELS long)
 troupe_python_test(idle_short SCRIPT idle ARGUMENTS ${programs} --seconds 2 --connections 500 --calls 2000 LABELS long)
 troupe_python_test(compare_v2_short SCRIPT compare_v2 ARGUMENTS ${programs} --calls 2000 --rounds 1 LABELS long)
 

@@ -37,8 +37,13 @@ def leaders(members: list[Server]) -> list[Server]:
     return [member for member in members if member.metric("etcd_server_is_leader")]
 
 
-def bench(program: str, command: str, target: Server, at_boundary: Callable[[], None] | None = None) -> Report:
-    """Runs troupe-bench. If `at_boundary` is given, it is called before and after the measured phase."""
+def bench(
+    program: str, command: str, target: Server, at_boundary: Callable[[], None] | None = None, may_fail: bool = False
+) -> Report:
+    """Runs troupe-bench. If `at_boundary` is given, it is called before and after the measured phase.
+
+    With `may_fail`, a load that ran to its end returns its report even if some calls failed.
+    """
     line = [program, *command.split(), "--endpoints", target.address, "--output", "json"]
     if at_boundary:
         line.append("--handshake")
@@ -52,7 +57,7 @@ def bench(program: str, command: str, target: Server, at_boundary: Callable[[], 
                 print(file=process.stdin, flush=True)
             else:
                 output += text
-    if process.returncode != 0:
+    if process.returncode != 0 and not (may_fail and process.returncode == 1 and output.startswith("{")):
         raise measure.LoadFailed(f"{shlex.join(line)}: {output.strip()}")
     return json.loads(output)
 

@@ -1,5 +1,6 @@
 """Reads the resource usage of a child process, including that of its threads that have ended."""
 
+import contextlib
 import os
 import pathlib
 import re
@@ -7,6 +8,7 @@ import signal
 from typing import NamedTuple
 
 import measure
+from server_process import CLOCK_TICKS
 
 
 class Usage(NamedTuple):
@@ -51,3 +53,20 @@ def usage_of(pid: int) -> Usage:
         peak_rss_bytes=int(fields["VmHWM"]) * 1024,
         threads=int(fields["Threads"]),
     )
+
+
+class Thread(NamedTuple):
+    name: str
+    state: str  # as in proc(5): S sleeps, R runs or is runnable, D waits for the disk
+    cpu_seconds: float
+
+
+def threads_of(pid: int) -> list[Thread]:
+    """Returns the live threads of a process."""
+    result = []
+    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            name, rest = (task / "stat").read_text().split("(", 1)[1].rsplit(")", 1)
+            fields = rest.split()
+            result.append(Thread(name, fields[0], (int(fields[11]) + int(fields[12])) / CLOCK_TICKS))
+    return result
