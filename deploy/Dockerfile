@@ -12,12 +12,15 @@ ARG CCACHE_DIR=/var/cache/ccache
 ENV LANG=C.UTF-8
 WORKDIR ${SOURCE_DIR}
 COPY deploy/setup deploy/packages.txt deploy/
-RUN deploy/setup
+# Slim images may exclude the copyright files, and two of them go into the result.
+RUN echo 'path-include /usr/share/doc/*/copyright' >/etc/dpkg/dpkg.cfg.d/zz-copyright && deploy/setup
 COPY . .
 RUN --mount=type=cache,target=/var/cache/ccache \
     cmake --preset release \
     && cmake --build build/release --parallel "$(nproc)" --target troupe troupectl \
     && install -s -D -t /out/bin build/release/apps/troupe/troupe build/release/apps/troupectl/troupectl \
+    && install -m 644 -D /usr/share/doc/libjs-chart.js/copyright /out/licenses/libjs-chart.js.copyright \
+    && install -m 644 -D /usr/share/doc/node-diff/copyright /out/licenses/node-diff.copyright \
     && ln -s troupe /out/bin/etcd \
     && ln -s troupectl /out/bin/etcdctl
 # Lists the packages of the shared libraries that the programs load.
@@ -39,6 +42,8 @@ RUN apt-get update -q \
     && install -d -o troupe -g troupe /var/lib/troupe
 COPY --from=build /out/bin/ /usr/local/bin/
 COPY LICENSE /usr/local/share/troupe/
+# The notices of the libraries in the console's bundle.
+COPY --from=build /out/licenses/ /usr/local/share/troupe/licenses/
 
 LABEL org.opencontainers.image.title="Troupe" \
     org.opencontainers.image.description="A distributed key-value store: a drop-in replacement for etcd"
