@@ -1,3 +1,4 @@
+add_subdirectory(console)
 add_subdirectory(edge)
 add_subdirectory(gateway)
 add_subdirectory(metrics)

@@ -7,8 +7,8 @@ troupe_library(troupe_data_directory COLD
 
 troupe_library(troupe_peer_url_matcher COLD SOURCES peer_url_matcher.cpp LINKS troupe_log troupe_peer_door)
 
-troupe_library(troupe_node_setup COLD SOURCES config_check.cpp self_signed.cpp LINKS troupe_data_directory
-  troupe_messages_proto troupe_tls)
+troupe_library(troupe_node_setup COLD SOURCES config_check.cpp console_listeners.cpp self_signed.cpp
+  LINKS troupe_data_directory troupe_messages_proto troupe_peer_door troupe_tls)
 
 troupe_library(troupe_node_core ACTORS COLD
   SOURCES bootstrap_id_file.cpp client_port.cpp core_actors.cpp core_settings.cpp embedded_edge.cpp

@@ -5,6 +5,7 @@
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/node_metrics.hpp"
 #include "actors/api/metrics/tls_families.hpp"
+#include "actors/node/console_listeners.hpp"
 #include "actors/node/message_limit.hpp"
 #include "actors/node/node_config.hpp"
 #include "actors/runtime/port/port_system_config.hpp"
@@ -41,7 +42,8 @@ edge_config edge_config_of(const node_config& config, std::uint32_t number) {
   result.http = {.origins = config.cors,
                  .hosts = config.host_whitelist,
                  .gateway_prefixes = {prefixes.begin(), prefixes.end()},
-                 .streamed_paths = gateway::streamed_paths()};
+                 .streamed_paths = gateway::streamed_paths(),
+                 .console_hosts = advertised_hosts(config)};
   // So that the gateway's rules for foreign origins and for overload apply.
   if (config.enable_v2)
     result.http.gateway_prefixes.emplace_back(v2_prefix);
@@ -88,7 +90,7 @@ void write_output_budget(const output_budget& budget, metrics::family_writer& to
 } // namespace
 
 struct client_port::edge_system {
-  edge_system() : system(config) {}
+  explicit edge_system(bool inline_actors) : config(inline_actors), system(config) {}
 
   port_system_config config;
   caf::actor_system system;
@@ -104,15 +106,18 @@ void client_port::listen(node_config& config) {
   if (!config.client_tls || !config.client_tls->self_signed)
     load_certificates(config);
   listeners_of_edge_.resize(std::max(config.threads.edge_systems, 1U));
-  bind(config.listen_client, {.serves_http = config.listen_client_http.empty()},
+  bind(config, config.listen_client,
+       {.serves_http = config.listen_client_http.empty(), .serves_console = true},
        listeners_of_edge_);
-  bind(config.listen_client_http, {.serves_grpc = false}, listeners_of_edge_);
-  bind(config.listen_metrics, {}, {&listeners_for_metrics_, 1});
+  bind(config, config.listen_client_http, {.serves_grpc = false, .serves_console = true},
+       listeners_of_edge_);
+  bind(config, config.listen_metrics, {}, {&listeners_for_metrics_, 1});
 }
 
-void client_port::bind(std::vector<listen_address>& addresses, listener_mode mode,
-                       std::span<std::vector<listener>> edges) {
+void client_port::bind(const node_config& config, std::vector<listen_address>& addresses,
+                       listener_mode mode, std::span<std::vector<listener>> edges) {
   const bool shared = edges.size() > 1;
+  const bool may_serve_console = mode.serves_console;
   for (auto address = addresses.begin(); address != addresses.end(); ++address) {
     const auto is_same = [&](const auto& other) { return is_same_socket(*address, other); };
     if (std::any_of(addresses.begin(), address, is_same))
@@ -121,6 +126,7 @@ void client_port::bind(std::vector<listen_address>& addresses, listener_mode mod
       addresses, [&](const auto& other) { return is_same(other) && other.tls != address->tls; });
     mode.tls = address->tls || has_both_schemes;
     mode.plaintext = !address->tls || has_both_schemes;
+    mode.serves_console = may_serve_console && serves_console(config, *address);
     unix_listener local;
     if (!address->unix_path.empty()) {
       local = listen_unix(address->unix_path, listener::backlog);
@@ -166,7 +172,7 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
     settings.certificates = certificates_;
     settings.max_request_bytes_held =
       actors.max_request_bytes_held.value_or(settings.max_request_bytes_held);
-    auto begun = std::make_unique<edge_system>();
+    auto begun = std::make_unique<edge_system>(config.threads.inline_actors);
     auto counters = std::make_shared<edge_counters>();
     const bool serves_api = settings.http.takes_calls;
     begun->edge =

@@ -79,8 +79,9 @@ public:
 private:
   struct edge_system;
 
-  /// Gives each element of `edges` a listener for each of `addresses`.
-  void bind(std::vector<listen_address>& addresses, listener_mode mode,
+  /// Gives each element of `edges` a listener for each of `addresses`. Of those, only the ones that
+  /// `config` selects get `mode.serves_console`.
+  void bind(const node_config& config, std::vector<listen_address>& addresses, listener_mode mode,
             std::span<std::vector<listener>> edges);
   void load_certificates(const node_config& config);
 

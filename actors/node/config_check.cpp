@@ -56,6 +56,10 @@ void check_config(const node_config& config) {
     throw launch_error{"node_config::bcrypt_cost must be from 4 to 31"};
   if (config.auth_token_ttl.count() <= 0)
     throw launch_error{"node_config::auth_token_ttl must be positive"};
+  if (config.console == console_mode::on && config.console_files.empty())
+    throw launch_error{"the console is turned on, but this program was built without it"};
+  if (config.console == console_mode::on && !config.json_gateway)
+    throw launch_error{"the console needs node_config::json_gateway"};
   const auto has_tls = [](const auto& addresses) {
     return std::ranges::any_of(addresses, &listen_address::tls);
   };

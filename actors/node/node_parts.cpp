@@ -1,5 +1,6 @@
 #include "actors/node/node_parts.hpp"
 
+#include "actors/api/console/console_core.hpp"
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/peer_families.hpp"
 #include "actors/api/metrics/tls_families.hpp"
@@ -11,6 +12,7 @@
 #include "actors/node/peer_url_matcher.hpp"
 #include "actors/node/peering.hpp"
 #include "actors/node/v2_handler.hpp"
+#include "actors/runtime/inlining/scheduler.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
 #include "actors/watch/watcher/subscriber.hpp"
@@ -42,6 +44,8 @@ struct core_system_config : caf::actor_system_config {
     register_messages(*this);
     set("scheduler.policy", caf::atom("sharing"));
     set("scheduler.max-threads", std::size_t{threads.scheduler_workers});
+    if (threads.inline_actors)
+      inlining::use_scheduler(*this);
   }
 };
 
@@ -102,6 +106,24 @@ metrics_of(const node_config& config, const opened_data& data,
 void keep_ports(const peer::peer_network& network, node_config& config) {
   for (std::size_t i = 0; i < config.listen_peer.size(); ++i)
     config.listen_peer[i].port = network.addresses().at(i).where.port;
+}
+
+/// A member reports its figures to the consoles of its peers even if it serves none itself.
+void start_console(const node_config& config, const core_actors& actors,
+                   const console::local_sources& local) {
+  local.peers->status().connect([metrics = local.metrics] { return metrics->status(); },
+                                [pages = actors.pages.address()](const status_report_v1& report) {
+                                  if (const auto alive = caf::actor_cast<caf::actor>(pages))
+                                    caf::anon_send(alive, report);
+                                });
+  caf::anon_send(
+    actors.pages,
+    service::serve_console{.core = std::make_shared<console::console_core>(console::console_config{
+                             config.console_files, local, actors.auth, probe_edge}),
+                           .service = actors.service,
+                           .ask_peers = [peers = local.peers](const status_request_v1& request) {
+                             peers->status().ask(request);
+                           }});
 }
 
 } // namespace
@@ -173,6 +195,8 @@ void node::parts::start() {
     for (auto& actor : network->vital())
       caf::anon_send(actors.supervisor, vital_actor{"peer network", std::move(actor)});
   }
+  start_console(config, actors,
+                {metrics, peer_counters, time, time->now(), config.warning_unary_request_duration});
   actors.start_ticking(*core);
   failures->connect(actors.supervisor);
   if (!data.quarantine)

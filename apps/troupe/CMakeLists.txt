@@ -27,5 +27,5 @@ add_executable(troupe allocator.cpp main.cpp serve.cpp ${version_source})
 add_dependencies(troupe troupe_git_commit)
 target_compile_options(troupe PRIVATE ${TROUPE_WARNINGS})
 target_link_libraries(troupe PRIVATE troupe_options troupe_node_core troupe_node_allocator troupe_host_log troupe_relay
-  troupe_log_rotation troupe_discovery fmt::fmt PkgConfig::troupe_systemd)
+  troupe_log_rotation troupe_discovery troupe_console_files fmt::fmt PkgConfig::troupe_systemd)
 install(TARGETS troupe)

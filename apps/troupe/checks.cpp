@@ -287,6 +287,11 @@ void check_values(const settings& given, problem_list& problems) {
   one_of("logger", {"zap"}, "unknown logger option");
   one_of("log-format", {"", "json", "console"}, "unknown log format");
   one_of("metrics", {"basic", "extensive"}, "unknown metrics level");
+  one_of("console", {"loopback", "on", "off"}, "unknown console mode");
+  problems.check({"console", "enable-grpc-gateway"}, [&] {
+    if (given.text("console") == "on" && !given.boolean("enable-grpc-gateway"))
+      refuse("--console=on needs --enable-grpc-gateway");
+  });
   one_of("auto-compaction-mode", {"periodic", "revision"}, "unknown auto-compaction-mode");
   constexpr std::uint64_t most = std::numeric_limits<std::uint32_t>::max();
   range("max-txn-ops", 0, most);

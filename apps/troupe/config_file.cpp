@@ -164,8 +164,10 @@ std::string flag_text(const flag& which, const yaml_node& value) {
   }
   default:
     // A YAML 1.1 library reads `proxy: off` as a boolean and writes it back as one.
-    if (which.name == "proxy" && boolean_text(text) == "false")
+    if ((which.name == "proxy" || which.name == "console") && boolean_text(text) == "false")
       return "off";
+    if (which.name == "console" && boolean_text(text) == "true")
+      return "on";
     // A member may already have its data in a directory whose name has the block's newline.
     std::error_code ignored;
     const bool is_kept =

@@ -296,6 +296,14 @@ constexpr flag own[] = {
   {"client-io-threads", count, "1", honoured,
    "Number of I/O threads for the client port, from 1 to 64. If the flag is not set, the default "
    "is raised on 8 or more available CPUs, as far as the memory budget allows."},
+  {"inline-actors", boolean, "true", honoured,
+   "Run an idle actor on the thread that sent it a message, which saves thread wake-ups. If false, "
+   "all such actors run on the scheduler."},
+  {"skiplist-memtable", boolean, "false", honoured,
+   "Use RocksDB's own memtable, a skip list, instead of Troupe's B+-tree. The files are the same."},
+  {"console", text, "loopback", honoured,
+   "Where to serve the web console at /console/: loopback (client listeners on loopback "
+   "addresses), on (all client listeners that serve HTTP) or off. It needs --enable-grpc-gateway."},
   {"listen-subscription-urls", urls, "", honoured,
    "Comma-separated loopback URLs at which local C++ programs subscribe to changes as remote CAF "
    "actors. If empty, the subscription port is disabled."},

@@ -1,11 +1,13 @@
 #include "apps/troupe/serve.hpp"
 
+#include "actors/node/console_listeners.hpp"
 #include "actors/node/node.hpp"
 #include "actors/runtime/log/file_output.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotating_file.hpp"
 #include "actors/runtime/resources/cgroup.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
+#include "apps/console/embedded_files.hpp"
 #include "apps/troupe/allocator.hpp"
 #include "apps/troupe/discovery.hpp"
 #include "apps/troupe/memory_budget.hpp"
@@ -206,6 +208,21 @@ void log_client_listeners(const std::vector<listen_address>& addresses, const ch
               {{"traffic", traffic}, {"address", text_of(address)}});
 }
 
+void log_console(const std::vector<listen_address>& addresses, const node_config& config) {
+  for (auto address : addresses) {
+    if (!serves_console(config, address))
+      continue;
+    if (!address.unix_path.empty()) {
+      log::info("serving the console", {{"address", address.unix_path}});
+      continue;
+    }
+    // A browser cannot open a wildcard address.
+    if (address.host.empty() || address.host == "0.0.0.0" || address.host == "::")
+      address.host = "localhost";
+    log::info("serving the console", {{"url", texts_of({address}).front() + "/console/"}});
+  }
+}
+
 void log_serving(const node& running, const node_config& config) {
   log::info("now serving peer/client/metrics",
             {{"local-member-id", fmt::format("{:x}", running.id().value)},
@@ -220,6 +237,9 @@ void log_serving(const node& running, const node_config& config) {
     log::info("serving metrics", {{"address", text_of(address)}});
   if (auto addresses = texts_of(running.subscription_addresses()); !addresses.empty())
     log::info("serving local watch subscriptions", {{"listen-subscription-urls", addresses}});
+  log_console(config.listen_client_http.empty() ? running.client_addresses()
+                                                : running.http_addresses(),
+              config);
 }
 
 /// A relay needs little memory beside its budget, so it may take more of a cgroup limit.
@@ -253,6 +273,8 @@ void block_end_signals() {
 int serve(const options::server_options& wanted) {
   start_logging(wanted.log, wanted.log_rotation);
   auto config = wanted.node;
+  const auto console_files = console::embedded_files();
+  config.console_files.assign(console_files.begin(), console_files.end());
   log_first_line(config);
   config.memory_budget_bytes = choose_memory_budget(wanted);
   config.threads = choose_threads(wanted, config.memory_budget_bytes);

@@ -52,6 +52,12 @@ std::int64_t quota_of(const settings& given) {
   return bytes == 0 ? node_config{}.quota_bytes : bytes;
 }
 
+console_mode console_mode_of(const settings& given) {
+  if (given.text("console") == "loopback")
+    return console_mode::loopback;
+  return given.text("console") == "on" ? console_mode::on : console_mode::off;
+}
+
 /// The gates that are switched, each as it is said last.
 std::map<std::string, bool> feature_gates(const settings& given) {
   std::map<std::string, bool> result;
@@ -166,12 +172,15 @@ node_config node_of(const settings& given) {
     std::chrono::ceil<std::chrono::seconds>(given.duration("corrupt-check-time"));
   node.json_gateway = given.boolean("enable-grpc-gateway");
   node.enable_v2 = given.boolean("enable-v2");
+  node.console = console_mode_of(given);
   node.cors = given.list("cors");
   node.host_whitelist = given.list("host-whitelist");
   node.extensive_metrics = given.text("metrics") == "extensive";
   node.leader_lease_reads = given.boolean("leader-lease-reads");
   node.memory_budget_bytes = given.bytes("memory-budget-bytes");
   node.threads.edge_systems = static_cast<unsigned>(given.count("client-io-threads"));
+  node.threads.inline_actors = given.boolean("inline-actors");
+  node.skiplist_memtable = given.boolean("skiplist-memtable");
   return node;
 }
 

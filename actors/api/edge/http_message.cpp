@@ -60,8 +60,8 @@ std::vector<http_header> response_fields(const http_response& response,
   }
   if (unix_seconds)
     result.emplace_back("Date", http_date(*unix_seconds));
-  if (!response.body_goes_on && response.status != 204)
-    result.emplace_back("Content-Length", std::to_string(response.body.size()));
+  if (!response.body_goes_on && response.status != 204 && response.status != 304)
+    result.emplace_back("Content-Length", std::to_string(response.body_size()));
   return result;
 }
 

@@ -10,4 +10,4 @@ troupe_library(troupe_page_core COLD
   SOURCES http_query.cpp page_core.cpp
   LINKS troupe_edge_connection troupe_messages troupe_messages_proto nlohmann_json::nlohmann_json)
 troupe_library(troupe_http_pages ACTORS COLD SOURCES http_pages.cpp LINKS troupe_page_core troupe_metrics troupe_failure
-  troupe_log troupe_messages_caf)
+  troupe_console troupe_log troupe_messages_caf)

@@ -1,9 +1,13 @@
 #include "actors/api/service/http_pages.hpp"
 
+#include "actors/api/console/console_core.hpp"
+#include "actors/api/edge/http_rules.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 
+#include <algorithm>
 #include <caf/send.hpp>
+#include <chrono>
 #include <string>
 #include <utility>
 
@@ -36,6 +40,54 @@ void log_health(const page_verdict& verdict) {
   log::warn("/health error", {{"output", verdict.body}, {"status-code", 503}});
 }
 
+using pages_pointer = http_pages_actor::stateful_pointer<http_pages_state>;
+
+void carry_out_console(pages_pointer self, console::console_output&& out) {
+  auto& host = *self->state.host;
+  if (!out.calls.empty())
+    caf::anon_send(host.probes, call_batch{std::move(out.calls)});
+  for (const auto& request : out.status_requests)
+    host.console.ask_peers(request);
+  for (auto& query : out.token_queries)
+    self->request(host.console.service, caf::infinite, identify_token{std::move(query.token)})
+      .then(
+        [self, poll = query.poll](const caller& sender) {
+          console::console_output next;
+          self->state.host->console.core->on_caller(poll, sender, next);
+          carry_out_console(self, std::move(next));
+        },
+        // The poll ends at its deadline, as one of an anonymous caller.
+        [](const caf::error&) {});
+  for (auto& response : out.responses)
+    host.respond(std::move(response));
+  if (const auto next = host.console.core->next_deadline(); next < host.console_tick) {
+    host.console_tick = next;
+    self->delayed_send(self, std::max(next - host.time->now(), std::chrono::nanoseconds{0}),
+                       tick{});
+  }
+}
+
+template <class Message>
+void pass_to_console(pages_pointer self, const Message& message) {
+  if (const auto& core = self->state.host->console.core) {
+    console::console_output out;
+    core->on(message, out);
+    carry_out_console(self, std::move(out));
+  }
+}
+
+void tick_console(pages_pointer self) {
+  auto& host = *self->state.host;
+  if (host.console_tick == time_point::max())
+    return;
+  // The node's periodic ticks also arrive here, and must not schedule a second one.
+  if (self->current_sender() == self->ctrl())
+    host.console_tick = time_point::max();
+  console::console_output out;
+  host.console.core->on_tick(out);
+  carry_out_console(self, std::move(out));
+}
+
 } // namespace
 
 http_pages_host::http_pages_host(page_core core, call_sink probes,
@@ -51,17 +103,18 @@ void http_pages_host::carry_out(page_output&& out) const {
     report(verdict);
   for (const auto& check : out.checks)
     metrics->check_answered(check.page, check.name, check.ok);
-  auto send = [this](http_response&& response) {
-    if (auto edge = edges.find(response.call.edge); edge != edges.end())
-      caf::anon_send(edge->second, std::move(response));
-  };
   for (auto& response : out.responses)
-    send(std::move(response));
+    respond(std::move(response));
   for (auto call : out.scrapes)
-    send({.call = call,
-          .content_type = std::string{metrics::metrics_content_type},
-          .headers = {},
-          .body = metrics->text()});
+    respond({.call = call,
+             .content_type = std::string{metrics::metrics_content_type},
+             .headers = {},
+             .body = metrics->text()});
+}
+
+void http_pages_host::respond(http_response&& response) const {
+  if (auto edge = edges.find(response.call.edge); edge != edges.end())
+    caf::anon_send(edge->second, std::move(response));
 }
 
 void http_pages_host::report(const page_verdict& verdict) const {
@@ -82,6 +135,8 @@ http_pages_behavior(http_pages_actor::stateful_pointer<http_pages_state> self,
   return {
     [=](const http_request& request) {
       auto& host = *self->state.host;
+      if (host.console.core && request.path.starts_with(console_prefix))
+        return pass_to_console(self, request);
       page_output out;
       host.core.on(request, view_of(*host.metrics->counters()), host.time->now(), out);
       host.carry_out(std::move(out));
@@ -90,13 +145,17 @@ http_pages_behavior(http_pages_actor::stateful_pointer<http_pages_state> self,
       page_output out;
       self->state.host->core.on(answers, out);
       self->state.host->carry_out(std::move(out));
+      pass_to_console(self, answers);
     },
     [=](const tick&) {
       page_output out;
       self->state.host->core.on_tick(self->state.host->time->now(), out);
       self->state.host->carry_out(std::move(out));
+      tick_console(self);
     },
     [=](const page_edge_joined& joined) { self->state.host->edges[joined.edge] = joined.handle; },
+    [=](const serve_console& given) { self->state.host->console = given; },
+    [=](const status_report_v1& report) { pass_to_console(self, report); },
   };
 }
 

@@ -9,8 +9,15 @@
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+
+namespace troupe::console {
+
+class console_core;
+
+} // namespace troupe::console
 
 namespace troupe::service {
 
@@ -23,6 +30,16 @@ struct page_edge_joined {
   page_edge handle;
 };
 
+using token_identifier = caf::typed_actor<caf::replies_to<identify_token>::with<caller>>;
+
+/// Gives the pages the console's routes. It must precede the first request for one.
+struct serve_console {
+  std::shared_ptr<console::console_core> core;
+  token_identifier service;
+  /// Sends a request to all peers.
+  std::function<void(const status_request_v1&)> ask_peers;
+};
+
 /// Serves the pages of the client port that are no API.
 using http_pages_actor = caf::typed_actor<
   // From an edge: one complete request; each gets exactly one answer.
@@ -33,7 +50,11 @@ using http_pages_actor = caf::typed_actor<
   // Looks after deadlines.
   caf::reacts_to<tick>,
   // Introduces an edge.
-  caf::reacts_to<page_edge_joined>>;
+  caf::reacts_to<page_edge_joined>,
+  // From the node of a member.
+  caf::reacts_to<serve_console>,
+  // From a peer link, for the console.
+  caf::reacts_to<status_report_v1>>;
 
 /// What the pages work with.
 struct http_pages_host {
@@ -43,12 +64,17 @@ struct http_pages_host {
 
   void carry_out(page_output&& out) const;
   void report(const page_verdict& verdict) const;
+  void respond(http_response&& response) const;
 
   page_core core;
   call_sink probes;
   std::shared_ptr<metrics::node_metrics> metrics;
   std::shared_ptr<const clock> time;
   std::map<std::uint32_t, page_edge> edges;
+  /// Its core is null on a relay.
+  serve_console console;
+  /// When the next tick that was scheduled for the console arrives.
+  time_point console_tick = time_point::max();
 };
 
 struct http_pages_state {
@@ -66,3 +92,4 @@ http_pages_behavior(http_pages_actor::stateful_pointer<http_pages_state> self,
 } // namespace troupe::service
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::service::page_edge_joined)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::service::serve_console)

@@ -159,6 +159,13 @@ client-transport-security: {auto-tls: true}
               && node.client_tls->self_signed->validity_years == 1);
 }
 
+TEST_F(config_forms, reads_the_console_mode_also_as_a_yaml_boolean) {
+  EXPECT_EQ(node_of("console: on").console, console_mode::on);
+  EXPECT_EQ(node_of("console: true").console, console_mode::on);
+  EXPECT_EQ(node_of("console: false").console, console_mode::off);
+  EXPECT_EQ(node_of("console: loopback").console, console_mode::loopback);
+}
+
 TEST_F(config_forms, accepts_settings_of_features_that_are_not_in_use) {
   EXPECT_EQ(load(R"(
 discovery-fallback: proxy

@@ -43,7 +43,7 @@ TEST(server_options, without_flags_a_node_has_the_defaults_of_its_configuration)
   EXPECT_EQ(node.watch_progress_notify_interval, preset.watch_progress_notify_interval);
   EXPECT_FALSE(node.leader_lease_reads);
   EXPECT_EQ(node.memory_budget_bytes, preset.memory_budget_bytes);
-  EXPECT_EQ(node.threads.edge_systems, preset.threads.edge_systems);
+  EXPECT_EQ(node.threads.edge_systems, 1U);
   EXPECT_TRUE(node.listen_subscription.empty());
   EXPECT_EQ(node.json_gateway, preset.json_gateway);
   EXPECT_EQ(node.cors, preset.cors);
@@ -151,6 +151,15 @@ TEST(server_options, listeners_need_an_address) {
   EXPECT_EQ(read({"--listen-peer-urls=http://localhost:1"}).exit_code, 0);
   EXPECT_THAT(refusal({"--advertise-client-urls=http://:1"}),
               HasSubstr("unexpected empty host (http://:1)"));
+}
+
+TEST(server_options, console_has_three_modes_and_needs_the_gateway) {
+  EXPECT_EQ(accept({"--enable-grpc-gateway=false"}).node.console, console_mode::loopback);
+  EXPECT_EQ(accept({"--console=on"}).node.console, console_mode::on);
+  EXPECT_EQ(accept({}, {{"TROUPE_CONSOLE", "off"}}).node.console, console_mode::off);
+  EXPECT_THAT(refusal({"--console=yes"}), HasSubstr("unknown console mode"));
+  EXPECT_EQ(refusal({"--console=on", "--enable-grpc-gateway=false"}),
+            "--console=on needs --enable-grpc-gateway");
 }
 
 TEST(server_options, subscriptions_stay_on_this_machine) {

@@ -11,8 +11,8 @@ troupe_test(kv_checks_test
   LINKS troupe_kv_checks)
 
 troupe_test(http_pages_test ACTORS
-  SOURCES http_pages_test.cpp http_query_test.cpp page_core_test.cpp
-  LINKS troupe_http_pages)
+  SOURCES console_core_test.cpp console_routes_test.cpp http_pages_test.cpp http_query_test.cpp page_core_test.cpp
+  LINKS troupe_http_pages troupe_node_setup)
 
 if(TARGET troupe)
   troupe_python_test(require_leader_calls SCRIPT require_leader_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
