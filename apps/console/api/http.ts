@@ -29,11 +29,12 @@ export function unreachable(): ApiError {
 const KNOWN_ERRORS: [RegExp, Failure, string][] = [
   [/user name is empty|invalid auth token|revision of auth store is old/, "login", "Log in to continue."],
   [/authentication failed/, "rejected", "The user name or password is wrong."],
+  [/authentication is not enabled/, "rejected", "Authentication has been turned off. Reload the page."],
   [/permission denied/, "denied", "Your user does not have permission for this. An administrator can grant it."],
   [/has been compacted/, "compacted", "This revision has been compacted and can no longer be read."],
   [/future revision/, "rejected", "The store has not reached this revision."],
   [/space exceeded/, "rejected", "The store has reached its quota. Delete keys and compact the history first."],
-  [/too large|larger than max/, "rejected", "The request exceeds the server's limit, --max-request-bytes."],
+  [/request is too large|received message larger/, "rejected", "The request is larger than --max-request-bytes."],
   [/no leader/, "unavailable", "The cluster has no leader."],
   [/timed out|deadline exceeded/, "unavailable", "The cluster did not respond in time."],
   [/too many requests/, "unavailable", "The server is overloaded."],

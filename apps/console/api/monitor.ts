@@ -58,7 +58,8 @@ export interface Report {
 }
 
 const INTERVAL_MS = 2000;
-const TIMEOUT_MS = 6000;
+/** Longer than the 8 s after which the server gives up by itself. */
+const TIMEOUT_MS = 10_000;
 const KEPT_COUNTERS = 150;
 
 class Monitor extends EventTarget {

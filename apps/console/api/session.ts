@@ -32,11 +32,11 @@ export async function renewToken(refused: string): Promise<void> {
 /** Returns true if the page is being reloaded for a different user. */
 export async function logIn(name: string, password: string): Promise<boolean> {
   const reply = await fetchJson<{ token: string }>("../v3/auth/authenticate", { name, password }, "", 30_000);
-  const sameUser = name === lastUser();
+  const otherUser = lastUser() !== "" && name !== lastUser();
   sessionStorage.setItem(TOKEN, reply.token);
   sessionStorage.setItem(USER, name);
   // Another user must not see the previous user's data, or send that user's pending writes.
-  if (!sameUser) {
+  if (otherUser) {
     location.reload();
     return true;
   }

@@ -62,6 +62,7 @@ export class HistoryCard {
   readonly select = (revision: bigint | undefined): void => {
     this.selected = revision;
     this.base = undefined;
+    patch(this.restore);
     if (this.ready) this.render();
   };
 
@@ -148,7 +149,7 @@ export class HistoryCard {
       h("option", { value: `${each.revision}` }, `from version ${each.number} (rev ${each.revision})`)
     )));
     this.baseChoice.value = `${this.base ?? ""}`;
-    this.baseChoice.hidden = tab !== "Changes";
+    this.baseChoice.hidden = tab !== "Changes" || others.length === 0;
     this.value.formats.hidden = content !== undefined;
     const old = version?.modRevision === this.current?.modRevision ? undefined : version;
     patch(this.restore, old && this.writable && button("Restore this version…", () => {

@@ -1,5 +1,6 @@
 // The tree of folders and keys. It loads one level at a time, and follows the ARIA pattern for trees.
 
+import { type Access, currentAccess } from "../api/access";
 import { callEach } from "../api/gateway";
 import { type Level, list } from "../api/kv";
 import { monitor } from "../api/monitor";
@@ -38,9 +39,10 @@ export class KeyTree {
   /** The open folders, with the number of entries to load. */
   private readonly limits = new Map<Bytes, number>([["", PAGE]]);
   private readonly levels = new Map<Bytes, Level>();
-  /** The folders whose entries are current as of `revision`. */
+  /** The folders whose entries are current as of `revision` and `access`. */
   private readonly fresh = new Set<Bytes>();
   private revision: number | undefined;
+  private access: Access | undefined;
   private rows: Row[] = [];
   private selected: Item = { key: "", folder: true };
   /** The ID of the row that Tab stops at. */
@@ -73,7 +75,9 @@ export class KeyTree {
   }
 
   private async loadVisible(): Promise<void> {
-    if (this.revision !== monitor.report?.revision) this.fresh.clear();
+    const access = await currentAccess();
+    if (this.revision !== monitor.report?.revision || this.access !== access) this.fresh.clear();
+    this.access = access;
     this.revision = monitor.report?.revision;
     for (;;) {
       const visible = ["", ...this.rows.filter((row) => row.folder).map((row) => row.key)];

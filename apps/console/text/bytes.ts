@@ -3,6 +3,7 @@
 /** A byte string with one character (0 to 255) per byte. `<` compares such strings in the server's key order. */
 export type Bytes = string;
 
+const HEX_PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Characters that are invisible, look like a space, or change the layout of the text around them. */
@@ -39,7 +40,9 @@ export function toText(bytes: Bytes): string | undefined {
 
 /** Writes each byte as two hex digits after `before`. */
 export function toHex(bytes: Bytes, before: string): string {
-  return bytes.replace(/./gs, (byte) => before + byte.charCodeAt(0).toString(16).padStart(2, "0"));
+  let result = "";
+  for (let i = 0; i < bytes.length; i++) result += before + (HEX_PAIRS[bytes.charCodeAt(i)] ?? "");
+  return result;
 }
 
 /** Ignores white space. Returns undefined unless the rest is pairs of hex digits. */

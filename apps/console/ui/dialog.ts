@@ -65,8 +65,7 @@ export class Dialog {
   /** Runs a write unless one is in flight, and shows its failure. */
   async run(write: () => Promise<void>): Promise<void> {
     if (this.busy) return;
-    this.busy = true;
-    this.element.ariaBusy = "true";
+    this.setBusy(true);
     try {
       await write();
     } catch (error) {
@@ -75,8 +74,14 @@ export class Dialog {
           + "It is safe to try again: a retry never overwrites a newer change.")
         : notice("bad", "Nothing was changed", messageOf(error)));
     }
-    this.busy = false;
-    this.element.ariaBusy = "false";
+    this.setBusy(false);
+  }
+
+  /** Locks the fields during a write, because its success closes the dialog and would drop later input. */
+  private setBusy(busy: boolean): void {
+    this.busy = busy;
+    this.element.ariaBusy = `${busy}`;
+    for (const field of this.element.querySelectorAll("input, textarea")) field.toggleAttribute("readonly", busy);
   }
 
   close(): void {

@@ -15,9 +15,9 @@ const MAX_RUN_ROWS = 200;
 const MAX_COMPARISONS = 1_000_000;
 
 /** Both values in the most readable form that still tells them apart. */
-function comparable(before: Bytes, after: Bytes): [string, string] {
+function comparable(before: Bytes, after: Bytes): [string, string, "hex"?] {
   const [a, b] = [readableText(before), readableText(after)];
-  if (a === undefined || b === undefined) return [hexDump(before), hexDump(after)];
+  if (a === undefined || b === undefined) return [hexDump(before), hexDump(after), "hex"];
   const [jsonA, jsonB] = [a && indentJson(a), b && indentJson(b)];
   return jsonA !== undefined && jsonB !== undefined && jsonA !== jsonB ? [jsonA, jsonB] : [a, b];
 }
@@ -51,7 +51,7 @@ function changesOf(before: string[], after: string[]): ArrayChange<string>[] {
 /** An absent key compares as an empty value. */
 export function diffView(before: Bytes = "", after: Bytes = ""): HTMLElement {
   if (before === after) return emptyState(before ? "The values are equal" : "The value is empty");
-  const [a, b] = comparable(before, after);
+  const [a, b, format = ""] = comparable(before, after);
   const changes = changesOf(splitLines(a), splitLines(b));
   const rows: HTMLElement[] = [];
   const note = (text: string) => rows.push(h("div", { class: "skipped" }, text));
@@ -82,5 +82,5 @@ export function diffView(before: Bytes = "", after: Bytes = ""): HTMLElement {
   if (a && b && a.endsWith("\n") !== b.endsWith("\n")) {
     note(`The final line feed was ${b.endsWith("\n") ? "added" : "removed"}`);
   }
-  return h("div", { "class": "diff", "tabindex": "0", "role": "group", "aria-label": "Changes" }, rows);
+  return h("div", { "class": `diff ${format}`, "tabindex": "0", "role": "group", "aria-label": "Changes" }, rows);
 }
