@@ -1,3 +1,4 @@
+add_subdirectory(console)
 add_subdirectory(troupe)
 add_subdirectory(troupe-bench)
 add_subdirectory(troupectl)

@@ -1,7 +1,5 @@
 """Uses HTML timelines in headless Chromium. Usage: page_test.py MARKUP_PROTOCOL TROUPE_LAB [unittest arguments]"""
 
-import os
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -10,44 +8,16 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from selenium import webdriver
-from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.ui import Select
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "support"))
+from browser import start_browser  # noqa: E402
+
 MARKUP = "</script><img src=x onerror=alert(1)><!--]]>&amp;"
 # The partition loses the second letter, so the fourth one violates the property.
 SCRIPT = "1500 partition nodes=n2 lasts=1000; 3500 crash nodes=n3 lasts=1000"
-FLAGS = [
-    "--headless",
-    "--disable-gpu",
-    "--disable-quic",
-    "--no-first-run",
-    "--disable-background-networking",
-    "--disable-component-update",
-    "--disable-dev-shm-usage",
-    "--disable-sync",
-    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1",
-    "--window-size=1200,900",
-]
-
-
-def program(name, package):
-    if path := shutil.which(name):
-        return path
-    raise RuntimeError(f"{name} not found; install the Debian package {package}")
-
-
-def start_browser(profile):
-    options = webdriver.ChromeOptions()
-    options.binary_location = program("chromium", "chromium")
-    for flag in [*FLAGS, f"--user-data-dir={profile}"]:
-        options.add_argument(flag)
-    if os.geteuid() == 0:
-        options.add_argument("--no-sandbox")
-    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
-    options.ignore_local_proxy_environment_variables()
-    return webdriver.Chrome(service=Service(program("chromedriver", "chromium-driver")), options=options)
 
 
 class TimelinePage(unittest.TestCase):

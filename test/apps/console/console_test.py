@@ -1,0 +1,326 @@
+"""Uses the console in Chromium on a three-member cluster. Usage: console_test.py TROUPE [unittest arguments]"""
+
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from console_page import Gateway, Page, encode
+from selenium.webdriver.common.keys import Keys
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+from browser import start_browser  # noqa: E402
+from server_process import founding  # noqa: E402
+
+MARKUP = "<img src=x onerror=alert(1)><script>alert(2)&amp;"
+MEMBER_MARKUP = "<i>m3<img>"
+LARGE_ID = 2**62 + 1  # not a double
+NAMES = ".entries td:first-child"
+CHANGED_KEYS = ".changes td:nth-child(4)"
+
+
+class Console(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
+        cls.members = founding(3, sys.argv[1], directory, ["--bcrypt-cost", "4", "--election-timeout", "5000"])
+        cls.members[2].name = MEMBER_MARKUP
+        for member in cls.members:
+            member.initial_cluster = ",".join(f"{each.name}={each.peer_url}" for each in cls.members)
+            cls.addClassCleanup(member.kill)
+            member.start()
+        cls.browser = start_browser(directory / "profile")
+        cls.addClassCleanup(cls.browser.quit)
+        for member in cls.members:
+            member.wait_ready()
+        cls.page = Page(cls.browser, cls.members[0])
+        cls.client = Gateway(cls.members[1])
+
+    def tearDown(self):
+        # Script errors and breaches of the Content Security Policy appear here. Refused requests are normal.
+        problems = [line for line in self.browser.get_log("browser")
+                    if line["source"] != "network" and line["level"] in ("SEVERE", "WARNING")]
+        self.browser.execute_script("for (const each of document.querySelectorAll('dialog.write')) each.close()")
+        self.assertEqual(problems, [])
+        self.assertEqual(self.browser.get_cookies(), [])
+
+    def open_key(self, key, value):
+        self.page.open("keys", key=key)
+        self.page.see(".value pre", value)
+
+    def test_browses_folders_with_counts_and_pages(self):
+        self.client.put_all([f"/browse/many/{n:03}" for n in range(250)])
+        self.client.put("/browse/json", '{"id":12345678901234567890,"e":1.0}')
+        self.page.open("keys", prefix="/browse/")
+        self.page.see_all(NAMES, ["json", "many/"])
+        self.page.see("[role=treeitem]", "browse/251")
+        self.page.click("many/", "[role=treeitem] .label")
+        self.page.see(".page-header", "250 keys")
+        for first, end in ((100, 200), (200, 250)):
+            self.page.click("Next")
+            self.page.see_all(NAMES, [f"{n:03}" for n in range(first, end)])
+        self.page.click("249", ".entries a")
+        self.page.see("[aria-selected=true]", "249")
+        self.open_key("/browse/json", '{\n  "id": 12345678901234567890,\n  "e": 1.0\n}')
+        self.page.click("Hex")
+        self.page.see(".value pre", "00000000  7b 22 69 64")
+
+    def test_creates_edits_and_deletes_a_key(self):
+        self.page.open("keys", prefix="/edit/")
+        self.page.see("h1", "/edit/")
+        self.page.click("New key")
+        self.page.press("new", Keys.TAB * 4, "grün")
+        self.page.confirm("Create")
+        self.assertEqual(self.client.value("/edit/new"), "grün".encode())
+        lease = self.client.call("lease/grant", TTL=900)["ID"]
+        self.client.put("/edit/new", "a\r\nb", lease=lease)
+        self.page.see(".page-header", "version 2")
+        self.page.click("Edit")
+        self.page.press("first\n")
+        self.page.confirm("Save")
+        self.assertEqual(self.client.value("/edit/new"), b"first\r\na\r\nb")
+        self.assertEqual(self.client.get("/edit/new")["lease"], lease)
+        self.page.see(".page-header", "version 3")
+        self.page.click("Delete")
+        self.page.confirm("Delete")
+        self.page.see(".empty", "This key does not exist")
+        self.assertIsNone(self.client.get("/edit/new"))
+
+    def test_a_conflict_shows_the_other_change_and_keeps_the_draft(self):
+        self.client.put("/conflict", "original")
+        self.open_key("/conflict", "original")
+        self.page.click("Edit")
+        self.page.fill("textarea", "mine")
+        self.client.put("/conflict", "theirs")
+        self.page.click("Save")
+        self.page.see_all("dialog del, dialog ins", ["original", "theirs"])
+        self.page.press(Keys.ESCAPE)
+        self.assertEqual(self.page.field("textarea").get_property("value"), "mine")
+        self.assertEqual(self.client.value("/conflict"), b"theirs")
+        self.page.confirm("Replace it")
+        self.assertEqual(self.client.value("/conflict"), b"mine")
+
+    def test_restores_an_old_version_and_a_deleted_key(self):
+        for value in ("one", "two", "three"):
+            revision = self.client.put("/restore", f"same\n{value}")
+        self.open_key("/restore", "three")
+        self.page.click("Version 2")
+        self.page.see_all(".history del, .history ins", ["one", "two"])
+        self.page.click("Restore this version")
+        self.page.confirm("Restore")
+        self.assertEqual(self.client.value("/restore"), b"same\ntwo")
+
+        self.client.call("kv/deleterange", key=encode("/restore"))
+        self.client.call("kv/compaction", revision=revision)
+        self.browser.refresh()
+        self.page.see_all(".versions a > :first-child", ["Deleted", "Version 4", "Version 3"])
+        self.page.see(".versions", "compacted")
+        self.page.click("Version 3")
+        self.page.see(".history", "Nothing to compare with")
+        self.page.click("Restore this version")
+        self.page.confirm("Restore")
+        self.assertEqual(self.client.value("/restore"), b"same\nthree")
+        self.page.click("Search further back")
+        self.page.see_all(".versions a > :first-child", ["Version 1", "Deleted", "Version 4", "Version 3"])
+
+    def test_deleting_a_prefix_asks_again_after_a_change(self):
+        self.client.put_all(["/doomed/a", "/doomed/b/c", "/doomed0"])
+        self.page.open("keys", prefix="/doomed/")
+        self.page.see_all(NAMES, ["a", "b/"])
+        self.page.click("Delete all")
+        self.page.see("dialog", "This deletes 2 keys")
+        self.client.put("/doomed/late", "v")
+        self.page.click("Delete 2 keys")
+        self.page.see("dialog", "Nothing was deleted")
+        self.assertIsNotNone(self.client.get("/doomed/a"))
+        self.page.confirm("Delete 3 keys")
+        self.assertIsNone(self.client.get("/doomed/late"))
+        self.assertIsNotNone(self.client.get("/doomed0"))
+
+    def test_markup_stays_text(self):
+        self.page.open("live", prefix="/markup/")
+        self.page.see("#follow-state", "Following")
+        self.client.put(f"/markup/{MARKUP}", MARKUP)
+        self.page.see_all(".changes .key", [f"/markup/{MARKUP}", MARKUP])
+        self.page.click("/markup/", ".changes a")
+        for selector in ("h1", ".value pre", ".history ins", "[role=treeitem]"):
+            self.page.see(selector, MARKUP)
+        self.assertEqual(self.browser.execute_script("return document.querySelector('main img, main script')"), None)
+        self.page.open("cluster")
+        self.page.see(".members .name", MEMBER_MARKUP)
+
+    def test_binary_keys_and_values_survive_links_and_edits(self):
+        key = b"/binary/\xff\x00%&#\\" + "\u202e".encode()
+        self.client.put(key, bytes(range(256)))
+        self.page.open("keys", prefix="/binary/")
+        self.page.click(r"\xff\x00%&#\\\xe2\x80\xae", ".entries a")
+        self.page.see(".value pre", "fd fe ff")
+        self.page.click("Edit")
+        self.page.press("2a ")
+        self.page.click("Escaped")
+        self.page.confirm("Save")
+        self.assertEqual(self.client.value(key), b"*" + bytes(range(256)))
+
+    def test_shows_a_large_value_and_its_diff_in_parts(self):
+        for letter in "ab":
+            self.client.put("/large", "".join(f"{letter}{n:08}\n" for n in range(100_000)))
+        self.open_key("/large", "b00000000")
+        self.page.see(".value footer", "Showing the first 4%")
+        self.page.see_all(".diff .skipped", ["99,800 more lines removed", "99,800 more lines added"])
+
+    def test_follows_with_filter_pause_and_bounds(self):
+        self.page.open("live", prefix="/live/")
+        self.page.see("#follow-state", "Following")
+        self.client.put_all(["/live/a", "/outside", "/live/b"])
+        self.page.see_all(CHANGED_KEYS, ["/live/b", "/live/a"])
+        self.page.click("Pause")
+        self.client.put("/live/c", "needle")
+        self.page.fill("[aria-label=Filter]", "needle")
+        self.page.see("#follow-counts", "0 matching, of 2 changes")
+        self.page.click("Resume")
+        self.page.see_all(CHANGED_KEYS, ["/live/c"])
+        self.client.put_all([f"/live/{n}" for n in range(600)])
+        self.page.see("#follow-counts", "the latest 500 of 603")
+        for _ in range(9):
+            self.client.put("/live/large", "x" * 1_000_000)
+        self.page.see("#follow-counts", "the latest 8 of 612")
+
+        self.page.click("Pause")
+        self.client.put("/live/lost", "v")
+        self.client.call("kv/compaction", revision=self.client.put("/outside", "v"))
+        self.page.until(lambda: self.members[0].metric("etcd_debugging_mvcc_compact_revision")
+                        == int(self.client.get("/outside")["mod_revision"]), "the compaction")
+        self.page.click("Resume")
+        self.page.see(".gap", "Changes may be missing")
+
+    def test_shows_leases_locks_and_elections(self):
+        holder, waiter = LARGE_ID + 2, LARGE_ID
+        for lease in (holder, waiter):
+            self.client.call("lease/grant", ID=str(lease), TTL=900)
+            self.client.put(f"/lock/{lease:x}", "", lease=str(lease))
+        self.client.call("election/campaign", name=encode("/vote"), lease=str(waiter), value=encode("worker-1"))
+        self.page.open("locks")
+        self.page.see(".contenders tr", f"Holder/lock/{holder:x}")
+        self.page.see(".contenders tr", f"Waiter 1/lock/{waiter:x}")
+        self.page.see(".contenders tr", f"Leader/vote/{waiter:x}worker-1")
+        self.page.click(f"{waiter:x}")
+        self.page.see_all(".leases a.key", [f"/lock/{waiter:x}", f"/vote/{waiter:x}"])
+        before = self.page.texts(".countdown")
+        self.page.until(lambda: self.page.texts(".countdown") != before, "the countdown")
+
+    def test_browses_and_edits_by_keyboard(self):
+        self.client.put_all(["~keys/a", "~keys/b"], "old")
+        self.page.open("keys")
+        self.browser.refresh()
+        self.page.see("[role=treeitem]", "~keys/")
+        self.page.press("/", Keys.TAB, Keys.TAB, Keys.END, Keys.ARROW_RIGHT)
+        self.page.see_all("[aria-level='3']", ["a", "b"])
+        self.page.press(Keys.ARROW_DOWN, Keys.ARROW_DOWN, Keys.ENTER)
+        self.page.see(".value pre", "old")
+        self.page.press(Keys.TAB * 3, Keys.ENTER)
+        self.page.field("textarea").send_keys("not ", Keys.CONTROL, Keys.ENTER)
+        self.page.see(".value pre", "not old")
+        self.assertEqual(self.client.value("~keys/b"), b"not old")
+
+    def test_shows_a_leader_change_and_a_failed_member(self):
+        self.page.open("cluster")
+        statuses = {member: Gateway(member).call("maintenance/status") for member in self.members}
+        leader = next(each for each, status in statuses.items() if status["leader"] == status["header"]["member_id"])
+        successor = self.members[2 if leader is self.members[1] else 1]
+        Gateway(leader).call("maintenance/transfer-leadership", targetID=statuses[successor]["header"]["member_id"])
+        self.page.see(".members tr", f"{successor.name}Leader")
+        self.page.see(".elections tr", f"{successor.name} after {leader.name}")
+        successor.kill()
+        try:
+            self.page.see("#health", f"{successor.name} is unreachable")
+            self.page.see("#health", "One more failure would stop all writes")
+        finally:
+            successor.start()
+            successor.wait_ready()
+        self.page.see_all(".members .badge.bad", [])
+        self.page.see_all(".members .badge.info", ["Leader"])
+
+    def test_announces_a_lost_server_and_recovers_without_a_gap(self):
+        self.client.put("/lost/key", "old")
+        self.open_key("/lost/key", "old")
+        self.page.click("Edit")
+        self.page.fill("textarea", "draft")
+        self.page.open("live", prefix="/lost/")
+        self.page.see("#follow-state", "Following")
+        self.members[0].kill()
+        try:
+            self.page.click("Save")
+            self.page.see("dialog", "The outcome is unknown")
+            self.page.see("#banner", "Cannot reach the server")
+            self.client.put("/lost/meanwhile", "v")
+        finally:
+            self.members[0].start()
+            self.members[0].wait_ready()
+        self.page.see_all("#banner .notice", [])
+        self.page.see(CHANGED_KEYS, "/lost/meanwhile")
+        self.page.confirm("Save")
+        self.assertEqual(self.client.value("/lost/key"), b"draft")
+
+    def enable_auth(self):
+        call = self.client.call
+        call("auth/role/add", name="team")
+        for kind, folder in (("READWRITE", "/team/own"), ("READ", "/team/shared")):
+            permission = {"permType": kind, "key": encode(folder + "/"), "range_end": encode(folder + "0")}
+            call("auth/role/grant", name="team", perm=permission)
+        for user, role in (("root", "root"), ("app", "team")):
+            call("auth/user/add", name=user, password="secret")
+            call("auth/user/grant", user=user, role=role)
+        self.page.until(lambda: self.members[1].metric("troupe_cluster_feature_level") >= 2, "the feature level")
+        call("auth/enable")
+        self.client.token = call("auth/authenticate", name="root", password="secret")["token"]
+        self.addCleanup(self.browser.get, "about:blank")
+        self.addCleanup(Gateway(self.members[0]).get, "/")  # waits until the page's member has disabled auth
+        self.addCleanup(setattr, self.client, "token", None)
+        self.addCleanup(call, "auth/disable")
+
+    def test_a_restricted_user_sees_and_changes_only_its_keys(self):
+        self.client.put_all(["/team/own/a", "/team/shared/b", "/team/secret/c"], "old")
+        self.client.put("/team/own/leased", "v", lease=self.client.call("lease/grant", TTL=900)["ID"])
+        self.page.open("keys", prefix="/team/")
+        self.page.see(NAMES, "secret/")
+        self.page.click("New key")
+        self.page.fill("textarea", "early draft")
+        self.enable_auth()
+        self.page.log_in("app", "wrong")
+        self.page.see("#login", "The user name or password is wrong")
+        self.page.log_in("app", "secret")
+        self.page.see_all("#login", [])
+        self.assertEqual(self.page.field("textarea").get_property("value"), "early draft")
+        self.page.confirm("Cancel")
+        self.page.see(".page-header", "3 keys that you may read")
+        self.page.see_all(NAMES, ["own/", "shared/"])
+        self.page.see("[role=treeitem]", "All keys3")
+        self.page.open("keys", key="/team/secret/c")
+        self.page.see(".notice", "Your user may not read this key")
+        self.open_key("/team/shared/b", "old")
+        self.page.see_all(".pane .tools > *", ["Read only"])
+        self.page.open("cluster")
+        self.page.see_all(".events .empty", ["Only root can see these"] * 2)
+        self.page.open("leases")
+        self.page.see_all(".leases a.key", ["/team/own/leased"])
+        self.page.open("live")
+        self.page.click("/team/own/", ".notice a")
+        self.page.see("#follow-state", "Following")
+
+        # A new password ends the token. The draft survives the login.
+        self.open_key("/team/own/a", "old")
+        self.page.click("Edit")
+        self.page.fill("textarea", "draft")
+        self.client.call("auth/user/changepw", name="app", password="other")
+        self.page.see("#login", "Your session has ended")
+        self.page.log_in("app", "other")
+        self.page.see_all("#login", [])
+        self.page.confirm("Save")
+        self.assertEqual(self.client.value("/team/own/a"), b"draft")
+        self.page.click("Log out")
+        self.page.see("#login", "requires a user name")
+        self.assertEqual(self.page.texts("main"), [""])
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], *sys.argv[2:]])

@@ -1,0 +1,38 @@
+"""Starts headless Chromium for Selenium. It resolves no name but localhost."""
+
+import os
+import shutil
+
+from selenium import webdriver
+from selenium.webdriver.chrome.service import Service
+
+FLAGS = [
+    "--headless",
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-dev-shm-usage",
+    "--disable-sync",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1",
+    "--window-size=1200,900",
+]
+
+
+def program(name, package):
+    if path := shutil.which(name):
+        return path
+    raise RuntimeError(f"{name} not found; install the Debian package {package}")
+
+
+def start_browser(profile):
+    options = webdriver.ChromeOptions()
+    options.binary_location = program("chromium", "chromium")
+    for flag in [*FLAGS, f"--user-data-dir={profile}"]:
+        options.add_argument(flag)
+    if os.geteuid() == 0:
+        options.add_argument("--no-sandbox")
+    options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
+    options.ignore_local_proxy_environment_variables()
+    return webdriver.Chrome(service=Service(program("chromedriver", "chromium-driver")), options=options)
