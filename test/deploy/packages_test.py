@@ -18,7 +18,7 @@ class PackageLists(unittest.TestCase):
 class Setup(unittest.TestCase):
     """Runs a copy of the script with a PATH in which apt, dpkg and systemctl are mocks."""
 
-    def changes(self, own_services="", apt_status=0, promtool=False):
+    def changes(self, own_services="", apt_status=0, present="", wanted="etcd-server\nprometheus\n"):
         """Returns the exit status, and the commands that would have changed the system."""
         home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         programs = {
@@ -33,13 +33,13 @@ class Setup(unittest.TestCase):
                 cat) ;;
                 *) echo "$@" >>log ;;
                 esac""",
-        } | ({"promtool": ""} if promtool else {})
+        } | dict.fromkeys(present.split(), "")
         for name, text in programs.items():
             (home / name).write_text(f"#!/bin/sh\n{text}\n")
             (home / name).chmod(0o755)
         for name in ("cat", "dirname", "env", "grep", "sed"):
             (home / name).symlink_to(shutil.which(name))
-        (home / "packages.txt").write_text("etcd-server\nprometheus\n")
+        (home / "packages.txt").write_text(wanted)
         (home / "installed").touch()
         done = subprocess.run([home / "setup"], cwd=home, env={"PATH": str(home)}, stdout=subprocess.DEVNULL)
         return done.returncode, (home / "log").read_text().splitlines()
@@ -55,7 +55,11 @@ class Setup(unittest.TestCase):
         self.assertEqual(self.changes("etcd.service prometheus.service"), (0, ["install etcd-server prometheus"]))
 
     def test_prometheus_is_not_installed_beside_another_promtool(self):
-        self.assertEqual(self.changes("etcd.service", promtool=True), (0, ["install etcd-server"]))
+        self.assertEqual(self.changes("etcd.service", present="promtool"), (0, ["install etcd-server"]))
+
+    def test_npm_is_not_installed_beside_another_npm(self):
+        self.assertEqual(self.changes(wanted="jq\nnpm\n"), (0, ["install jq npm"]))
+        self.assertEqual(self.changes(wanted="jq\nnpm\n", present="npm"), (0, ["install jq"]))
 
 
 if __name__ == "__main__":

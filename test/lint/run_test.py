@@ -22,13 +22,15 @@ PLANTED = [
     ("unquoted", "#!/bin/sh\nls $1\n", "shellcheck", "SC2086"),
     ("unused.js", "const unused = 1;\n", "eslint", "no-unused-vars"),
     ("untyped.js", "export const same = (x) => x;\n", "tsc", "TS7006"),
+    ("floating.ts", "Promise.resolve();\n", "eslint", "no-floating-promises"),
+    ("mistyped.ts", "export const text: string = 1;\n", "tsc", "TS2322"),
 ]
 
 
 class LintRunner(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
-        for name in (".clang-format", ".clang-tidy", ".eslintrc.json", "ruff.toml"):
+        for name in (".clang-format", ".clang-tidy", "ruff.toml"):
             shutil.copy(ROOT / name, self.root)
         self.exempt()
         # The tests share the user's cache, which holds ruff. This macro gives each test its own cache keys.
@@ -62,7 +64,7 @@ class LintRunner(unittest.TestCase):
             self.write(name, text.replace("BadName", "Bad" + Path(name).suffix[1:]))
         output = self.lint(1)
         for name, _, tool, finding in PLANTED:
-            self.assertRegex(output, rf"(?m)^({self.root}/)?{name}[:(].*{finding}")
+            self.assertRegex(output, rf"(?m)^({self.root}/)?{name}([:(]|\n +\d).*{finding}")
             self.assertIn(f"{tool}: FAILED", output)
 
     def test_skips_exempt_files_even_when_a_new_file_includes_them(self):

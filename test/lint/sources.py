@@ -14,6 +14,7 @@ LANGUAGES = {
     **dict.fromkeys((".sh", ".bash"), "shell"),
     ".js": "javascript",
     ".py": "python",
+    ".ts": "typescript",
 }
 
 

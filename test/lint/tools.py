@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 RUFF_VERSION = "0.17.8"
+LINT_DIRECTORY = Path(__file__).resolve().parent
 
 
 class SetupError(Exception):
@@ -43,3 +44,22 @@ def ruff() -> str:
                 raise SetupError(f"pip cannot install ruff {RUFF_VERSION}; the first run needs a package index")
             installed.touch()
     return str(venv / "bin/ruff")
+
+
+def npm_packages() -> Path:
+    """Returns the node_modules directory with the packages of package-lock.json, and installs them if they differ."""
+    directory = LINT_DIRECTORY.parents[1] / "build/lint"
+    directory.mkdir(parents=True, exist_ok=True)
+    wanted = (LINT_DIRECTORY / "package-lock.json").read_bytes()
+    installed = directory / "node_modules/.installed"
+    with open(directory / "npm.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not installed.exists() or installed.read_bytes() != wanted:
+            print(f"installing typescript and eslint into {directory}", flush=True)
+            for name in ("package.json", "package-lock.json"):
+                shutil.copyfile(LINT_DIRECTORY / name, directory / name)
+            command = [find("npm"), "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
+            if subprocess.run(command, cwd=directory).returncode != 0:
+                raise SetupError("npm cannot install test/lint/package-lock.json; the first run needs a registry")
+            installed.write_bytes(wanted)
+    return installed.parent
