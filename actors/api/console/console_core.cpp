@@ -52,7 +52,8 @@ void console_core::on(const http_request& request, console_output& out) {
   if (request.path != cluster_path)
     out.responses.push_back(with_console_headers(serve_file(config_.files, request)));
   else if (polls_.size() >= config_.max_polls)
-    out.responses.push_back(error_response(request.call, refusal_of(errc::too_many_requests)));
+    out.responses.push_back(error_response(
+      request.call, {grpc_code::resource_exhausted, refusal_of(errc::too_many_requests).text}));
   else
     begin(request, out);
 }
