@@ -56,6 +56,8 @@ std::optional<read_view::found> rocksdb_view::get_cached_version(std::string_vie
   auto options = read_options();
   options.timestamp = &version;
   options.read_tier = rocksdb::kBlockCacheTier;
+  // RocksDB 7.8 ignores the tier for index partitions, but reads no file after a deadline.
+  options.deadline = std::chrono::microseconds{1};
   count_nothing();
   value.clear();
   rocksdb::PinnableSlice pinned{&value};
