@@ -187,6 +187,11 @@ template <class Step>
 void take(manager_pointer self, const Step& step) {
   auto& host = *self->state.host;
   step(host);
+  // A new leader restarts every lease in one step, which is too long to run inline.
+  constexpr std::size_t max_inline_restarts = 10'000;
+  const bool is_short = host.core.leads() || host.core.size() <= max_inline_restarts;
+  inlining::set_class(self,
+                      is_short ? inlining::actor_class::client : inlining::actor_class::scheduled);
   if (auto request = std::exchange(host.to_check, std::nullopt))
     self->send(host.peers.checker, std::move(*request));
   if (host.due && !std::exchange(host.timer_runs, true)) {

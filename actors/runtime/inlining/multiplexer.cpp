@@ -91,6 +91,8 @@ private:
     for (auto left = ready_.size(); left > 0; --left)
       resume_next(system().scheduler().max_throughput());
     handle_internal_events();
+    // An actor woken by those events must not wait for the next poll.
+    woken.flush();
   }
 
   void resume_next(std::size_t max_messages) {

@@ -8,6 +8,7 @@
 #include <caf/actor_addr.hpp>
 #include <caf/actor_cast.hpp>
 #include <caf/make_counted.hpp>
+#include <caf/scoped_execution_unit.hpp>
 #include <caf/send.hpp>
 #include <cstddef>
 #include <utility>
@@ -75,7 +76,9 @@ void hub_host::wake(const hub_core<watcher_face>::output& out, caf::execution_un
 void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointer self) {
   if (!slice && (out.wants_tick || !out.wake_ups.empty()))
     slice = std::make_shared<slice_end>(hub_actor{self});
-  wake(out, *self->context());
+  // Not the current context: run inline, the hub would fill the scheduler of the peer system.
+  caf::scoped_execution_unit home{&self->home_system()};
+  wake(out, home);
   for (; out.progress_answers > 0; --out.progress_answers) {
     const auto& asked = questions.front();
     caf::anon_send(asked.reply_to, progress_point{asked.request, core.sent(), core.term()});
