@@ -4,7 +4,7 @@ troupe_library(troupe_options COLD
     flag_table.cpp help.cpp log_options.cpp memory_budget.cpp nearest.cpp problem_list.cpp server_options.cpp
     settings.cpp value.cpp yaml_document.cpp
   ALONE checks.cpp discovery_options.cpp relay_flags.cpp relay_options.cpp transport_security.cpp
-  LINKS troupe_log troupe_messages troupe_peer_door)
+  LINKS troupe_log troupe_messages troupe_peer_door troupe_resources)
 target_link_libraries(troupe_options PRIVATE Boost::program_options fmt::fmt nlohmann_json::nlohmann_json
   PkgConfig::troupe_yaml)
 

@@ -8,9 +8,4 @@ std::uint64_t budget_within(std::uint64_t limit, std::uint64_t preferred) {
   return std::max(std::min(limit / memory_per_budget, preferred), min_memory_budget_bytes);
 }
 
-unsigned io_threads_within(std::uint64_t budget, std::uint64_t bytes_per_thread,
-                           unsigned preferred) {
-  return static_cast<unsigned>(std::clamp<std::uint64_t>(budget / bytes_per_thread, 1, preferred));
-}
-
 } // namespace troupe::options

@@ -14,9 +14,4 @@ inline constexpr std::uint64_t memory_per_budget = 4;
 /// Returns `preferred`, lowered so that the process fits into `limit`, but at least the minimum.
 std::uint64_t budget_within(std::uint64_t limit, std::uint64_t preferred);
 
-/// Returns `preferred` (at least 1), lowered to one client I/O thread per `bytes_per_thread` of the
-/// budget. Each thread buffers requests, so a small container on a large host must not get many.
-unsigned io_threads_within(std::uint64_t budget, std::uint64_t bytes_per_thread,
-                           unsigned preferred);
-
 } // namespace troupe::options

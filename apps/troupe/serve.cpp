@@ -167,7 +167,7 @@ thread_config choose_threads(const options::server_options& wanted, std::uint64_
   threads.password_workers = defaults.password_workers;
   if (!wanted.client_io_threads_is_set)
     threads.edge_systems =
-      options::io_threads_within(budget, member_budget_per_io_thread, defaults.client_io_threads);
+      io_threads_within(budget, member_budget_per_io_thread, defaults.client_io_threads);
   return threads;
 }
 
@@ -323,8 +323,8 @@ int serve(const options::relay_options& wanted) {
   config.memory_budget_bytes = choose_memory_budget(wanted);
   if (!wanted.client_io_threads_is_set)
     config.client_io_threads =
-      options::io_threads_within(config.memory_budget_bytes, relay_budget_per_io_thread,
-                                 thread_defaults_for(available_cpus()).client_io_threads);
+      io_threads_within(config.memory_budget_bytes, relay_budget_per_io_thread,
+                        thread_defaults_for(available_cpus()).client_io_threads);
   config.on_fatal = end_now;
   log::info("starting a Troupe relay", {{"troupe-version", troupe_version()},
                                         {"troupe-commit", git_commit()},
