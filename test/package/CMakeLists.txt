@@ -22,6 +22,8 @@ if(TROUPE_SANITIZE OR NOT TROUPE_INSTALL)
 endif()
 set(arguments ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_COMMAND} ${CMAKE_CXX_COMPILER})
 troupe_python_test(package_installed SCRIPT package_test.py ARGUMENTS ${arguments} Installed TIMEOUT 900 COST 60)
+troupe_python_test(package_headers_and_examples SCRIPT package_test.py ARGUMENTS ${arguments} InstalledSources
+  LABELS long TIMEOUT 900)
 troupe_python_test(package_subdirectory SCRIPT package_test.py ARGUMENTS ${arguments} Subdirectory)
 troupe_python_test(package_fetch_content SCRIPT package_test.py ARGUMENTS ${arguments} Fetched
   LABELS long SERIAL TIMEOUT 7200)

@@ -79,7 +79,9 @@ class Project(unittest.TestCase):
         self.assertEqual(node.returncode, 0)
 
 
-class Installed(Project):
+class Installation(Project):
+    """Installs the library into a directory, and then moves that."""
+
     @classmethod
     def setUpClass(cls):
         directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
@@ -88,6 +90,8 @@ class Installed(Project):
         cls.prefix = (directory / "unused").rename(directory / "moved prefix")
         cls.find_it = f"-DCMAKE_PREFIX_PATH={cls.prefix}"
 
+
+class Installed(Installation):
     def test_has_no_programs_and_no_paths_of_the_build(self):
         self.assertFalse((self.prefix / "bin").exists())
         self.assertEqual(os.listdir(self.prefix / "include"), ["troupe"])
@@ -95,6 +99,25 @@ class Installed(Project):
             for path in (ROOT, BUILD, "/unused"):
                 self.assertNotIn(f"{path}/", file.read_text(), file)
 
+    def test_released_api_and_client_without_rocksdb(self):
+        self.configure(HERE / "consumer", self.find_it, NO_PROGRAM_OPTIONS)
+        run(CMAKE, "--build", self.build, "--parallel", 1)
+        self.check_consumer()
+
+    def test_leaves_names_and_settings_to_the_project(self):
+        self.configure(HERE / "clashing", self.find_it)
+        self.check_clashing_names()
+
+    def test_names_a_missing_dependency(self):
+        with self.assertRaisesRegex(AssertionError, "Troupe needs these libraries: RocksDB"):
+            self.configure(HERE / "consumer", self.find_it, "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON")
+
+    def test_component_lab_needs_program_options(self):
+        with self.assertRaisesRegex(AssertionError, "component lab needs Boost.Program_options"):
+            self.configure(HERE / "clashing", self.find_it, NO_PROGRAM_OPTIONS)
+
+
+class InstalledSources(Installation):
     def test_each_public_header_compiles_alone_without_internal_headers(self):
         include = self.prefix / "include"
         public = ROOT / "actors/include/troupe"
@@ -117,23 +140,6 @@ class Installed(Project):
         run(CMAKE, "--build", self.build, "--parallel", 1, "--target", "three_node_cluster", "bully_election")
         check_example(self, ROOT / "apps/examples/three_node_cluster.cpp", self.build / "three_node_cluster")
         self.check_lab_example(self.build / "lab/bully_election")
-
-    def test_released_api_and_client_without_rocksdb(self):
-        self.configure(HERE / "consumer", self.find_it, NO_PROGRAM_OPTIONS)
-        run(CMAKE, "--build", self.build, "--parallel", 1)
-        self.check_consumer()
-
-    def test_leaves_names_and_settings_to_the_project(self):
-        self.configure(HERE / "clashing", self.find_it)
-        self.check_clashing_names()
-
-    def test_names_a_missing_dependency(self):
-        with self.assertRaisesRegex(AssertionError, "Troupe needs these libraries: RocksDB"):
-            self.configure(HERE / "consumer", self.find_it, "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON")
-
-    def test_component_lab_needs_program_options(self):
-        with self.assertRaisesRegex(AssertionError, "component lab needs Boost.Program_options"):
-            self.configure(HERE / "clashing", self.find_it, NO_PROGRAM_OPTIONS)
 
 
 class Subdirectory(Project):
