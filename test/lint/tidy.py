@@ -24,7 +24,7 @@ COMPILE_COMMANDS = Path("build/release/compile_commands.json")
 CONFIG = Path(".clang-tidy")
 # Fewer files are not worth a second process; more need too much memory.
 MIN_BATCH_FILES = 8
-MAX_BATCH_FILES = 130
+MAX_BATCH_FILES = 80
 CACHE_LIFETIME_SECONDS = 30 * 24 * 3600
 DIAGNOSTIC = re.compile(r"^(.+?):\d+:\d+: (warning|error|fatal error|note): .*$", re.MULTILINE)
 
@@ -160,20 +160,10 @@ def suspects(batch: list[Path], errors: str) -> list[Path]:
     return blamed if 0 < len(blamed) < len(batch) else batch[len(batch) // 2 :]
 
 
-def batches(files: list[Path], dependencies: dict[Path, list[Path]], jobs: int) -> list[list[Path]]:
-    """Keeps the files that include CAF apart from the others, whose batches then do not pay for its headers.
-
-    Within a group, files are dealt out in turn. That balances the batches and separates neighbors, which clash most
-    often.
-    """
-    with_caf = [path for path in files if any("caf" in header.parts for header in dependencies.get(path, []))]
-    groups = [group for group in (with_caf, [path for path in files if path not in with_caf]) if group]
-    result: list[list[Path]] = []
-    for group in groups:
-        parallel = min(math.ceil(jobs / len(groups)), math.ceil(len(group) / MIN_BATCH_FILES))
-        count = max(parallel, math.ceil(len(group) / MAX_BATCH_FILES))
-        result += [group[first::count] for first in range(count)]
-    return result
+def batches(files: list[Path], jobs: int) -> list[list[Path]]:
+    """Deals the files out in turn. That balances the batches and separates neighbors, which clash most often."""
+    count = max(min(jobs, math.ceil(len(files) / MIN_BATCH_FILES)), math.ceil(len(files) / MAX_BATCH_FILES))
+    return [files[first::count] for first in range(count)]
 
 
 def cache_of_passes() -> Path:
@@ -200,7 +190,7 @@ def check(files: list[Path], jobs: int) -> bool:
         print(f"clang-tidy: {len(pending)} files to check, {len(passed)} cached", flush=True)
         findings: dict[str, Path] = {}
         while pending:
-            results = list(pool.map(tidy.check_batch, batches(pending, dependencies, jobs)))
+            results = list(pool.map(tidy.check_batch, batches(pending, jobs)))
             pending = [path for result in results for path in result.deferred]
             for result in results:
                 findings |= result.findings
