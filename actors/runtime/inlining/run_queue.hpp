@@ -7,6 +7,7 @@
 #include <caf/resumable.hpp>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -21,7 +22,7 @@ struct limits {
   std::size_t waiting = 16;
 };
 
-enum class thread_kind {
+enum class thread_kind : std::uint8_t {
   general,
   /// See `actor_class::client`.
   peer_io,
