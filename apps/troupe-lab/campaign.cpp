@@ -1,7 +1,7 @@
 #include "apps/troupe-lab/campaign.hpp"
 
-#include "actors/sim/seed_loop.hpp"
-#include "actors/sim/timeline.hpp"
+#include "actors/sim/core/seed_loop.hpp"
+#include "actors/sim/core/timeline.hpp"
 
 #include <algorithm>
 #include <cerrno>

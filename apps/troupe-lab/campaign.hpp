@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/sim/simulation.hpp"
+#include "actors/sim/scenario/simulation.hpp"
 #include "apps/troupe-lab/settings.hpp"
 
 #include <cstdint>

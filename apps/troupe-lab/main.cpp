@@ -1,5 +1,5 @@
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/progress_bar.hpp"
+#include "actors/sim/core/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 
 #include <cstdio>

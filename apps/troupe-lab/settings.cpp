@@ -2,7 +2,7 @@
 
 #include "actors/lab/run/flag_parser.hpp"
 #include "actors/runtime/text/nearest.hpp"
-#include "actors/sim/timeline.hpp"
+#include "actors/sim/core/timeline.hpp"
 
 #include <algorithm>
 #include <boost/program_options.hpp>

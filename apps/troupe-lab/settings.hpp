@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/lab/run/usage_error.hpp"
-#include "actors/sim/fault_script.hpp"
-#include "actors/sim/planted_bugs.hpp"
+#include "actors/sim/cluster/fault_script.hpp"
+#include "actors/sim/cluster/planted_bugs.hpp"
 
 #include <chrono>
 #include <cstdint>

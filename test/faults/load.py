@@ -1,6 +1,6 @@
 """Clients that read and write through every member, and the history of what they were told.
 
-The form of the history is that of actors/sim/history.hpp. A call without an answer is recorded
+The form of the history is that of actors/sim/checks/history.hpp. A call without an answer is recorded
 without a result: it may have been executed. Only a call that never left is not recorded.
 """
 

@@ -1,6 +1,6 @@
 // check_watches FILE: replays a journal of watch streams (journal.py) through the watch validator.
 // Exit status: 0 without a violation, 1 with one, 2 if the journal cannot be read.
-#include "actors/sim/watch_validator.hpp"
+#include "actors/sim/checks/watch_validator.hpp"
 
 #include <fstream>
 #include <iostream>

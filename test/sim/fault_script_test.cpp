@@ -1,4 +1,4 @@
-#include "actors/sim/fault_script.hpp"
+#include "actors/sim/cluster/fault_script.hpp"
 
 #include <algorithm>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "actors/sim/permission_oracle.hpp"
+#include "actors/sim/checks/permission_oracle.hpp"
 #include "messages/command.hpp"
 
 #include <google/protobuf/text_format.h>

@@ -1,7 +1,7 @@
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/planted_bugs.hpp"
-#include "actors/sim/simulation.hpp"
-#include "actors/sim/timeline.hpp"
+#include "actors/sim/cluster/planted_bugs.hpp"
+#include "actors/sim/scenario/simulation.hpp"
+#include "actors/sim/core/timeline.hpp"
 
 #include <gtest/gtest.h>
 #include <optional>

@@ -1,5 +1,5 @@
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/simulation.hpp"
+#include "actors/sim/scenario/simulation.hpp"
 
 #include <algorithm>
 #include <gmock/gmock.h>

@@ -1,6 +1,6 @@
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/clients.hpp"
-#include "actors/sim/cluster.hpp"
+#include "actors/sim/cluster/cluster.hpp"
+#include "actors/sim/scenario/clients.hpp"
 #include "messages/feature_level.hpp"
 
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/handover.hpp"
-#include "actors/sim/progress_bar.hpp"
+#include "actors/sim/scenario/handover.hpp"
+#include "actors/sim/core/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/handover.hpp"
-#include "actors/sim/simulation.hpp"
-#include "actors/sim/timeline.hpp"
+#include "actors/sim/scenario/handover.hpp"
+#include "actors/sim/scenario/simulation.hpp"
+#include "actors/sim/core/timeline.hpp"
 
 #include <algorithm>
 #include <filesystem>

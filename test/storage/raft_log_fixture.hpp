@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "storage/raft_log/raft_log.hpp"
 #include "storage/storage_error.hpp"
 

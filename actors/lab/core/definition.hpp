@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/lab/core/store_provider.hpp"
-#include "actors/sim/network.hpp"
+#include "actors/sim/core/network.hpp"
 
 #include <caf/fwd.hpp>
 #include <map>

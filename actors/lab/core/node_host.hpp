@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/sim/trace.hpp"
+#include "actors/sim/core/trace.hpp"
 #include "storage/fs/file_system.hpp"
 
 #include <any>

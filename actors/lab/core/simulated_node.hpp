@@ -2,9 +2,9 @@
 
 #include "actors/lab/core/node_runtime.hpp"
 #include "actors/lab/core/run_log.hpp"
-#include "actors/sim/node_clock.hpp"
-#include "actors/sim/simulated_disk.hpp"
-#include "actors/sim/stage.hpp"
+#include "actors/sim/core/node_clock.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
+#include "actors/sim/core/stage.hpp"
 
 #include <caf/detail/test_actor_clock.hpp>
 #include <functional>

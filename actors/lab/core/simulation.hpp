@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/lab/core/definition.hpp"
-#include "actors/sim/trace.hpp"
+#include "actors/sim/core/trace.hpp"
 
 #include <cstdint>
 #include <optional>

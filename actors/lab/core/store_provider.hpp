@@ -1,8 +1,8 @@
 #pragma once
 
-#include "actors/sim/network.hpp"
-#include "actors/sim/stage.hpp"
-#include "actors/sim/trace.hpp"
+#include "actors/sim/core/network.hpp"
+#include "actors/sim/core/stage.hpp"
+#include "actors/sim/core/trace.hpp"
 
 #include <caf/fwd.hpp>
 #include <chrono>

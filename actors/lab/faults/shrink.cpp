@@ -2,7 +2,7 @@
 
 #include "actors/lab/core/definition.hpp"
 #include "actors/lab/faults/script.hpp"
-#include "actors/sim/drop_unneeded.hpp"
+#include "actors/sim/core/drop_unneeded.hpp"
 
 #include <algorithm>
 #include <utility>

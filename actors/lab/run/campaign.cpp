@@ -7,9 +7,9 @@
 #include "actors/lab/run/determinism.hpp"
 #include "actors/lab/run/failure_context.hpp"
 #include "actors/lab/run/replay.hpp"
-#include "actors/sim/progress_bar.hpp"
-#include "actors/sim/seed_loop.hpp"
-#include "actors/sim/timeline.hpp"
+#include "actors/sim/core/progress_bar.hpp"
+#include "actors/sim/core/seed_loop.hpp"
+#include "actors/sim/core/timeline.hpp"
 
 #include <cerrno>
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/sim/timeline.hpp"
+#include "actors/sim/core/timeline.hpp"
 
 #include <string>
 #include <vector>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/lab/run/usage_error.hpp"
-#include "actors/sim/seed_loop.hpp"
+#include "actors/sim/core/seed_loop.hpp"
 
 #include <boost/program_options/options_description.hpp>
 #include <boost/program_options/variables_map.hpp>

@@ -1,6 +1,6 @@
 #include "actors/lab/store/client_connection.hpp"
 
-#include "actors/sim/cluster.hpp"
+#include "actors/sim/cluster/cluster.hpp"
 
 #include <utility>
 

@@ -4,7 +4,7 @@
 #include "actors/lab/store/actor_loop.hpp"
 #include "actors/lab/store/member_channel.hpp"
 #include "actors/runtime/log/thread_mute.hpp"
-#include "actors/sim/cluster.hpp"
+#include "actors/sim/cluster/cluster.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>

@@ -1,6 +1,6 @@
 #include "actors/lab/store/tcp_connection.hpp"
 
-#include "actors/sim/stage.hpp"
+#include "actors/sim/core/stage.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -2,7 +2,7 @@
 
 #include "actors/lab/store/call_labels.hpp"
 #include "actors/lab/store/cluster_log.hpp"
-#include "actors/sim/network.hpp"
+#include "actors/sim/core/network.hpp"
 
 #include <array>
 #include <chrono>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/sim/event_queue.hpp"
+#include "actors/sim/core/event_queue.hpp"
 
 #include <chrono>
 #include <cstddef>

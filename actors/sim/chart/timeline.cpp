@@ -1,4 +1,4 @@
-#include "actors/sim/timeline.hpp"
+#include "actors/sim/core/timeline.hpp"
 
 #include "actors/sim/chart/documents.hpp"
 

@@ -1,7 +1,7 @@
 #include "actors/api/metrics/node_metrics.hpp"
 #include "actors/node/core_actors.hpp"
 #include "actors/node/monotonic_clock.hpp"
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/memory_state_files.hpp"
 #include "test/support/actor_fixture.hpp"

@@ -1,6 +1,6 @@
 #include "actors/node/bootstrap_id_file.hpp"
 #include "actors/node/data_directory.hpp"
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "messages/proto/record.pb.h"
 #include "storage/storage_error.hpp"
 

@@ -1,7 +1,7 @@
 #include "actors/node/data_directory.hpp"
 #include "actors/node/installation.hpp"
 #include "actors/node/opened_data.hpp"
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>

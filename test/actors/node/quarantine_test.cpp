@@ -1,7 +1,7 @@
 #include "actors/node/installation.hpp"
 #include "actors/node/opened_data.hpp"
 #include "actors/node/quarantine.hpp"
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/memory_state_files.hpp"
 #include "storage/mvcc/record.hpp"

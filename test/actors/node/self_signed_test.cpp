@@ -1,5 +1,5 @@
 #include "actors/node/self_signed.hpp"
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "storage/storage_error.hpp"
 
 #include <gtest/gtest.h>

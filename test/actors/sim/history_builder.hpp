@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/sim/history.hpp"
+#include "actors/sim/checks/history.hpp"
 
 #include <cstdint>
 #include <map>

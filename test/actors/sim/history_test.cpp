@@ -1,4 +1,4 @@
-#include "actors/sim/history.hpp"
+#include "actors/sim/checks/history.hpp"
 #include "test/actors/sim/history_builder.hpp"
 
 #include <gmock/gmock.h>

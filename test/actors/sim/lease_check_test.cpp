@@ -1,4 +1,4 @@
-#include "actors/sim/lease_check.hpp"
+#include "actors/sim/checks/lease_check.hpp"
 #include "test/actors/sim/history_builder.hpp"
 
 #include <gmock/gmock.h>

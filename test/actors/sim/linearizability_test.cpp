@@ -1,4 +1,4 @@
-#include "actors/sim/linearizability.hpp"
+#include "actors/sim/checks/linearizability.hpp"
 #include "test/actors/sim/history_builder.hpp"
 
 #include <algorithm>

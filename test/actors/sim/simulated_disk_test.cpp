@@ -1,4 +1,4 @@
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "storage/storage_error.hpp"
 
 #include <gmock/gmock.h>

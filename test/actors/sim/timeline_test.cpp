@@ -1,6 +1,6 @@
 #include "actors/sim/chart/text.hpp"
 #include "actors/sim/chart/window.hpp"
-#include "actors/sim/timeline.hpp"
+#include "actors/sim/core/timeline.hpp"
 
 #include <expat.h>
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "actors/sim/watch_validator.hpp"
+#include "actors/sim/checks/watch_validator.hpp"
 
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "actors/snapshot/receiver.hpp"
 #include "actors/snapshot/sender.hpp"
 #include "storage/engine/memory_state_files.hpp"

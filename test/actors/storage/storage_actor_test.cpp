@@ -1,6 +1,6 @@
 #include "actors/raft/member.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 #include "actors/storage/storage_actor.hpp"
 #include "test/support/actor_fixture.hpp"
 #include "test/support/recorder.hpp"

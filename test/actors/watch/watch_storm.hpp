@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/apply/applier.hpp"
-#include "actors/sim/watch_validator.hpp"
+#include "actors/sim/checks/watch_validator.hpp"
 #include "actors/watch/history/history.hpp"
 #include "actors/watch/hub/watch_hub.hpp"
 #include "actors/watch/session/watch_service.hpp"

@@ -1,4 +1,4 @@
-#include "actors/sim/progress_bar.hpp"
+#include "actors/sim/core/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 #include "apps/troupe-lab/settings.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/lab/core/node_runtime.hpp"
 #include "actors/lab/core/simulation.hpp"
-#include "actors/sim/simulated_disk.hpp"
+#include "actors/sim/core/simulated_disk.hpp"
 
 #include <caf/actor_system_config.hpp>
 #include <gmock/gmock.h>

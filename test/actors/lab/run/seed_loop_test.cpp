@@ -1,4 +1,4 @@
-#include "actors/sim/seed_loop.hpp"
+#include "actors/sim/core/seed_loop.hpp"
 
 #include <gmock/gmock.h>
 #include <latch>

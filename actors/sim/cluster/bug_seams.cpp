@@ -1,0 +1,334 @@
+#include "actors/sim/cluster/bug_seams.hpp"
+
+#include "messages/command.hpp"
+#include "storage/auth/auth_commands.hpp"
+
+#include <algorithm>
+#include <caf/send.hpp>
+#include <chrono>
+#include <random>
+#include <utility>
+#include <vector>
+
+namespace troupe::sim {
+
+namespace {
+
+/// Answers for storage before it has written.
+raft::storage_handle::behavior_type hasty_storage(raft::storage_handle::pointer self,
+                                                  const core_actors& core, planted_bug bug) {
+  self->link_to(core.member);
+  return {
+    [=, member = core.member, real = core.storage,
+     last = std::make_shared<entry_id>()](const persist& batch) {
+      if (!batch.entries.empty())
+        *last = batch.entries.back().id;
+      if (batch.entries.empty() == (bug == planted_bug::vote_before_durable))
+        caf::anon_send(member, persisted{batch.batch, *last});
+      caf::anon_send(real, batch);
+    },
+    [=, real = core.storage](const release_log& done) { caf::anon_send(real, done); },
+    [=, real = core.storage](const read_log& wanted) { caf::anon_send(real, wanted); },
+  };
+}
+
+/// Applies entries when they are written, and not again when they are committed.
+struct eager_commits {
+  raft::applier_handle applier;
+  /// 0: the applier has had nothing yet.
+  log_index delivered;
+
+  void deliver(std::vector<entry> entries) {
+    std::erase_if(entries, [&](const entry& x) { return x.id.index <= delivered; });
+    if (entries.empty())
+      return;
+    delivered = entries.back().id.index;
+    caf::anon_send(applier, committed{std::move(entries)});
+  }
+};
+
+raft::storage_handle::behavior_type eager_storage(raft::storage_handle::pointer self,
+                                                  const core_actors& core,
+                                                  const std::shared_ptr<eager_commits>& eager) {
+  self->link_to(core.member);
+  return {
+    [=, real = core.storage](const persist& batch) {
+      caf::anon_send(real, batch);
+      if (!batch.entries.empty() && eager->delivered != log_index{}
+          && batch.entries.front().id.index == eager->delivered + 1)
+        eager->deliver(batch.entries);
+    },
+    [=, real = core.storage](const release_log& done) { caf::anon_send(real, done); },
+    [=, real = core.storage](const read_log& wanted) { caf::anon_send(real, wanted); },
+  };
+}
+
+raft::applier_handle::behavior_type eager_applier(raft::applier_handle::pointer self,
+                                                  const core_actors& core,
+                                                  const std::shared_ptr<eager_commits>& eager) {
+  self->link_to(core.member);
+  return {
+    [=](const committed& news) { eager->deliver(news.entries); },
+    [=, real = core.applier](const propose_refused& refused) { caf::anon_send(real, refused); },
+  };
+}
+
+/// One command in two hundred has no effect.
+raft::applier_handle::behavior_type lazy_applier(raft::applier_handle::pointer self,
+                                                 const core_actors& core, std::uint64_t seed) {
+  self->link_to(core.member);
+  return {
+    [=, real = core.applier, random = std::make_shared<std::mt19937_64>(seed)](committed& news) {
+      for (auto& each : news.entries)
+        if (each.kind == entry_kind::command && (*random)() % 200 == 0)
+          each.kind = entry_kind::term_start;
+      caf::anon_send(real, std::move(news));
+    },
+    [=, real = core.applier](const propose_refused& refused) { caf::anon_send(real, refused); },
+  };
+}
+
+blob as_trusted(const blob& payload) {
+  auto what = decode_command(payload);
+  if (!what || what->kind != command_kind::with_caller)
+    return payload;
+  caller sender;
+  auth::unwrap_with_caller(*what, sender);
+  sender.proven_by = caller::proof::trusted;
+  return auth::encode_with_caller(sender, what->kind, what->body.view());
+}
+
+/// Commands are applied as if the node itself had sent them.
+raft::applier_handle::behavior_type trusting_applier(raft::applier_handle::pointer self,
+                                                     const core_actors& core) {
+  self->link_to(core.member);
+  return {
+    [=, real = core.applier](committed& news) {
+      for (auto& each : news.entries)
+        if (each.kind == entry_kind::command)
+          each.payload = as_trusted(each.payload);
+      caf::anon_send(real, std::move(news));
+    },
+    [=, real = core.applier](const propose_refused& refused) { caf::anon_send(real, refused); },
+  };
+}
+
+/// Reads run as if the node itself had sent them.
+service::read_sink::behavior_type trusting_reader(service::read_sink::pointer self,
+                                                  const service::read_sink& real) {
+  self->link_to(real);
+  return {
+    [=](read_batch& batch) {
+      for (auto& each : batch.calls)
+        each.sender = std::make_shared<caller>(caller{caller::proof::trusted});
+      caf::anon_send(real, std::move(batch));
+    },
+    [=](const read_stream_event& event) { caf::anon_send(real, event); },
+  };
+}
+
+/// Reads do not wait for the applier.
+raft::read_client_handle::behavior_type impatient_reads(raft::read_client_handle::pointer self,
+                                                        const core_actors& core) {
+  self->link_to(core.member);
+  return {[=, real = core.service](read_index_reply reply) {
+    reply.index = {};
+    caf::anon_send(real, reply);
+  }};
+}
+
+/// A clock that people set: every three seconds it is a second ahead.
+class calendar final : public clock {
+public:
+  explicit calendar(std::shared_ptr<const clock> sound) : sound_(std::move(sound)) {}
+
+  time_point now() const override {
+    using namespace std::chrono_literals;
+    const auto passed = sound_->now().time_since_epoch();
+    return time_point{passed + passed / 3s * 1s};
+  }
+
+  std::int64_t unix_seconds() const override {
+    return sound_->unix_seconds();
+  }
+
+private:
+  std::shared_ptr<const clock> sound_;
+};
+
+/// Whom a seam learns of only after it was made.
+struct late_handles {
+  raft::read_client_handle reader;
+};
+
+/// What the service and the lease manager need of member.
+using hasty_member = service::proposal_sink::extend<caf::reacts_to<lease_letter>>;
+
+/// A leader that answers every read round at once.
+hasty_member::behavior_type hasty_reads(hasty_member::pointer self,
+                                        const raft::member_actor& member,
+                                        const std::shared_ptr<late_handles>& known) {
+  self->link_to(member);
+  return {
+    [=](propose& request) { caf::anon_send(member, std::move(request)); },
+    [=](const read_index_request& request) {
+      self->request(member, caf::infinite, get_raft_status{})
+        .then(
+          [=](const raft_status& status) {
+            if (status.role == raft_role::leader)
+              caf::anon_send(known->reader,
+                             read_index_reply{request.round, errc::none, status.commit});
+            else
+              caf::anon_send(member, request);
+          },
+          [](const caf::error&) {});
+    },
+    [=](const transfer_leadership& request) { caf::anon_send(member, request); },
+    [=](lease_letter& letter) { caf::anon_send(member, std::move(letter)); },
+  };
+}
+
+/// One proposal in four that ends leases is lost.
+hasty_member::behavior_type losing_expiries(hasty_member::pointer self,
+                                            const raft::member_actor& member, std::uint64_t seed) {
+  self->link_to(member);
+  return {
+    [=, random = std::make_shared<std::mt19937_64>(seed)](propose& request) {
+      std::erase_if(request.proposals, [&](const proposal& each) {
+        const auto what = decode_command(each.payload);
+        return what && what->kind == command_kind::lease_expiry && (*random)() % 4 == 0;
+      });
+      caf::anon_send(member, std::move(request));
+    },
+    [=](const read_index_request& request) { caf::anon_send(member, request); },
+    [=](const transfer_leadership& request) { caf::anon_send(member, request); },
+    [=](lease_letter& letter) { caf::anon_send(member, std::move(letter)); },
+  };
+}
+
+service::proposal_sink::behavior_type echo(service::proposal_sink::pointer self,
+                                           const raft::member_actor& member, std::uint64_t seed) {
+  self->link_to(member);
+  return {
+    [=, random = std::make_shared<std::mt19937_64>(seed)](const propose& request) {
+      caf::anon_send(member, request);
+      if ((*random)() % 20 == 0)
+        caf::anon_send(member, request);
+    },
+    [=](const read_index_request& request) { caf::anon_send(member, request); },
+    [=](const transfer_leadership& request) { caf::anon_send(member, request); },
+  };
+}
+
+} // namespace
+
+void plant(planted_bug bug, const raft::peer_message& arriving, const core_actors& core,
+           const storage::raft_log& disk) {
+  const auto* rpc = std::get_if<append>(&arriving);
+  if (bug != planted_bug::cut_by_old_append || !rpc || rpc->entries.empty())
+    return;
+  const auto last = rpc->entries.back().id;
+  const bool is_old = rpc->entries.front().id.index > disk.before_first().index
+                      && last.index < disk.last().index && disk.term_of(last.index) == last.term;
+  // Storage cuts the log where it is to write an entry that it has.
+  if (is_old)
+    caf::anon_send(core.storage, persist{.entries = {rpc->entries.back()}});
+}
+
+void plant(planted_bug bug, simulated_disk& disk) {
+  if (bug == planted_bug::skip_sync)
+    disk.skip_syncs(25);
+  if (bug == planted_bug::skip_directory_sync)
+    disk.skip_directory_syncs();
+  if (bug == planted_bug::swallow_sync_error)
+    disk.swallow_sync_errors();
+}
+
+void plant(planted_bug bug, opened_data& data) {
+  if (bug == planted_bug::forget_vote)
+    data.hard.voted_for = {};
+  if (bug == planted_bug::forget_boot)
+    data.hard.boot = {1};
+}
+
+std::shared_ptr<const clock> clock_of(planted_bug bug, std::shared_ptr<const clock> sound) {
+  if (bug == planted_bug::wrong_clock)
+    return std::make_shared<calendar>(std::move(sound));
+  return sound;
+}
+
+core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t seed) {
+  core_seams seams;
+  switch (bug) {
+  case planted_bug::vote_before_durable:
+  case planted_bug::ack_before_durable:
+    seams.around_member = [=, &system](const core_actors& core, raft::handles& known) {
+      known.storage = system.spawn(hasty_storage, core, bug);
+    };
+    break;
+  case planted_bug::read_without_round: {
+    auto late = std::make_shared<late_handles>();
+    seams.around_service = [=, &system](const core_actors& core, service::service_peers& known) {
+      known.member = system.spawn(hasty_reads, core.member, late);
+    };
+    seams.around_member = [=](const core_actors& core, raft::handles&) {
+      late->reader = core.service;
+    };
+    break;
+  }
+  case planted_bug::lease_without_round: {
+    auto late = std::make_shared<late_handles>();
+    seams.around_leases = [=, &system](const core_actors& core, lease::manager_peers& known) {
+      known.member = system.spawn(hasty_reads, core.member, late);
+    };
+    seams.around_member = [=](const core_actors& core, raft::handles&) {
+      late->reader = core.leases;
+    };
+    break;
+  }
+  case planted_bug::lose_expiry:
+    seams.around_leases = [=, &system](const core_actors& core, lease::manager_peers& known) {
+      known.member = system.spawn(losing_expiries, core.member, seed);
+    };
+    break;
+  case planted_bug::duplicate_proposal:
+    seams.around_service = [=, &system](const core_actors& core, service::service_peers& known) {
+      known.member = system.spawn(echo, core.member, seed);
+    };
+    break;
+  case planted_bug::apply_before_commit:
+    seams.around_member = [&system](const core_actors& core, raft::handles& known) {
+      auto eager = std::make_shared<eager_commits>(eager_commits{core.applier, {}});
+      known.storage = system.spawn(eager_storage, core, eager);
+      known.applier = system.spawn(eager_applier, core, eager);
+    };
+    break;
+  case planted_bug::skip_apply:
+    seams.around_member = [=, &system](const core_actors& core, raft::handles& known) {
+      known.applier = system.spawn(lazy_applier, core, seed);
+    };
+    break;
+  case planted_bug::skip_apply_check:
+    seams.around_member = [&system](const core_actors& core, raft::handles& known) {
+      known.applier = system.spawn(trusting_applier, core);
+    };
+    break;
+  case planted_bug::skip_read_check:
+    seams.around_service = [&system](const core_actors&, service::service_peers& known) {
+      for (auto& reader : known.point_readers)
+        reader = system.spawn(trusting_reader, reader);
+      known.list_reader = system.spawn(trusting_reader, known.list_reader);
+    };
+    break;
+  case planted_bug::read_before_apply:
+    seams.around_member = [&system](const core_actors& core, raft::handles& known) {
+      known.reader = system.spawn(impatient_reads, core);
+    };
+    break;
+  default:
+    break;
+  }
+  return seams;
+}
+
+} // namespace troupe::sim

@@ -1,0 +1,359 @@
+#include "actors/sim/cluster/fault_script.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <random>
+#include <sstream>
+
+namespace troupe::sim {
+
+namespace {
+
+struct kind_name {
+  fault_kind kind;
+  std::string_view name;
+};
+
+constexpr std::array names{
+  kind_name{fault_kind::power_cut, "power_cut"},
+  kind_name{fault_kind::torn_write, "torn_write"},
+  kind_name{fault_kind::kill, "kill"},
+  kind_name{fault_kind::pause, "pause"},
+  kind_name{fault_kind::stall_disk, "stall_disk"},
+  kind_name{fault_kind::disk_error, "disk_error"},
+  kind_name{fault_kind::disk_full, "disk_full"},
+  kind_name{fault_kind::stall_apply, "stall_apply"},
+  kind_name{fault_kind::cut, "cut"},
+  kind_name{fault_kind::drop, "drop"},
+  kind_name{fault_kind::duplicate, "duplicate"},
+  kind_name{fault_kind::delay, "delay"},
+  kind_name{fault_kind::reorder, "reorder"},
+  kind_name{fault_kind::flap, "flap"},
+  kind_name{fault_kind::clock_jump, "clock_jump"},
+  kind_name{fault_kind::clock_rate, "clock_rate"},
+  kind_name{fault_kind::transfer, "transfer"},
+  kind_name{fault_kind::strand, "strand"},
+  kind_name{fault_kind::spoil, "spoil"},
+  kind_name{fault_kind::bit_rot, "bit_rot"},
+  kind_name{fault_kind::add_learner, "add_learner"},
+  kind_name{fault_kind::add_voter, "add_voter"},
+  kind_name{fault_kind::promote, "promote"},
+  kind_name{fault_kind::remove, "remove"},
+  kind_name{fault_kind::regroup, "regroup"},
+};
+
+class generator {
+public:
+  generator(std::uint64_t seed, const fault_plan& plan) : random_(seed), plan_(plan) {}
+
+  fault_script run() {
+    std::vector<fault_kind> weather;
+    std::vector<fault_kind> changes;
+    for (auto kind : plan_.kinds)
+      if (kind != fault_kind::bit_rot && kind != fault_kind::spoil)
+        (changes_members(kind) ? changes : weather).push_back(kind);
+    auto script = draw(weather);
+    if (!changes.empty() && (below(3) == 0 || script.empty()))
+      change_members(changes, script);
+    if (plan_.kinds.contains(fault_kind::bit_rot) && (below(8) == 0 || script.empty()))
+      script.push_back(one(fault_kind::bit_rot));
+    if (plan_.kinds.contains(fault_kind::spoil) && may_spoil(script)
+        && (below(4) == 0 || script.empty()))
+      script.push_back(one(fault_kind::spoil));
+    std::ranges::stable_sort(script, {}, &fault::at);
+    return script;
+  }
+
+private:
+  /// Machines on which nobody founds the cluster.
+  static constexpr unsigned spares = 2;
+
+  /// Two have no majority to tell who is right: the others must be there, and stay.
+  bool may_spoil(const fault_script& script) const {
+    return plan_.nodes > 2 && std::ranges::none_of(script, [](const fault& x) {
+             return changes_members(x.kind) || x.kind == fault_kind::bit_rot;
+           });
+  }
+
+  fault_script draw(const std::vector<fault_kind>& all) {
+    std::vector<fault_kind> kinds;
+    for (auto kind : all)
+      if (below(2) == 0)
+        kinds.push_back(kind);
+    if (kinds.empty())
+      kinds = all;
+    fault_script script;
+    if (kinds.empty())
+      return script;
+    for (auto count = 1 + below(plan_.most); count > 0; --count)
+      script.push_back(one(kinds[below(kinds.size())]));
+    return script;
+  }
+
+  /// Changes that have to do with each other: who was added may be promoted, who was removed may
+  /// come back.
+  void change_members(const std::vector<fault_kind>& kinds, fault_script& script) {
+    const auto can = [&](fault_kind kind) { return std::ranges::count(kinds, kind) > 0; };
+    for (auto count = 1 + below(4); count > 0; --count) {
+      auto change = one(kinds[below(kinds.size())]);
+      script.push_back(change);
+      const auto later = std::min(change.at + std::chrono::milliseconds{between(100, 1200)},
+                                  std::max(plan_.end, change.at));
+      if (change.kind == fault_kind::add_learner && can(fault_kind::promote) && below(2) == 0)
+        script.push_back({.at = later, .kind = fault_kind::promote, .node = change.node});
+      if (change.kind == fault_kind::remove && change.node != 0 && can(fault_kind::add_voter)
+          && below(2) == 0)
+        script.push_back({.at = later, .kind = fault_kind::add_voter, .node = change.node});
+    }
+  }
+
+  std::uint64_t below(std::uint64_t n) {
+    return random_() % n;
+  }
+
+  std::int64_t between(std::int64_t first, std::int64_t last) {
+    return first + static_cast<std::int64_t>(below(static_cast<std::uint64_t>(last - first) + 1));
+  }
+
+  node_number node() {
+    return 1 + static_cast<node_number>(below(plan_.nodes));
+  }
+
+  /// Any, and often one on which nobody founds the cluster.
+  node_number machine() {
+    return below(2) == 0 ? node() : plan_.nodes + 1 + static_cast<node_number>(below(spares));
+  }
+
+  /// Often a short while, seldom a long one.
+  std::chrono::milliseconds while_() {
+    auto longest = std::array{300, 1200, 4000}[below(3)];
+    return std::chrono::milliseconds{between(20, longest)};
+  }
+
+  void lose(fault& f) {
+    constexpr std::array kept{-1, 0, 10, 50, 100};
+    f.kept = kept[below(kept.size())];
+    f.flips = below(3) == 0 ? between(1, 4) : 0;
+    f.lost = below(3) == 0 ? between(1, 3) : 0;
+  }
+
+  fault one(fault_kind kind) {
+    fault f{.at = std::chrono::milliseconds{between(plan_.begin.count(), plan_.end.count())},
+            .kind = kind,
+            .node = node(),
+            .lasts = while_()};
+    switch (kind) {
+    case fault_kind::power_cut:
+      lose(f);
+      break;
+    case fault_kind::torn_write:
+      lose(f);
+      f.amount = between(0, 30);
+      break;
+    case fault_kind::disk_error:
+    case fault_kind::disk_full:
+      f.amount = between(0, 60);
+      break;
+    case fault_kind::cut:
+    case fault_kind::flap:
+      f.peer = below(3) == 0 ? 0 : node();
+      f.amount = kind == fault_kind::flap ? between(10, 400) : 0;
+      break;
+    case fault_kind::drop:
+    case fault_kind::duplicate:
+      spread(f);
+      f.amount = between(5, 60);
+      break;
+    case fault_kind::delay:
+    case fault_kind::reorder:
+      spread(f);
+      f.amount = between(5, 600);
+      break;
+    case fault_kind::clock_jump:
+      f.amount = between(10, 3000);
+      f.lasts = {};
+      break;
+    case fault_kind::clock_rate:
+      f.amount = between(900'000, 1'100'000);
+      break;
+    case fault_kind::transfer:
+    case fault_kind::spoil:
+      f.lasts = {};
+      break;
+    case fault_kind::strand:
+      f.node = 0;
+      // Long enough for the others to elect a leader and to go on without the old one.
+      f.lasts = std::chrono::milliseconds{between(600, 3000)};
+      f.amount = between(50, 600);
+      break;
+    case fault_kind::bit_rot:
+      f.amount = between(0, 1 << 16);
+      f.lasts = below(2) == 0 ? f.lasts : std::chrono::milliseconds{0};
+      break;
+    case fault_kind::add_learner:
+    case fault_kind::add_voter:
+    case fault_kind::promote:
+      f.node = machine();
+      f.lasts = {};
+      break;
+    case fault_kind::remove:
+      f.node = below(3) == 0 ? 0 : machine();
+      f.lasts = {};
+      break;
+    case fault_kind::regroup:
+      // Mostly of two that found the cluster: a change of one needs no joint configuration.
+      f.node = node();
+      f.peer = below(4) == 0 ? 0 : node();
+      f.lasts = {};
+      break;
+    case fault_kind::kill:
+    case fault_kind::pause:
+    case fault_kind::stall_disk:
+    case fault_kind::stall_apply:
+      break;
+    }
+    if (f.peer == f.node)
+      f.peer = 0;
+    return f;
+  }
+
+  /// Weather is on one link, around one node or everywhere.
+  void spread(fault& f) {
+    f.peer = below(2) == 0 ? 0 : node();
+    if (below(3) == 0)
+      f.node = f.peer = 0;
+  }
+
+  std::mt19937_64 random_;
+  const fault_plan& plan_;
+};
+
+struct field {
+  std::string_view name;
+  std::int64_t (*get)(const fault&);
+  void (*set)(fault&, std::int64_t);
+  std::int64_t absent;
+};
+
+constexpr std::array fields{
+  field{"node", [](const fault& f) -> std::int64_t { return f.node; },
+        [](fault& f, std::int64_t x) { f.node = static_cast<node_number>(x); }, 0},
+  field{"peer", [](const fault& f) -> std::int64_t { return f.peer; },
+        [](fault& f, std::int64_t x) { f.peer = static_cast<node_number>(x); }, 0},
+  field{"lasts", [](const fault& f) -> std::int64_t { return f.lasts.count(); },
+        [](fault& f, std::int64_t x) { f.lasts = std::chrono::milliseconds{x}; }, 0},
+  field{"amount", [](const fault& f) { return f.amount; },
+        [](fault& f, std::int64_t x) { f.amount = x; }, 0},
+  field{"kept", [](const fault& f) { return f.kept; }, [](fault& f, std::int64_t x) { f.kept = x; },
+        -1},
+  field{"flips", [](const fault& f) { return f.flips; },
+        [](fault& f, std::int64_t x) { f.flips = x; }, 0},
+  field{"lost", [](const fault& f) { return f.lost; }, [](fault& f, std::int64_t x) { f.lost = x; },
+        0},
+};
+
+std::int64_t read_number(std::string_view text, const std::string& where) {
+  std::int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || end != text.data() + text.size() || number < 0)
+    throw fault_text_error{where + ": '" + std::string{text} + "' is not a non-negative integer"};
+  return number;
+}
+
+fault parse_line(const std::string& line, const std::string& where) {
+  std::istringstream words{line};
+  std::string at;
+  std::string kind;
+  if (!(words >> at >> kind))
+    throw fault_text_error{where + ": expected 'MILLISECONDS KIND [FIELD=NUMBER ...]'"};
+  fault result{.at = std::chrono::milliseconds{read_number(at, where)}};
+  try {
+    result.kind = parse_fault_kind(kind);
+  } catch (const fault_text_error& error) {
+    throw fault_text_error{where + ": " + error.what()};
+  }
+  for (std::string word; words >> word;) {
+    auto equals = word.find('=');
+    auto known = std::ranges::find(fields, std::string_view{word}.substr(0, equals), &field::name);
+    if (equals == word.npos || known == fields.end()) {
+      std::string all;
+      for (const auto& each : fields)
+        all += (all.empty() ? "" : ", ") + std::string{each.name};
+      throw fault_text_error{where + ": '" + word + "' is not FIELD=NUMBER with a field of " + all};
+    }
+    known->set(result, read_number(std::string_view{word}.substr(equals + 1), where));
+  }
+  return result;
+}
+
+} // namespace
+
+std::set<fault_kind> all_fault_kinds() {
+  std::set<fault_kind> result;
+  for (const auto& each : names)
+    result.insert(each.kind);
+  return result;
+}
+
+bool changes_members(fault_kind kind) {
+  return kind >= fault_kind::add_learner;
+}
+
+node_number last_added(const fault_script& script) {
+  node_number result = 0;
+  for (const auto& each : script)
+    if (each.kind == fault_kind::add_learner || each.kind == fault_kind::add_voter)
+      result = std::max(result, each.node);
+  return result;
+}
+
+fault_script generate_faults(std::uint64_t seed, const fault_plan& plan) {
+  return generator{seed, plan}.run();
+}
+
+std::string_view name(fault_kind kind) {
+  return std::ranges::find(names, kind, &kind_name::kind)->name;
+}
+
+fault_kind parse_fault_kind(std::string_view text) {
+  auto found = std::ranges::find(names, text, &kind_name::name);
+  if (found != names.end())
+    return found->kind;
+  std::string all;
+  for (const auto& each : names)
+    all += (all.empty() ? "" : ", ") + std::string{each.name};
+  throw fault_text_error{"unknown fault '" + std::string{text} + "'; expected one of " + all};
+}
+
+std::string print(const fault& what) {
+  auto line = std::to_string(what.at.count()) + " " + std::string{name(what.kind)};
+  for (const auto& each : fields)
+    if (auto value = each.get(what); value != each.absent)
+      line += " " + std::string{each.name} + "=" + std::to_string(value);
+  return line;
+}
+
+std::string print(const fault_script& script) {
+  std::string text;
+  for (const auto& each : script)
+    text += print(each) + "\n";
+  return text;
+}
+
+fault_script parse_faults(std::string_view text) {
+  fault_script script;
+  std::istringstream lines{std::string{text}};
+  std::size_t number = 0;
+  for (std::string line; std::getline(lines, line);) {
+    ++number;
+    line.resize(std::min(line.find('#'), line.size()));
+    if (line.find_first_not_of(" \t\r") == line.npos)
+      continue;
+    script.push_back(parse_line(line, "line " + std::to_string(number)));
+  }
+  std::ranges::stable_sort(script, {}, &fault::at);
+  return script;
+}
+
+} // namespace troupe::sim

@@ -1,0 +1,303 @@
+#include "actors/sim/cluster/sim_node.hpp"
+
+#include "actors/api/metrics/node_metrics.hpp"
+#include "actors/node/identity.hpp"
+#include "actors/node/seed.hpp"
+#include "actors/raft/candidate.hpp"
+#include "actors/raft/follower.hpp"
+#include "actors/raft/leader.hpp"
+#include "actors/raft/learner.hpp"
+#include "actors/raft/pre_candidate.hpp"
+#include "messages/ensure.hpp"
+#include "storage/mvcc/record.hpp"
+
+#include <algorithm>
+#include <caf/actor_cast.hpp>
+#include <caf/exit_reason.hpp>
+#include <caf/send.hpp>
+#include <functional>
+#include <limits>
+#include <string_view>
+#include <utility>
+
+namespace troupe::sim {
+
+namespace {
+
+/// Fills `view` if the actor plays this role.
+template <class State>
+bool look(caf::abstract_actor* actor, raft_role role, role_view& view) {
+  auto* playing = dynamic_cast<raft::role_actor::stateful_base<State>*>(actor);
+  if (!playing || playing->getf(caf::abstract_actor::is_terminated_flag) || playing->state.ended
+      || !playing->state.core)
+    return false;
+  view = {&playing->state.core->state(), role, playing->id()};
+  return true;
+}
+
+std::vector<entry> all_of(const storage::raft_log& log) {
+  const auto first = log.before_first().index + 1;
+  const auto end = log.last().index + 1;
+  return first < end ? log.read(first, end, std::numeric_limits<std::uint64_t>::max())
+                     : std::vector<entry>{};
+}
+
+/// Of no consequence to anybody but those who compare states.
+constexpr std::string_view spoiled_key = "spoiled";
+
+/// What the members count by themselves is not counted again: a fault may have changed it alone.
+std::string without_digest(std::string_view record) {
+  auto state = mvcc::decode_state(record);
+  state.digest.reset();
+  return mvcc::encode_state(state);
+}
+
+class digest {
+public:
+  void add(std::string_view bytes) {
+    value_ = (value_ ^ std::hash<std::string_view>{}(bytes)) * 0x9e3779b97f4a7c15 + bytes.size();
+  }
+
+  std::uint64_t value() const {
+    return value_;
+  }
+
+private:
+  std::uint64_t value_ = 0;
+};
+
+} // namespace
+
+sim_node::sim_node(stage& on, node_number number, node_config config, std::uint64_t seed,
+                   planted_bug bug)
+    : disk(seed), clock(on.now(), std::chrono::seconds{1000 * number}), stage_(on), number_(number),
+      config_(std::move(config)), seed_(seed), bug_(bug),
+      shared_clock_(std::shared_ptr<const node_clock>{}, &clock) {
+  config_.on_fatal = [this](const std::string& reason) { failure_ = reason; };
+  config_.on_removed = [this] { removed_ = true; };
+  if (!config_.join_existing)
+    id_ = derive_member_id(config_.advertise_peer_urls, config_.cluster_token);
+  plant(bug_, disk);
+  states_ = state_files_of(bug_, store_disk_, disk);
+}
+
+std::string sim_node::name() const {
+  return config_.name + (members_ == 1 ? "" : "." + std::to_string(members_));
+}
+
+void sim_node::wipe() {
+  empty_disks();
+  ++config_.random_seed;
+}
+
+void sim_node::found(data_identity identity) {
+  empty_disks();
+  identity.joined = true;
+  id_ = identity.member;
+  data_directory{disk, config_.data_dir.string()}.found(identity);
+}
+
+void sim_node::empty_disks() {
+  ensure(!is_up(), "a machine is emptied while nothing runs on it");
+  members_ += id_ == member_id{} ? 0 : 1;
+  disk = simulated_disk{seed_ + members_ * 0x9e3779b97f4a7c15};
+  plant(bug_, disk);
+  store_disk_.directories.clear();
+}
+
+std::unique_ptr<storage::engine> sim_node::open_engine(const std::string& directory) {
+  auto engine =
+    sim::open_engine(store_disk_, directory, bug_, seed_of_boot(config_.random_seed, id_, {life_}));
+  engine_ = engine.get();
+  return engine;
+}
+
+void sim_node::start(const doors& open) {
+  failure_.clear();
+  wants_restart_ = removed_ = false;
+  ++life_;
+  std::map<member_id, configured_member> introduced;
+  try {
+    data_ = open_data(
+      config_, disk,
+      [this](const std::string& directory, const storage::engine_listener&) {
+        return open_engine(directory);
+      },
+      *states_, [this](const storage::storage_error& failure) { failure_ = failure.what(); });
+    // As a node does that began to join: its log does not reach so far yet.
+    if (data_.identity.joined && !in_force(data_).contains(id_))
+      introduced = open.ask(data_.identity).others;
+  } catch (...) {
+    close_data();
+    throw;
+  }
+  plant(bug_, data_);
+  found_ = {.hard = data_.hard,
+            .before_first = data_.log->before_first(),
+            .entries = all_of(*data_.log),
+            .applied = data_.applied()};
+  try {
+    stage_.spawn_for(number_, [&] {
+      spawn(open, std::move(introduced));
+      return 0;
+    });
+  } catch (...) {
+    close_doors();
+    close_data();
+    throw;
+  }
+}
+
+void sim_node::spawn(const doors& open, std::map<member_id, configured_member> introduced) {
+  auto& system = stage_.system();
+  auto metrics = std::make_shared<metrics::node_metrics>(
+    metrics::metrics_identity{id_, "3.6", "3.6", 0}, metrics::metrics_detail::basic);
+  letters_ = open.letters;
+  edge_ = spawn_edge(system, open.answers);
+  core_ =
+    spawn_core(system, config_, data_,
+               {.time = clock_of(bug_, shared_clock_),
+                .metrics = std::move(metrics),
+                .join =
+                  [&](const raft::member_actor& member) {
+                    peers_ =
+                      spawn_peers(system, data_, std::move(introduced), member, open.letters);
+                    return caf::actor_cast<raft::peer_manager_handle>(peers_);
+                  },
+                .seams = seams_of(bug_, system, seed_of_boot(config_.random_seed, id_, {life_})),
+                .transfer = state_transfer{disk, states_, std::make_shared<peer::peer_counters>(),
+                                           [this] { wants_restart_ = true; }}});
+  caf::anon_send(core_->applier, apply::follow_members{peers_});
+  caf::anon_send(core_->applier, apply::follow_features{peers_});
+  caf::anon_send(peers_, peer::follow_peer_features{core_->applier});
+  core_->introduce({0, edge_});
+}
+
+bool sim_node::knows_features(member_id of, const features_v1& features) const {
+  const auto found = greetings_.find(of);
+  return found != greetings_.end() && found->second == features;
+}
+
+void sim_node::greeted_by(const hello_v1& said, const features_v1& features) {
+  greetings_[said.member] = features;
+  sessions_.push_back(stage_.spawn_for(
+    number_, [&] { return spawn_session(stage_.system(), said.member, letters_); }));
+  caf::anon_send(peers_, peer::judge_hello{said, {}, sessions_.back(), features});
+}
+
+void sim_node::close_data() {
+  engine_ = nullptr;
+  data_.store.reset();
+  data_ = {};
+}
+
+void sim_node::close_doors() {
+  if (peers_)
+    caf::anon_send(peers_, peer::end_peers{});
+  for (const auto& session : std::exchange(sessions_, {}))
+    caf::anon_send(session, peer::end_session{});
+  greetings_.clear();
+  if (edge_)
+    caf::anon_send_exit(edge_, caf::exit_reason::kill);
+  stage_.exhaust(number_);
+  peers_ = peer::peer_manager_actor{};
+  edge_ = service::edge_face{};
+}
+
+void sim_node::crash(const std::optional<crash_options>& options, std::size_t lost) {
+  disk.freeze();
+  if (core_) {
+    caf::anon_send_exit(core_->supervisor, caf::exit_reason::kill);
+    stage_.exhaust(number_);
+    for (const auto& actor : core_->all())
+      caf::anon_send_exit(actor, caf::exit_reason::kill);
+    core_.reset();
+    close_doors();
+  }
+  if (engine_)
+    engine_->crash(lost);
+  close_data();
+  if (options)
+    disk.crash(*options);
+  else
+    disk.thaw();
+}
+
+bool sim_node::rot(std::uint64_t which) {
+  const auto& disk_log = *data_.log;
+  const auto view = role();
+  const auto newest = disk_log.last().index;
+  if (!view.state || newest == log_index{})
+    return false;
+  const auto& log = view.state->log();
+  const auto first = std::max(log.before_first().index, disk_log.before_first().index) + 1;
+  std::vector<std::string_view> payloads;
+  for (auto i = first; i < std::min(newest, log.last().index)
+                       && disk_log.bytes_since(i - 1) > disk_log.bytes_since(newest - 1);
+       i = i + 1)
+    if (const auto& each = log.at(i); !each.payload.empty() && disk_log.term_of(i) == each.id.term)
+      payloads.push_back(each.payload.view());
+  if (payloads.empty())
+    return false;
+  const auto wanted = payloads[which % payloads.size()];
+  for (const auto& path : disk.paths())
+    if (const auto at = disk.contents(path).find(wanted); at != std::string::npos) {
+      disk.corrupt(path, at + which % wanted.size(), 1);
+      return true;
+    }
+  return false;
+}
+
+role_view sim_node::role() const {
+  role_view view;
+  auto* member = dynamic_cast<raft::member_actor::stateful_base<raft::member_state>*>(
+    caf::actor_cast<caf::abstract_actor*>(core_->member));
+  if (!member || member->getf(caf::abstract_actor::is_terminated_flag) || !member->state.role)
+    return view;
+  auto* actor = caf::actor_cast<caf::abstract_actor*>(member->state.role);
+  view.actor = actor->id();
+  look<raft::follower_state>(actor, raft_role::follower, view)
+    || look<raft::leader_state>(actor, raft_role::leader, view)
+    || look<raft::pre_candidate_state>(actor, raft_role::pre_candidate, view)
+    || look<raft::candidate_state>(actor, raft_role::candidate, view)
+    || look<raft::learner_state>(actor, raft_role::learner, view);
+  return view;
+}
+
+std::uint64_t sim_node::state_digest() const {
+  using storage::family;
+  digest result;
+  auto show = [&](std::string_view key, std::string_view value) {
+    if (key == spoiled_key)
+      return true;
+    result.add(key);
+    result.add(key == mvcc::state_key ? without_digest(value) : std::string{value});
+    return true;
+  };
+  const auto& view = data_.engine->latest();
+  for (auto where : {family::lease, family::auth, family::member, family::meta, family::v2})
+    view.visit(where, {}, std::nullopt, show);
+  view.visit_versions({}, std::nullopt, data_.store->revision(), show);
+  return result.value();
+}
+
+bool sim_node::has_leases() const {
+  bool found = false;
+  data_.engine->latest().visit(storage::family::lease, {}, std::nullopt,
+                               [&](std::string_view, std::string_view) {
+                                 found = true;
+                                 return false;
+                               });
+  return found;
+}
+
+void sim_node::spoil() {
+  data_.store->put(storage::family::v2, spoiled_key, "by a fault");
+}
+
+void sim_node::flush_silently() {
+  if (engine_)
+    engine_->flush_silently();
+}
+
+} // namespace troupe::sim
