@@ -1,6 +1,6 @@
 #include "actors/cluster/cluster_member.hpp"
 #include "actors/cluster/leader_probe.hpp"
-#include "actors/node/embedded_client.hpp"
+#include "actors/node/wiring/embedded_client.hpp"
 
 #include <algorithm>
 #include <cerrno>

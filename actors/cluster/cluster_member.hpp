@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/node/node_internals.hpp"
+#include "actors/node/wiring/node_internals.hpp"
 #include "actors/runtime/port/tcp_socket.hpp"
 
 #include <cstdint>

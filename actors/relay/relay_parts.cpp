@@ -1,8 +1,8 @@
 #include "actors/relay/relay_parts.hpp"
 
-#include "actors/node/core_settings.hpp"
-#include "actors/node/monotonic_clock.hpp"
-#include "actors/node/seed.hpp"
+#include "actors/node/data/seed.hpp"
+#include "actors/node/wiring/core_settings.hpp"
+#include "actors/node/wiring/monotonic_clock.hpp"
 #include "actors/relay/feed/prefix_set.hpp"
 #include "actors/relay/relay_families.hpp"
 #include "actors/relay/relay_path.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/node/client_port.hpp"
-#include "actors/node/ticker.hpp"
+#include "actors/node/wiring/client_port.hpp"
+#include "actors/node/wiring/ticker.hpp"
 #include "actors/relay/access/upstream_authority.hpp"
 #include "actors/relay/feed/feed.hpp"
 #include "actors/relay/forwarder.hpp"

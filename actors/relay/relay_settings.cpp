@@ -1,8 +1,8 @@
 #include "actors/relay/relay_settings.hpp"
 
 #include "actors/client/transport/grpc_channel.hpp"
-#include "actors/node/config_check.hpp"
-#include "actors/node/message_limit.hpp"
+#include "actors/node/config/config_check.hpp"
+#include "actors/node/config/message_limit.hpp"
 #include "actors/watch/remote/remote_port.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
 #include "apps/troupe/discovery.hpp"
 
-#include "actors/node/data_directory.hpp"
-#include "actors/node/etcd_files.hpp"
-#include "actors/node/known_members.hpp"
+#include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/known_members.hpp"
 #include "actors/node/launch_error.hpp"
 #include "actors/peer/endpoint.hpp"
 #include "actors/runtime/log/log.hpp"

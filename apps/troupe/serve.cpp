@@ -1,6 +1,6 @@
 #include "apps/troupe/serve.hpp"
 
-#include "actors/node/console_listeners.hpp"
+#include "actors/node/config/console_listeners.hpp"
 #include "actors/node/node.hpp"
 #include "actors/runtime/log/file_output.hpp"
 #include "actors/runtime/log/log.hpp"

@@ -1,6 +1,6 @@
 #include "apps/troupe/server_options.hpp"
 
-#include "actors/node/data_directory.hpp"
+#include "actors/node/data/data_directory.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/config_file.hpp"
 #include "apps/troupe/default_values.hpp"

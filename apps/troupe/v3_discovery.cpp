@@ -2,7 +2,7 @@
 
 #include "actors/client/api/backend.hpp"
 #include "actors/client/transport/grpc_channel.hpp"
-#include "actors/node/identity.hpp"
+#include "actors/node/data/identity.hpp"
 #include "actors/node/launch_error.hpp"
 #include "actors/runtime/log/log.hpp"
 

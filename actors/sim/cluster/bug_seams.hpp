@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/node/core_actors.hpp"
+#include "actors/node/wiring/core_actors.hpp"
 #include "actors/sim/cluster/planted_bugs.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "messages/clock.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/api/service/service_actor.hpp"
-#include "actors/node/opened_data.hpp"
+#include "actors/node/data/opened_data.hpp"
 #include "actors/peer/peer_manager.hpp"
 #include "actors/raft/member.hpp"
 #include "actors/sim/cluster/letters.hpp"

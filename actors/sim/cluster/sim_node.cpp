@@ -1,8 +1,8 @@
 #include "actors/sim/cluster/sim_node.hpp"
 
 #include "actors/api/metrics/node_metrics.hpp"
-#include "actors/node/identity.hpp"
-#include "actors/node/seed.hpp"
+#include "actors/node/data/identity.hpp"
+#include "actors/node/data/seed.hpp"
 #include "actors/raft/candidate.hpp"
 #include "actors/raft/follower.hpp"
 #include "actors/raft/leader.hpp"

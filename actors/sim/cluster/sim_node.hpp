@@ -1,8 +1,8 @@
 #pragma once
 
-#include "actors/node/core_actors.hpp"
-#include "actors/node/joining.hpp"
-#include "actors/node/opened_data.hpp"
+#include "actors/node/wiring/core_actors.hpp"
+#include "actors/node/joining/joining.hpp"
+#include "actors/node/data/opened_data.hpp"
 #include "actors/sim/cluster/bug_engines.hpp"
 #include "actors/sim/cluster/bug_seams.hpp"
 #include "actors/sim/cluster/doors.hpp"

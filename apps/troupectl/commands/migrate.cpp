@@ -1,4 +1,4 @@
-#include "actors/node/log_directory.hpp"
+#include "actors/node/data/log_directory.hpp"
 #include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/commands/running_source.hpp"

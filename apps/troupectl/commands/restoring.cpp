@@ -1,7 +1,7 @@
 #include "apps/troupectl/commands/restoring.hpp"
 
+#include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/launch_error.hpp"
-#include "actors/node/peer_url_matcher.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/command_line.hpp"
 #include "apps/troupectl/commands/added.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/node/restored_directory.hpp"
+#include "actors/node/data/restored_directory.hpp"
 #include "apps/troupectl/command.hpp"
 #include "apps/troupectl/progress.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/node/etcd_files.hpp"
+#include "actors/node/data/etcd_files.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/commands/snapshot_download.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/node/embedded/channel.hpp"
-#include "actors/node/node_internals.hpp"
+#include "actors/node/wiring/node_internals.hpp"
 #include "actors/runtime/port/tcp_socket.hpp"
 #include "test/support/fake_transport.hpp"
 #include "test/support/faulty_file_system.hpp"

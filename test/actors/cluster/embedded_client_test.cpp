@@ -1,6 +1,6 @@
 /// `node::connect` on real nodes.
 
-#include "actors/node/quarantine.hpp"
+#include "actors/node/data/quarantine.hpp"
 #include "test/actors/cluster/cluster_fixture.hpp"
 
 #include <atomic>

@@ -1,6 +1,6 @@
 #include "actors/api/metrics/node_metrics.hpp"
-#include "actors/node/client_port.hpp"
-#include "actors/node/monotonic_clock.hpp"
+#include "actors/node/wiring/client_port.hpp"
+#include "actors/node/wiring/monotonic_clock.hpp"
 #include "actors/node/node_config.hpp"
 #include "messages/type_ids.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/node/config_check.hpp"
+#include "actors/node/config/config_check.hpp"
 #include "actors/node/launch_error.hpp"
 
 #include <functional>

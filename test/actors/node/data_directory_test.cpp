@@ -1,5 +1,5 @@
-#include "actors/node/bootstrap_id_file.hpp"
-#include "actors/node/data_directory.hpp"
+#include "actors/node/data/bootstrap_id_file.hpp"
+#include "actors/node/data/data_directory.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "messages/proto/record.pb.h"
 #include "storage/storage_error.hpp"

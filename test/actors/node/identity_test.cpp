@@ -1,4 +1,4 @@
-#include "actors/node/identity.hpp"
+#include "actors/node/data/identity.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
-#include "actors/node/data_directory.hpp"
-#include "actors/node/installation.hpp"
-#include "actors/node/opened_data.hpp"
+#include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/installation.hpp"
+#include "actors/node/data/opened_data.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "storage/storage_error.hpp"
 

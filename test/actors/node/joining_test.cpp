@@ -1,4 +1,4 @@
-#include "actors/node/joining.hpp"
+#include "actors/node/joining/joining.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

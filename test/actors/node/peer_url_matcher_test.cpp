@@ -1,5 +1,5 @@
+#include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/launch_error.hpp"
-#include "actors/node/peer_url_matcher.hpp"
 
 #include <atomic>
 #include <future>

@@ -1,5 +1,5 @@
 // A backup becomes the data directory of a new cluster's member, or nothing that starts.
-#include "actors/node/restored_directory.hpp"
+#include "actors/node/data/restored_directory.hpp"
 #include "messages/membership.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/rocksdb_engine.hpp"

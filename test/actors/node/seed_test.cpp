@@ -1,4 +1,4 @@
-#include "actors/node/seed.hpp"
+#include "actors/node/data/seed.hpp"
 
 #include <gtest/gtest.h>
 #include <set>

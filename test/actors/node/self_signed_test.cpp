@@ -1,4 +1,4 @@
-#include "actors/node/self_signed.hpp"
+#include "actors/node/config/self_signed.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "storage/storage_error.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/node/supervisor.hpp"
+#include "actors/node/wiring/supervisor.hpp"
 #include "test/support/actor_fixture.hpp"
 #include "test/support/recorder.hpp"
 

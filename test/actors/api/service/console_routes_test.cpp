@@ -1,7 +1,7 @@
 #include "actors/api/console/static_files.hpp"
 #include "actors/api/edge/http_message.hpp"
 #include "actors/api/edge/http_rules.hpp"
-#include "actors/node/console_listeners.hpp"
+#include "actors/node/config/console_listeners.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

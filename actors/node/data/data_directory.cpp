@@ -1,0 +1,148 @@
+#include "actors/node/data/data_directory.hpp"
+
+#include "messages/ensure.hpp"
+#include "messages/proto/record.pb.h"
+#include "storage/fs/whole_file.hpp"
+#include "storage/storage_error.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <span>
+
+namespace troupe {
+
+namespace {
+
+using storage::storage_error;
+
+/// Far more than an identity with the longest path takes.
+constexpr std::size_t max_identity_bytes = 8192;
+
+/// The content of the file `identity`.
+struct identity_file {
+  /// Absolute, or relative to the data directory. Empty: the log is in `log/`.
+  std::string log_path;
+  /// Protobuf troupe.record.Identity.
+  std::string record;
+};
+
+/// A log path comes first, between two zero bytes. That is not valid protobuf, so releases without
+/// --wal-dir refuse the directory instead of starting with an empty log.
+identity_file read_identity(storage::file_system& files, const std::string& path) {
+  std::string bytes(max_identity_bytes, '\0');
+  const auto file = files.open(path, storage::open_mode::existing);
+  bytes.resize(file->read(0, std::as_writable_bytes(std::span{bytes})));
+  const auto end = bytes.find('\0', 1);
+  if (!bytes.starts_with('\0') || end == std::string::npos)
+    return {.log_path = {}, .record = bytes};
+  return {.log_path = bytes.substr(1, end - 1), .record = bytes.substr(end + 1)};
+}
+
+void write_identity(storage::file_system& files, const std::string& directory,
+                    const identity_file& content) {
+  const auto bytes =
+    content.log_path.empty() ? content.record : '\0' + content.log_path + '\0' + content.record;
+  storage::write_whole_file(files, directory, data_directory::identity_name,
+                            std::as_bytes(std::span{bytes}));
+}
+
+/// Empty `log/` and `state/` directories are normal in a new data directory: they are mount points.
+void check_empty(const storage::file_system& files, const std::string& directory,
+                 const std::string& name) {
+  std::string found = name + "/";
+  try {
+    if (std::ranges::none_of(files.list(directory + "/" + name), is_data_name))
+      return;
+  } catch (const storage_error& failure) {
+    found = failure.what();
+  }
+  throw storage_error{errc::data_foreign, directory + " holds data (" + found
+                                            + ") but no file `identity`: restore the whole "
+                                              "directory, or use an empty one"};
+}
+
+} // namespace
+
+bool is_data_name(const std::string& name) {
+  return name != "lost+found" && name != "LOCK";
+}
+
+data_directory::data_directory(storage::file_system& files, std::string path)
+    : files_(files), path_(std::move(path)) {
+  files_.make_directory(path_);
+}
+
+std::optional<data_identity> data_directory::identity() const {
+  auto names = files_.list(path_);
+  auto has = [&](const char* name) {
+    return std::find(names.begin(), names.end(), name) != names.end();
+  };
+  if (has(restoring_name))
+    throw storage_error{errc::data_damaged,
+                        path_
+                          + " holds an incomplete snapshot restore: run `troupectl snapshot "
+                            "restore` again, which replaces its content"};
+  if (has(disowned_name))
+    throw storage_error{errc::data_outdated,
+                        path_
+                          + " was emptied or is an old copy, and can no longer be used: remove the "
+                            "member from the cluster, delete the directory, then add the member "
+                            "again"};
+  if (!has(identity_name)) {
+    for (const char* name : {"log", "state"})
+      if (has(name))
+        check_empty(files_, path_, name);
+    return std::nullopt;
+  }
+  record::Identity stored;
+  bool whole = stored.ParseFromString(read_identity(files_, identity_path()).record);
+  if (!whole || stored.cluster_id() == 0 || stored.member_id() == 0)
+    throw storage_error{errc::data_damaged,
+                        identity_path()
+                          + " is corrupt: remove the member and add it again with an empty data "
+                            "directory, or restore a backup"};
+  return data_identity{{stored.cluster_id()}, {stored.member_id()}, stored.joined()};
+}
+
+void data_directory::found(const data_identity& identity) {
+  record::Identity stored;
+  stored.set_cluster_id(identity.cluster.value);
+  stored.set_member_id(identity.member.value);
+  stored.set_joined(identity.joined);
+  write_identity(files_, path_, {.log_path = {}, .record = stored.SerializeAsString()});
+}
+
+std::string data_directory::log_path() const {
+  std::string recorded;
+  if (storage::holds_name(files_, path_, identity_name))
+    recorded = read_identity(files_, identity_path()).log_path;
+  return (std::filesystem::path{path_} / (recorded.empty() ? "log" : recorded)).string();
+}
+
+void data_directory::record_log_path(const std::string& path) {
+  auto content = read_identity(files_, identity_path());
+  // A log inside the data directory moves with it.
+  content.log_path = path.starts_with(path_ + "/") ? path.substr(path_.size() + 1) : path;
+  if (content.log_path == "log")
+    content.log_path.clear();
+  write_identity(files_, path_, content);
+}
+
+void data_directory::disown(const std::string& why) {
+  storage::write_whole_file(files_, path_, disowned_name, std::as_bytes(std::span{why}));
+}
+
+void data_directory::begin_restore() {
+  if (!storage::holds_name(files_, path_, restoring_name))
+    files_.open(path_ + "/" + restoring_name, storage::open_mode::create);
+  files_.sync_directory(path_);
+}
+
+void data_directory::end_restore() {
+  // First all that was made, then that it counts.
+  files_.sync_directory(path_);
+  files_.remove(path_ + "/" + restoring_name);
+  files_.sync_directory(path_);
+}
+
+} // namespace troupe

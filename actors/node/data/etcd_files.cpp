@@ -1,0 +1,54 @@
+#include "actors/node/data/etcd_files.hpp"
+
+#include "storage/storage_error.hpp"
+
+#include <algorithm>
+#include <string>
+#include <system_error>
+
+namespace troupe {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+bool holds_extension(const fs::path& directory, const char* extension) {
+  std::error_code missing;
+  return std::ranges::any_of(fs::directory_iterator{directory, missing}, [&](const auto& entry) {
+    return entry.path().extension() == extension;
+  });
+}
+
+} // namespace
+
+bool holds_etcd_data(const fs::path& data_dir) {
+  std::error_code error;
+  const auto member = data_dir / "member";
+  if (fs::exists(data_dir / "snap/db", error) || fs::exists(member / "snap", error))
+    return true;
+  // etcd makes the directory readable only for its own user.
+  if (error == std::errc::permission_denied)
+    return fs::exists(member, error);
+  // --wal-dir may have put Troupe's own log there.
+  return fs::exists(member / "wal", error) && !holds_extension(member / "wal", ".log");
+}
+
+void refuse_etcd_data(const fs::path& data_dir) {
+  if (holds_etcd_data(data_dir))
+    throw storage::storage_error{errc::data_foreign,
+                                 data_dir.string()
+                                   + " is an etcd data directory (member/snap, member/wal), which "
+                                     "Troupe cannot use; nothing in it was changed. "
+                                   + etcd_migration_advice};
+}
+
+void refuse_etcd_wal(const fs::path& wal_dir) {
+  if (holds_extension(wal_dir, ".wal"))
+    throw storage::storage_error{errc::data_foreign,
+                                 wal_dir.string()
+                                   + " holds etcd's WAL, which Troupe cannot use; nothing in it "
+                                     "was changed. Use another --wal-dir. "
+                                   + etcd_migration_advice};
+}
+
+} // namespace troupe

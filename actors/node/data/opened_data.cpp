@@ -1,0 +1,422 @@
+#include "actors/node/data/opened_data.hpp"
+
+#include "actors/node/data/bootstrap_id_file.hpp"
+#include "actors/node/data/identity.hpp"
+#include "actors/node/data/installation.hpp"
+#include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/seed.hpp"
+#include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/thread_defaults.hpp"
+#include "messages/bootstrap_record.hpp"
+#include "messages/command.hpp"
+#include "messages/membership.hpp"
+#include "messages/proto/record.pb.h"
+#include "storage/engine/memory_engine.hpp"
+#include "storage/engine/rocksdb_engine.hpp"
+#include "storage/mvcc/digest.hpp"
+#include "storage/mvcc/lease_key.hpp"
+#include "storage/requests/membership.hpp"
+#include "storage/storage_error.hpp"
+#include "storage/v2/tree.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <limits>
+#include <optional>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// Shares of the memory budget; what is left is for connections, messages and the log's tail.
+constexpr std::uint64_t engine_share = 2;
+constexpr std::uint64_t head_cache_share = 8;
+
+std::vector<founding_member> founders(const node_config& config) {
+  if (!config.initial_cluster.empty())
+    return config.initial_cluster;
+  return {{config.name, config.advertise_peer_urls}};
+}
+
+entry founding_entry(const node_config& config, const data_identity& identity) {
+  configuration first{.cluster = identity.cluster, .members = {}, .outgoing = {}, .removed = {}};
+  for (const auto& founder : founders(config))
+    first.members[derive_member_id(founder.peer_urls, config.cluster_token)] = {
+      .peer_urls = founder.peer_urls, .name = founder.name};
+  return {.id = {{1}, {1}}, .kind = entry_kind::configuration, .payload = encode(first)};
+}
+
+/// What makes a cluster of this member alone; empty if it is one already. In a term of its own, so
+/// that no entry of another can stand in its place.
+std::optional<entry> forcing_entry(opened_data& data) {
+  auto now = in_force(data);
+  const auto own = data.identity.member;
+  const auto everyone = now.everyone();
+  const auto found = everyone.find(own);
+  if (found == everyone.end())
+    throw storage::storage_error{errc::data_foreign,
+                                 data.directory
+                                   + " holds no membership that includes this member yet: "
+                                     "use --force-new-cluster on another member"};
+  if (everyone.size() == 1 && now.is_voter(own))
+    return std::nullopt;
+  configuration alone{
+    .cluster = now.cluster, .members = {}, .outgoing = {}, .removed = std::move(now.removed)};
+  alone.members[own] = found->second;
+  alone.members[own].is_learner = false;
+  alone.members[own].awaits_vote = false;
+  for (const auto& [id, member] : everyone)
+    if (id != own)
+      alone.removed.insert(id);
+  data.hard.term = data.hard.term + 1;
+  data.hard.voted_for = {};
+  log::warn("forcing a new cluster with only this member",
+            {{"removed-members", everyone.size() - 1}});
+  return entry{.id = {data.hard.term, data.log->last().index + 1},
+               .kind = entry_kind::configuration,
+               .payload = encode(alone)};
+}
+
+/// Raises the boot count, and writes the first entry of a new log.
+void start_boot(opened_data& data, const node_config& config) {
+  data.hard.boot = data.hard.boot + 1;
+  std::vector<entry> added;
+  if (data.log->last() == entry_id{} && !data.identity.joined) {
+    // A first start may have come no further than the identity.
+    if (founding_identity(config) != data.identity)
+      throw storage::storage_error{errc::data_foreign,
+                                   data.directory
+                                     + " was initialized with another --initial-cluster or "
+                                       "--initial-cluster-token and holds no data yet: use the "
+                                       "same flags again, or delete the directory"};
+    data.hard.term = {1};
+    data.hard.commit = {1};
+    added.push_back(founding_entry(config, data.identity));
+  } else if (config.force_new_cluster) {
+    if (auto forcing = forcing_entry(data))
+      added.push_back(std::move(*forcing));
+  }
+  data.hard.settled = data.hard.settled && added.empty();
+  data.log->append(data.hard, added);
+  data.entries.insert(data.entries.end(), added.begin(), added.end());
+}
+
+/// A removed member has nothing to come back to.
+void check_not_removed(const opened_data& data) {
+  const auto known = data.members();
+  if (known.removed.contains(data.identity.member))
+    throw storage::storage_error{
+      errc::data_foreign,
+      data.directory
+        + " belongs to a member that has been permanently removed from the cluster: delete the "
+          "directory, add the member again (etcdctl member add), and start it with "
+          "--initial-cluster-state "
+          "existing"};
+}
+
+storage::engine_listener
+listener_of(std::function<void(const storage::storage_error&)> on_failure) {
+  return {
+    .on_background_error = std::move(on_failure),
+    .on_write_stall =
+      [](storage::write_stall stall) {
+        if (stall == storage::write_stall::none)
+          return log::info("RocksDB write stall ended", {{"column-family", stall.column_family}});
+        log::warn("RocksDB write stall",
+                  {{"cause", stall.cause},
+                   {"column-family", stall.column_family},
+                   {"writes", stall == storage::write_stall::stopped ? "stopped" : "delayed"}});
+      },
+    .on_warning =
+      [](std::string_view line) {
+        log::warn("RocksDB warning", {{"detail", line}});
+      }};
+}
+
+/// The log is the only write-ahead log: a state it does not lead to comes from elsewhere.
+void check_state_against_log(const opened_data& data, const std::string& path) {
+  auto applied = data.store->applied();
+  if (data.log->term_of(applied.index) != applied.term)
+    throw storage::storage_error{
+      errc::data_damaged, path + ": the state holds entry " + std::to_string(applied.index.value)
+                            + ", which is not in the Raft log: log and state do not belong "
+                              "together. Check that both volumes are mounted; otherwise remove the "
+                              "member and add it again with an empty data directory, or restore a "
+                              "backup"};
+}
+
+/// What the state holds is only on disk, for members that lag behind.
+void read_entries(opened_data& data) {
+  data.before_first = data.applied();
+  if (const auto last = data.log->last().index; last > data.before_first.index)
+    data.entries = data.log->read(data.before_first.index + 1, last + 1,
+                                  std::numeric_limits<std::uint64_t>::max());
+}
+
+void open_state(opened_data& data, std::unique_ptr<storage::engine> engine,
+                const node_config& config) {
+  data.engine = std::move(engine);
+  data.store = std::make_unique<mvcc::store>(
+    *data.engine,
+    mvcc::store_options{.head_cache_bytes = config.memory_budget_bytes / head_cache_share});
+}
+
+/// In place of the state that is not to be used.
+void open_nothing(opened_data& data, quarantine_record why, const node_config& config) {
+  if (config.force_new_cluster)
+    throw storage::storage_error{errc::data_damaged,
+                                 data.directory + ": the state is corrupt (" + why.reason
+                                   + "): use --force-new-cluster on another member, or restore a "
+                                     "backup"};
+  log::error(
+    why.is_for_good()
+      ? "member is permanently quarantined after repeated state corruption; check its disk and "
+        "memory, then remove the member and add it again"
+      : "member is quarantined: its state is corrupt; waiting for a snapshot from the leader",
+    {{"reason", why.reason}, {"rebuilds", std::uint64_t{why.rebuilds}}});
+  // Behind what the log has let go of there is no state to go back to.
+  why.applied = std::max(why.applied, data.log->before_first());
+  data.quarantine = std::move(why);
+  data.store.reset();
+  open_state(data, std::make_unique<storage::memory_engine>(), config);
+}
+
+/// Reads all keys. @returns whether they are those that were written.
+bool is_as_written(const opened_data& data) {
+  mvcc::digest_walk walk{data.engine->latest(), data.store->revision(),
+                         mvcc::digest_walk::scope::keys};
+  while (!walk.done())
+    walk.step(100'000);
+  return walk.result() == data.store->digest().keys;
+}
+
+/// Reads what every start needs beside the keys.
+void read_records(mvcc::store& store) {
+  const auto pass_over = [](std::string_view, std::string_view) { return true; };
+  const auto leases = mvcc::all_lease_keys();
+  store.visit(storage::family::lease, leases.begin, *leases.end, pass_over);
+  for (const auto where : {storage::family::member, storage::family::meta})
+    store.visit(where, "", std::nullopt, pass_over);
+  // Its constructor reads the v2 history and the first expiration.
+  const v2::tree v2_keys{store};
+}
+
+/// Opens what is on the disk. @param check reads all of it. @returns why it is not to be used;
+/// empty if it is.
+std::string open_own_state(opened_data& data,
+                           const std::function<std::unique_ptr<storage::engine>()>& open,
+                           const node_config& config, bool check) {
+  data.store.reset();
+  data.engine.reset();
+  try {
+    open_state(data, open(), config);
+    read_records(*data.store);
+    return check && !is_as_written(data) ? "the keys on disk do not match the state hash" : "";
+  } catch (const storage::storage_error& failure) {
+    if (failure.code() != errc::data_damaged)
+      throw;
+    data.store.reset();
+    return failure.what();
+  }
+}
+
+void open_log(opened_data& data, storage::file_system& files, const std::string& path,
+              const node_config& config, log_index held) {
+  auto found = recover_log(files, path, config, data.identity, held);
+  data.log = std::move(found.log);
+  data.hard = found.state;
+}
+
+/// The last entry that this member knows to be committed.
+entry_id last_committed(const opened_data& data) {
+  const auto index =
+    std::max(std::min(data.hard.commit, data.log->last().index), data.log->before_first().index);
+  return {data.log->term_of(index).value(), index};
+}
+
+/// Leaves a state that is wrong to others, if there are any.
+void give_state_up(opened_data& data, quarantine& custody, const node_config& config,
+                   const std::string& why, std::optional<known_members> noted) {
+  // A state that can be opened tells more.
+  const bool open = data.store != nullptr;
+  if (open)
+    noted = known_members{data.members(), apply::known_runs(*data.store)};
+  if (!noted || noted->now.voters().size() < 2)
+    throw storage::storage_error{
+      errc::data_damaged, why
+                            + ": restore a backup, or, if there are other members, remove this one "
+                              "and add it again with an empty data directory"};
+  custody.begin(why, open ? data.applied() : last_committed(data), *noted);
+  open_nothing(data, custody.read().value(), config);
+}
+
+/// Best effort: a failure here must not keep the member from getting a good state.
+void keep_replaced_state(storage::state_files& states, const std::string& directory) try {
+  if (const auto kept = states.keep_replaced(directory))
+    log::warn("kept the replaced state for inspection; delete it to free its disk space",
+              {{"path", *kept}});
+  else
+    log::warn("not keeping the replaced state: it is empty or disk space is low",
+              {{"path", directory}});
+} catch (const std::runtime_error& failure) {
+  log::warn("failed to keep the replaced state", {{"error", failure.what()}});
+}
+
+/// What a member publishes of itself by this entry, or at least that it had that boot count.
+member_run run_of(const entry& proposed) {
+  const auto what = decode_command(proposed.payload);
+  record::PublishMember published;
+  if (proposed.kind != entry_kind::command || !what || what->kind != command_kind::publish_member
+      || !published.ParseFromString(std::string{what->body.view()}))
+    return {.boot = proposed.origin.boot};
+  return {proposed.origin.boot, published.incarnation()};
+}
+
+void find_runs(opened_data& data) {
+  data.runs = data.quarantine ? data.quarantine->members.runs : apply::known_runs(*data.store);
+  for (const auto& entry : data.entries) {
+    auto& newest = data.runs[entry.origin.member];
+    const auto run = run_of(entry);
+    if (run.boot > newest.boot || (run.boot == newest.boot && run.incarnation != 0))
+      newest = run;
+  }
+  data.runs.erase(member_id{});
+  data.runs.erase(data.identity.member);
+}
+
+/// The same again for a simulation that is told its chance.
+std::uint64_t draw(const node_config& config, member_id member, boot_count boot) {
+  return config.random_seed != 0 ? seed_of_boot(config.random_seed, member, boot) : draw_seed();
+}
+
+} // namespace
+
+data_identity founding_identity(const node_config& config) {
+  auto self = derive_member_id(listed_peer_urls(config), config.cluster_token);
+  std::vector<member_id> members;
+  for (const auto& founder : founders(config))
+    members.push_back(derive_member_id(founder.peer_urls, config.cluster_token));
+  if (std::ranges::find(members, self) == members.end())
+    throw storage::storage_error{errc::data_foreign,
+                                 "couldn't find this member in the initial cluster configuration: "
+                                 "list it with its name and advertised peer URLs"};
+  return {derive_cluster_id(std::move(members)), self};
+}
+
+entry_id opened_data::applied() const {
+  return quarantine ? quarantine->applied : store->applied();
+}
+
+entry_id opened_data::last_applied_before() const {
+  return hard.settled ? last_committed(*this) : log->last();
+}
+
+configuration opened_data::members() const {
+  return quarantine ? quarantine->members.now
+                    : apply::stored_configuration(*store, identity.cluster);
+}
+
+configuration in_force(const opened_data& data) {
+  const auto newest =
+    std::find_if(data.entries.rbegin(), data.entries.rend(),
+                 [](const entry& each) { return each.kind == entry_kind::configuration; });
+  return newest == data.entries.rend() ? data.members()
+                                       : decode_configuration(newest->payload).value();
+}
+
+storage::raft_log_options log_options(const node_config& config, const data_identity& identity) {
+  return {.cluster = identity.cluster,
+          .member = identity.member,
+          .salt = draw(config, identity.member, {}),
+          .segment_bytes = config.log_segment_bytes,
+          .fill_bytes = config.log_fill_bytes,
+          .return_entries = false};
+}
+
+storage::recovered_log recover_log(storage::file_system& files, const std::string& path,
+                                   const node_config& config, const data_identity& identity,
+                                   log_index held) {
+  auto options = log_options(config, identity);
+  options.held = held;
+  auto found = storage::raft_log::open(files, path, options);
+  if (found.torn_tail)
+    log::info("dropped a torn write at the end of the Raft log; it was never acknowledged");
+  if (!found.damage.empty())
+    log::error("found corruption in a Raft log segment that is no longer needed; check the disk",
+               {{"damage", found.damage}});
+  return found;
+}
+
+engine_opener rocksdb_opener(const node_config& config) {
+  storage::rocksdb_options preset;
+  preset.memory_bytes = config.memory_budget_bytes / engine_share;
+  preset.skiplist_memtable = config.skiplist_memtable;
+  preset.background_jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);
+  return [preset](const std::string& directory, storage::engine_listener listener) {
+    auto options = preset;
+    options.listener = std::move(listener);
+    return std::make_unique<storage::rocksdb_engine>(directory, options);
+  };
+}
+
+opened_data open_data(const node_config& config, storage::file_system& files,
+                      const engine_opener& open_engine, storage::state_files& states,
+                      std::function<void(const storage::storage_error&)> on_store_failure) {
+  auto root = absolute_path(config.data_dir);
+  data_directory directory{files, root.string()};
+  opened_data data;
+  data.directory = root.string();
+  if (auto known = directory.identity()) {
+    data.identity = *known;
+  } else {
+    data.identity = founding_identity(config);
+    directory.found(data.identity);
+  }
+  quarantine custody{files, root.string()};
+  installation incoming{files, root.string()};
+  // First: whoever is interrupted between the two completes the other by itself.
+  if (incoming.decided()) {
+    // The old state is intact until the quarantine ends.
+    if (const auto known = custody.read(); known && known->active)
+      keep_replaced_state(states, directory.state_path());
+    custody.end();
+  }
+  const bool has_just_come = incoming.complete(config, states);
+  if (auto known = custody.read(); known && known->active) {
+    // Its log may have what no other member has.
+    open_log(data, files, directory.log_path(), config, {});
+    open_nothing(data, std::move(*known), config);
+  } else {
+    auto open = [&] { return open_engine(directory.state_path(), listener_of(on_store_failure)); };
+    // Held for a moment only: whether another node runs here this says better than the state, which
+    // is opened first.
+    files.make_directory(directory.log_path());
+    files.lock_directory(directory.log_path());
+    // What has just come was checked on the way, and the leader does not wait for ever.
+    const bool check = config.check_state && !has_just_come;
+    auto why = open_own_state(data, open, config, check);
+    // A disk may fail for a moment; a state that is given up does not come back.
+    if (!why.empty())
+      why = open_own_state(data, open, config, check);
+    open_log(data, files, directory.log_path(), config,
+             why.empty() ? data.store->applied().index : log_index{});
+    if (data.store)
+      check_state_against_log(data, directory.state_path());
+    if (!why.empty())
+      give_state_up(data, custody, config, why, noted_members(files, root.string()));
+  }
+  data.features = {.level = data.store->feature_level(),
+                   .bootstrap = bootstrap_id_of(data.members())};
+  if (!data.features.bootstrap)
+    data.features.bootstrap = read_bootstrap_id(files, data.directory);
+  data.staging = states.prepare_staging(directory.state_path());
+  read_entries(data);
+  find_runs(data);
+  check_not_removed(data);
+  start_boot(data, config);
+  data.incarnation = draw(config, data.identity.member, data.hard.boot);
+  return data;
+}
+
+} // namespace troupe

@@ -1,0 +1,278 @@
+#include "actors/node/data/restored_directory.hpp"
+
+#include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/identity.hpp"
+#include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/seed.hpp"
+#include "messages/membership.hpp"
+#include "messages/raft.hpp"
+#include "storage/backup/backup_file.hpp"
+#include "storage/engine/rocksdb_engine.hpp"
+#include "storage/etcd/database.hpp"
+#include "storage/raft_log/raft_log.hpp"
+#include "storage/storage_error.hpp"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+namespace fs = std::filesystem;
+using storage::storage_error;
+
+const std::string lock_name = "LOCK";
+
+/// The files that a restore writes beside the volumes, apart from its lock and its marker.
+const std::array<std::string, 2> identity_names{
+  data_directory::identity_name, std::string{data_directory::identity_name} + ".new"};
+
+/// The names of the data in a directory; none if there is no directory.
+std::vector<std::string> names_in(const fs::path& directory) {
+  std::vector<std::string> names;
+  if (fs::exists(directory))
+    for (const auto& found : fs::directory_iterator{directory})
+      if (auto name = found.path().filename().string(); is_data_name(name))
+        names.push_back(std::move(name));
+  return names;
+}
+
+/// Where a restore writes.
+struct target {
+  fs::path root;
+  fs::path log;
+
+  /// These may be symlinks or mount points, so they are emptied and not removed.
+  std::array<fs::path, 3> volumes() const {
+    return {root / "state", root / "log", log};
+  }
+
+  /// The names in `root` that neither are nor lead to one of the volumes. Self-signed certificates,
+  /// which a failed first start leaves behind, do not count.
+  std::vector<std::string> other_names() const {
+    auto names = names_in(root);
+    std::erase_if(names, [&](const std::string& name) {
+      return name == "state" || name == "log" || name == data_directory::fixtures_name
+             || is_within(log, root / name);
+    });
+    return names;
+  }
+};
+
+/// Durably removes what a restore writes, except for the marker of an unfinished one.
+void remove_content(const target& where, storage::file_system& files) {
+  for (const auto& volume : where.volumes()) {
+    if (!fs::exists(volume))
+      continue;
+    for (const auto& name : names_in(volume))
+      fs::remove_all(volume / name);
+    fs::remove(volume / lock_name);
+    files.sync_directory(volume.string());
+  }
+  for (const auto& name : identity_names)
+    fs::remove(where.root / name);
+  files.sync_directory(where.root.string());
+}
+
+/// What makes ids of members that restore alike alike, and all others different.
+std::string token_of(const restore_order& order, const std::string& digest) {
+  return order.cluster_token + "\n" + digest + std::to_string(order.rules.bump_revision)
+         + (order.rules.mark_compacted ? "c" : "");
+}
+
+struct founding {
+  data_identity identity;
+  configuration first;
+};
+
+founding found_cluster(const restore_order& order, const std::string& digest) {
+  founding result;
+  const auto token = token_of(order, digest);
+  std::vector<member_id> ids;
+  for (const auto& member : order.initial_cluster) {
+    const auto id = derive_member_id(member.peer_urls, token);
+    ids.push_back(id);
+    result.first.members[id] = {.peer_urls = member.peer_urls, .name = member.name};
+    if (member.name == order.name)
+      result.identity.member = id;
+  }
+  result.identity.cluster = derive_cluster_id(std::move(ids));
+  result.first.cluster = result.identity.cluster;
+  if (!decode_configuration(encode(result.first)))
+    throw storage_error{errc::data_foreign, "names and URLs of members must be UTF-8"};
+  return result;
+}
+
+/// No entry leads to the restored state, so it stands for one of its own: the log begins behind it,
+/// and who joins later is sent the state.
+constexpr entry_id restored_entry{{1}, {1}};
+
+/// As the first start of a founding member leaves it, but for the start and what comes before.
+void write_log(const founding& cluster, const std::string& path, storage::file_system& files) {
+  const auto opened = storage::raft_log::open(
+    files, path,
+    {.cluster = cluster.identity.cluster, .member = cluster.identity.member, .salt = draw_seed()});
+  const entry_id first{restored_entry.term, restored_entry.index + 1};
+  const hard_state hard{.term = first.term, .voted_for = {}, .boot = {}, .commit = first.index};
+  const std::array entries{entry{.id = first,
+                                 .kind = entry_kind::configuration,
+                                 .origin = {},
+                                 .payload = encode(cluster.first)}};
+  opened.log->skip_to(restored_entry);
+  opened.log->append(hard, entries);
+}
+
+/// Writes the source's state into an empty engine, and sets `from`, `state` and `imported` of the
+/// result. @returns a digest that identifies the source.
+using state_loader = std::function<std::string(storage::engine&, const backup::restore_rules&,
+                                               restored_directory& result)>;
+
+/// Fills an empty directory; its identity comes last.
+restored_directory fill(data_directory& directory, const state_loader& load,
+                        const restore_order& order, const fs::path& log,
+                        storage::file_system& files) {
+  restored_directory result;
+  std::string digest;
+  {
+    storage::rocksdb_engine engine{directory.state_path(), {}};
+    auto rules = order.rules;
+    rules.applied = restored_entry;
+    digest = load(engine, rules, result);
+  }
+  if (result.imported && order.confirm_import)
+    order.confirm_import(*result.imported);
+  const auto cluster = found_cluster(order, digest);
+  fs::create_directories(log.parent_path());
+  write_log(cluster, log.string(), files);
+  directory.found(cluster.identity);
+  directory.record_log_path(log.string());
+  result.identity = cluster.identity;
+  return result;
+}
+
+void check_order(const restore_order& order) {
+  if (order.name.empty())
+    throw storage_error{errc::data_foreign, "--name must not be empty"};
+  const auto is_own = [&](const founding_member& member) { return member.name == order.name; };
+  if (std::ranges::count_if(order.initial_cluster, is_own) != 1)
+    throw storage_error{errc::data_foreign, "couldn't find local name \"" + order.name
+                                              + "\" in the initial cluster configuration"};
+}
+
+target target_of(const restore_order& order) {
+  const auto root = absolute_path(order.data_dir);
+  return {root, order.wal_dir.empty() ? root / "log" : absolute_path(order.wal_dir)};
+}
+
+void check_target(const target& where) {
+  refuse_etcd_data(where.root);
+  const bool unfinished = fs::exists(where.root / data_directory::restoring_name);
+  if (!unfinished
+      && !(where.other_names().empty() && names_in(where.root / "state").empty()
+           && names_in(where.root / "log").empty()))
+    throw storage_error{errc::data_foreign, "data-dir \"" + where.root.string()
+                                              + "\" not empty or could not be read; restore into a "
+                                                "new or empty directory"};
+  for (const auto& name : where.other_names())
+    if (name != data_directory::restoring_name && std::ranges::count(identity_names, name) == 0)
+      throw storage_error{errc::data_foreign, "data-dir \"" + where.root.string()
+                                                + "\" is not empty: beside an incomplete restore "
+                                                  "it holds "
+                                                + name + "; move that elsewhere"};
+  // Files outside the data directory may be another member's, even after an unfinished restore.
+  if (!unfinished || !is_within(where.log, where.root) || where.log == where.root)
+    check_new_wal_dir(where.log, where.root);
+}
+
+restored_directory make_directory(const restore_order& order, storage::file_system& files,
+                                  const state_loader& load) {
+  const auto where = target_of(order);
+  const auto& root = where.root;
+  check_target(where);
+  // Children before their parents: a failed restore removes the directories that it created.
+  std::vector<fs::path> created;
+  for (auto path : {root / "state", where.log})
+    for (; !fs::exists(fs::symlink_status(path)); path = path.parent_path())
+      created.push_back(path);
+  fs::create_directories(root.parent_path());
+  data_directory directory{files, root.string()};
+  auto lock = files.lock_directory(root.string());
+  const auto finish = [&] {
+    fs::remove(root / lock_name);
+    lock.reset();
+  };
+  remove_content(where, files);
+  try {
+    directory.begin_restore();
+    auto result = fill(directory, load, order, where.log, files);
+    directory.end_restore();
+    finish();
+    return result;
+  } catch (...) {
+    remove_content(where, files);
+    directory.end_restore();
+    finish();
+    std::error_code not_empty;
+    for (const auto& path : created)
+      fs::remove(path, not_empty);
+    throw;
+  }
+}
+
+restored_directory restore_troupe_backup(const restore_order& order, storage::file_system& files) {
+  auto file = backup::open_file(order.backup);
+  std::uint64_t done = 0;
+  backup::backup_reader reader{order.backup,
+                               [&](std::span<std::byte> out) {
+                                 const auto got = file.from(out);
+                                 done += got;
+                                 if (order.on_progress)
+                                   order.on_progress(done, file.bytes);
+                                 return got;
+                               },
+                               order.skip_digest};
+  return make_directory(order, files, [&](auto& engine, const auto& rules, auto& result) {
+    result.from = reader.about();
+    result.state = backup::restore_state(reader, engine, rules);
+    return reader.digest();
+  });
+}
+
+restored_directory restore_etcd_file(const restore_order& order, storage::file_system& files) {
+  const etcd::database source{order.backup};
+  // A running etcd overwrites the pages of its database while they are read.
+  if (!source.has_trailer() && !source.file().try_lock_shared())
+    throw storage_error{errc::data_locked,
+                        order.backup
+                          + " is locked: etcd is still running; stop it, or take a snapshot"};
+  return make_directory(order, files, [&](auto& engine, auto rules, auto& result) {
+    // The engine throttles flushes for 10 ms after the start of each write, so write seldom.
+    rules.batch_bytes *= 8;
+    if (!order.skip_digest)
+      source.check_trailer(order.import_options.on_progress);
+    const auto& report =
+      result.imported.emplace(etcd::import_database(source, engine, rules, order.import_options));
+    result.from.revision = report.revision;
+    result.from.compacted = report.compacted;
+    result.state = report.state;
+    return report.content_digest;
+  });
+}
+
+} // namespace
+
+void check_restore_order(const restore_order& order) {
+  check_order(order);
+  check_target(target_of(order));
+}
+
+restored_directory restore_backup(const restore_order& order, storage::file_system& files) {
+  check_order(order);
+  return etcd::is_etcd_file(order.backup) ? restore_etcd_file(order, files)
+                                          : restore_troupe_backup(order, files);
+}
+
+} // namespace troupe

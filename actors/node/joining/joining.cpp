@@ -1,0 +1,228 @@
+#include "actors/node/joining/joining.hpp"
+
+#include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/identity.hpp"
+#include "actors/node/launch_error.hpp"
+#include "actors/node/joining/peer_url_matcher.hpp"
+#include "actors/peer/inquiry.hpp"
+#include "actors/runtime/log/log.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace troupe {
+
+namespace {
+
+/// For each step of one request to a peer.
+constexpr std::chrono::milliseconds inquiry_timeout{1000};
+
+/// A member that was just added may not be known to every peer yet. Waits for DNS do not count.
+constexpr std::chrono::seconds join_timeout{5};
+constexpr std::chrono::milliseconds retry_interval{200};
+
+using url_list = std::vector<std::string>;
+
+bool share_a_url(const url_list& a, const url_list& b, const url_equality& same) {
+  return std::ranges::find_first_of(a, b, std::cref(same)) != a.end();
+}
+
+/// The member that has one of `urls`; 0 if there is none, or if several resolve to their addresses.
+/// Equal texts come first, so that DNS is used only where it is needed.
+member_id member_at(const configuration& now, const url_list& urls, const url_equality& same) {
+  for (const auto& [id, member] : now.members)
+    if (share_a_url(member.peer_urls, urls, std::equal_to<>{}))
+      return id;
+  std::vector<member_id> found;
+  for (const auto& [id, member] : now.members)
+    if (share_a_url(member.peer_urls, urls, same))
+      found.push_back(id);
+  return found.size() == 1 ? found.front() : member_id{};
+}
+
+bool is_own(const node_config& config, const founding_member& listed) {
+  return listed.peer_urls == listed_peer_urls(config);
+}
+
+/// One for each URL of the other members in --initial-cluster.
+std::vector<peer::inquiry> inquiries_of(const node_config& config,
+                                        const std::shared_ptr<tls::tls_context>& tls,
+                                        const std::shared_ptr<const clock>& time) {
+  const bool allows_plaintext = !std::ranges::all_of(config.listen_peer, &listen_address::tls);
+  const auto tls_for = [&](const std::string& url) {
+    const auto to = peer::parse_endpoint(url);
+    return allows_plaintext && to && !to->tls ? nullptr : tls;
+  };
+  std::vector<peer::inquiry> result;
+  for (const auto& listed : config.initial_cluster)
+    if (!is_own(config, listed))
+      for (const auto& url : listed.peer_urls)
+        result.emplace_back(url, tls_for(url), time, inquiry_timeout);
+  return result;
+}
+
+[[noreturn]] void refuse_etcd_peer(const char* action, const peer::inquiry_result& reply) {
+  throw launch_error{
+    fmt::format("cannot {}: {}; Troupe and etcd members cannot be in one cluster. {}", action,
+                reply.error, etcd_migration_advice)};
+}
+
+judged_answer refused(std::string why, bool final) {
+  return {.invited = std::nullopt, .why = std::move(why), .final = final};
+}
+
+bool has_run(const description_v1& said, member_id id) {
+  return std::ranges::count(said.started, id, &started_member::member) > 0;
+}
+
+/// Of another member that goes by this name already; 0 if there is none.
+member_id namesake(const node_config& config, const configuration& now, const description_v1& said,
+                   member_id own) {
+  for (const auto& started : said.started)
+    if (started.member != own && started.name == config.name)
+      return started.member;
+  for (const auto& [id, member] : now.members)
+    if (id != own && !has_run(said, id) && member.name == config.name)
+      return id;
+  return {};
+}
+
+void refuse_if_bootstrapped(const node_config& config, member_id own, const description_v1& said) {
+  const auto now = decode_configuration(said.configuration);
+  if (!now || (now->contains(own) && !has_run(said, own)))
+    return;
+  throw launch_error{fmt::format(
+    "member {0:x} has already been bootstrapped, but {1} holds no data: its log and votes are "
+    "lost. Bring its data directory back, or {2} and start it with an empty data directory and "
+    "--initial-cluster-state existing",
+    own.value, config.data_dir.string(),
+    now->contains(own)
+      ? fmt::format("remove it (etcdctl member remove {:x}), add it again", own.value)
+      : std::string{"add it again (etcdctl member add)"})};
+}
+
+} // namespace
+
+judged_answer judge_answer(const node_config& config, const description_v1& said,
+                           const std::optional<data_identity>& known, const url_equality& same) {
+  const auto now = decode_configuration(said.configuration);
+  const auto cluster = fmt::format("cluster {:x}", said.cluster.value);
+  if (!now)
+    return refused(cluster + " is still bootstrapping and has no member list yet", false);
+  if (known && (known->cluster != said.cluster || now->removed.contains(known->member)))
+    return refused(
+      fmt::format("{} holds data of member {:x} of cluster {:x}, which {}: add the member again "
+                  "(etcdctl member add) and start it with an empty data directory",
+                  config.data_dir.string(), known->member.value, known->cluster.value,
+                  known->cluster == said.cluster
+                    ? "was permanently removed"
+                    : "is not the cluster that --initial-cluster points to"),
+      true);
+  auto id = member_at(*now, listed_peer_urls(config), same);
+  if (id == member_id{})
+    id = member_at(*now, config.advertise_peer_urls, same);
+  if (id == member_id{})
+    return refused(
+      fmt::format("no member of {0} has the peer URLs {1}: add this member first "
+                  "(etcdctl member add {2} --peer-urls={1}), or start it with the URLs "
+                  "that it was added with",
+                  cluster, fmt::join(listed_peer_urls(config), ","), config.name),
+      false);
+  if (known && known->member != id)
+    return refused(fmt::format("{} holds data of member {:x}, but these peer URLs belong to member "
+                               "{:x}: start it with an empty data directory",
+                               config.data_dir.string(), known->member.value, id.value),
+                   true);
+  for (const auto& listed : config.initial_cluster)
+    if (!is_own(config, listed) && member_at(*now, listed.peer_urls, same) == member_id{})
+      return refused(
+        fmt::format("--initial-cluster lists {}={}, which is not a member of {}: compare it with "
+                    "`etcdctl member list`",
+                    listed.name, fmt::join(listed.peer_urls, ","), cluster),
+        false);
+  if (!known && has_run(said, id))
+    return refused(fmt::format("member {0:x} of {1} has run before, but {2} holds no data: its log "
+                               "and votes are lost. Bring its data directory back, or remove it "
+                               "(etcdctl member remove {0:x}) and add it again",
+                               id.value, cluster, config.data_dir.string()),
+                   true);
+  if (const auto other = namesake(config, *now, said, id); other != member_id{})
+    return refused(fmt::format("member {:x} of {} already has the name {}: start this member with "
+                               "another --name",
+                               other.value, cluster, config.name),
+                   true);
+  invitation result{.identity = {said.cluster, id}, .others = now->everyone()};
+  result.others.erase(id);
+  return {.invited = std::move(result), .why = {}};
+}
+
+invitation ask_to_join(const node_config& config, const std::optional<data_identity>& known,
+                       const std::shared_ptr<tls::tls_context>& tls,
+                       const std::shared_ptr<const clock>& time) {
+  auto peers = inquiries_of(config, tls, time);
+  if (peers.empty())
+    throw launch_error{"cannot join: --initial-cluster lists no other member to ask"};
+  peer_url_matcher matcher;
+  const auto same = [&](const std::string& a, const std::string& b) { return matcher.same(a, b); };
+  const auto dns_deadline = time->now() + dns_timeout;
+  auto deadline = time->now() + join_timeout;
+  for (;;) {
+    std::string why;
+    bool waits_for_dns = false;
+    for (auto& member : peers) {
+      const auto reply = member.ask();
+      if (reply.is_etcd)
+        refuse_etcd_peer("join", reply);
+      if (!reply.description) {
+        why += (why.empty() ? "cannot fetch cluster info from peer urls: " : "; ") + reply.error;
+        waits_for_dns = waits_for_dns || reply.resolving || reply.verifying;
+        continue;
+      }
+      auto judged = judge_answer(config, *reply.description, known, same);
+      if (judged.invited)
+        return std::move(*judged.invited);
+      if (judged.final)
+        throw launch_error{"cannot join: " + judged.why};
+      const auto dns_error = matcher.take_dns_error();
+      waits_for_dns = !dns_error.empty();
+      why = judged.why + (waits_for_dns ? " (" + dns_error + ")" : "");
+      break;
+    }
+    if (waits_for_dns && time->now() < dns_deadline)
+      deadline = time->now() + join_timeout;
+    if (time->now() >= deadline)
+      throw launch_error{"cannot join: " + why};
+    log::debug("failed to join the cluster; retrying", {{"error", why}});
+    std::this_thread::sleep_for(retry_interval);
+  }
+}
+
+void refuse_second_founding(const node_config& config, const data_identity& own,
+                            const std::shared_ptr<tls::tls_context>& tls,
+                            const std::shared_ptr<const clock>& time) {
+  auto peers = inquiries_of(config, tls, time);
+  const auto deadline = time->now() + dns_timeout;
+  bool answered = false;
+  while (!peers.empty() && !answered && time->now() < deadline) {
+    std::vector<peer::inquiry> unresolved;
+    for (auto& member : peers) {
+      const auto reply = member.ask();
+      if (reply.is_etcd)
+        refuse_etcd_peer("bootstrap", reply);
+      if (reply.description && reply.description->cluster == own.cluster) {
+        refuse_if_bootstrapped(config, own.member, *reply.description);
+        answered = true;
+      }
+      if (reply.resolving)
+        unresolved.push_back(std::move(member));
+    }
+    peers = std::move(unresolved);
+  }
+}
+
+} // namespace troupe

@@ -1,0 +1,499 @@
+#include "actors/node/wiring/core_actors.hpp"
+
+#include "actors/lease/load_leases.hpp"
+#include "actors/node/data/bootstrap_id_file.hpp"
+#include "actors/node/wiring/core_settings.hpp"
+#include "actors/node/data/installation.hpp"
+#include "actors/node/config/output_settings.hpp"
+#include "actors/node/data/quarantine.hpp"
+#include "actors/node/wiring/v2_handler.hpp"
+#include "actors/raft/reporter.hpp"
+#include "actors/runtime/inlining/thread_owner.hpp"
+#include "actors/runtime/log/log.hpp"
+#include "actors/watch/history/history.hpp"
+#include "actors/watch/hub/watch_hub.hpp"
+#include "messages/version.hpp"
+
+#include <algorithm>
+#include <caf/scheduler/abstract_coordinator.hpp>
+#include <caf/scoped_actor.hpp>
+#include <caf/send.hpp>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// Deadlines of requests are kept to this precision.
+constexpr std::chrono::milliseconds request_tick{100};
+
+/// Deadlines of pages, and housekeeping. An idle node is woken as rarely as its promises allow.
+constexpr std::chrono::milliseconds slow_tick{1000};
+
+template <class Behavior, class Host>
+auto spawn_host(caf::actor_system& system, bool detached, Behavior behavior, Host host) {
+  auto shared = std::make_shared<Host>(std::move(host));
+  return detached ? system.spawn<caf::detached>(behavior, shared) : system.spawn(behavior, shared);
+}
+
+/// The store actor, as a `thread_owner`.
+apply::store_actor::behavior_type inlining_store_behavior(
+  inlining::thread_owner<apply::store_actor::stateful_base<apply::store_actor_state>>* self,
+  const std::shared_ptr<apply::store_host>& host) {
+  return apply::store_behavior(self, host);
+}
+
+/// Sets `core.store` and `core.applier`. @pre `core.keeper` is set.
+void spawn_apply(caf::actor_system& system, const node_config& config, const opened_data& data,
+                 const metrics::meter& meter, const std::optional<state_transfer>& transfer,
+                 const std::shared_ptr<const clock>& time, core_actors& core) {
+  const apply::apply_identity identity{data.identity.cluster, data.identity.member, data.hard.boot};
+  std::function<std::uint64_t()> database_size;
+  if (config.quota_bytes >= 0)
+    database_size = [&engine = *data.engine] { return engine.sizes().total(); };
+  apply::store_host store{{*data.store, identity, std::move(database_size)}, {}};
+  store.core.count_in(meter, config.warning_apply_duration);
+  store.core.limit_responses(config.max_response_bytes);
+  store.core.share_auth_state(core.auth);
+  if (transfer && !data.quarantine)
+    store.save_bootstrap_id = [&disk = transfer->disk, directory = data.directory](
+                                bootstrap_id id) { write_bootstrap_id(disk, directory, id); };
+  apply::apply_core loop{identity,
+                         store.core.overview(),
+                         {compaction_policy(config.auto_compaction), time->now()},
+                         config.quota_bytes};
+  loop.count_in(meter);
+  if (data.quarantine)
+    loop.quarantine(data.applied());
+  core.store =
+    spawn_host(system, config.threads.detach_applier, inlining_store_behavior, std::move(store));
+  apply::applier_host applier{std::move(loop), core.store, core.keeper, time};
+  applier.features = {data.identity.member, data.features.bootstrap};
+  core.applier = spawn_host(system, false, apply::applier_behavior, std::move(applier));
+}
+
+lease::lease_manager_actor spawn_leases(caf::actor_system& system, const node_config& config,
+                                        const opened_data& data, const metrics::meter& meter,
+                                        const core_actors& core, const core_seams& seams,
+                                        std::shared_ptr<const clock> time) {
+  auto leases = lease::load_leases(*data.store, lease_config_of(config, data));
+  leases.count_in(meter);
+  lease::manager_peers peers{core.member, core.readers.back(), core.applier, core.readers.front()};
+  if (seams.around_leases)
+    seams.around_leases(core, peers);
+  const auto host = std::make_shared<lease::lease_manager_host>(
+    std::move(leases),
+    lease::lease_identity{data.identity.cluster, data.identity.member, data.hard.boot},
+    lease_limits_of(config), std::move(peers), *data.store, std::move(time));
+  host->calls.check_callers(core.auth);
+  return system.spawn(lease::lease_manager_behavior, host);
+}
+
+watch::watch_service_actor spawn_watches(caf::actor_system& system, const node_config& config,
+                                         const opened_data& data, const metrics::meter& meter,
+                                         const core_actors& core,
+                                         std::shared_ptr<const clock> time) {
+  auto host = std::make_shared<watch::watch_service_host>();
+  host->config = watch_config_of(config, data);
+  host->config.limits.budget = core.output;
+  host->config.limits.auth = core.auth;
+  host->config.gateway_edge = gateway_edge;
+  host->hub = core.hub;
+  host->history = core.history;
+  host->time = std::move(time);
+  host->meter = meter;
+  return system.spawn(watch::watch_service_behavior, std::move(host));
+}
+
+read::read_core read_core_of(const node_config& config, const opened_data& data,
+                             const metrics::meter& meter, const core_actors& actors) {
+  read::read_core core{*data.store,
+                       *data.engine,
+                       {.cluster = data.identity.cluster,
+                        .member = data.identity.member,
+                        .version = std::string{etcd_version},
+                        .quota_bytes = config.quota_bytes}};
+  core.count_in(meter, config.warning_apply_duration);
+  core.check_callers(actors.auth);
+  core.limit_requests({.response_bytes = config.max_response_bytes,
+                       .txn_reads = {config.max_txn_read_keys, config.max_txn_read_bytes}});
+  return core;
+}
+
+read::reader_actor spawn_reader(caf::actor_system& system, bool detached, const node_config& config,
+                                const opened_data& data, const metrics::meter& meter,
+                                const core_actors& actors, std::shared_ptr<const clock> time) {
+  return spawn_host(system, detached, read::reader_behavior,
+                    read::reader_host{read_core_of(config, data, meter, actors), std::move(time)});
+}
+
+snapshot::sender_actor spawn_sender(caf::actor_system& system, const node_config& config,
+                                    const opened_data& data, const raft::member_actor& member,
+                                    const state_transfer& transfer,
+                                    std::shared_ptr<const clock> time) {
+  return spawn_host(system, config.threads.detach_snapshots, snapshot::sender_behavior,
+                    snapshot::sender_host{.core = sender_core_of(config, data),
+                                          .store = *data.store,
+                                          .files = transfer.files,
+                                          .directory = data.staging + "/" + storage::outgoing_name,
+                                          .member = member,
+                                          .tick = sender_tick(config),
+                                          .time = std::move(time),
+                                          .counters = transfer.counters});
+}
+
+snapshot::receiver_actor spawn_receiver(caf::actor_system& system, const node_config& config,
+                                        const opened_data& data, const state_transfer& transfer,
+                                        std::shared_ptr<const clock> time) {
+  installation change{transfer.disk, data.directory};
+  // Inside `state/` only during a transfer: older releases refuse a subdirectory there.
+  storage::incoming_state incoming{transfer.disk, data.staging + "/" + storage::incoming_name,
+                                   data.staging != data.directory};
+  auto install = [change, restart = transfer.restart](entry_id at) mutable {
+    change.decide(at);
+    restart();
+  };
+  return spawn_host(system, config.threads.detach_snapshots, snapshot::receiver_behavior,
+                    snapshot::receiver_host{
+                      .core = snapshot::receiver_core{data.identity.member,
+                                                      {.chunk_bytes = config.snapshot_chunk_bytes}},
+                      .incoming = std::move(incoming),
+                      .install = std::move(install),
+                      .tick = raft_tick(config),
+                      .time = std::move(time),
+                      .counters = transfer.counters,
+                      .detached = config.threads.detach_snapshots});
+}
+
+compare::comparer_actor spawn_comparer(caf::actor_system& system, const node_config& config,
+                                       const opened_data& data, const core_actors& core,
+                                       const state_transfer& transfer, metrics::meter meter) {
+  quarantine custody{transfer.disk, data.directory};
+  auto begin = [custody, restart = transfer.restart](const std::string& why, entry_id upto,
+                                                     const members_applied& members) mutable {
+    log::error("detected state corruption; quarantining this member", {{"reason", why}});
+    custody.begin(why, upto, known_from(members));
+    restart();
+  };
+  auto note = [&disk = transfer.disk, directory = data.directory](const members_applied& members) {
+    if (!members.now.members.empty())
+      note_members(disk, directory, known_from(members));
+  };
+  auto give_up = [supervisor = core.supervisor](const std::string& why) {
+    caf::anon_send(supervisor, node_failed{why});
+  };
+  // A state that is newer than this goes on where the log does.
+  std::optional<log_index> behind;
+  if (data.quarantine)
+    behind = log_index{std::max<std::uint64_t>(data.applied().index.value, 1) - 1};
+  return spawn_host(system, config.threads.detach_snapshots, compare::comparer_behavior,
+                    compare::comparer_host{
+                      .core = compare::comparison_core{data.identity.member},
+                      .self = data.identity.member,
+                      .applier = core.applier,
+                      .member = core.member,
+                      .quarantine = std::move(begin),
+                      .note = std::move(note),
+                      .trust = [custody]() mutable { custody.forget(); },
+                      .give_up = std::move(give_up),
+                      .wants_state = behind,
+                      .scan_ticks = static_cast<unsigned>(config.check_state_interval / slow_tick),
+                      .reader = core.readers.back(),
+                      .meter = std::move(meter)});
+}
+
+std::function<void(const std::string&)> disowner(storage::file_system& disk,
+                                                 const std::string& directory) {
+  return [&disk, directory](const std::string& why) {
+    try {
+      data_directory{disk, directory}.disown(why);
+    } catch (const storage::storage_error& failure) {
+      log::error("failed to mark the data directory as outdated", {{"error", failure.what()}});
+    }
+  };
+}
+
+template <class Handle>
+vital_actor vital(const char* name, const Handle& handle, bool uses_state = false) {
+  return {name, caf::actor_cast<caf::strong_actor_ptr>(handle), uses_state};
+}
+
+std::vector<vital_actor> vital_actors(const core_actors& core) {
+  std::vector<vital_actor> result{vital("member", core.member),
+                                  vital("storage", core.storage),
+                                  vital("log keeper", core.log_keeper),
+                                  vital("applier", core.applier),
+                                  vital("store actor", core.store, true),
+                                  vital("recipes", core.recipes),
+                                  vital("store keeper", core.keeper, true),
+                                  vital("service", core.service),
+                                  vital("lease manager", core.leases, true),
+                                  vital("pages", core.pages)};
+  if (core.gateway)
+    result.push_back(vital("gateway", core.gateway));
+  if (core.v2)
+    result.push_back(vital("v2 handler", core.v2));
+  if (core.snapshots) {
+    result.push_back(vital("snapshot sender", core.snapshots));
+    result.push_back(vital("snapshot receiver", core.incoming_snapshots));
+  }
+  result.push_back(vital("history", core.history, true));
+  result.push_back(vital("watch hub history", core.hub_history, true));
+  result.push_back(vital("watch hub", core.hub));
+  result.push_back(vital("watches", core.watches));
+  for (const auto& reader : core.readers)
+    result.push_back(vital("reader", reader, true));
+  for (const auto& worker : core.password_workers)
+    result.push_back(vital("password worker", worker));
+  return result;
+}
+
+/// Nobody else knows whom a launch that fails has begun with, and what they work on is about to go.
+class launch_guard {
+public:
+  explicit launch_guard(const core_actors& begun) : begun_(begun) {}
+  launch_guard(const launch_guard&) = delete;
+  launch_guard& operator=(const launch_guard&) = delete;
+
+  ~launch_guard() {
+    if (!done)
+      for (const auto& actor : begun_.all())
+        caf::anon_send_exit(actor, caf::exit_reason::kill);
+  }
+
+  bool done = false;
+
+private:
+  const core_actors& begun_;
+};
+
+} // namespace
+
+core_actors spawn_core(caf::actor_system& system, const node_config& config, opened_data& data,
+                       core_surroundings around) {
+  auto& [time, metrics, join, seams, transfer, jwt] = around;
+  core_actors core;
+  launch_guard guard{core};
+  const output_shares shares{config};
+  core.output = std::make_shared<output_budget>(shares.unsent_bytes);
+  metrics::meter meter{time, metrics->counters()};
+  const auto& threads = config.threads;
+  apply::store_keeper_host keeper{*data.store, *data.engine, time, {}};
+  keeper.meter = meter;
+  core.keeper =
+    spawn_host(system, threads.detach_applier, apply::store_keeper_behavior, std::move(keeper));
+  spawn_apply(system, config, data, meter, transfer, time, core);
+  meter->maintenance.quarantined.set(data.quarantine ? 1 : 0);
+
+  // The last reader takes the lists, and leaves the long ones to the one before it; the others take
+  // the points.
+  for (unsigned i = 0; i < std::max(threads.point_readers, 1U); ++i)
+    core.readers.push_back(
+      spawn_reader(system, threads.point_readers > 0, config, data, meter, core, time));
+  for (int i = 0; i < 2; ++i)
+    core.readers.push_back(
+      spawn_reader(system, threads.detach_list_readers, config, data, meter, core, time));
+  caf::anon_send(core.readers.back(), read::leave_long_reads{*(core.readers.end() - 2)});
+
+  core.member = raft::spawn_member(system, member_config_of(config, data));
+  core.log_keeper = storage::spawn_log_keeper(system, threads.detach_storage);
+  core.storage = storage::spawn_storage(system, {.log = data.log,
+                                                 .member = core.member,
+                                                 .detached = threads.detach_storage,
+                                                 .meter = meter,
+                                                 .kept = log_retention_of(config),
+                                                 .keeper = core.log_keeper});
+
+  if (transfer) {
+    core.snapshots = spawn_sender(system, config, data, core.member, *transfer, time);
+    core.incoming_snapshots = spawn_receiver(system, config, data, *transfer, time);
+  }
+
+  const auto spawn_history = [&]() -> watch::history_actor {
+    auto history = std::make_shared<watch::history_core>(
+      *data.store, watch::history_limits{.cache_bytes = shares.history_cache_bytes});
+    return threads.detach_history ? system.spawn<caf::detached>(watch::history_behavior, history)
+                                  : system.spawn(watch::history_behavior, history);
+  };
+  core.history = spawn_history();
+  // All watchers wait for what the hub asks: not behind those who catch up.
+  core.hub_history = spawn_history();
+  const auto hub = std::make_shared<watch::hub_host>(
+    data.store->revision(), core.hub_history, meter,
+    watch::hub_limits{.waiting_bytes = shares.pending_event_bytes});
+  core.hub = system.spawn(watch::hub_behavior, hub);
+  core.watches = spawn_watches(system, config, data, meter, core, time);
+
+  core.recipes = spawn_host(system, false, recipe::recipe_behavior,
+                            recipe::recipe_host{recipe_core_of(config), time});
+  core.leases = spawn_leases(system, config, data, meter, core, seams, time);
+
+  const auth::password_settings passwords{config.bcrypt_cost, jwt};
+  for (unsigned i = 0; i < std::max(threads.password_workers, 1U); ++i)
+    core.password_workers.push_back(
+      threads.password_workers > 0
+        ? system.spawn<caf::detached>(auth::password_worker_behavior, passwords, time)
+        : system.spawn(auth::password_worker_behavior, passwords, time));
+
+  service::service_peers peers{.member = core.member,
+                               .applier = core.applier,
+                               .point_readers = {core.readers.begin(), core.readers.end() - 2},
+                               .list_reader = core.readers.back(),
+                               .watches = core.watches,
+                               .leases = core.leases,
+                               .recipes = core.recipes,
+                               .keeper = core.keeper,
+                               .password_workers = core.password_workers};
+  peers.read_from_memory =
+    std::bind_front(&read::read_core::answer_from_memory,
+                    std::make_shared<read::read_core>(read_core_of(config, data, meter, core)));
+  if (seams.around_service)
+    seams.around_service(core, peers);
+  service::service_host service{service_core_of(config, data, jwt), std::move(peers), time};
+  // Both need the stored auth state before their first call.
+  const auth_update stored_auth{core.auth->get(), {}};
+  service.core.on(stored_auth, time->now());
+  caf::anon_send(core.watches, stored_auth);
+  service.meter = meter;
+  core.service = spawn_host(system, false, service::service_behavior, std::move(service));
+  if (config.json_gateway)
+    core.gateway = spawn_host(
+      system, threads.detach_gateway, gateway::gateway_behavior,
+      gateway::gateway_host{gateway_core_of(config, *metrics, core.output), core.service, time});
+  if (config.enable_v2)
+    core.v2 = spawn_v2_handler(system, config, data.identity, core, metrics->counters(),
+                               transfer ? transfer->counters : nullptr, time);
+  core.pages = spawn_host(
+    system, false, service::http_pages_behavior,
+    service::http_pages_host{page_core_of(config), core.service, std::move(metrics), time});
+
+  core.supervisor =
+    system.spawn<caf::hidden>(supervisor_behavior, vital_actors(core), config.on_fatal,
+                              transfer ? disowner(transfer->disk, data.directory) : nullptr);
+
+  if (transfer) {
+    core.comparer = spawn_comparer(system, config, data, core, *transfer, meter);
+    caf::anon_send(core.supervisor, vital("comparer", core.comparer));
+    caf::anon_send(core.supervisor, damage_judge{core.comparer});
+  }
+
+  raft::handles known{
+    .storage = core.storage,
+    .applier = core.applier,
+    .reader = core.service,
+    .listener = core.service,
+    .transfers = core.service,
+    .snapshots = core.snapshots,
+    .incoming_snapshots = core.incoming_snapshots,
+    .leases = core.leases,
+    .comparer = core.comparer,
+    .time = config.leader_lease_reads ? time : nullptr,
+    .report = std::make_shared<raft::reporter>(
+      data.identity.member, std::chrono::milliseconds{config.heartbeat_interval_ms}, meter)};
+  // What this member has to tell of its state is nothing.
+  if (data.quarantine) {
+    known.snapshots = raft::snapshot_sender_handle{};
+    known.leases = raft::lease_handle{};
+  }
+  if (join)
+    known.peers = join(core.member);
+  if (seams.around_member)
+    seams.around_member(core, known);
+
+  // From here on things move.
+  caf::anon_send(core.supervisor, removal_watch{data.identity.member, config.on_removed});
+  caf::anon_send(core.applier, apply::follow_members{core.supervisor});
+  caf::anon_send(core.recipes, recipe::call_through{core.service});
+  caf::anon_send(core.applier, apply::propose_to{core.member});
+  caf::anon_send(core.applier, apply::watched_by{core.hub, data.last_applied_before()});
+  caf::anon_send(core.applier, apply::leases_managed_by{core.leases});
+  caf::anon_send(core.applier, apply::follow_applied{core.member});
+  caf::anon_send(core.applier, apply::follow_auth{core.service});
+  caf::anon_send(core.applier, apply::follow_applied{core.service});
+  caf::anon_send(core.applier, apply::follow_members{core.service});
+  caf::anon_send(core.applier, apply::follow_features{core.service});
+  if (core.comparer) {
+    caf::anon_send(core.applier, apply::compared_by{core.comparer});
+    caf::anon_send(core.applier, apply::follow_applied{.listener = core.comparer, .seldom = true});
+    caf::anon_send(core.applier, apply::follow_members{core.comparer});
+    for (const auto& reader : core.readers)
+      caf::anon_send(reader, read::tell_damage{core.comparer});
+  }
+  caf::anon_send(core.member, std::move(known));
+  core.ticks = {{{core.member}, raft_tick(config)},
+                {{core.service, core.applier, core.leases, core.watches}, request_tick},
+                {{core.pages, core.keeper, core.recipes, core.readers.back()}, slow_tick}};
+  if (core.comparer)
+    core.ticks.back().sinks.push_back(core.comparer);
+  core.introduce({probe_edge, core.pages});
+  if (core.gateway)
+    core.introduce({gateway_edge, core.gateway});
+  if (core.v2) {
+    core.ticks.back().sinks.emplace_back(core.v2);
+    core.introduce({v2_edge, core.v2});
+  }
+  core.introduce({recipe_edge, core.recipes});
+  guard.done = true;
+  return core;
+}
+
+void core_actors::introduce(const service::edge_joined& edge) const {
+  caf::anon_send(service, edge);
+  caf::anon_send(recipes, edge);
+  caf::anon_send(applier, edge);
+  caf::anon_send(keeper, edge);
+  caf::anon_send(watches, edge);
+  caf::anon_send(leases, edge);
+  for (const auto& reader : readers)
+    caf::anon_send(reader, edge);
+}
+
+void core_actors::start_ticking(caf::actor_system& system) {
+  for (const auto& plan : ticks)
+    tickers.push_back(system.spawn(ticker_behavior, plan.sinks, plan.interval));
+}
+
+std::vector<caf::strong_actor_ptr> core_actors::all() const {
+  std::vector<caf::strong_actor_ptr> result;
+  auto add = [&](const auto& actor) {
+    if (actor)
+      result.push_back(caf::actor_cast<caf::strong_actor_ptr>(actor));
+  };
+  for (const auto& ticker : tickers)
+    add(ticker);
+  add(pages);
+  add(gateway);
+  add(v2);
+  add(recipes);
+  add(service);
+  for (const auto& worker : password_workers)
+    add(worker);
+  add(leases);
+  add(member);
+  add(snapshots);
+  add(incoming_snapshots);
+  add(comparer);
+  add(storage);
+  add(log_keeper);
+  for (const auto& reader : readers)
+    add(reader);
+  add(applier);
+  add(store);
+  add(watches);
+  add(hub);
+  add(history);
+  add(hub_history);
+  add(keeper);
+  add(supervisor);
+  return result;
+}
+
+void core_actors::end(caf::actor_system& system) const {
+  caf::scoped_actor self{system};
+  for (const auto& actor : all()) {
+    caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+    self->wait_for(actor);
+  }
+}
+
+} // namespace troupe

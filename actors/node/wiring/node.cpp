@@ -1,0 +1,233 @@
+#include "actors/node/node.hpp"
+
+#include "actors/api/edge/descriptor_limit.hpp"
+#include "actors/node/config/config_check.hpp"
+#include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/log_directory.hpp"
+#include "actors/node/wiring/monotonic_clock.hpp"
+#include "actors/node/wiring/node_parts.hpp"
+#include "actors/node/config/self_signed.hpp"
+#include "actors/runtime/counters/measured_storage.hpp"
+#include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/thread_defaults.hpp"
+#include "actors/runtime/tls/tls_context.hpp"
+#include "actors/watch/remote/remote_port.hpp"
+#include "actors/watch/watcher/subscriber.hpp"
+#include "messages/ensure.hpp"
+#include "messages/type_ids.hpp"
+#include "storage/checkpoint/state_files.hpp"
+#include "storage/fs/posix_file_system.hpp"
+#include "storage/storage_error.hpp"
+
+#include <algorithm>
+#include <caf/scoped_actor.hpp>
+#include <caf/send.hpp>
+#include <filesystem>
+#include <fmt/format.h>
+#include <mutex>
+#include <system_error>
+#include <thread>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// Keeps a node from serving an empty store, under etcd's ids, in place of etcd's data.
+void check_for_etcd(const std::filesystem::path& data_dir) {
+  if (std::filesystem::exists(data_dir / data_directory::identity_name)) {
+    if (holds_etcd_data(data_dir))
+      log::warn("the data directory also holds etcd data (member/), which Troupe does not serve",
+                {{"data-dir", data_dir}, {"advice", etcd_migration_advice}});
+    return;
+  }
+  refuse_etcd_data(data_dir);
+  const auto sibling = std::filesystem::path{data_dir}.replace_extension(".etcd");
+  if (std::error_code missing;
+      data_dir.extension() == ".troupe" && std::filesystem::exists(sibling, missing))
+    log::warn(
+      "found an etcd data directory beside the new data directory; Troupe does not read it "
+      "and starts without its keys",
+      {{"etcd-data-dir", sibling}, {"data-dir", data_dir}, {"advice", etcd_migration_advice}});
+}
+
+std::shared_ptr<const auth::jwt_codec> load_jwt_codec(const std::string& auth_token) try {
+  return auth::make_jwt_codec(auth_token);
+} catch (const std::invalid_argument& failure) {
+  throw launch_error{std::string{"--auth-token: "} + failure.what()};
+}
+
+void default_peer_listeners_to_tls(node_config& config) {
+  if (config.peer_tls && std::ranges::none_of(config.listen_peer, &listen_address::tls))
+    for (auto& address : config.listen_peer)
+      address.tls = true;
+}
+
+/// Replaces a `scheduler_workers` of 0 with the default, and logs the size of each pool.
+void resolve_threads(thread_config& threads) {
+  const auto cpus = available_cpus();
+  const auto defaults = thread_defaults_for(cpus);
+  if (threads.scheduler_workers == 0)
+    threads.scheduler_workers = defaults.scheduler_workers;
+  log::info("sized the thread pools", {{"available-cpus", cpus},
+                                       {"scheduler-workers", threads.scheduler_workers},
+                                       {"client-io-threads", std::max(threads.edge_systems, 1U)},
+                                       {"point-readers", threads.point_readers},
+                                       {"password-workers", threads.password_workers},
+                                       {"rocksdb-threads", defaults.rocksdb_jobs}});
+}
+
+/// To be called before `file_system::make_directory` restricts the directory.
+void warn_of_open_directory(const std::filesystem::path& path) {
+  using std::filesystem::perms;
+  std::error_code missing;
+  const auto mode = std::filesystem::status(path, missing).permissions();
+  if (!missing && (mode & (perms::group_all | perms::others_all)) != perms::none)
+    log::warn(
+      "directory is accessible to other users; restricting it to mode 0700 if this user owns it",
+      {{"path", path}, {"mode", fmt::format("{:04o}", static_cast<unsigned>(mode))}});
+}
+
+void prepare_auto_tls(storage::file_system& files, const std::filesystem::path& data_dir,
+                      const char* port, std::optional<tls::tls_options>& options) {
+  if (!options || !options->self_signed)
+    return;
+  auto directory = absolute_path(data_dir);
+  files.make_directory(directory.string());
+  for (const auto* name : {data_directory::fixtures_name, port}) {
+    directory /= name;
+    warn_of_open_directory(directory);
+    files.make_directory(directory.string());
+  }
+  use_self_signed_certificate(files, directory, *options);
+}
+
+} // namespace
+
+std::unique_ptr<node> node::launch(node_config config) {
+  return node_internals::launch(std::move(config), {});
+}
+
+std::shared_ptr<const embedded::port> node_internals::port_of(const node& member) {
+  return member.parts_->attachments.embedded_port;
+}
+
+std::unique_ptr<node> node_internals::launch(node_config config, node_attachments attachments) try {
+  check_config(config);
+  default_peer_listeners_to_tls(config);
+  resolve_threads(config.threads);
+  raise_descriptor_limit();
+  auto parts = std::make_unique<node::parts>();
+  parts->attachments = std::move(attachments);
+  parts->time = config.time ? config.time : std::make_shared<monotonic_clock>();
+  parts->files = config.files ? config.files : std::make_shared<storage::posix_file_system>();
+  parts->files = metrics::measure(parts->files, {parts->time, parts->counters});
+  parts->states = std::make_shared<storage::directory_state_files>(*parts->files);
+  parts->jwt = load_jwt_codec(config.auth_token);
+  parts->config = std::move(config);
+  check_for_etcd(absolute_path(parts->config.data_dir));
+  std::filesystem::create_directories(absolute_path(parts->config.data_dir).parent_path());
+  warn_of_open_directory(parts->config.data_dir);
+  prepare_auto_tls(*parts->files, parts->config.data_dir, "client", parts->config.client_tls);
+  prepare_auto_tls(*parts->files, parts->config.data_dir, "peer", parts->config.peer_tls);
+  {
+    // A restart may be asked for at once.
+    const std::scoped_lock lock{parts->mutex};
+    const visit short_one;
+    parts->start();
+  }
+  return std::unique_ptr<node>{new node{std::move(parts)}};
+} catch (const storage::storage_error& failure) {
+  throw launch_error{failure.what()};
+} catch (const tls::tls_error& failure) {
+  throw launch_error{failure.what()};
+} catch (const watch::remote_port_error& failure) {
+  throw launch_error{failure.what()};
+} catch (const invariant_error& failure) {
+  throw launch_error{failure.what()};
+} catch (const std::system_error& failure) {
+  throw launch_error{failure.what()};
+}
+
+node::node(std::unique_ptr<parts> parts) : parts_(std::move(parts)) {}
+
+node::~node() = default;
+
+void node::shutdown(std::chrono::milliseconds drain) {
+  parts_->hand_over();
+  parts_->end(drain);
+}
+
+member_id node::id() const {
+  return parts_->identity.member;
+}
+
+cluster_id node::cluster() const {
+  return parts_->identity.cluster;
+}
+
+std::vector<listen_address> node::client_addresses() const {
+  const std::scoped_lock lock{parts_->mutex};
+  return parts_->config.listen_client;
+}
+
+std::vector<listen_address> node::http_addresses() const {
+  const std::scoped_lock lock{parts_->mutex};
+  return parts_->config.listen_client_http;
+}
+
+std::vector<listen_address> node::metrics_addresses() const {
+  const std::scoped_lock lock{parts_->mutex};
+  return parts_->config.listen_metrics;
+}
+
+bool node::await_ready(std::chrono::milliseconds patience) const {
+  constexpr std::chrono::milliseconds between{5};
+  for (auto waited = std::chrono::milliseconds{0};; waited += between) {
+    bool ready = false;
+    {
+      const std::scoped_lock lock{parts_->mutex};
+      const visit short_one;
+      if (!parts_->actors.service)
+        return false;
+      caf::scoped_actor self{*parts_->core};
+      self->request(parts_->actors.service, patience, service::get_readiness{})
+        .receive([&](bool answer) { ready = answer; }, [](const caf::error&) {});
+    }
+    if (ready || waited >= patience)
+      return ready;
+    std::this_thread::sleep_for(between);
+  }
+}
+
+std::vector<listen_address> node::subscription_addresses() const {
+  const std::scoped_lock lock{parts_->mutex};
+  return parts_->config.listen_subscription;
+}
+
+watch::subscription node::subscribe(watch::watch_interest interest, std::int64_t start_revision,
+                                    watch::subscriber_callbacks calls) {
+  const std::scoped_lock lock{parts_->mutex};
+  const visit short_one;
+  if (!parts_->actors.hub || parts_->data.quarantine)
+    return {};
+  auto context = std::make_shared<watch::subscriber_context>();
+  context->hub = parts_->actors.hub;
+  context->history = parts_->actors.history;
+  context->calls = std::move(calls);
+  auto actor =
+    watch::spawn_subscriber(*parts_->core, std::move(context), std::move(interest), start_revision);
+  auto& known = parts_->subscribers;
+  if (known.size() >= 2 * parts_->subscribers_after_sweep + 1024) {
+    std::erase_if(known, [](const auto& weak) { return weak.lock() == nullptr; });
+    parts_->subscribers_after_sweep = known.size();
+  }
+  known.push_back(caf::actor_cast<caf::weak_actor_ptr>(actor));
+  // Not to hold it: a handle must not outlive the actor system.
+  return watch::subscription{[weak = caf::actor_cast<caf::weak_actor_ptr>(actor)] {
+    if (auto alive = weak.lock())
+      caf::anon_send_exit(alive, caf::exit_reason::user_shutdown);
+  }};
+}
+
+} // namespace troupe

@@ -1,0 +1,372 @@
+#include "actors/node/wiring/node_parts.hpp"
+
+#include "actors/api/console/console_core.hpp"
+#include "actors/api/metrics/family_writer.hpp"
+#include "actors/api/metrics/peer_families.hpp"
+#include "actors/api/metrics/tls_families.hpp"
+#include "actors/node/wiring/core_settings.hpp"
+#include "actors/node/wiring/embedded_edge.hpp"
+#include "actors/node/data/identity.hpp"
+#include "actors/node/joining/joining.hpp"
+#include "actors/node/data/log_directory.hpp"
+#include "actors/node/joining/peer_url_matcher.hpp"
+#include "actors/node/wiring/peering.hpp"
+#include "actors/node/wiring/v2_handler.hpp"
+#include "actors/runtime/inlining/scheduler.hpp"
+#include "actors/runtime/log/log.hpp"
+#include "actors/runtime/tls/tls_context.hpp"
+#include "actors/watch/watcher/subscriber.hpp"
+#include "messages/type_ids.hpp"
+#include "messages/version.hpp"
+#include "storage/engine/rocksdb_engine.hpp"
+
+#include <algorithm>
+#include <caf/actor_registry.hpp>
+#include <caf/scoped_actor.hpp>
+#include <caf/send.hpp>
+#include <exception>
+#include <filesystem>
+#include <fmt/format.h>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// Keeps a deadline from overflowing.
+constexpr std::chrono::years longest_drain{1};
+
+struct core_system_config : caf::actor_system_config {
+  explicit core_system_config(const thread_config& threads) {
+    register_messages(*this);
+    set("scheduler.policy", caf::atom("sharing"));
+    set("scheduler.max-threads", std::size_t{threads.scheduler_workers});
+    if (threads.inline_actors)
+      inlining::use_scheduler(*this);
+  }
+};
+
+/// Returns when no other actors of the system run than these.
+void await_all_but(caf::actor_system& system, const std::vector<caf::strong_actor_ptr>& those) {
+  auto running = [&] {
+    return static_cast<std::size_t>(std::ranges::count_if(those, [](const auto& x) {
+      return !x->get()->getf(caf::abstract_actor::is_terminated_flag);
+    }));
+  };
+  while (system.registry().running() > running())
+    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+}
+
+void write_rocksdb(const storage::rocksdb_statistics& from, metrics::family_writer& to) {
+  to.gauge("troupe_rocksdb_writes_delayed",
+           "1 while RocksDB slows writes down because flushes or compactions are behind.",
+           from.stall == storage::write_stall::delayed ? 1 : 0);
+  to.gauge("troupe_rocksdb_writes_stopped",
+           "1 while RocksDB blocks writes until flushes or compactions catch up.",
+           from.stall == storage::write_stall::stopped ? 1 : 0);
+  to.begin("troupe_rocksdb_write_stall_seconds_total",
+           "Time that delayed and blocked writes have waited, counted when each wait ends.",
+           prometheus::MetricType::Counter);
+  to.sample({}, std::chrono::duration<double>{from.stall_time}.count());
+  to.gauge("troupe_rocksdb_memory_bytes",
+           "Memory of RocksDB's block cache and memtables, a share of --memory-budget-bytes.",
+           static_cast<double>(from.memory_bytes));
+}
+
+std::shared_ptr<metrics::node_metrics>
+metrics_of(const node_config& config, const opened_data& data,
+           std::shared_ptr<metrics::node_counters> counters) {
+  std::string cluster_version{etcd_cluster_version};
+  cluster_version.resize(cluster_version.rfind('.'));
+  auto result = std::make_shared<metrics::node_metrics>(
+    metrics::metrics_identity{data.identity.member, std::string{etcd_version}, cluster_version,
+                              config.quota_bytes},
+    config.extensive_metrics ? metrics::metrics_detail::extensive : metrics::metrics_detail::basic,
+    std::move(counters));
+  result->set_store([&engine = *data.engine, &store = *data.store] {
+    auto sizes = engine.sizes();
+    auto source = store.snapshot();
+    return metrics::store_numbers{.bytes = sizes.total(),
+                                  .bytes_in_use = sizes.in_use(),
+                                  .revision = source->revision(),
+                                  .compacted = source->compacted(),
+                                  .keys = store.keys()};
+  });
+  // A quarantined member has no RocksDB. The HTTP endpoints stop before the engine is closed.
+  if (const auto* engine = dynamic_cast<const storage::rocksdb_engine*>(data.engine.get()))
+    result->add_families(
+      [engine](metrics::family_writer& to) { write_rocksdb(engine->statistics(), to); });
+  return result;
+}
+
+/// Where any free port was asked for, the ports that were chosen stay.
+void keep_ports(const peer::peer_network& network, node_config& config) {
+  for (std::size_t i = 0; i < config.listen_peer.size(); ++i)
+    config.listen_peer[i].port = network.addresses().at(i).where.port;
+}
+
+/// A member reports its figures to the consoles of its peers even if it serves none itself.
+void start_console(const node_config& config, const core_actors& actors,
+                   const console::local_sources& local) {
+  local.peers->status().connect([metrics = local.metrics] { return metrics->status(); },
+                                [pages = actors.pages.address()](const status_report_v1& report) {
+                                  if (const auto alive = caf::actor_cast<caf::actor>(pages))
+                                    caf::anon_send(alive, report);
+                                });
+  caf::anon_send(
+    actors.pages,
+    service::serve_console{.core = std::make_shared<console::console_core>(console::console_config{
+                             config.console_files, local, actors.auth, probe_edge}),
+                           .service = actors.service,
+                           .ask_peers = [peers = local.peers](const status_request_v1& request) {
+                             peers->status().ask(request);
+                           }});
+}
+
+} // namespace
+
+node::parts::~parts() {
+  end(std::chrono::milliseconds{0});
+}
+
+void node::parts::start() {
+  clients.listen(config);
+  if (config.peer_tls && !peer_certificates)
+    peer_certificates = std::make_shared<tls::tls_context>(*config.peer_tls);
+  // Only at launch, not when the node restarts within the process.
+  if (identity == data_identity{})
+    prepare_directory();
+  data = open_data(config, *files, rocksdb_opener(config), *states,
+                   [relay = failures](const storage::storage_error& failure) {
+                     relay->report(failure.what(), failure.code());
+                   });
+  // Once: should the node start anew, it has others again.
+  config.force_new_cluster = false;
+  identity = data.identity;
+  metrics = metrics_of(config, data, counters);
+  if (data.quarantine)
+    ++quarantines;
+  metrics->add_families([count = quarantines](metrics::family_writer& to) {
+    to.counter("troupe_state_quarantines_total",
+               "Times that this member has quarantined its state as corrupt.", count);
+  });
+  if (!core) {
+    core_config = std::make_unique<core_system_config>(config.threads);
+    core = std::make_unique<caf::actor_system>(*core_config);
+  }
+  // It began to join, and its log does not reach so far yet.
+  if (identity.joined && introduced.empty() && !in_force(data).contains(identity.member))
+    introduced = ask_to_join(config, identity, peer_certificates, time).others;
+  // A member that is out for good keeps away from the others.
+  if (!data.quarantine || !data.quarantine->is_for_good())
+    network = open_peer_network(config, data, peer_certificates, time, peer_counters, introduced,
+                                failures, attachments.link_filter);
+  core_surroundings around{
+    .time = time,
+    .metrics = metrics,
+    .join = {},
+    .seams = {},
+    .transfer = state_transfer{*files, states, peer_counters, [this] { restarts.request(); }}};
+  if (network) {
+    keep_ports(*network, config);
+    // The pages, which ask for these, end before the network.
+    metrics->add_families([own = identity.member, &of = *network](metrics::family_writer& to) {
+      peer::write_peers(of.counters(), own, to);
+    });
+    if (peer_certificates)
+      metrics->add_families([from = peer_certificates](metrics::family_writer& to) {
+        metrics::write_tls(*from, tls::port::peer, to);
+      });
+    around.join = [&](const raft::member_actor& member) {
+      peers = network->start(caf::actor_cast<raft::peer_handle>(member),
+                             caf::actor_cast<peer::network_listener>(member));
+      return caf::actor_cast<raft::peer_manager_handle>(peers);
+    };
+  }
+  around.jwt = jwt;
+  actors = spawn_core(*core, config, data, std::move(around));
+  if (network) {
+    caf::anon_send(actors.applier, apply::follow_members{peers});
+    caf::anon_send(actors.applier, apply::follow_features{peers});
+    caf::anon_send(peers, peer::follow_peer_features{actors.applier});
+    for (auto& actor : network->vital())
+      caf::anon_send(actors.supervisor, vital_actor{"peer network", std::move(actor)});
+  }
+  start_console(config, actors,
+                {metrics, peer_counters, time, time->now(), config.warning_unary_request_duration});
+  actors.start_ticking(*core);
+  failures->connect(actors.supervisor);
+  if (!data.quarantine)
+    take_subscriptions();
+  clients.serve(config,
+                {.calls = actors.service,
+                 .pages = actors.pages,
+                 .gateway = actors.gateway,
+                 .supervisor = actors.supervisor,
+                 .output = actors.output,
+                 .introduce = [this](const auto& edge) { actors.introduce(edge); },
+                 .quarantined = data.quarantine.has_value(),
+                 .v2 = actors.v2,
+                 .v2_refusal = "the v2 API is not enabled; start this member with --enable-v2"},
+                *metrics, time);
+  if (data.quarantine)
+    attachments.embedded_port->refuse(embedded::outage::quarantined);
+  else
+    attachments.embedded_port->open(open_embedded_edge(*core, config, actors, *metrics, time));
+}
+
+void node::parts::prepare_directory() {
+  const auto root = absolute_path(config.data_dir);
+  const auto wal_dir = absolute_path(config.wal_dir);
+  data_directory directory{*files, root.string()};
+  auto known = directory.identity();
+  if (!known) {
+    check_new_wal_dir(wal_dir, root);
+    known = new_identity();
+    directory.found(*known);
+  }
+  place_log(*files, root, wal_dir, log_options(config, *known));
+}
+
+data_identity node::parts::new_identity() {
+  if (!config.join_existing) {
+    verify_advertised_urls(listed_peer_urls(config), config.advertise_peer_urls);
+    const auto own = founding_identity(config);
+    refuse_second_founding(config, own, peer_certificates, time);
+    return own;
+  }
+  auto invited = ask_to_join(config, std::nullopt, peer_certificates, time);
+  log::info("joining a cluster",
+            {{"cluster-id", fmt::format("{:x}", invited.identity.cluster.value)},
+             {"local-member-id", fmt::format("{:x}", invited.identity.member.value)}});
+  invited.identity.joined = true;
+  introduced = std::move(invited.others);
+  return invited.identity;
+}
+
+void node::parts::take_subscriptions() {
+  auto& addresses = config.listen_subscription;
+  if (addresses.empty())
+    return;
+  watch::remote_context context;
+  context.hub = actors.hub;
+  context.history = actors.history;
+  context.use_budget(actors.output);
+  context.auth = actors.auth;
+  context.max_subscriptions = config.max_remote_subscriptions;
+  subscriptions = std::make_unique<watch::remote_port>(
+    *core, std::move(context), watch::authenticator_config{actors.service, subscription_edge});
+  actors.introduce({subscription_edge, subscriptions->authenticator()});
+  caf::anon_send(actors.applier, apply::follow_auth{subscriptions->authenticator()});
+  for (auto& address : addresses)
+    address.port = subscriptions->listen(address.host, address.port);
+}
+
+void node::parts::hand_over() {
+  const std::scoped_lock lock{mutex};
+  if (!actors.member || !peers)
+    return;
+  const std::chrono::milliseconds patience{config.election_timeout_ms};
+  const visit short_one;
+  caf::scoped_actor self{*core};
+  bool alone = true;
+  self->request(peers, patience, describe_v1{})
+    .receive(
+      [&](const description_v1& said) {
+        const auto now = decode_configuration(said.configuration);
+        alone = !now || now->voters().size() < 2;
+      },
+      [](const caf::error&) {});
+  auto leads = [&] {
+    bool result = false;
+    self->request(actors.member, patience, get_raft_status{})
+      .receive([&](const raft_status& status) { result = status.role == raft_role::leader; },
+               [](const caf::error&) {});
+    return result;
+  };
+  if (alone || !leads())
+    return;
+  log::info("leadership transfer starting");
+  // Nobody waits for the answer of this number.
+  caf::anon_send(actors.member, transfer_leadership{});
+  const auto until = time->now() + patience;
+  while (leads() && time->now() < until)
+    std::this_thread::sleep_for(std::chrono::milliseconds{5});
+}
+
+void node::parts::restart() {
+  const std::scoped_lock lock{mutex};
+  const visit short_one;
+  log::info("restarting the member to replace or quarantine its state");
+  attachments.embedded_port->refuse(embedded::outage::restarting);
+  // They live by the hub that is about to end.
+  std::vector<caf::strong_actor_ptr> watching;
+  for (const auto& weak : subscribers)
+    if (auto alive = weak.lock())
+      watching.push_back(std::move(alive));
+  end_v2_waits(actors.v2, v2_http::wait_ending::recovery);
+  end_core(std::chrono::milliseconds{0}, watching);
+  // What the old state has failed with at its end concerns nobody.
+  failures = std::make_shared<failure_relay>();
+  try {
+    start();
+  } catch (const std::exception& failure) {
+    const std::string reason = failure.what();
+    watching.clear();
+    attachments.embedded_port->refuse(embedded::outage::stopped);
+    end_core(std::chrono::milliseconds{0}, {});
+    if (config.on_fatal)
+      config.on_fatal("failed to restart the member: " + reason);
+    return;
+  }
+  // Without a state there are no changes: they hear of those when there is one.
+  if (data.quarantine)
+    return;
+  for (const auto& watcher : watching)
+    caf::anon_send(caf::actor_cast<watch::subscriber_actor>(watcher),
+                   watch::hub_replaced{actors.hub, actors.history});
+}
+
+void node::parts::end(std::chrono::milliseconds drain) {
+  restarts.stop();
+  const std::scoped_lock lock{mutex};
+  attachments.embedded_port->refuse(embedded::outage::stopped);
+  end_v2_waits(actors.v2, v2_http::wait_ending::shutdown);
+  end_core(drain, {});
+}
+
+void node::parts::end_core(std::chrono::milliseconds drain,
+                           const std::vector<caf::strong_actor_ptr>& staying) {
+  if (actors.supervisor)
+    caf::anon_send(actors.supervisor, stand_down{});
+  subscriptions.reset();
+  const auto drain_end =
+    std::chrono::steady_clock::now() + std::min<std::chrono::milliseconds>(drain, longest_drain);
+  clients.end(drain);
+  attachments.embedded_port->close(drain_end);
+  // The store keeper may be in the middle of a long one.
+  if (data.engine)
+    data.engine->cancel_compactions();
+  if (core)
+    actors.end(*core);
+  clients.release();
+  peers = peer::peer_manager_actor{};
+  network.reset();
+  failures->connect({});
+  // A detached actor keeps its thread as long as somebody holds its handle.
+  actors = {};
+  if (staying.empty())
+    core.reset();
+  else
+    await_all_but(*core, staying);
+  if (metrics)
+    metrics->set_store({});
+  // The store refers to its engine.
+  data.store.reset();
+  data = {};
+}
+
+} // namespace troupe

@@ -1,0 +1,116 @@
+#pragma once
+
+#include "actors/api/metrics/node_metrics.hpp"
+#include "actors/node/wiring/client_port.hpp"
+#include "actors/node/wiring/core_actors.hpp"
+#include "actors/node/data/data_directory.hpp"
+#include "actors/node/node.hpp"
+#include "actors/node/node_config.hpp"
+#include "actors/node/wiring/node_internals.hpp"
+#include "actors/node/data/opened_data.hpp"
+#include "actors/node/wiring/restarter.hpp"
+#include "actors/node/wiring/supervisor.hpp"
+#include "actors/peer/peer_counters.hpp"
+#include "actors/peer/peer_network.hpp"
+#include "actors/runtime/counters/counters.hpp"
+#include "actors/watch/remote/remote_port.hpp"
+#include "messages/clock.hpp"
+#include "messages/ids.hpp"
+#include "messages/membership.hpp"
+#include "storage/checkpoint/state_files.hpp"
+#include "storage/fs/file_system.hpp"
+
+#include <caf/actor_control_block.hpp>
+#include <caf/actor_system.hpp>
+#include <caf/actor_system_config.hpp>
+#include <caf/logger.hpp>
+#include <chrono>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+namespace troupe {
+
+/// A thread that spawns logs for that system from then on, and the system's end waits until no
+/// thread does: callers of a node go on while it starts anew.
+struct visit {
+  visit() = default;
+  visit(const visit&) = delete;
+  visit& operator=(const visit&) = delete;
+
+  ~visit() {
+    caf::logger::set_current_actor_system(nullptr);
+  }
+};
+
+/// What a node consists of, and how it starts, starts anew, and ends.
+struct node::parts {
+  ~parts();
+
+  /// Everything from the data directory to the client port. @throws as `launch`, and then what has
+  /// begun is to be ended.
+  void start();
+
+  /// Gives a new data directory its identity, by bootstrapping or joining, and locates the log.
+  void prepare_directory();
+
+  /// Checks with the other members, and returns the identity for a new data directory.
+  data_identity new_identity();
+
+  /// Opens the ports for programs that watch as remote actors, if there are to be any.
+  void take_subscriptions();
+
+  /// If this member leads others, gives them time to elect one of them.
+  void hand_over();
+
+  /// A newer state has come, or the own one is not to be used: starts anew with that. Watches of
+  /// this process go on.
+  void restart();
+
+  /// Ends everything; nothing starts anew from then on. May be called twice.
+  void end(std::chrono::milliseconds drain);
+
+  /// @param staying watches of this process that will go on.
+  void end_core(std::chrono::milliseconds drain, const std::vector<caf::strong_actor_ptr>& staying);
+
+  /// Set before the first start.
+  node_attachments attachments;
+  /// Guards everything from `data` on while a restart may come: whoever comes by it from outside
+  /// waits until the node stands again.
+  std::mutex mutex;
+  node_config config;
+  std::shared_ptr<const clock> time;
+  std::shared_ptr<storage::file_system> files;
+  std::shared_ptr<storage::state_files> states;
+  std::shared_ptr<metrics::node_counters> counters = std::make_shared<metrics::node_counters>();
+  std::shared_ptr<peer::peer_counters> peer_counters = std::make_shared<peer::peer_counters>();
+  /// The number of times that this process has quarantined the member's state.
+  std::uint64_t quarantines = 0;
+  data_identity identity;
+  std::shared_ptr<failure_relay> failures = std::make_shared<failure_relay>();
+  opened_data data;
+  std::shared_ptr<metrics::node_metrics> metrics;
+  std::unique_ptr<caf::actor_system_config> core_config;
+  /// Outlives a restart if there are watches of this process, which are actors in it.
+  std::unique_ptr<caf::actor_system> core;
+  core_actors actors;
+  /// Whom this member was told of when it joined.
+  std::map<member_id, configured_member> introduced;
+  /// Null without peer TLS. Outlives restarts, which so keep the last good certificates.
+  std::shared_ptr<tls::tls_context> peer_certificates;
+  /// Null for simple tokens. Its keys are read once, at launch.
+  std::shared_ptr<const auth::jwt_codec> jwt;
+  std::unique_ptr<peer::peer_network> network;
+  peer::peer_manager_actor peers;
+  client_port clients;
+  /// None if the node takes no remote subscriptions.
+  std::unique_ptr<watch::remote_port> subscriptions;
+  /// Watches of this process.
+  std::vector<caf::weak_actor_ptr> subscribers;
+  std::size_t subscribers_after_sweep = 0;
+  restarter restarts{[this] { restart(); }};
+};
+
+} // namespace troupe

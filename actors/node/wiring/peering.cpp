@@ -1,0 +1,136 @@
+#include "actors/node/wiring/peering.hpp"
+
+#include "actors/node/data/seed.hpp"
+#include "actors/runtime/log/log.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <mutex>
+#include <set>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// Hears of refused hellos, on any thread.
+class refusals {
+public:
+  refusals(std::string data_dir, std::shared_ptr<failure_relay> ends,
+           std::shared_ptr<peer::peer_counters> counters)
+      : data_dir_(std::move(data_dir)), ends_(std::move(ends)), counters_(std::move(counters)) {}
+
+  void hear(member_id peer, hello_refusal reason, bool by_peer) {
+    // What this member refuses others is in the log already, and theirs to mend.
+    if (!by_peer || !is_first(peer, reason))
+      return;
+    auto advice = advice_on(reason, data_dir_);
+    if (reason != hello_refusal::removed && ends_member(reason)) {
+      ends_->report(
+        fmt::format("peer {} rejected this member: {}; {}", hex(peer), to_string(reason), advice),
+        was_let_in(peer) ? errc::internal : errc::data_outdated);
+      return;
+    }
+    log::error("a peer rejected this member",
+               {{"remote-peer-id", hex(peer)}, {"error", to_string(reason)}, {"advice", advice}});
+    if (reason == hello_refusal::removed)
+      ends_->report_removal();
+  }
+
+private:
+  bool is_first(member_id peer, hello_refusal reason) {
+    std::scoped_lock lock{mutex_};
+    return told_.emplace(peer, reason).second;
+  }
+
+  /// Then it is not this member that has come with other data, but somebody else under its name.
+  bool was_let_in(member_id peer) const {
+    return counters_->of(peer)->disconnects.value() > 0;
+  }
+
+  std::string data_dir_;
+  std::shared_ptr<failure_relay> ends_;
+  std::shared_ptr<peer::peer_counters> counters_;
+  std::mutex mutex_;
+  /// Of members that this one was told of, so not many.
+  std::set<std::pair<member_id, hello_refusal>> told_;
+};
+
+} // namespace
+
+bool ends_member(hello_refusal reason) {
+  return reason == hello_refusal::removed || reason == hello_refusal::older_boot
+         || reason == hello_refusal::second_process;
+}
+
+std::string advice_on(hello_refusal reason, const std::string& data_dir) {
+  switch (reason) {
+  case hello_refusal::none:
+    break;
+  case hello_refusal::other_protocol:
+    return "upgrade the members one at a time, and do not skip a release";
+  case hello_refusal::other_cluster:
+    return "one of the two members has a wrong peer URL or was bootstrapped with other flags: "
+           "compare "
+           "--initial-cluster and --initial-cluster-token of both";
+  case hello_refusal::other_receiver:
+    return "compare the peer URLs in the member list with each member's --listen-peer-urls";
+  case hello_refusal::bad_id:
+    return "no two members may have the same peer URLs";
+  case hello_refusal::removed:
+    return "delete " + data_dir + "; to rejoin, add the member again (etcdctl member add)";
+  case hello_refusal::older_boot:
+    return data_dir
+           + " was emptied or is an old copy: remove the member from the cluster, remove the "
+             "directory, then add the member again";
+  case hello_refusal::other_bootstrap:
+    return "members that lost their data were started again with --initial-cluster-state new. "
+           "Neither side's data was changed. Stop all members and back up "
+           + data_dir
+           + " and the peer's data directory. Start one member of the side to keep with "
+             "--force-new-cluster, then add the others with empty data directories";
+  case hello_refusal::older_release:
+    return "upgrade this member to the release that the other members run";
+  case hello_refusal::second_process:
+    return data_dir
+           + " was emptied or is a copy that is also running elsewhere: stop the other process, "
+             "remove the "
+             "member from the cluster, remove the directory, then add the member again";
+  }
+  return {};
+}
+
+std::unique_ptr<peer::peer_network>
+open_peer_network(const node_config& config, const opened_data& data,
+                  std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
+                  std::shared_ptr<peer::peer_counters> counters,
+                  std::map<member_id, configured_member> introduced,
+                  std::shared_ptr<failure_relay> ends, std::shared_ptr<peer::link_filter> filter) {
+  peer::peer_config result;
+  result.own = {data.identity.cluster, data.identity.member, data.hard.boot, data.incarnation,
+                data.features};
+  result.introduced = std::move(introduced);
+  result.known_runs = data.runs;
+  for (const auto& address : config.listen_peer)
+    result.listen.push_back({{address.host, address.port}, address.tls, address.unix_path});
+  result.tls = std::move(certificates);
+  // A leader that is silent for less than an election timeout is not lost yet: who loses its link
+  // to the leader does not wait for that timeout.
+  const std::chrono::milliseconds timeout{config.election_timeout_ms};
+  result.timing.silence = std::max(result.timing.silence, timeout);
+  for (auto* span : {&result.timing.greeting, &result.dial_patience})
+    *span = std::max(*span, timeout / 2);
+  result.filter = std::move(filter);
+  result.inline_actors = config.threads.inline_actors;
+  result.seed = draw_seed();
+  result.time = std::move(time);
+  result.counters = std::move(counters);
+  auto heard =
+    std::make_shared<refusals>(config.data_dir.string(), std::move(ends), result.counters);
+  result.refused = [heard](member_id peer, hello_refusal reason, bool by_peer) {
+    heard->hear(peer, reason, by_peer);
+  };
+  return std::make_unique<peer::peer_network>(std::move(result));
+}
+
+} // namespace troupe
