@@ -1,7 +1,5 @@
 #pragma once
 
-#include "actors/node/node.hpp"
-
 #include <chrono>
 #include <cstddef>
 #include <filesystem>
@@ -10,6 +8,7 @@
 #include <stdexcept>
 #include <string>
 #include <troupe/client.hpp>
+#include <troupe/node.hpp>
 #include <vector>
 
 namespace troupe {

@@ -3,8 +3,6 @@
 /// All of Troupe's API except remote subscriptions (actors/watch/remote_subscription.hpp). Link the
 /// CMake target `troupe::node`, or `troupe::client` if the program launches no node or relay.
 
-#include "actors/node/node.hpp"
-#include "actors/node/node_config.hpp"
 #include "actors/watch/subscription.hpp"
 
 #include <troupe/client.hpp>
@@ -14,5 +12,6 @@
 #include <troupe/error.hpp>
 #include <troupe/kv.hpp>
 #include <troupe/log.hpp>
+#include <troupe/node.hpp>
 #include <troupe/relay.hpp>
 #include <troupe/txn.hpp>
