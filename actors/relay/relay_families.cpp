@@ -18,17 +18,20 @@ void write_feed(const feed_statistics& from, const feed_config& limits,
         from.lag_revisions);
   gauge("troupe_relay_upstream_watches", "Permanent upstream watches, one per prefix.",
         from.upstream_watches);
-  gauge("troupe_relay_ring_bytes", "Memory of the recent events.", from.ring_bytes);
+  gauge("troupe_relay_ring_bytes", "Memory of the ring buffer of recent events.", from.ring_bytes);
   gauge("troupe_relay_ring_limit_bytes",
         "Limit of troupe_relay_ring_bytes, a share of --memory-budget-bytes.", limits.ring_bytes);
-  gauge("troupe_relay_ring_oldest_revision", "The oldest start revision that needs no catch-up.",
+  gauge("troupe_relay_ring_oldest_revision",
+        "The oldest revision that a watch can start at from the ring buffer.",
         from.ring_oldest_revision);
-  gauge("troupe_relay_catch_ups", "Upstream watches that replay events older than the ring.",
+  gauge("troupe_relay_catch_ups",
+        "Catch-up watches: upstream watches that fetch events older than the ring buffer.",
         from.catch_ups_running);
-  gauge("troupe_relay_catch_ups_waiting", "Watches that wait for the events of a catch-up.",
-        from.catch_ups_waiting);
-  gauge("troupe_relay_catch_up_bytes", "Memory of the catch-ups' events.", from.catch_up_bytes);
-  to.counter("troupe_relay_catch_ups_total", "Catch-ups started.", from.catch_ups_started);
+  gauge("troupe_relay_catch_ups_waiting",
+        "Client watches waiting for events from a catch-up watch.", from.catch_ups_waiting);
+  gauge("troupe_relay_catch_up_bytes", "Memory of events fetched by catch-up watches.",
+        from.catch_up_bytes);
+  to.counter("troupe_relay_catch_ups_total", "Catch-up watches started.", from.catch_ups_started);
   to.counter("troupe_relay_upstream_events_total", "Events received from the upstream watches.",
              from.events_received);
   to.counter("troupe_relay_upstream_reconnects_total",
@@ -44,7 +47,7 @@ void write_feed(const feed_statistics& from, const feed_config& limits,
 void write_forwarding(const forwarder_counters& from, metrics::family_writer& to) {
   to.gauge("troupe_relay_forwarded_calls", "Forwarded calls and streams that are open.",
            static_cast<double>(from.open.value()));
-  to.gauge("troupe_relay_forwarded_bytes", "Memory of these calls and their requests.",
+  to.gauge("troupe_relay_forwarded_bytes", "Memory of open forwarded calls and their requests.",
            static_cast<double>(from.held_bytes.value()));
   to.counter("troupe_relay_forwarded_calls_total", "Calls and streams accepted for forwarding.",
              from.started.value());
@@ -56,7 +59,8 @@ void write_forwarding(const forwarder_counters& from, metrics::family_writer& to
 void write_access(const access_counters& from, metrics::family_writer& to) {
   to.counter("troupe_relay_auth_checks_total", "Upstream calls that check watch permissions.",
              from.checks);
-  to.counter("troupe_relay_auth_check_failures_total", "Such calls that ended without a verdict.",
+  to.counter("troupe_relay_auth_check_failures_total",
+             "Upstream permission checks that failed without granting or denying access.",
              from.failed_checks);
   to.gauge("troupe_relay_auth_tokens", "Tokens whose permissions are cached.",
            static_cast<double>(from.tokens));

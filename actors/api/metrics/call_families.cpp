@@ -151,7 +151,7 @@ void write_calls(const std::vector<edge_source>& from, family_writer& to) {
   write_handled(calls, to);
   write_durations(from, calls, to);
   write_requests(calls, to);
-  to.gauge("troupe_calls_in_flight", "gRPC calls that began and have not ended.", in_flight(calls));
+  to.gauge("troupe_calls_in_flight", "Number of gRPC calls in progress.", in_flight(calls));
 }
 
 } // namespace troupe::metrics

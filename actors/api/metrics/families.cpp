@@ -82,16 +82,16 @@ void write_raft(const node_counters& from, family_writer& to) {
 
 void write_storage(const storage_counters& from, family_writer& to) {
   to.histogram_of("etcd_disk_wal_fsync_duration_seconds",
-                  "How long a durable write of the Raft log takes.", from.sync_duration, seconds);
+                  "Latency of a write and fsync of the Raft log.", from.sync_duration, seconds);
   to.histogram_of("etcd_disk_wal_write_duration_seconds",
-                  "How long a batch of the Raft log takes to be encoded and durably written.",
+                  "Latency of encoding, writing and syncing a batch of the Raft log.",
                   from.batch_duration, seconds);
   to.gauge("etcd_disk_wal_write_bytes_total", "Total number of bytes written to the Raft log.",
            static_cast<double>(from.bytes_written.value()));
-  to.histogram_of("troupe_log_batch_entries", "Entries that share one write of the Raft log.",
+  to.histogram_of("troupe_log_batch_entries", "Number of entries per write of the Raft log.",
                   from.batch_entries, 1);
   to.histogram_of("troupe_log_batch_bytes",
-                  "Bytes of the entries that share one write of the Raft log.", from.batch_bytes,
+                  "Size in bytes of the entries in one write of the Raft log.", from.batch_bytes,
                   1);
 }
 
@@ -127,10 +127,10 @@ void write_reads(const read_counters& from, family_writer& to) {
              from.slow_rounds.value());
   to.counter("etcd_server_read_indexes_failed_total", "The total number of failed read indexes.",
              from.failed_rounds.value());
-  to.gauge("troupe_reads_waiting", "Reads that wait for a read round or for the applier.",
+  to.gauge("troupe_reads_waiting",
+           "Reads waiting for a ReadIndex response or for its index to be applied.",
            number(from.waiting));
-  to.histogram_of("troupe_read_batch_reads", "Reads answered from one snapshot.", from.batch_reads,
-                  1);
+  to.histogram_of("troupe_read_batch_reads", "Number of reads per batch.", from.batch_reads, 1);
 }
 
 void write_leases(const lease_counters& from, family_writer& to) {
@@ -157,10 +157,10 @@ void write_watches(const watch_counters& from, family_writer& to) {
   to.gauge("etcd_debugging_mvcc_pending_events_total", "Total number of pending events to be sent.",
            number(from.pending_events));
   to.gauge("troupe_watch_held_bytes",
-           "Memory of watch answers that wait for their clients to read on.",
+           "Memory of watch responses queued because their clients read too slowly.",
            number(from.held_bytes));
   to.gauge("troupe_watch_unconfirmed_bytes",
-           "Bytes of watch answers handed to connections whose clients have not made room yet.",
+           "Bytes of watch responses passed to connections and waiting for flow-control window.",
            number(from.unconfirmed_bytes));
 }
 
@@ -184,10 +184,11 @@ void write_store(const store_numbers& from, family_writer& to) {
       to.gauge(name, help, static_cast<double>(*value));
   };
   show("etcd_mvcc_db_total_size_in_bytes",
-       "Size of the state machine, in files and in memory, replaced versions included.",
+       "Size of the database in bytes, in files and memtables, including old revisions.",
        from.bytes);
   show("etcd_mvcc_db_total_size_in_use_in_bytes",
-       "Size of the state machine without what compaction will remove.", from.bytes_in_use);
+       "Size of the database in bytes, excluding space that compaction will reclaim.",
+       from.bytes_in_use);
   show("etcd_debugging_mvcc_current_revision", "The current revision of store.", from.revision);
   show("etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.",
        from.compacted);
@@ -238,12 +239,11 @@ void write_maintenance(const maintenance_counters& from, family_writer& to) {
              "The number of scans that found keys on disk which do not match the state hash.",
              from.damage_found.value());
   to.counter("troupe_member_differences_found_total",
-             "Times when another member's state was found to differ from that of the majority.",
+             "The number of times that a peer's state hash differed from the majority's.",
              from.peers_differing.value());
-  to.gauge(
-    "troupe_state_quarantined",
-    "Whether this member's state is wrong and waits for that of another one. 1 means it does.",
-    number(from.quarantined));
+  to.gauge("troupe_state_quarantined",
+           "1 while this member is quarantined because its state is corrupt, 0 otherwise.",
+           number(from.quarantined));
 }
 
 void write_process(const process_stats& from, family_writer& to) {
@@ -289,22 +289,27 @@ void write_edges(const std::vector<edge_source>& from, family_writer& to) {
   per_edge("troupe_edge_connections_accepted_total", "Client connections accepted.", Counter,
            &edge_counters::connections_accepted);
   per_edge("troupe_edge_connections_cut_total",
-           "Client connections ended for misbehaviour or silence.", Counter,
+           "Client connections closed forcibly, such as after an error or a timeout.", Counter,
            &edge_counters::connections_cut);
   per_edge("troupe_edge_accept_pauses_total",
-           "Ticks at which no connection was accepted because of a limit.", Counter,
+           "Timer ticks during which accepting was paused at the connection limit.", Counter,
            &edge_counters::accept_pauses);
-  per_edge("troupe_edge_batches_total", "Batches of client events handed on.", Counter,
+  per_edge("troupe_edge_batches_total",
+           "Batches of gRPC call events dispatched by this I/O thread.", Counter,
            &edge_counters::batches);
-  per_edge("troupe_edge_events_total", "Client events handed on.", Counter, &edge_counters::events);
-  per_edge("troupe_edge_answers_total", "Steps of answers taken.", Counter,
+  per_edge("troupe_edge_events_total",
+           "gRPC call events (such as requests and cancellations) dispatched by this I/O thread.",
+           Counter, &edge_counters::events);
+  per_edge("troupe_edge_answers_total",
+           "gRPC response messages and statuses passed to this I/O thread for sending.", Counter,
            &edge_counters::answers);
   per_edge("troupe_edge_http_requests_total", "Plain HTTP requests received.", Counter,
            &edge_counters::http_requests);
-  per_edge("troupe_edge_loop_lag_seconds", "How late the last tick of the multiplexer came.", Gauge,
+  per_edge("troupe_edge_loop_lag_seconds",
+           "Event loop lag of this I/O thread at its last timer tick.", Gauge,
            &edge_counters::loop_lag_microseconds, 1e-6);
   per_edge("troupe_edge_loop_lag_max_seconds",
-           "The latest that a tick of the multiplexer ever came.", Gauge,
+           "Maximum event loop lag of this I/O thread since the start.", Gauge,
            &edge_counters::max_loop_lag_microseconds, 1e-6);
 }
 
