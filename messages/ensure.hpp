@@ -14,8 +14,8 @@ public:
 };
 
 [[noreturn]] inline void fail_invariant(const char* what, const std::source_location& where) {
-  throw invariant_error{std::string{where.file_name()} + ":" + std::to_string(where.line()) + ": "
-                        + what};
+  throw invariant_error{std::string{where.file_name()} + ":" + std::to_string(where.line())
+                        + ": invariant violated: " + what};
 }
 
 /// States one fact that holds here; stays on in release builds. @throws invariant_error naming

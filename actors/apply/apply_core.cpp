@@ -77,7 +77,7 @@ store_batch apply_core::take_batch() {
 }
 
 void apply_core::on(store_result result, apply_output& out) {
-  ensure(in_flight_.has_value(), "a result answers the batch in flight");
+  ensure(in_flight_.has_value(), "a batch is in flight when its result arrives");
   const auto sent = *std::exchange(in_flight_, std::nullopt);
   const auto before = std::exchange(store_, result.status).progress;
   queue_.insert(queue_.begin(), std::make_move_iterator(result.remaining.begin()),

@@ -7,8 +7,8 @@
 namespace troupe::apply {
 
 void pending_calls::add(const awaited_call& call) {
-  ensure(call.deadline >= last_deadline_, "deadlines of waiting calls do not fall");
-  ensure(call.counter > newest_, "a counter waits once, and counters rise");
+  ensure(call.deadline >= last_deadline_, "deadlines of pending calls never decrease");
+  ensure(call.counter > newest_, "proposal counters strictly increase");
   newest_ = call.counter;
   last_deadline_ = call.deadline;
   calls_.push_back({call});

@@ -114,7 +114,7 @@ void lease_calls::ask(stream_table::iterator which, lease_id lease, time_point n
 void lease_calls::on(const renewal_check_reply& reply, time_point now, call_output& out) {
   for (const auto& checked : checks_.on(reply)) {
     const auto which = streams_.find(checked.stream);
-    ensure(which != streams_.end(), "the checks of a stream end with it");
+    ensure(which != streams_.end(), "a permission check belongs to an open stream");
     if (checked.verdict == errc::none) {
       --which->second.unchecked;
       ask(which, checked.renewal.lease, now);

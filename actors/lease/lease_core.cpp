@@ -144,7 +144,7 @@ renewal lease_core::renew(lease_id id, time_point now, std::int64_t& ttl_seconds
 }
 
 std::optional<lease_view> lease_core::find(lease_id id, time_point now) const {
-  ensure(leads_, "only the leader counts the time of leases");
+  ensure(leads_, "only the leader tracks lease expiry");
   auto found = leases_.find(id);
   if (found == leases_.end())
     return std::nullopt;
@@ -183,7 +183,7 @@ void lease_core::apply(const lease_change& change, time_point now, lease_output&
   }
   case lease_change::what::revoked: {
     const auto ended = leases_.find(change.lease);
-    ensure(ended != leases_.end(), "what is revoked was granted");
+    ensure(ended != leases_.end(), "a revoked lease exists");
     meter_->leases.revoked.add();
     if (ended->second.is == phase::in_flight) {
       meter_->leases.expired.add();

@@ -44,7 +44,7 @@ role_actor spawn_role(member_pointer self, role_change start) {
   case raft_role::learner:
     return spawn_role(self, learner, std::move(start));
   }
-  fail_invariant("a role is one of those known", std::source_location::current());
+  fail_invariant("the Raft role is valid", std::source_location::current());
 }
 
 void tell_ways(member_pointer self) {
@@ -59,7 +59,7 @@ void tell_ways(member_pointer self) {
 
 void start_first_role(member_pointer self, handles out) {
   auto& state = self->state;
-  ensure(!state.role, "a member is told once whom to talk to");
+  ensure(!state.role, "a Raft member is started only once");
   state.out = std::move(out);
   tell_ways(self);
   const auto role = passive_role(*state.first);

@@ -15,8 +15,7 @@ std::int64_t revision_asked_for(const read_call& call) {
   if (call.method == rpc_method::maintenance_hash)
     return 0;
   etcdserverpb::HashKVRequest request;
-  ensure(service::parse_accepted(request, call.body.view()),
-         "the service lets only well-formed requests pass");
+  ensure(service::parse_accepted(request, call.body.view()), "a validated request can be parsed");
   return request.revision();
 }
 

@@ -22,7 +22,7 @@ rpc_answer read_core::deny(const read_call& call, errc reason) {
 template <class Request, class Response>
 rpc_answer read_core::auth_query(const read_call& call, const mvcc::snapshot& source) const {
   Request request;
-  ensure(service::parse_accepted(request, call.body.view()), "the service has parsed the request");
+  ensure(service::parse_accepted(request, call.body.view()), "a validated request can be parsed");
   if (const auto denial = auth::check_query(*auth_, caller_of(call.sender), request);
       denial != errc::none)
     return deny(call, denial);

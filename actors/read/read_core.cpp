@@ -24,8 +24,7 @@ namespace troupe::read {
 namespace {
 
 void parse(google::protobuf::MessageLite& message, const blob& body) {
-  ensure(service::parse_accepted(message, body.view()),
-         "the service lets only well-formed requests pass");
+  ensure(service::parse_accepted(message, body.view()), "a validated request can be parsed");
 }
 
 bool is_hash(rpc_method method) {

@@ -31,7 +31,8 @@ lease::renewal_check_reply read_core::on(const lease::renewal_check_request& req
 
 rpc_answer read_core::attached_keys(const read_call& call, const mvcc::snapshot& source) {
   etcdserverpb::LeaseTimeToLiveResponse response;
-  ensure(service::parse_accepted(response, call.body.view()), "the lease manager wrote the body");
+  ensure(service::parse_accepted(response, call.body.view()),
+         "the lease manager's response can be parsed");
   const auto view = engine_.snapshot();
   if (const auto denial = auth::check_lease(*shared_auth_->get(), caller_of(call.sender),
                                             auth::access::read, *view, {response.id()});
@@ -53,7 +54,8 @@ rpc_answer read_core::attached_keys(const read_call& call, const mvcc::snapshot&
 
 rpc_answer read_core::lease_list(const read_call& call) {
   etcdserverpb::LeaseLeasesResponse response;
-  ensure(service::parse_accepted(response, call.body.view()), "the lease manager wrote the body");
+  ensure(service::parse_accepted(response, call.body.view()),
+         "the lease manager's response can be parsed");
   if (static_cast<std::size_t>(response.leases_size()) > longest_.keys / keys_per_lease_check)
     return leave(call);
   const auto view = engine_.snapshot();

@@ -16,7 +16,7 @@ rpc_answer read_core::list(const read_call& call, const mvcc::snapshot& source) 
   if (longest_.keys != brevity{}.keys)
     return leave(call);
   troupepb::ListRequest request;
-  ensure(service::parse_accepted(request, call.body.view()), "the service has parsed the request");
+  ensure(service::parse_accepted(request, call.body.view()), "a validated request can be parsed");
   const auto& sender = caller_of(call.sender);
   if (const auto denial = auth_->check_key_caller(sender); denial != errc::none)
     return deny(call, denial);

@@ -12,7 +12,7 @@ namespace troupe::read {
 
 rpc_answer read_core::v2_query(const read_call& call) {
   v2::Request request;
-  ensure(service::parse_accepted(request, call.body.view()), "the service has parsed the request");
+  ensure(service::parse_accepted(request, call.body.view()), "a validated request can be parsed");
   // v2 records have no versions, so the read needs a snapshot of the engine. The auth state is
   // taken after it, and is therefore at least as new.
   const auto view = engine_.snapshot();

@@ -29,7 +29,7 @@ cursor cursor::registered_by_another() {
 }
 
 void cursor::resume(std::int64_t from, cursor_output& out) {
-  ensure(mode_ == mode::paused || mode_ == mode::ended, "only a cursor at rest is resumed");
+  ensure(mode_ == mode::paused || mode_ == mode::ended, "only a paused or ended watch is resumed");
   next_ = from;
   enroll(out);
 }
@@ -43,7 +43,7 @@ void cursor::pause(cursor_output& out) {
 }
 
 void cursor::on_registered(std::int64_t published, std::int64_t floor, cursor_output& out) {
-  ensure(unanswered_ > 0, "the hub answers what was asked");
+  ensure(unanswered_ > 0, "a watch hub response has a pending request");
   if (--unanswered_ > 0 || mode_ != mode::registering)
     return;
   target_ = published;
@@ -76,7 +76,7 @@ void cursor::on_history(std::uint64_t request, const watch_events& events, std::
     end(error, floor, out);
     return;
   }
-  ensure(last >= next_ && last <= target_, "the history answers what was asked");
+  ensure(last >= next_ && last <= target_, "history events are in the requested range");
   deliver(events, last, true, out);
   if (next_ <= target_) {
     read(out);

@@ -22,7 +22,7 @@ public:
 
   void on_message(std::string_view message, instant at) override {
     if (answered_ || !under_way_)
-      throw run_failed("a second answer to one call");
+      throw run_failed("the server sent two responses to one call");
     answered_ = true;
     error_ = load_.source_.judge(call_, message, sent_, at);
     if (load_.plan_.keep_streams)

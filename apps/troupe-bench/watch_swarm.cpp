@@ -26,7 +26,7 @@ public:
   void on_message(std::string_view message, instant at) override {
     const auto* answer = swarm_.decoder_.watch(message);
     if (answer == nullptr)
-      throw run_failed("the server sent something that is no watch response");
+      throw run_failed("the server sent an invalid watch response");
     const auto place = static_cast<std::uint64_t>(answer->watch_id);
     if (answer->created || answer->canceled) {
       take_state(*answer, place);

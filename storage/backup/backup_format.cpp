@@ -117,7 +117,7 @@ std::string encode_header(const description& of) {
   const bool leveled = of.feature_level > 0;
   put(out, at_format, leveled ? leveled_format : level_0_format);
   const std::string_view program{TROUPE_VERSION};
-  ensure(program.size() < program_bytes, "a version has few letters");
+  ensure(program.size() < program_bytes, "the version string fits the backup header");
   out.replace(at_program, program.size(), program);
   put(out, at_preamble_checksum, checksum(std::string_view{out}.substr(0, at_preamble_checksum)));
   put(out, at_store_format,

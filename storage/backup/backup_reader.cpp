@@ -29,7 +29,7 @@ std::size_t backup_reader::read(std::string& out, std::size_t bytes) {
     const auto before = out.size();
     out.resize(before + step);
     const auto got = from_(std::as_writable_bytes(std::span{out}.subspan(before)));
-    ensure(got <= step, "a source gives what was asked for");
+    ensure(got <= step, "a read returns at most the requested bytes");
     out.resize(before + got);
     done += got;
     if (got < step)

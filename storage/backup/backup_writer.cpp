@@ -49,7 +49,7 @@ backup_writer::backup_writer(std::unique_ptr<const mvcc::pinned> state, const ta
       counter_(about_), events_(about_.compacted, about_.compacted) {}
 
 void backup_writer::next(std::string& out) {
-  ensure(!done(), "nobody asks a finished backup for more");
+  ensure(!done(), "a finished backup is not read again");
   const auto start = out.size();
   if (written_bytes_ == 0) {
     out += encode_header(about_);
@@ -67,7 +67,7 @@ void backup_writer::next(std::string& out) {
 }
 
 std::string backup_writer::digest() const {
-  ensure(done(), "the digest is that of the whole file");
+  ensure(done(), "the backup is complete before its checksum is read");
   return hash_.digest();
 }
 
@@ -121,7 +121,7 @@ void backup_writer::fill_data() {
       keys_hash_ += mvcc::hash_of_version(key, value);
       return add({at_, key, value, {}});
     });
-  ensure(result == found::yes, "what is pinned is readable");
+  ensure(result == found::yes, "the backup's revision is readable");
 }
 
 void backup_writer::fill_events() {

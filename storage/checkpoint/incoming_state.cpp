@@ -41,7 +41,8 @@ void incoming_state::begin(std::vector<snapshot_file> expected,
 
 void incoming_state::write(std::uint32_t file, std::uint64_t offset, std::string_view bytes) {
   const auto whole = expected_.at(file).bytes;
-  ensure(offset <= whole && bytes.size() <= whole - offset, "a piece lies within its file");
+  ensure(offset <= whole && bytes.size() <= whole - offset,
+         "a snapshot chunk lies within its file");
   auto& to = open(file);
   if (offset != to.offset + to.pending.size() || to.pending.size() + bytes.size() > bytes_at_once)
     flush(to);

@@ -73,12 +73,14 @@ public:
   }
 
   void put(family where, std::string_view key, std::string_view value) override {
-    ensure(where != family::data && !key.empty(), "a plain family and a key");
+    ensure(where != family::data && !key.empty(),
+           "the column family is unversioned and the key is not empty");
     add({change::what::put, where, -1, std::string{key}, std::string{value}});
   }
 
   void erase(family where, std::string_view key) override {
-    ensure(where != family::data && !key.empty(), "a plain family and a key");
+    ensure(where != family::data && !key.empty(),
+           "the column family is unversioned and the key is not empty");
     add({change::what::erase, where, -1, std::string{key}, {}});
   }
 
@@ -162,7 +164,7 @@ public:
   }
 
   bool get(family where, std::string_view key, std::string& value) const override {
-    ensure(where != family::data, "a plain family");
+    ensure(where != family::data, "the column family is unversioned");
     const auto s = pin();
     const auto& map = s.content->plain[index(where)];
     const auto entry = map.find(key);
@@ -174,7 +176,7 @@ public:
 
   void visit(family where, std::string_view begin, std::optional<std::string_view> end,
              const shower& show) const override {
-    ensure(where != family::data, "a plain family");
+    ensure(where != family::data, "the column family is unversioned");
     const auto s = pin();
     const auto& map = s.content->plain[index(where)];
     for (auto entry = map.lower_bound(begin); entry != map.end(); ++entry)
@@ -233,7 +235,8 @@ private:
 };
 
 std::unique_ptr<read_view::walker> memory_engine::view::walk(family where) const {
-  ensure(where != family::data && where != family::events, "a plain family other than events");
+  ensure(where != family::data && where != family::events,
+         "the column family is unversioned and not events");
   return std::make_unique<walker>(*this, where);
 }
 

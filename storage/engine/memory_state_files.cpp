@@ -49,7 +49,7 @@ public:
 private:
   std::string_view take(std::uint64_t bytes) {
     if (bytes > rest_.size())
-      throw storage_error{errc::data_damaged, "a received state ends too early"};
+      throw storage_error{errc::data_damaged, "the received snapshot is truncated"};
     const auto result = rest_.substr(0, bytes);
     rest_.remove_prefix(bytes);
     return result;
@@ -85,7 +85,7 @@ memory_disk::directory store_of(std::string_view text) {
   while (!reader.done()) {
     const auto where = reader.number();
     if (where >= family_count)
-      throw storage_error{errc::data_damaged, "a received state has unknown parts"};
+      throw storage_error{errc::data_damaged, "the received snapshot has unknown parts"};
     if (where != static_cast<std::uint64_t>(family::data)) {
       auto key = reader.string();
       result.durable.plain[where][std::move(key)] = reader.string();

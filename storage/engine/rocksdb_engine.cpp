@@ -39,12 +39,14 @@ public:
   }
 
   void put(family where, std::string_view key, std::string_view value) override {
-    ensure(where != family::data && !key.empty(), "a plain family and a key");
+    ensure(where != family::data && !key.empty(),
+           "the column family is unversioned and the key is not empty");
     check(changes.Put(db_.handle(where), slice(key), slice(value)), "build a write batch");
   }
 
   void erase(family where, std::string_view key) override {
-    ensure(where != family::data && !key.empty(), "a plain family and a key");
+    ensure(where != family::data && !key.empty(),
+           "the column family is unversioned and the key is not empty");
     check(changes.Delete(db_.handle(where), slice(key)), "build a write batch");
   }
 

@@ -130,7 +130,7 @@ void rocksdb_view::visit_all_versions(const version_visitor& visitor) const {
 }
 
 bool rocksdb_view::get(family where, std::string_view key, std::string& value) const {
-  ensure(where != family::data, "a plain family");
+  ensure(where != family::data, "the column family is unversioned");
   const auto status = get(read_options(), where, key, value);
   if (status.IsNotFound())
     return false;
@@ -140,7 +140,7 @@ bool rocksdb_view::get(family where, std::string_view key, std::string& value) c
 
 void rocksdb_view::visit(family where, std::string_view begin, std::optional<std::string_view> end,
                          const shower& show) const {
-  ensure(where != family::data, "a plain family");
+  ensure(where != family::data, "the column family is unversioned");
   if (where != family::events) {
     scan(read_options(), where, begin, end, INT64_MAX, show);
     return;
@@ -261,7 +261,8 @@ private:
 };
 
 std::unique_ptr<read_view::walker> rocksdb_view::walk(family where) const {
-  ensure(where != family::data && where != family::events, "a plain family other than events");
+  ensure(where != family::data && where != family::events,
+         "the column family is unversioned and not events");
   count_nothing();
   return std::make_unique<walker>(*this, where);
 }

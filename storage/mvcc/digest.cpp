@@ -69,7 +69,7 @@ digest_walk::digest_walk(const storage::read_view& view, std::int64_t at, scope 
     : view_(view), at_(at), what_(what) {}
 
 void digest_walk::step(std::size_t max_records) {
-  ensure(!done(), "a walk that has ended is not gone on with");
+  ensure(!done(), "a finished hash scan is not resumed");
   if (family_ == static_cast<std::size_t>(storage::family::data))
     step_keys(max_records);
   else

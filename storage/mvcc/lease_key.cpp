@@ -52,7 +52,7 @@ key_range attachments_of(lease_id lease) {
 }
 
 std::string_view attached_key(std::string_view attachment) {
-  ensure(is_attachment(attachment), "an attachment names lease and key");
+  ensure(is_attachment(attachment), "a lease attachment has a lease id and a key");
   return attachment.substr(prefix_bytes);
 }
 

@@ -172,8 +172,8 @@ void open_batch::keep_replaced(const event& earlier) {
 }
 
 void open_batch::compact(std::int64_t at) {
-  ensure(at > state_.compacted, "the floor rises");
-  ensure(at <= state_.revision, "the floor is a revision that was there");
+  ensure(at > state_.compacted, "the compaction revision increases");
+  ensure(at <= state_.revision, "compaction revision <= current revision");
   state_.compacted = at;
   state_.digest->compact(at);
   if (at > 0)

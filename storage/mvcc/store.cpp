@@ -261,7 +261,7 @@ public:
 
   errc visit_events(std::int64_t first, std::int64_t last,
                     const std::function<bool(event&&)>& show) const override {
-    ensure(first > 0 && last <= revision_, "events are asked for in the past");
+    ensure(first > 0 && last <= revision_, "requested events are within revisions 1 to current");
     if (first > last)
       return errc::none;
     const std::int64_t floor = of_.events_floor;
@@ -339,7 +339,7 @@ public:
     if (!state_.digest)
       state_.digest = of_.opened.digest;
     ensure(std::max<std::int64_t>(state_.compacted, 0) >= of_.engine.floor(),
-           "the engine's floor follows the store's");
+           "the engine's compaction revision <= the store's");
     place_ = of_.pins.insert(state_.compacted);
   }
 
@@ -389,12 +389,12 @@ void store::raise_feature_level(std::uint32_t level) {
 }
 
 void store::put(family where, std::string_view key, std::string_view value) {
-  ensure(is_plain(where, key), "a plain record of the applier's");
+  ensure(is_plain(where, key), "the record is unversioned and not reserved by the store");
   state_->batch.put(where, key, value);
 }
 
 void store::erase(family where, std::string_view key) {
-  ensure(is_plain(where, key), "a plain record of the applier's");
+  ensure(is_plain(where, key), "the record is unversioned and not reserved by the store");
   state_->batch.erase(where, key);
 }
 

@@ -59,8 +59,10 @@ raft_log::raft_log(file_system& files, std::string directory, const raft_log_opt
 recovered_log raft_log::open(file_system& files, const std::string& directory,
                              const raft_log_options& options) {
   ensure(options.segment_bytes >= 2 * block_bytes, "a segment has room for a batch");
-  ensure(options.segment_bytes % block_bytes == 0, "a segment is made of whole blocks");
-  ensure(options.fill_bytes % block_bytes == 0, "a file is filled by whole blocks");
+  ensure(options.segment_bytes % block_bytes == 0,
+         "the segment size is a multiple of the block size");
+  ensure(options.fill_bytes % block_bytes == 0,
+         "the zero-fill size is a multiple of the block size");
   files.make_directory(directory);
   auto lock = files.lock_directory(directory);
   auto found = recover_raft_log(files, directory, options);
@@ -239,7 +241,7 @@ std::unique_ptr<file> raft_log::take_file(const std::string& path) {
 
 void raft_log::release(entry_id upto) {
   auto known = term_of(upto.index);
-  ensure(!known || *known == upto.term, "the released entry is the log's own");
+  ensure(!known || *known == upto.term, "the released entry's term matches the log");
   while (release_oldest(upto, upto.index, {})) {
   }
 }

@@ -44,7 +44,7 @@ void raft_log_index::cut(entry_id last) {
     runs_.back().count = std::min(runs_.back().count, last.index - runs_.back().first + 1);
   if (last.index < before_.index)
     before_ = last;
-  ensure(this->last() == last, "a log is cut back to an entry that it holds");
+  ensure(this->last() == last, "the log is truncated to an entry that it holds");
 }
 
 std::optional<term_t> raft_log_index::term_of(log_index index) const {

@@ -191,7 +191,8 @@ void batch_writer::add(const hard_state& state) {
 void batch_writer::add(const entry& x) {
   auto begin = position_;
   auto payload = x.payload.view();
-  ensure(entry_record_bytes + payload.size() <= bytes_.size() - begin, "a batch has room for all");
+  ensure(entry_record_bytes + payload.size() <= bytes_.size() - begin,
+         "a batch has room for each of its entries");
   auto record = bytes_.subspan(begin, entry_record_bytes + payload.size());
   put_header(record, stamp_, number_, record_type::entry, x.id, x.kind);
   put(record, at_body, x.origin.member.value);

@@ -14,7 +14,7 @@ backup_stream::backup_stream(backup::backup_writer writer, std::uint64_t expecte
       expected_(expected_bytes), remaining_(std::numeric_limits<std::uint64_t>::max()) {}
 
 void backup_stream::next(etcdserverpb::SnapshotResponse& response) {
-  ensure(!done(), "nobody asks a finished stream for more");
+  ensure(!done(), "a finished stream is not read again");
   response.set_version(version_);
   auto& blob = *response.mutable_blob();
   if (writer_.done()) {

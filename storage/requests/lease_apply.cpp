@@ -55,7 +55,7 @@ bool stored_leases::lease_exists(lease_id lease) const {
 errc grant(mvcc::store& store, const etcdserverpb::LeaseGrantRequest& request, log_index at,
            etcdserverpb::LeaseGrantResponse& response, std::vector<lease_change>& changes) {
   lease_id lease{request.id()};
-  ensure(lease != lease_id{} && request.ttl() > 0, "who proposes a grant chooses id and TTL");
+  ensure(lease != lease_id{} && request.ttl() > 0, "a proposed lease grant has an id and a TTL");
   if (stored_leases{store}.lease_exists(lease))
     return errc::lease_exists;
   record::LeaseRecord granted;

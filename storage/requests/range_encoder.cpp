@@ -75,7 +75,7 @@ blob range_encoder::finish(const etcdserverpb::RangeResponse& rest) {
   end = write_field(end, RangeResponse::kMoreFieldNumber, rest.more() ? 1 : 0);
   end = write_field(end, RangeResponse::kCountFieldNumber, rest.count());
   const auto header_bytes = rest.header().ByteSizeLong();
-  ensure(2 + header_bytes <= header_room, "a response header fits its room");
+  ensure(2 + header_bytes <= header_room, "a response header fits its reserved space");
   auto* begin = buffer_.get() + header_room - header_bytes - 2;
   rest.header().SerializeWithCachedSizesToArray(
     write_length(begin, RangeResponse::kHeaderFieldNumber, header_bytes));

@@ -20,7 +20,7 @@ range_stream::range_stream(std::shared_ptr<const mvcc::source> source,
       limit_(request.limit() > 0 ? request.limit() : std::numeric_limits<std::int64_t>::max()) {}
 
 errc range_stream::next(etcdserverpb::RangeStreamResponse& response) {
-  ensure(!done(), "nobody asks a finished stream for more");
+  ensure(!done(), "a finished stream is not read again");
   auto error = source_->check(at_);
   if (error == errc::none) {
     auto& range = *response.mutable_range_response();

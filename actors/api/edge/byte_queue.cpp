@@ -43,7 +43,7 @@ std::string_view byte_queue::front() const {
 }
 
 void byte_queue::move_to(std::vector<char>& to, std::size_t length) {
-  ensure(length <= bytes_, "only what is there is sent");
+  ensure(length <= bytes_, "no more bytes are consumed than are queued");
   while (length > 0) {
     const auto& [bytes, generator] = pieces_.front();
     const auto size = generator ? generator->size() : bytes.size();

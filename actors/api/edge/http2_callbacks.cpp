@@ -72,7 +72,7 @@ int http2_callbacks::send_data(nghttp2_session*, nghttp2_frame*, const std::uint
 nghttp2_session_callbacks* http2_callbacks::table() {
   static auto* result = [] {
     nghttp2_session_callbacks* x = nullptr;
-    ensure(nghttp2_session_callbacks_new(&x) == 0, "memory for nghttp2");
+    ensure(nghttp2_session_callbacks_new(&x) == 0, "nghttp2 can allocate memory");
     nghttp2_session_callbacks_set_on_begin_headers_callback(x, begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(x, header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(x, data);

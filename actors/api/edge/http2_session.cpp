@@ -41,7 +41,7 @@ http2_session::http2_session(const connection_limits& limits, edge_shared& share
       under_way_(shared.under_way), no_grpc_cause_(why_no_grpc(shared, transport_)),
       idle_since_(now), header_due_(later(now, limits.header_timeout)), last_heard_(now) {
   nghttp2_option* option = nullptr;
-  ensure(nghttp2_option_new(&option) == 0, "memory for nghttp2");
+  ensure(nghttp2_option_new(&option) == 0, "nghttp2 can allocate memory");
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
   // field_rules says why.
@@ -49,7 +49,7 @@ http2_session::http2_session(const connection_limits& limits, edge_shared& share
   nghttp2_option_set_stream_reset_rate_limit(option, limits.reset_burst, limits.resets_per_second);
   auto created = nghttp2_session_server_new2(&session_, http2_callbacks::table(), this, option);
   nghttp2_option_del(option);
-  ensure(created == 0, "memory for nghttp2");
+  ensure(created == 0, "nghttp2 can allocate memory");
   std::array<nghttp2_settings_entry, 3> settings{{
     {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
      std::min(limits.max_concurrent_streams, connection_limits::most_concurrent_streams)},

@@ -137,7 +137,7 @@ static_assert(rows.size() == static_cast<std::size_t>(errc::invalid_page_token) 
 
 const status_row& status_of(errc error) {
   auto index = static_cast<std::size_t>(error);
-  ensure(index < rows.size(), "every error has a row");
+  ensure(index < rows.size(), "every error code has a gRPC status");
   return rows[index];
 }
 

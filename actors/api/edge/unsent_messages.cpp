@@ -60,7 +60,7 @@ std::size_t unsent_messages::move_part_to(std::vector<char>& to, std::size_t len
 }
 
 void unsent_messages::move_to(std::vector<char>& to, std::size_t length) {
-  ensure(length <= bytes_, "only what is there is sent");
+  ensure(length <= bytes_, "no more bytes are consumed than are queued");
   bytes_ -= length;
   while (length > 0) {
     const auto moved = move_part_to(to, length);

@@ -198,7 +198,7 @@ public:
 
 private:
   void refill() {
-    ensure(!cursor_.done(), "no more is asked for than the body has");
+    ensure(!cursor_.done(), "reads stay within the JSON body");
     pending_.text.clear();
     taken_ = 0;
     while (!cursor_.done() && pending_.text.size() < base64_step_bytes)

@@ -21,7 +21,7 @@ void plain_call::start(step s) {
   case rpc_method::election_leader:
     return find_leader(s);
   default:
-    fail_invariant("no other method is this simple", std::source_location::current());
+    fail_invariant("the method needs only one internal call", std::source_location::current());
   }
 }
 

@@ -159,7 +159,7 @@ void recipe_call::act_as_node() {
 }
 
 void recipe_call::try_again(step s) {
-  ensure(open_ == inner::none, "nothing is awaited meanwhile");
+  ensure(open_ == inner::none, "no inner call is in progress");
   wake_ = s.now + frame_.pause;
 }
 

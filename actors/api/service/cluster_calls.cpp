@@ -103,7 +103,7 @@ member_change change_of(rpc_method method, const blob& body, member_id added) {
       return result;
     }
     default:
-      fail_invariant("only changes of members come here", std::source_location::current());
+      fail_invariant("the request is a membership change", std::source_location::current());
     }
   }();
   // No member has this id, and the log takes no step about it.

@@ -168,8 +168,7 @@ judged_request request_judge::judge_read(const call_event& call) {
   case rpc_method::maintenance_snapshot:
     return take_local<etcdserverpb::SnapshotRequest>(call.body);
   default:
-    fail_invariant("every read and every command of the table is known here",
-                   std::source_location::current());
+    fail_invariant("every read and write RPC has a validator", std::source_location::current());
   }
 }
 

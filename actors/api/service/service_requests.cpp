@@ -105,7 +105,8 @@ void service_core::start(const admission& attempt, time_point now, service_outpu
   case rpc_path::lease:
   case rpc_path::recipe:
   case rpc_path::edge:
-    fail_invariant("what others serve does not come here", std::source_location::current());
+    fail_invariant("the RPC is one that the service handles itself",
+                   std::source_location::current());
   }
 }
 

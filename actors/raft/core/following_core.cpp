@@ -61,7 +61,8 @@ output following_core::on(const append& rpc) {
 
   const auto& log = state_.log();
   if (log.last().index < rpc.confirmed)
-    throw outdated_error{"the log ends before what this member has confirmed to its leader"};
+    throw outdated_error{
+      "the Raft log lacks entries that this member has acknowledged to the leader"};
   append_reply reply{.term = state_.term(),
                      .follower = state_.id(),
                      .success = false,

@@ -39,13 +39,14 @@ const entry& log_view::at(log_index index) const {
 
 void log_view::append(entry next) {
   ensure(next.id.index == last().index + 1, "an entry follows its predecessor without a gap");
-  ensure(next.id.term >= last().term, "terms never fall along the log");
+  ensure(next.id.term >= last().term, "terms in the log never decrease");
   bytes_ += cost_of(next);
   entries_.push_back(std::move(next));
 }
 
 void log_view::cut_from(log_index first) {
-  ensure(first > before_first_.index && first <= last().index, "the cut lies in the kept tail");
+  ensure(first > before_first_.index && first <= last().index,
+         "the truncation index is in the in-memory log");
   while (last().index >= first) {
     bytes_ -= cost_of(entries_.back());
     entries_.pop_back();
@@ -56,8 +57,8 @@ std::vector<entry> log_view::slice(log_index first, log_index last, std::size_t 
   std::vector<entry> result;
   if (first > last)
     return result;
-  ensure(first > before_first_.index, "a slice starts within the kept tail");
-  ensure(last <= this->last().index, "a slice ends within the kept tail");
+  ensure(first > before_first_.index, "a slice starts within the in-memory log");
+  ensure(last <= this->last().index, "a slice ends within the in-memory log");
   std::size_t bytes = 0;
   for (auto index = first; index <= last; index = index + 1) {
     const auto& next = entries_[offset(index)];

@@ -21,11 +21,11 @@ replica::replica(core_config config, recovered_state found, std::uint64_t seed)
     : config_(std::move(config)), hard_(found.hard),
       log_(found.before_first, std::move(found.entries)), chance_(seed) {
   ensure(config_.id != member_id{}, "a member has an id");
-  ensure(config_.heartbeat_ticks >= 1, "a leader's heart beats");
+  ensure(config_.heartbeat_ticks >= 1, "the heartbeat interval is at least one tick");
   ensure(config_.heartbeat_ticks < config_.election_timeout_ticks,
-         "several heartbeats fit into an election timeout");
-  ensure(log_.holds(found.applied), "the state does not run ahead of the own log");
-  ensure(log_.last().term <= hard_.term, "no entry is of a term we have not seen");
+         "heartbeat interval < election timeout");
+  ensure(log_.holds(found.applied), "the applied entry is in the Raft log");
+  ensure(log_.last().term <= hard_.term, "entry term <= current term");
   durable_ = log_.last().index;
   applied_ = found.applied.index;
   delivered_ = applied_;
@@ -104,7 +104,7 @@ void replica::unsettle() {
 }
 
 void replica::append(entry next) {
-  ensure(next.id.term <= hard_.term, "no entry is of a term we have not seen");
+  ensure(next.id.term <= hard_.term, "entry term <= current term");
   unsettle();
   log_.append(next);
   learn(next);
@@ -123,7 +123,7 @@ void replica::learn(const entry& next) {
 
 void replica::cut_from(log_index first) {
   ensure(first > commit_, "a committed entry is never overwritten");
-  ensure(unwritten_.empty(), "a step cuts before it appends");
+  ensure(unwritten_.empty(), "a step truncates the log before it appends");
   unsettle();
   log_.cut_from(first);
   durable_ = std::min(durable_, first - 1);
@@ -135,19 +135,19 @@ void replica::cut_from(log_index first) {
 }
 
 void replica::commit_to(log_index index) {
-  ensure(index <= log_.last().index, "what is committed is in the log");
+  ensure(index <= log_.last().index, "commit index <= last log index");
   commit_ = std::max(commit_, index);
 }
 
 void replica::on_persisted(const persisted& done) {
-  ensure(done.batch <= batch_, "storage answers what it was asked");
+  ensure(done.batch <= batch_, "only submitted log batches are persisted");
   durable_batch_ = std::max(durable_batch_, done.batch);
   if (done.batch >= cut_batch_ && log_.holds(done.last))
     durable_ = std::max(durable_, done.last.index);
 }
 
 void replica::on_applied(const applied& done) {
-  ensure(done.upto.index <= delivered_, "only what was handed over can be applied");
+  ensure(done.upto.index <= delivered_, "applied index <= delivered index");
   applied_ = std::max(applied_, done.upto.index);
   if (done.flushed.index > flushed_.index)
     flushed_ = done.flushed;

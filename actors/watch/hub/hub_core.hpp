@@ -84,7 +84,7 @@ public:
   }
 
   void on_publish(hub_pending&& news, std::int64_t floor, output& out) {
-    ensure(news.first == published_ + 1, "publications follow each other");
+    ensure(news.first == published_ + 1, "published revisions are consecutive");
     published_ = news.last;
     term_ = news.term;
     floor_ = floor;
@@ -99,7 +99,7 @@ public:
   /// Advances to revision `last` without the changes before it. Every watcher is told of a gap,
   /// which also covers the changes that still wait.
   void on_loss(std::int64_t last, output& out) {
-    ensure(last > published_, "a loss follows the last publication");
+    ensure(last > published_, "dropped revisions follow the last published one");
     while (!queue_.empty())
       leave_out(queue_.pop());
     leave_out({.first = published_ + 1, .last = last, .term = term_});

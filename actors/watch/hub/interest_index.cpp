@@ -11,7 +11,7 @@ group_id& interest_index::head_of(const group& of) const {
 group_id interest_index::new_group() {
   ++size_;
   if (free_ == no_group) {
-    ensure(groups_.size() < no_group, "a group has a number");
+    ensure(groups_.size() < no_group, "a watch group id is available");
     groups_.emplace_back();
     return static_cast<group_id>(groups_.size() - 1);
   }

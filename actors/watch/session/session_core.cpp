@@ -276,7 +276,7 @@ void session_core::deliver(watch_delivery&& delivery, session_output& out) {
   if (x == nullptr)
     return;
   ensure(x->now == state::live || x->now == state::catching_up,
-         "events come after the answer that says created");
+         "events follow the watch's created response");
   auto charge = slow() ? std::nullopt : charge_for(delivery, out);
   if (!charge) {
     enqueue(delivery.watch, *x, delivery.first);

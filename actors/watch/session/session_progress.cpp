@@ -43,7 +43,7 @@ void session_core::on_progress_point(std::uint64_t round, std::int64_t published
                                      session_output& out) {
   if (over_)
     return;
-  ensure(round_.runs && round == round_.number, "the hub answers the present round");
+  ensure(round_.runs && round == round_.number, "a progress response is for the current round");
   term_ = term;
   round_.published = published;
   const auto newest = std::max(published, told_);

@@ -219,7 +219,7 @@ class Peers(unittest.TestCase):
         shutil.rmtree(victim.data_dir)
         copy.rename(victim.data_dir)
         victim.start()
-        self.assert_given_up(victim, "the log ends before what this member has confirmed")
+        self.assert_given_up(victim, "lacks entries that this member has acknowledged")
         self.assertTrue(self.put(rest[0]))
 
     def test_a_member_of_another_cluster_is_told_what_to_compare(self):
