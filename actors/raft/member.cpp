@@ -1,12 +1,8 @@
 #include "actors/raft/member.hpp"
 
-#include "actors/raft/candidate.hpp"
 #include "actors/raft/core/term_rules.hpp"
-#include "actors/raft/follower.hpp"
 #include "actors/raft/forward.hpp"
-#include "actors/raft/leader.hpp"
-#include "actors/raft/learner.hpp"
-#include "actors/raft/pre_candidate.hpp"
+#include "actors/raft/role_host.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
 #include "messages/ensure.hpp"
@@ -21,30 +17,13 @@ namespace {
 
 using member_pointer = member_actor::stateful_pointer<member_state>;
 
-template <class Function>
-role_actor spawn_role(member_pointer self, Function function, role_change start) {
+role_actor spawn_role(member_pointer self, role_change start) {
   const auto& state = self->state;
   auto launch =
     std::make_shared<role_launch>(member_actor{self}, state.out, state.peers, std::move(start));
   if (state.detached)
-    return self->spawn<caf::linked + caf::detached>(function, launch);
-  return self->spawn<caf::linked>(function, launch);
-}
-
-role_actor spawn_role(member_pointer self, role_change start) {
-  switch (start.role) {
-  case raft_role::follower:
-    return spawn_role(self, follower, std::move(start));
-  case raft_role::pre_candidate:
-    return spawn_role(self, pre_candidate, std::move(start));
-  case raft_role::candidate:
-    return spawn_role(self, candidate, std::move(start));
-  case raft_role::leader:
-    return spawn_role(self, leader, std::move(start));
-  case raft_role::learner:
-    return spawn_role(self, learner, std::move(start));
-  }
-  fail_invariant("the Raft role is valid", std::source_location::current());
+    return self->spawn<caf::linked + caf::detached>(role_behavior, launch);
+  return self->spawn<caf::linked>(role_behavior, launch);
 }
 
 void tell_ways(member_pointer self) {

@@ -1,5 +1,10 @@
 #include "actors/raft/role_host.hpp"
 
+#include "actors/raft/forward.hpp"
+#include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/opt_in.hpp"
+#include "messages/ensure.hpp"
+
 #include <utility>
 #include <variant>
 
@@ -73,6 +78,118 @@ void role_effects::show(const raft_status& status) {
     return;
   shown_ = status;
   self_->send(out_.listener, status);
+}
+
+namespace {
+
+using role_pointer = role_actor::stateful_pointer<role_state>;
+
+decltype(role_state::core)::value_type core_for(role_change& start) {
+  switch (start.role) {
+  case raft_role::follower:
+    return follower_core{std::move(start.state)};
+  case raft_role::pre_candidate:
+    return pre_candidate_core{std::move(start.state)};
+  case raft_role::candidate:
+    return candidate_core{std::move(start.state), start.transfer};
+  case raft_role::leader:
+    return leader_core{std::move(start.state)};
+  case raft_role::learner:
+    return learner_core{std::move(start.state)};
+  }
+  fail_invariant("the Raft role is valid", std::source_location::current());
+}
+
+raft_status status_of(const role_state& state) {
+  return std::visit([](const auto& core) { return core.status(); }, *state.core);
+}
+
+/// A leader that serves reads from its lease needs the time before each step, because late ticks do
+/// not show how long the process was paused.
+void update_time(role_state& state) {
+  if (auto* leader = std::get_if<leader_core>(&*state.core); leader && state.world->time())
+    leader->at(state.world->time()->now());
+}
+
+void execute(role_state& state, output step) {
+  if (state.report)
+    state.report->on_step(step);
+  state.ended = step.next_role.has_value();
+  state.out.carry_out(std::move(step), *state.world);
+  if (!state.ended)
+    state.world->show(status_of(state));
+}
+
+/// Passes one message to the core. It goes back to the member if it is for the next role.
+template <class Message>
+void step(role_pointer self, const Message& message) {
+  auto& state = self->state;
+  bool hand_back = state.ended;
+  if (!state.ended) {
+    update_time(state);
+    auto done = std::visit([&](auto& core) { return core.on(message); }, *state.core);
+    hand_back = done.next_role && done.next_role->repeat_message;
+    execute(state, std::move(done));
+  }
+  if (hand_back)
+    forward_current(self, state.world->member());
+}
+
+} // namespace
+
+role_actor::behavior_type role_behavior(role_pointer self,
+                                        const std::shared_ptr<role_launch>& launch) {
+  self->set_exception_handler(failure_of);
+  inlining::set_class(self, inlining::actor_class::raft);
+  auto& state = self->state;
+  state.role = launch->start.role;
+  state.core.emplace(core_for(launch->start));
+  state.world.emplace(self, *launch);
+  update_time(state);
+  auto first = std::visit([](auto& core) { return core.start(); }, *state.core);
+  if (launch->out.report) {
+    state.report = *launch->out.report;
+    state.report->on_start({.role = state.role, .term = first.term}, launch->start.reason);
+  }
+  execute(state, std::move(first));
+  return {
+    [=](const request_vote& rpc) { step(self, rpc); },
+    [=](const request_vote_reply& reply) {
+      if (self->state.report && !self->state.ended)
+        self->state.report->on_vote_received(reply);
+      step(self, reply);
+    },
+    [=](const append& rpc) { step(self, rpc); },
+    [=](const append_reply& reply) { step(self, reply); },
+    [=](const lead_promise& promise) { step(self, promise); },
+    [=](const timeout_now& rpc) { step(self, rpc); },
+    [=](const forward_propose& request) { step(self, request); },
+    [=](const forward_refused& refused) { step(self, refused); },
+    [=](const forward_read& request) { step(self, request); },
+    [=](const forward_read_reply& reply) { step(self, reply); },
+    [=](const persisted& done) { step(self, done); },
+    [=](const applied& done) { step(self, done); },
+    // One that comes after the end is of a time that the next role has not seen.
+    [=](const tick& passed) {
+      if (!self->state.ended)
+        step(self, passed);
+    },
+    [=](const propose& request) { step(self, request); },
+    [=](const read_index_request& request) { step(self, request); },
+    [=](const transfer_leadership& request) { step(self, request); },
+    [=](const link_lost& link) { step(self, link); },
+    [=](const link_found& link) { step(self, link); },
+    [=](const snapshot_result& result) { step(self, result); },
+    [=](const log_read& found) { step(self, found); },
+    // Member has it already, for the roles to come.
+    [=](const peer_table& peers) { self->state.world->reach_by(peers); },
+    [=](get_raft_status) -> caf::result<raft_status> {
+      if (self->state.ended)
+        return self->delegate(self->state.world->member(), get_raft_status{});
+      return status_of(self->state);
+    },
+    [=](retire) { self->quit(); },
+  };
 }
 
 } // namespace troupe::raft

@@ -3,11 +3,7 @@
 #include "actors/api/metrics/node_metrics.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/data/seed.hpp"
-#include "actors/raft/candidate.hpp"
-#include "actors/raft/follower.hpp"
-#include "actors/raft/leader.hpp"
-#include "actors/raft/learner.hpp"
-#include "actors/raft/pre_candidate.hpp"
+#include "actors/raft/role_host.hpp"
 #include "messages/ensure.hpp"
 #include "storage/mvcc/record.hpp"
 
@@ -23,17 +19,6 @@
 namespace troupe::sim {
 
 namespace {
-
-/// Fills `view` if the actor plays this role.
-template <class State>
-bool look(caf::abstract_actor* actor, raft_role role, role_view& view) {
-  auto* playing = dynamic_cast<raft::role_actor::stateful_base<State>*>(actor);
-  if (!playing || playing->getf(caf::abstract_actor::is_terminated_flag) || playing->state.ended
-      || !playing->state.core)
-    return false;
-  view = {&playing->state.core->state(), role, playing->id()};
-  return true;
-}
 
 std::vector<entry> all_of(const storage::raft_log& log) {
   const auto first = log.before_first().index + 1;
@@ -256,11 +241,11 @@ role_view sim_node::role() const {
     return view;
   auto* actor = caf::actor_cast<caf::abstract_actor*>(member->state.role);
   view.actor = actor->id();
-  look<raft::follower_state>(actor, raft_role::follower, view)
-    || look<raft::leader_state>(actor, raft_role::leader, view)
-    || look<raft::pre_candidate_state>(actor, raft_role::pre_candidate, view)
-    || look<raft::candidate_state>(actor, raft_role::candidate, view)
-    || look<raft::learner_state>(actor, raft_role::learner, view);
+  const auto* playing = dynamic_cast<raft::role_actor::stateful_base<raft::role_state>*>(actor);
+  if (playing && !playing->getf(caf::abstract_actor::is_terminated_flag) && !playing->state.ended
+      && playing->state.core)
+    view = {std::visit([](const auto& core) { return &core.state(); }, *playing->state.core),
+            playing->state.role, actor->id()};
   return view;
 }
 
