@@ -1,6 +1,5 @@
 #include "actors/peer/resolver.hpp"
 
-#include <arpa/inet.h>
 #include <cstring>
 #include <netdb.h>
 #include <system_error>
@@ -10,12 +9,6 @@
 namespace troupe::peer {
 
 namespace {
-
-bool is_literal(const std::string& host) {
-  in6_addr unused;
-  return inet_pton(AF_INET, host.c_str(), &unused) == 1
-         || inet_pton(AF_INET6, host.c_str(), &unused) == 1;
-}
 
 std::vector<socket_address> addresses(const host_and_port& name, int flags, std::string& why) {
   addrinfo hints{};
@@ -73,7 +66,7 @@ void resolver::begin(std::unique_lock<std::mutex>& lock) {
 
 std::vector<socket_address> resolver::resolve(std::chrono::milliseconds patience,
                                               std::string& why) {
-  if (is_literal(name_.host))
+  if (is_ip_literal(name_.host))
     return addresses(name_, AI_NUMERICHOST, why);
   std::unique_lock lock{state_->mutex};
   auto before = state_->answers;
@@ -89,7 +82,7 @@ std::vector<socket_address> resolver::resolve(std::chrono::milliseconds patience
 }
 
 std::vector<socket_address> resolver::cached() const {
-  if (std::string unused; is_literal(name_.host))
+  if (std::string unused; is_ip_literal(name_.host))
     return addresses(name_, AI_NUMERICHOST, unused);
   const std::scoped_lock lock{state_->mutex};
   return state_->good;

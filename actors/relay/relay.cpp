@@ -2,6 +2,7 @@
 #include "actors/relay/feed/prefix_set.hpp"
 #include "actors/relay/relay_parts.hpp"
 #include "actors/relay/relay_settings.hpp"
+#include "actors/runtime/port/host_and_port.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 
 #include <atomic>
@@ -27,10 +28,8 @@ void release_actor_logger() {
 std::string url_of(const listen_address& address) {
   if (!address.unix_path.empty())
     return (address.tls ? "unixs://" : "unix://") + address.unix_path;
-  const bool is_wildcard =
-    address.host.empty() || address.host == "0.0.0.0" || address.host == "::";
-  return (address.tls ? "https://" : "http://")
-         + to_string(host_and_port{is_wildcard ? "127.0.0.1" : address.host, address.port});
+  const auto host = is_wildcard(address.host) ? "127.0.0.1" : address.host;
+  return (address.tls ? "https://" : "http://") + to_string(host_and_port{host, address.port});
 }
 
 } // namespace

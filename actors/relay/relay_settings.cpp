@@ -3,7 +3,7 @@
 #include "actors/client/transport/grpc_channel.hpp"
 #include "actors/node/config/config_check.hpp"
 #include "actors/node/config/message_limit.hpp"
-#include "actors/watch/remote/remote_port.hpp"
+#include "actors/runtime/port/host_and_port.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -56,7 +56,7 @@ void check_config(const relay_config& config) {
   require(!config.client_tls || !config.client_tls->self_signed,
           "a relay cannot create a self-signed certificate, because it writes no files");
   for (const auto& address : config.listen_subscription)
-    require(watch::is_loopback(address.host) && !address.tls && address.unix_path.empty(),
+    require(is_loopback(address.host) && !address.tls && address.unix_path.empty(),
             "failed to listen for subscriptions on " + address.host
               + ": only loopback addresses are allowed, because this port has no TLS");
   troupe::check_config(port_config_of(config));

@@ -1,5 +1,6 @@
 #include "apps/troupe-bench/settings.hpp"
 
+#include "actors/runtime/port/host_and_port.hpp"
 #include "apps/troupe-bench/flag_table.hpp"
 #include "apps/troupe-bench/key_space.hpp"
 #include "apps/troupe/nearest.hpp"
@@ -178,9 +179,8 @@ struct assign {
 bool is_valid(const endpoint& one, const std::string& text) {
   if (!one.unix_path.empty())
     return true;
-  std::uint16_t port = 0;
   const bool bare_ipv6 = one.host.find(':') != one.host.npos && text.find('[') == text.npos;
-  return !one.host.empty() && !bare_ipv6 && read_number(one.port, port) && port != 0;
+  return !one.host.empty() && !bare_ipv6 && parse_port(one.port).value_or(0) != 0;
 }
 
 std::vector<endpoint> read_endpoints(const std::string& list, bool tls_by_default) {

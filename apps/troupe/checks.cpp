@@ -1,12 +1,12 @@
 #include "apps/troupe/checks.hpp"
 
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/port/host_and_port.hpp"
 #include "apps/troupe/memory_budget.hpp"
 #include "apps/troupe/nearest.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/trim.hpp>
-#include <boost/asio/ip/address.hpp>
 #include <limits>
 #include <map>
 #include <ranges>
@@ -31,14 +31,8 @@ void check_origins(const settings& given) {
       refuse("--cors " + origin + ": an origin is \"*\" or has the form http://host:port");
 }
 
-bool is_ip(const std::string& host) {
-  unsigned char address[sizeof(in6_addr)];
-  return inet_pton(AF_INET, host.c_str(), address) == 1
-         || inet_pton(AF_INET6, host.c_str(), address) == 1;
-}
-
 void check_bindable(const url& one) {
-  if (!one.is_unix() && one.host != "localhost" && !is_ip(one.host))
+  if (!one.is_unix() && one.host != "localhost" && !is_ip_literal(one.host))
     refuse("expected IP in URL for binding (" + one.to_string() + ")");
 }
 
@@ -47,9 +41,7 @@ void check_subscription_urls(const settings& given) {
   for (const auto& one : given.urls("listen-subscription-urls")) {
     if (one.scheme != "http")
       refuse("--listen-subscription-urls " + one.to_string() + ": the scheme must be http");
-    boost::system::error_code no_ip;
-    auto address = boost::asio::ip::make_address(one.host, no_ip);
-    if (one.host != "localhost" && (no_ip || !address.is_loopback()))
+    if (one.host != "localhost" && !is_loopback(one.host))
       refuse("--listen-subscription-urls " + one.to_string()
              + ": only loopback addresses are allowed, because this port has no TLS");
   }

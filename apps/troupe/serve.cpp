@@ -5,6 +5,7 @@
 #include "actors/runtime/log/file_output.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotating_file.hpp"
+#include "actors/runtime/port/host_and_port.hpp"
 #include "actors/runtime/resources/cgroup.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
 #include "apps/console/embedded_files.hpp"
@@ -105,10 +106,7 @@ private:
 };
 
 std::string text_of(const listen_address& one) {
-  if (!one.unix_path.empty())
-    return one.unix_path;
-  bool is_ipv6 = one.host.find(':') != one.host.npos;
-  return (is_ipv6 ? "[" + one.host + "]" : one.host) + ":" + std::to_string(one.port);
+  return one.unix_path.empty() ? to_string(host_and_port{one.host, one.port}) : one.unix_path;
 }
 
 std::vector<std::string> texts_of(const std::vector<listen_address>& addresses) {
@@ -217,7 +215,7 @@ void log_console(const std::vector<listen_address>& addresses, const node_config
       continue;
     }
     // A browser cannot open a wildcard address.
-    if (address.host.empty() || address.host == "0.0.0.0" || address.host == "::")
+    if (is_wildcard(address.host))
       address.host = "localhost";
     log::info("serving the console", {{"url", texts_of({address}).front() + "/console/"}});
   }

@@ -1,12 +1,12 @@
 #include "apps/troupe/transport_security.hpp"
 
 #include "actors/peer/endpoint.hpp"
+#include "actors/runtime/port/host_and_port.hpp"
 #include "actors/runtime/tls/cipher_suites.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/discovery_options.hpp"
 
 #include <algorithm>
-#include <boost/asio/ip/address.hpp>
 #include <initializer_list>
 #include <iterator>
 #include <string_view>
@@ -195,11 +195,7 @@ notice starting_with_tls(const port_flags& flags, const tls::tls_options& option
 }
 
 bool is_plaintext_beyond_this_machine(const url& one) {
-  if (one.uses_tls() || one.is_unix() || one.host == "localhost")
-    return false;
-  boost::system::error_code no_ip;
-  const auto address = boost::asio::ip::make_address(one.host, no_ip);
-  return no_ip || !address.is_loopback();
+  return !one.uses_tls() && !one.is_unix() && one.host != "localhost" && !is_loopback(one.host);
 }
 
 notice unauthenticated_peers(const settings& given, const std::string& advice) {

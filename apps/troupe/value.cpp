@@ -1,5 +1,8 @@
 #include "apps/troupe/value.hpp"
 
+#include "actors/runtime/port/host_and_port.hpp"
+#include "actors/runtime/port/url_parts.hpp"
+
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
 #include <charconv>
@@ -47,44 +50,26 @@ std::optional<std::uint64_t> unit_bytes(std::string unit) {
   return std::nullopt;
 }
 
-std::string text_before(std::string_view text, std::string_view separator) {
-  return std::string{text.substr(0, text.find(separator))};
-}
-
-/// Reads "host:port" or "[host]:port"; false if `text` has not this form.
-bool parse_host_port(std::string_view text, url& result) {
-  auto colon = text.rfind(':');
-  if (colon == text.npos)
-    return false;
-  auto host = text.substr(0, colon);
-  auto port = parse_number<std::uint16_t>(text.substr(colon + 1));
-  bool bracketed = host.starts_with('[') && host.ends_with(']');
-  if (bracketed)
-    host = host.substr(1, host.size() - 2);
-  if (!port || (!bracketed && host.find(':') != host.npos) || host.find('@') != host.npos
-      || host.find_first_of("[]") != host.npos)
-    return false;
-  result.host = host;
-  result.port = *port;
-  return true;
-}
-
 std::string parse_url(const std::string& text, url& result) {
-  result.scheme = boost::algorithm::to_lower_copy(text_before(text, ":"));
-  auto rest = text.substr(std::min(result.scheme.size() + 1, text.size()));
-  const bool has_slashes = rest.starts_with("//");
-  if (has_slashes)
-    rest.erase(0, 2);
-  if (result.is_unix()) {
-    result.host = rest;
-    result.omits_slashes = !has_slashes;
-    return rest.empty() ? "URL must name a socket: " + text : "";
-  }
-  if (!has_slashes || (result.scheme != "http" && result.scheme != "https"))
+  result.scheme = boost::algorithm::to_lower_copy(text.substr(0, text.find(':')));
+  const auto parts = split_url(text, scheme_case::any);
+  if (result.is_unix() && (!parts || parts->rest.empty()))
+    return "URL must name a socket: " + text;
+  if (!parts)
     return "URL scheme must be http, https, unix, or unixs: " + text;
-  if (!parse_host_port(text_before(rest, "/"), result))
+  if (parts->is_unix) {
+    result.host = parts->rest;
+    result.omits_slashes = !parts->prefix.ends_with("//");
+    return {};
+  }
+  const auto address = split_host_port(parts->authority()).value_or(host_port_parts{});
+  const auto port = parse_port(address.port.substr(address.port.starts_with('+') ? 1 : 0));
+  if (!port || !address.is_bracketed_or_lacks(":")
+      || address.host.find_first_of("@[]") != text.npos)
     return "URL address does not have the form \"host:port\": " + text;
-  if (rest.find_first_of("/?#") != rest.npos)
+  result.host = address.host;
+  result.port = *port;
+  if (parts->rest.find_first_of("/?#") != text.npos)
     return "URL must not contain a path: " + text;
   return {};
 }
@@ -162,8 +147,7 @@ std::vector<std::string> split_list(std::string_view text) {
 std::string url::to_string() const {
   if (is_unix())
     return scheme + (omits_slashes ? ":" : "://") + host;
-  bool bracketed = host.find(':') != host.npos;
-  return scheme + "://" + (bracketed ? "[" + host + "]" : host) + ":" + std::to_string(port);
+  return scheme + "://" + troupe::to_string(host_and_port{host, port});
 }
 
 url_list parse_urls(std::string_view text) {

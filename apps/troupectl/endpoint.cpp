@@ -1,11 +1,12 @@
 #include "apps/troupectl/endpoint.hpp"
 
+#include "actors/runtime/port/host_and_port.hpp"
+#include "actors/runtime/port/url_parts.hpp"
 #include "apps/troupectl/go_text.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
-#include <cctype>
 #include <netdb.h>
 
 namespace troupe::ctl {
@@ -15,20 +16,13 @@ namespace {
 /// Reduces an HTTP URL to its lower-case scheme, host and port. Returns other endpoints as they
 /// are, except for the final slash of "host:port/".
 std::string simplify_endpoint(std::string text) {
-  const auto scheme_end = text.find("://");
-  if (scheme_end == text.npos) {
-    if (text.ends_with('/'))
-      text.pop_back();
-    return text;
+  if (const auto url = split_url(text, scheme_case::any); url && !url->is_unix) {
+    const auto authority = url->rest.substr(0, url->rest.find_first_of("/?#"));
+    return std::string{url->prefix}.append(authority.substr(authority.rfind('@') + 1));
   }
-  auto scheme = text.substr(0, scheme_end);
-  std::ranges::transform(scheme, scheme.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  if (scheme != "http" && scheme != "https")
-    return text;
-  auto authority = text.substr(scheme_end + 3);
-  authority = authority.substr(0, authority.find_first_of("/?#"));
-  return scheme + "://" + authority.substr(authority.rfind('@') + 1);
+  if (text.find("://") == text.npos && text.ends_with('/'))
+    text.pop_back();
+  return text;
 }
 
 /// Applies the rules of Go's dialer: no host means this machine, and a port may be a service name.
@@ -54,10 +48,8 @@ bool is_dialable(dial::address address) {
   if (address.host.starts_with("dns://"))
     address.host.erase(0, address.host.rfind('/') + 1);
   const auto without_zone = address.host.substr(0, address.host.find('%'));
-  in6_addr ipv6{};
   return address.is_well_formed()
-         && (without_zone.find(':') == std::string::npos
-             || inet_pton(AF_INET6, without_zone.c_str(), &ipv6) == 1);
+         && (without_zone.find(':') == std::string::npos || is_ip_literal(without_zone));
 }
 
 std::string malformed_endpoint(std::string text) {

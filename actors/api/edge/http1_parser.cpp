@@ -1,6 +1,7 @@
 #include "actors/api/edge/http1_parser.hpp"
 
 #include "actors/api/edge/url_path.hpp"
+#include "actors/runtime/port/url_parts.hpp"
 
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/string.hpp>
@@ -80,12 +81,9 @@ http1_parser::target_parts http1_parser::target() const {
     result.query = path.substr(mark + 1);
     path = path.substr(0, mark);
   }
-  for (const text_view scheme : {"http://", "https://"}) {
-    if (!boost::beast::iequals(written.substr(0, scheme.size()), scheme))
-      continue;
-    const auto rest = path.substr(scheme.size());
-    result.host = rest.substr(0, rest.find('/'));
-    path = rest.size() == result.host.size() ? "/" : rest.substr(result.host.size());
+  if (const auto url = split_url(path, scheme_case::any); url && !url->is_unix) {
+    result.host = url->authority();
+    path = url->rest.size() == result.host.size() ? "/" : url->rest.substr(result.host.size());
   }
   result.path = decode_unreserved(path);
   return result;

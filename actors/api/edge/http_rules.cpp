@@ -3,9 +3,9 @@
 #include "actors/api/edge/grpc_wire.hpp"
 #include "actors/api/edge/http_message.hpp"
 #include "actors/api/edge/url_path.hpp"
+#include "actors/runtime/port/host_and_port.hpp"
 
 #include <algorithm>
-#include <arpa/inet.h>
 #include <boost/beast/core/string.hpp>
 #include <utility>
 
@@ -24,13 +24,8 @@ bool allows_all(const std::vector<std::string>& list) {
 /// `Host` without its port; what is neither "name:port" nor "[address]:port" is taken as it is, as
 /// Go's net.SplitHostPort leaves it.
 std::string_view name_of(std::string_view host) {
-  auto colon = host.rfind(':');
-  if (colon == host.npos)
-    return host;
-  auto name = host.substr(0, colon);
-  if (name.starts_with('[') && name.ends_with(']'))
-    return name.substr(1, name.size() - 2);
-  return name.find_first_of("[]:") == name.npos ? name : host;
+  const auto parts = split_host_port(host);
+  return parts && parts->is_bracketed_or_lacks("[]:") ? parts->host : host;
 }
 
 std::string misdirected(std::string_view host) {
@@ -54,15 +49,11 @@ bool accepts_host(const http_rules& rules, const http_request& request, bool tls
 /// DNS rebinding needs a name that the attacker controls, so every IP address is accepted. TLS
 /// makes no difference: a user may have accepted a certificate for another name.
 bool is_console_host(const http_rules& rules, std::string_view host) {
-  std::string name{name_of(host)};
-  if (name.starts_with('[') && name.ends_with(']'))
-    name = name.substr(1, name.size() - 2);
+  const std::string name{without_brackets(name_of(host))};
   const auto is_name = [&](const std::string& known) {
     return known != "*" && boost::beast::iequals(known, name);
   };
-  in6_addr address{};
-  return inet_pton(AF_INET, name.c_str(), &address) == 1
-         || inet_pton(AF_INET6, name.c_str(), &address) == 1 || is_name("localhost")
+  return is_ip_literal(name) || is_name("localhost")
          || std::ranges::any_of(rules.console_hosts, is_name)
          || std::ranges::any_of(rules.hosts, is_name);
 }

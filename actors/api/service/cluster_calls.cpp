@@ -1,13 +1,13 @@
 #include "actors/api/service/cluster_calls.hpp"
 
+#include "actors/runtime/port/host_and_port.hpp"
+#include "actors/runtime/port/url_parts.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "storage/requests/request_parser.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
-#include <sys/un.h>
 #include <utility>
 
 namespace troupe::service {
@@ -41,29 +41,11 @@ errc take_urls(const google::protobuf::RepeatedPtrField<std::string>& given,
 } // namespace
 
 bool is_peer_url(std::string_view url) {
-  for (const std::string_view prefix : {"unix://", "unixs://", "unix:", "unixs:"})
-    if (url.starts_with(prefix))
-      return url.size() > prefix.size()
-             && url.size() - prefix.size() < sizeof(sockaddr_un::sun_path)
-             && url.find('\0') == url.npos;
-  constexpr std::string_view secure = "https://";
-  constexpr std::string_view plain = "http://";
-  if (!url.starts_with(plain) && !url.starts_with(secure))
-    return false;
-  url.remove_prefix(url.starts_with(plain) ? plain.size() : secure.size());
-  const auto colon = url.rfind(':');
-  if (colon == url.npos)
-    return false;
-  auto host = url.substr(0, colon);
-  if (host.size() > 2 && host.front() == '[' && host.back() == ']')
-    host = host.substr(1, host.size() - 2);
-  else if (host.find_first_of("[]:") != host.npos)
-    return false;
-  const auto port = url.substr(colon + 1);
-  std::uint16_t number = 0;
-  const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), number);
-  return !host.empty() && host.find_first_of("/?#@ ") == host.npos && error == std::errc{}
-         && end == port.data() + port.size() && number != 0;
+  const auto parts = split_url(url);
+  if (!parts || parts->is_unix)
+    return parts && parts->has_valid_socket_path();
+  const auto address = parse_host_port(parts->rest);
+  return address && address->host.find_first_of("/?#@ ") == std::string::npos;
 }
 
 member_change change_of(rpc_method method, const blob& body, member_id added) {

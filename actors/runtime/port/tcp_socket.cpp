@@ -21,10 +21,6 @@ void set_option(int descriptor, int level, int option, int value) {
   setsockopt(descriptor, level, option, &value, sizeof value);
 }
 
-bool is_every_interface(const std::string& host) {
-  return host.empty() || host == "0.0.0.0" || host == "::";
-}
-
 /// The address family of one socket that takes both; IPv4 where the kernel knows no other.
 int family_of_every_interface() {
   const unique_socket probe{socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0)};
@@ -36,12 +32,6 @@ int family_of_every_interface() {
 unique_socket::~unique_socket() {
   if (descriptor_ >= 0)
     close(descriptor_);
-}
-
-std::string to_string(const host_and_port& where) {
-  auto port = ":" + std::to_string(where.port);
-  return where.host.find(':') != std::string::npos ? "[" + where.host + "]" + port
-                                                   : where.host + port;
 }
 
 host_and_port host_and_port_of(const sockaddr_storage& address) {
@@ -83,7 +73,7 @@ unique_socket listen_tcp(const host_and_port& where, const listen_options& optio
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV | (options.literal_only ? AI_NUMERICHOST : 0);
-  const bool everywhere = is_every_interface(where.host);
+  const bool everywhere = is_wildcard(where.host);
   hints.ai_family = everywhere ? family_of_every_interface() : AF_UNSPEC;
   addrinfo* found = nullptr;
   auto error = getaddrinfo(everywhere ? nullptr : where.host.c_str(),

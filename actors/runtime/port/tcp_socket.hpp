@@ -1,5 +1,7 @@
 #pragma once
 
+#include "actors/runtime/port/host_and_port.hpp"
+
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -41,19 +43,6 @@ public:
 private:
   int descriptor_ = -1;
 };
-
-/// An IP address or a name, with a port.
-struct host_and_port {
-  /// Without brackets. To listen: "0.0.0.0", "::" and nothing all mean every interface.
-  std::string host;
-  /// To listen: 0 lets the system choose.
-  std::uint16_t port = 0;
-
-  friend bool operator==(const host_and_port&, const host_and_port&) = default;
-};
-
-/// "10.0.0.1:2380" or "[::1]:2380".
-std::string to_string(const host_and_port& where);
 
 /// An address as the kernel gives it; IPv4 as such, also where it comes as IPv6. Empty host if it
 /// is neither.

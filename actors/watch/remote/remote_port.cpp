@@ -1,6 +1,7 @@
 #include "actors/watch/remote/remote_port.hpp"
 
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/port/host_and_port.hpp"
 #include "actors/runtime/port/port_system_config.hpp"
 #include "actors/runtime/port/random_node_id.hpp"
 #include "actors/watch/remote/remote_face.hpp"
@@ -8,8 +9,6 @@
 #include <caf/actor_cast.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/io/middleman.hpp>
-#include <caf/ipv4_address.hpp>
-#include <caf/ipv6_address.hpp>
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 #include <utility>
@@ -77,14 +76,6 @@ std::uint16_t remote_port::listen(const std::string& host, std::uint16_t port) {
     throw remote_port_error{"failed to listen for subscriptions on " + address + ": "
                             + parts_->system.render(bound.error())};
   return *bound;
-}
-
-bool is_loopback(const std::string& ip_literal) {
-  caf::ipv4_address v4;
-  if (!caf::parse(ip_literal, v4))
-    return v4.is_loopback();
-  caf::ipv6_address v6;
-  return !caf::parse(ip_literal, v6) && v6.is_loopback();
 }
 
 } // namespace troupe::watch

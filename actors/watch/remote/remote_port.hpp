@@ -59,7 +59,4 @@ private:
   std::unique_ptr<parts> parts_;
 };
 
-/// 127.0.0.0/8 or ::1.
-bool is_loopback(const std::string& ip_literal);
-
 } // namespace troupe::watch

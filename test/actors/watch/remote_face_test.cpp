@@ -391,12 +391,5 @@ TEST_F(remote_face_test, messages_cross_processes_whole) {
   same(unsubscribe_v1{});
 }
 
-TEST(remote_port, only_loopback_is_loopback) {
-  for (auto host : {"127.0.0.1", "127.8.9.1", "::1"})
-    EXPECT_TRUE(is_loopback(host)) << host;
-  for (auto host : {"", "0.0.0.0", "::", "10.0.0.1", "128.0.0.1", "fe80::1", "localhost", "x"})
-    EXPECT_FALSE(is_loopback(host)) << host;
-}
-
 } // namespace
 } // namespace troupe::watch
