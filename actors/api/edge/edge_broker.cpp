@@ -8,7 +8,7 @@
 #include "actors/api/edge/heard.hpp"
 #include "actors/api/edge/reflection.hpp"
 #include "actors/api/edge/tls_worker.hpp"
-#include "actors/api/edge/url_path.hpp"
+#include "actors/api/edge/url_text.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 

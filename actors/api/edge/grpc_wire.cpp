@@ -1,6 +1,7 @@
 #include "actors/api/edge/grpc_wire.hpp"
 
 #include "actors/api/edge/gunzip.hpp"
+#include "actors/api/edge/url_text.hpp"
 #include "messages/rpc_method.hpp"
 
 #include <algorithm>
@@ -33,8 +34,6 @@ std::optional<nanoseconds> timeout_unit(char unit) {
     return std::nullopt;
   }
 }
-
-constexpr char hex_digits[] = "0123456789ABCDEF";
 
 // Reserving what a client merely announces would let it take memory without sending anything.
 constexpr std::size_t reserved_per_received_byte = 8;
@@ -92,15 +91,7 @@ std::optional<std::size_t> find_bad_base64(std::string_view value) {
 }
 
 void append_percent_encoded(std::string& to, std::string_view text) {
-  for (unsigned char c : text) {
-    if (c >= 0x20 && c <= 0x7e && c != '%') {
-      to += static_cast<char>(c);
-    } else {
-      to += '%';
-      to += hex_digits[c >> 4];
-      to += hex_digits[c & 15];
-    }
-  }
+  append_percent_encoded(to, text, [](char c) { return c >= ' ' && c <= '~' && c != '%'; });
 }
 
 void append_quoted(std::string& to, std::string_view text) {

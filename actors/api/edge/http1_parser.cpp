@@ -1,6 +1,6 @@
 #include "actors/api/edge/http1_parser.hpp"
 
-#include "actors/api/edge/url_path.hpp"
+#include "actors/api/edge/url_text.hpp"
 #include "actors/runtime/port/url_parts.hpp"
 
 #include <boost/asio/buffer.hpp>

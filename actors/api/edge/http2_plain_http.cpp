@@ -4,7 +4,7 @@
 #include "actors/api/edge/http2_field.hpp"
 #include "actors/api/edge/http2_session.hpp"
 #include "actors/api/edge/http_message.hpp"
-#include "actors/api/edge/url_path.hpp"
+#include "actors/api/edge/url_text.hpp"
 
 #include <algorithm>
 #include <charconv>

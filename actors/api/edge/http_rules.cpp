@@ -2,7 +2,7 @@
 
 #include "actors/api/edge/grpc_wire.hpp"
 #include "actors/api/edge/http_message.hpp"
-#include "actors/api/edge/url_path.hpp"
+#include "actors/api/edge/url_text.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // HTTP/1 as people type it, the limits of that tolerance, and clients that half-close.
 
 #include "actors/api/edge/connection.hpp"
-#include "actors/api/edge/url_path.hpp"
+#include "actors/api/edge/url_text.hpp"
 
 #include <chrono>
 #include <gtest/gtest.h>
