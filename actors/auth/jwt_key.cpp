@@ -1,5 +1,7 @@
 #include "actors/auth/jwt_key.hpp"
 
+#include "actors/runtime/tls/pem.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -8,7 +10,6 @@
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
-#include <openssl/pem.h>
 #include <openssl/rsa.h>
 #include <openssl/x509.h>
 #include <stdexcept>
@@ -32,7 +33,8 @@ struct signing_method {
 namespace {
 
 using scheme = signing_method::scheme;
-using key_ptr = std::shared_ptr<EVP_PKEY>;
+using key_ptr = tls::openssl_ptr<EVP_PKEY>;
+using tls::owned;
 
 constexpr auto signing_methods = std::to_array<signing_method>({
   {"HS256", scheme::hmac, "HMAC", "SHA256"},
@@ -58,11 +60,6 @@ struct error_queue_guard {
     ERR_clear_error();
   }
 };
-
-template <class T>
-std::unique_ptr<T, void (*)(T*)> owned(T* object, void (*release)(T*)) {
-  return {object, release};
-}
 
 const unsigned char* bytes_of(std::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
@@ -98,24 +95,15 @@ std::string read_key_file(const std::filesystem::path& path) {
   return content;
 }
 
-/// Returns the first object of a type in `pem`, or null. Never prompts for a passphrase.
-template <class T>
-T* read_pem(std::string_view pem, T* (*read)(BIO*, T**, pem_password_cb*, void*)) {
-  const auto source =
-    owned(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), BIO_free_all);
-  return read(source.get(), nullptr, [](char*, int, int, void*) { return -1; }, nullptr);
-}
-
 bool is_on_curve(const EVP_PKEY* key, const char* curve) {
   std::array<char, 64> name{};
   return EVP_PKEY_get_group_name(key, name.data(), name.size(), nullptr) == 1
          && OBJ_sn2nid(name.data()) == EC_curve_nist2nid(curve);
 }
 
-/// Takes ownership of `parsed`, which is null if the file holds no key of the `expected` form.
-key_ptr checked_key(EVP_PKEY* parsed, const signing_method& method,
-                    const std::filesystem::path& path, const char* expected) {
-  key_ptr key{parsed, EVP_PKEY_free};
+/// `key` is null if the file holds no key of the `expected` form.
+key_ptr checked_key(key_ptr key, const signing_method& method, const std::filesystem::path& path,
+                    const char* expected) {
   if (!key)
     throw std::invalid_argument{"key file " + path.string() + " contains no " + expected};
   if (EVP_PKEY_is_a(key.get(), method.key_type) != 1
@@ -128,25 +116,25 @@ key_ptr checked_key(EVP_PKEY* parsed, const signing_method& method,
 
 key_ptr load_private_key(const signing_method& method, const std::filesystem::path& path) {
   const auto content = read_key_file(path);
-  auto* key =
-    method.kind == scheme::hmac
-      ? EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nullptr, bytes_of(content), content.size())
-      : read_pem(content, PEM_read_bio_PrivateKey);
-  return checked_key(key, method, path, "unencrypted PEM private key");
+  auto key = method.kind == scheme::hmac
+               ? owned(EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nullptr, bytes_of(content),
+                                                    content.size()))
+               : tls::read_pem(tls::memory_reader(content), PEM_read_bio_PrivateKey);
+  return checked_key(std::move(key), method, path, "unencrypted PEM private key");
 }
 
 key_ptr load_public_key(const signing_method& method, const std::filesystem::path& path) {
   const auto content = read_key_file(path);
-  const auto certificate = owned(read_pem(content, PEM_read_bio_X509), X509_free);
-  auto* key =
-    certificate ? X509_get_pubkey(certificate.get()) : read_pem(content, PEM_read_bio_PUBKEY);
-  return checked_key(key, method, path, "PEM public key or certificate");
+  const auto certificate = tls::read_pem(tls::memory_reader(content), PEM_read_bio_X509);
+  auto key = certificate ? owned(X509_get_pubkey(certificate.get()))
+                         : tls::read_pem(tls::memory_reader(content), PEM_read_bio_PUBKEY);
+  return checked_key(std::move(key), method, path, "PEM public key or certificate");
 }
 
 /// Starts to sign or to verify, depending on `init`. Returns null on failure.
 auto start_digest(decltype(&EVP_DigestSignInit_ex) init, const signing_method& method,
                   EVP_PKEY* key, int pss_salt_length) {
-  auto context = owned(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  auto context = owned(EVP_MD_CTX_new());
   EVP_PKEY_CTX* options = nullptr;
   if (!context || init(context.get(), &options, method.digest, nullptr, nullptr, key, nullptr) != 1
       || (method.kind == scheme::rsa_pss
@@ -160,8 +148,7 @@ auto start_digest(decltype(&EVP_DigestSignInit_ex) init, const signing_method& m
 /// Returns an empty string on failure.
 std::string ecdsa_from_der(std::string_view der, int integer_bytes) {
   const auto* next = bytes_of(der);
-  const auto pair =
-    owned(d2i_ECDSA_SIG(nullptr, &next, static_cast<long>(der.size())), ECDSA_SIG_free);
+  const auto pair = owned(d2i_ECDSA_SIG(nullptr, &next, static_cast<long>(der.size())));
   std::string signature(2 * static_cast<std::size_t>(integer_bytes), '\0');
   auto* out = writable_bytes_of(signature);
   if (!pair || BN_bn2binpad(ECDSA_SIG_get0_r(pair.get()), out, integer_bytes) < 0
@@ -174,9 +161,9 @@ std::string ecdsa_from_der(std::string_view der, int integer_bytes) {
 std::string ecdsa_to_der(std::string_view signature, int integer_bytes) {
   if (signature.size() != 2 * static_cast<std::size_t>(integer_bytes))
     return {};
-  const auto pair = owned(ECDSA_SIG_new(), ECDSA_SIG_free);
-  auto r = owned(BN_bin2bn(bytes_of(signature), integer_bytes, nullptr), BN_free);
-  auto s = owned(BN_bin2bn(bytes_of(signature) + integer_bytes, integer_bytes, nullptr), BN_free);
+  const auto pair = owned(ECDSA_SIG_new());
+  auto r = owned(BN_bin2bn(bytes_of(signature), integer_bytes, nullptr));
+  auto s = owned(BN_bin2bn(bytes_of(signature) + integer_bytes, integer_bytes, nullptr));
   if (!pair || !r || !s)
     return {};
   ECDSA_SIG_set0(pair.get(), r.release(), s.release());

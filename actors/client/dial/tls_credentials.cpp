@@ -1,5 +1,9 @@
 #include "actors/client/dial/tls_credentials.hpp"
 
+#include "actors/runtime/tls/certificate_files.hpp"
+#include "actors/runtime/tls/pem.hpp"
+#include "actors/runtime/tls/tls_error.hpp"
+
 #include <array>
 #include <cctype>
 #include <cerrno>
@@ -7,17 +11,12 @@
 #include <cstdlib>
 #include <cstring>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <unistd.h>
-#include <vector>
 
 namespace troupe::dial {
 
 namespace {
-
-using bio_ptr = std::unique_ptr<BIO, decltype(&BIO_free)>;
-using x509_ptr = std::unique_ptr<X509, decltype(&X509_free)>;
 
 /// Reports errno in etcdctl's wording.
 [[noreturn]] void fail_file(const std::string& action, const std::string& path) {
@@ -43,21 +42,9 @@ std::string read_pem_file(const std::string& path) {
   return result;
 }
 
-bio_ptr reader_of(const std::string& pem) {
-  return {BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())), BIO_free};
-}
-
-/// Keeps OpenSSL from prompting for the passphrase of an encrypted key.
-int no_passphrase(char*, int, int, void*) {
-  return -1;
-}
-
 /// Returns at least one certificate. `source` names the file for the error.
-std::vector<x509_ptr> certificates_in(const std::string& pem, const std::string& source) {
-  std::vector<x509_ptr> result;
-  const auto reader = reader_of(pem);
-  while (auto* next = PEM_read_bio_X509(reader.get(), nullptr, no_passphrase, nullptr))
-    result.emplace_back(next, X509_free);
+tls::certificate_list certificates_in(const std::string& pem, const std::string& source) {
+  auto result = tls::read_all_pem(tls::memory_reader(pem), PEM_read_bio_X509);
   ERR_clear_error();
   if (result.empty())
     throw bad_tls_file(source + ": no PEM certificate found");
@@ -67,7 +54,7 @@ std::vector<x509_ptr> certificates_in(const std::string& pem, const std::string&
 } // namespace
 
 tls_credentials::tls_credentials(tls_flags flags)
-    : flags_{std::move(flags)}, context_{SSL_CTX_new(TLS_client_method()), SSL_CTX_free} {
+    : flags_{std::move(flags)}, context_{SSL_CTX_new(TLS_client_method())} {
   if (context_ == nullptr)
     throw std::bad_alloc{};
   SSL_CTX_set_min_proto_version(context_.get(), TLS1_2_VERSION);
@@ -104,20 +91,15 @@ void tls_credentials::load_identity() {
   key_ = read_pem_file(flags_.key);
   const auto certificate_flag = flags_.prefix + "cert " + flags_.certificate;
   const auto key_flag = flags_.prefix + "key " + flags_.key;
-  const auto chain = certificates_in(certificate_, certificate_flag);
-  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key{
-    PEM_read_bio_PrivateKey(reader_of(key_).get(), nullptr, no_passphrase, nullptr), EVP_PKEY_free};
-  if (key == nullptr)
+  const tls::key_pair own{certificates_in(certificate_, certificate_flag),
+                          tls::read_pem(tls::memory_reader(key_), PEM_read_bio_PrivateKey)};
+  if (own.key == nullptr)
     throw bad_tls_file(key_flag + ": no unencrypted PEM private key found");
-  if (X509_check_private_key(chain[0].get(), key.get()) != 1)
+  if (X509_check_private_key(own.chain[0].get(), own.key.get()) != 1)
     throw bad_tls_file(key_flag + " does not match " + certificate_flag);
-  bool usable = SSL_CTX_use_certificate(context_.get(), chain[0].get()) == 1
-                && SSL_CTX_use_PrivateKey(context_.get(), key.get()) == 1;
-  for (std::size_t i = 1; usable && i < chain.size(); ++i)
-    usable = SSL_CTX_add1_chain_cert(context_.get(), chain[i].get()) == 1;
-  if (!usable) {
-    const char* reason = ERR_reason_error_string(ERR_get_error());
-    throw bad_tls_file(certificate_flag + ": " + (reason == nullptr ? "cannot be used" : reason));
+  if (!tls::use_key_pair(*context_, own)) {
+    const auto reason = tls::take_errors();
+    throw bad_tls_file(certificate_flag + ": " + (reason.empty() ? "cannot be used" : reason));
   }
 }
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include <memory>
+#include "actors/runtime/tls/openssl_ptr.hpp"
+
 #include <mutex>
-#include <openssl/types.h>
 #include <stdexcept>
 #include <string>
 
@@ -64,7 +64,7 @@ private:
 
   tls_flags flags_;
   std::string ca_, certificate_, key_;
-  std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context_;
+  tls::openssl_ptr<SSL_CTX> context_;
   mutable std::once_flag system_cas_loaded_; // on first use: parsing them takes tens of ms
 };
 

@@ -74,7 +74,7 @@ void transport::descriptor::reset(int other) {
 
 transport::transport(const address& to, const tls_credentials* credentials,
                      std::string_view protocol, deadline until)
-    : to_{to}, ssl_{nullptr, SSL_free} {
+    : to_{to} {
   connect(until);
   if (to.tls)
     handshake(*credentials, protocol, until);

@@ -2,6 +2,7 @@
 
 #include "actors/client/dial/address.hpp"
 #include "actors/client/dial/tls_credentials.hpp"
+#include "actors/runtime/tls/openssl_ptr.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -86,7 +87,7 @@ private:
   address to_;
   tls_flags flags_;
   descriptor socket_;
-  std::unique_ptr<SSL, void (*)(SSL*)> ssl_;
+  tls::openssl_ptr<SSL> ssl_;
   bool certificate_requested_ = false;
   bool received_ = false; // any application data
   bool closed_ = false;

@@ -1,12 +1,11 @@
 #include "actors/node/config/self_signed.hpp"
 
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/tls/pem.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 #include "storage/fs/whole_file.hpp"
 
-#include <memory>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <span>
 #include <string>
@@ -24,21 +23,20 @@ void require(bool succeeded) {
 }
 
 template <class T>
-std::unique_ptr<T, void (*)(T*)> own(T* created, void (*release)(T*)) {
+tls::openssl_ptr<T> own(T* created) {
   require(created != nullptr);
-  return {created, release};
+  return tls::owned(created);
 }
 
 void add_extension(X509& certificate, int id, const char* value) {
-  const auto extension =
-    own(X509V3_EXT_nconf_nid(nullptr, nullptr, id, value), X509_EXTENSION_free);
+  const auto extension = own(X509V3_EXT_nconf_nid(nullptr, nullptr, id, value));
   require(X509_add_ext(&certificate, extension.get(), -1) == 1);
 }
 
 void add_alternative_names(X509& certificate, const std::vector<std::string>& hosts) {
   if (hosts.empty())
     return;
-  const auto names = own(GENERAL_NAMES_new(), GENERAL_NAMES_free);
+  const auto names = own(GENERAL_NAMES_new());
   for (const auto& host : hosts) {
     auto* name = a2i_GENERAL_NAME(nullptr, nullptr, nullptr, GEN_IPADD, host.c_str(), 0);
     if (name == nullptr) {
@@ -51,7 +49,7 @@ void add_alternative_names(X509& certificate, const std::vector<std::string>& ho
 }
 
 void sign_itself(X509& certificate, EVP_PKEY& key, const tls::self_signed_options& wanted) {
-  const auto serial = own(BN_new(), BN_free);
+  const auto serial = own(BN_new());
   auto* subject = X509_get_subject_name(&certificate);
   const auto* organization = reinterpret_cast<const unsigned char*>("etcd");
   const auto days = 365 * static_cast<int>(wanted.validity_years);
@@ -72,18 +70,17 @@ void sign_itself(X509& certificate, EVP_PKEY& key, const tls::self_signed_option
 
 void write_pem(storage::file_system& files, const std::string& directory, const char* name,
                BIO& pem) {
-  char* data = nullptr;
-  const auto size = static_cast<std::size_t>(BIO_get_mem_data(&pem, &data));
-  storage::write_whole_file(files, directory, name, std::as_bytes(std::span{data, size}));
+  storage::write_whole_file(files, directory, name,
+                            std::as_bytes(std::span{tls::contents_of(pem)}));
 }
 
 void create_pair(storage::file_system& files, const std::string& directory,
                  const tls::self_signed_options& wanted) {
-  const auto key = own(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-521"), EVP_PKEY_free);
-  const auto certificate = own(X509_new(), X509_free);
+  const auto key = own(EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-521"));
+  const auto certificate = own(X509_new());
   sign_itself(*certificate, *key, wanted);
-  const auto key_pem = own(BIO_new(BIO_s_secmem()), BIO_free_all);
-  const auto certificate_pem = own(BIO_new(BIO_s_mem()), BIO_free_all);
+  const auto key_pem = own(BIO_new(BIO_s_secmem()));
+  const auto certificate_pem = own(BIO_new(BIO_s_mem()));
   require(PEM_write_bio_PrivateKey(key_pem.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr)
             == 1
           && PEM_write_bio_X509(certificate_pem.get(), certificate.get()) == 1);

@@ -1,40 +1,28 @@
 #include "actors/runtime/tls/certificate_files.hpp"
 
+#include "actors/runtime/tls/pem.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 
 #include <ctime>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 
 namespace troupe::tls {
 
 namespace {
 
-using bio_ptr = std::unique_ptr<BIO, decltype(&BIO_free)>;
-
-bio_ptr open_file(const std::filesystem::path& file, const std::string& failure) {
+openssl_ptr<BIO> open_file(const std::filesystem::path& file, const std::string& failure) {
   ERR_clear_error();
-  bio_ptr result{BIO_new_file(file.c_str(), "rb"), BIO_free};
+  auto result = owned(BIO_new_file(file.c_str(), "rb"));
   if (!result)
     throw_error(failure);
   return result;
 }
 
-/// Keeps OpenSSL from prompting on the terminal, and records in `asked` that it would have.
-int refuse_passphrase(char*, int, int, void* asked) {
-  if (asked != nullptr)
-    *static_cast<bool*>(asked) = true;
-  return -1;
-}
-
 /// Reads all PEM blocks of one type and skips the others.
 template <class T>
-std::vector<std::shared_ptr<T>> read_blocks(BIO& from,
-                                            T* (*read)(BIO*, T**, pem_password_cb*, void*),
-                                            void (*release)(T*), const std::string& failure) {
-  std::vector<std::shared_ptr<T>> result;
-  while (auto* next = read(&from, nullptr, refuse_passphrase, nullptr))
-    result.emplace_back(next, release);
+std::vector<std::shared_ptr<T>> read_blocks(const std::filesystem::path& file, pem_reader<T> read,
+                                            const std::string& failure) {
+  auto result = read_all_pem(open_file(file, failure), read);
   // This error marks the end of the file. Any other is a damaged block.
   if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
     throw_error(failure);
@@ -43,7 +31,7 @@ std::vector<std::shared_ptr<T>> read_blocks(BIO& from,
 }
 
 certificate_list read_certificates(const std::filesystem::path& file, const std::string& failure) {
-  auto result = read_blocks(*open_file(file, failure), PEM_read_bio_X509_AUX, X509_free, failure);
+  auto result = read_blocks(file, PEM_read_bio_X509_AUX, failure);
   if (result.empty())
     throw tls_error{failure + ": it contains no PEM certificate"};
   return result;
@@ -57,9 +45,7 @@ key_pair read_key_pair(const std::filesystem::path& certificate, const std::file
     read_certificates(certificate, "failed to load TLS certificate file " + certificate.string());
   const auto failure = "failed to load TLS key file " + key.string();
   bool encrypted = false;
-  result.key = {
-    PEM_read_bio_PrivateKey(open_file(key, failure).get(), nullptr, refuse_passphrase, &encrypted),
-    EVP_PKEY_free};
+  result.key = read_pem(open_file(key, failure), PEM_read_bio_PrivateKey, &encrypted);
   const bool matches =
     result.key && X509_check_private_key(result.chain.front().get(), result.key.get()) == 1;
   ERR_clear_error();
@@ -72,17 +58,24 @@ key_pair read_key_pair(const std::filesystem::path& certificate, const std::file
   return result;
 }
 
+bool use_key_pair(SSL_CTX& context, const key_pair& own) {
+  bool usable = SSL_CTX_use_certificate(&context, own.chain.front().get()) == 1
+                && SSL_CTX_use_PrivateKey(&context, own.key.get()) == 1;
+  for (std::size_t i = 1; usable && i < own.chain.size(); ++i)
+    usable = SSL_CTX_add1_chain_cert(&context, own.chain[i].get()) == 1;
+  return usable;
+}
+
 certificate_list read_ca_bundle(const std::filesystem::path& file) {
   return read_certificates(file, "failed to load TLS CA file " + file.string());
 }
 
 revocation_lists read_revocation_lists(const std::filesystem::path& file) {
   const auto failure = "failed to load TLS certificate revocation list " + file.string();
-  auto result =
-    read_blocks(*open_file(file, failure), PEM_read_bio_X509_CRL, X509_CRL_free, failure);
+  auto result = read_blocks(file, PEM_read_bio_X509_CRL, failure);
   if (result.empty())
     if (auto* list = d2i_X509_CRL_bio(open_file(file, failure).get(), nullptr))
-      result.emplace_back(list, X509_CRL_free);
+      result.push_back(owned(list));
   ERR_clear_error();
   if (result.empty())
     throw tls_error{failure + ": it contains no valid DER or PEM CRL"};
@@ -110,14 +103,12 @@ std::string common_name_of(const X509& certificate) {
 }
 
 std::string subject_of(const X509& certificate) {
-  const bio_ptr text{BIO_new(BIO_s_mem()), BIO_free};
+  const auto text = owned(BIO_new(BIO_s_mem()));
   if (!text
       || X509_NAME_print_ex(text.get(), X509_get_subject_name(&certificate), 0, XN_FLAG_RFC2253)
            <= 0)
     return {};
-  char* bytes = nullptr;
-  const auto size = BIO_get_mem_data(text.get(), &bytes);
-  return {bytes, static_cast<std::size_t>(size)};
+  return std::string{contents_of(*text)};
 }
 
 std::int64_t expiry_of(const X509& certificate) {

@@ -23,6 +23,9 @@ struct key_pair {
 /// Reads two PEM files, which may be the same. The key is PKCS #1, SEC 1 or PKCS #8, unencrypted.
 key_pair read_key_pair(const std::filesystem::path& certificate, const std::filesystem::path& key);
 
+/// Makes `context` present `own`. On failure, returns false and leaves OpenSSL's errors queued.
+bool use_key_pair(SSL_CTX& context, const key_pair& own);
+
 /// Reads a PEM file with one or more certificates.
 certificate_list read_ca_bundle(const std::filesystem::path& file);
 

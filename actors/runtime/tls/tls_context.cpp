@@ -128,7 +128,7 @@ std::shared_ptr<SSL_CTX> new_context(const tls_options& options, const key_pair&
                                      const std::filesystem::path& own_file,
                                      const certificate_list& ca, port which) {
   ERR_clear_error();
-  std::shared_ptr<SSL_CTX> result{SSL_CTX_new(TLS_method()), SSL_CTX_free};
+  auto result = owned(SSL_CTX_new(TLS_method()));
   auto* context = result.get();
   if (context == nullptr)
     throw_error("failed to create a TLS context");
@@ -144,11 +144,7 @@ std::shared_ptr<SSL_CTX> new_context(const tls_options& options, const key_pair&
   if (which == port::client)
     SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_cert_verify_callback(context, session::verify_chain, nullptr);
-  bool usable = SSL_CTX_use_certificate(context, own.chain.front().get()) == 1
-                && SSL_CTX_use_PrivateKey(context, own.key.get()) == 1;
-  for (std::size_t i = 1; usable && i < own.chain.size(); ++i)
-    usable = SSL_CTX_add1_chain_cert(context, own.chain[i].get()) == 1;
-  if (!usable)
+  if (!use_key_pair(*context, own))
     throw_error("failed to load TLS certificate file " + own_file.string());
   add_trust_anchors(*SSL_CTX_get_cert_store(context), ca);
   return result;

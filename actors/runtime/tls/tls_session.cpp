@@ -15,10 +15,8 @@ namespace {
 
 certificate_names names_in(X509& certificate) {
   certificate_names result;
-  std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> all{
-    static_cast<GENERAL_NAMES*>(
-      X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)),
-    GENERAL_NAMES_free};
+  const auto all = owned(static_cast<GENERAL_NAMES*>(
+    X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)));
   for (int i = 0; all && i < sk_GENERAL_NAME_num(all.get()); ++i) {
     int kind = 0;
     const auto* value = static_cast<const ASN1_STRING*>(

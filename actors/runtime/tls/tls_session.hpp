@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/runtime/tls/openssl_ptr.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 
 #include <cstddef>
@@ -73,13 +74,7 @@ public:
 private:
   outcome judge(int result);
 
-  struct release {
-    void operator()(SSL* ssl) const {
-      SSL_free(ssl);
-    }
-  };
-
-  std::unique_ptr<SSL, release> ssl_;
+  openssl_ptr<SSL> ssl_;
   /// Null after the handshake, so that open connections do not keep old CRLs in memory.
   std::shared_ptr<const certificate_policy> policy_;
   bool verified_ = false;

@@ -2,6 +2,7 @@
 
 #include "actors/auth/jwt.hpp"
 #include "actors/auth/jwt_key.hpp"
+#include "actors/runtime/tls/openssl_ptr.hpp"
 #include "messages/ensure.hpp"
 
 #include <cstdlib>
@@ -57,7 +58,7 @@ public:
   /// Creates a file by calling `write_to` with a BIO, and returns its path.
   template <class Writer>
   std::string write_pem(std::string_view name, Writer write_to) const {
-    const std::shared_ptr<BIO> file{BIO_new_file(path(name).c_str(), "w"), BIO_free};
+    const auto file = tls::owned(BIO_new_file(path(name).c_str(), "w"));
     ensure(write_to(file.get()) == 1, "the PEM file is written");
     return path(name);
   }
@@ -76,7 +77,7 @@ public:
       return PEM_write_bio_PrivateKey(file, made, nullptr, nullptr, 0, nullptr, nullptr);
     });
     write_pem(name + ".pub", [&](BIO* file) { return PEM_write_bio_PUBKEY(file, made); });
-    return {made, EVP_PKEY_free};
+    return tls::owned(made);
   }
 
 private:

@@ -280,7 +280,7 @@ TEST(auth_token_option, reads_pkcs1_keys_and_certificates) {
       OSSL_ENCODER_CTX_free};
     return files.write_pem(name, [&](BIO* out) { return OSSL_ENCODER_to_bio(encoder.get(), out); });
   };
-  const std::shared_ptr<X509> certificate{X509_new(), X509_free};
+  const auto certificate = tls::owned(X509_new());
   X509_gmtime_adj(X509_getm_notBefore(certificate.get()), 0);
   X509_gmtime_adj(X509_getm_notAfter(certificate.get()), 0);
   X509_set_pubkey(certificate.get(), key);

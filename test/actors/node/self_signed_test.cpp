@@ -1,10 +1,9 @@
 #include "actors/node/config/self_signed.hpp"
+#include "actors/runtime/tls/pem.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "storage/storage_error.hpp"
 
 #include <gtest/gtest.h>
-#include <memory>
-#include <openssl/pem.h>
 
 namespace troupe {
 namespace {
@@ -19,11 +18,9 @@ void use_certificate(sim::simulated_disk& disk) {
 
 bool holds_matching_pair(const sim::simulated_disk& disk) {
   const auto text = disk.contents("/fixtures/cert.pem") + disk.contents("/fixtures/key.pem");
-  const std::unique_ptr<BIO, decltype(&BIO_free)> pem{BIO_new_mem_buf(text.c_str(), -1), BIO_free};
-  const std::unique_ptr<X509, decltype(&X509_free)> certificate{
-    PEM_read_bio_X509(pem.get(), nullptr, nullptr, nullptr), X509_free};
-  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key{
-    PEM_read_bio_PrivateKey(pem.get(), nullptr, nullptr, nullptr), EVP_PKEY_free};
+  const auto pem = tls::memory_reader(text);
+  const auto certificate = tls::read_pem(pem, PEM_read_bio_X509);
+  const auto key = tls::read_pem(pem, PEM_read_bio_PrivateKey);
   return certificate && key && X509_check_private_key(certificate.get(), key.get()) == 1;
 }
 

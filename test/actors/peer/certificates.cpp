@@ -103,16 +103,15 @@ certificate_files certificate_authority::issue(const certificate_wish& wish) {
 std::filesystem::path certificate_authority::revoke(const std::string& name,
                                                     const std::vector<long>& serials,
                                                     int valid_seconds) {
-  std::unique_ptr<X509_CRL, freed_by<X509_CRL, X509_CRL_free>> list{X509_CRL_new()};
+  const auto list = tls::owned(X509_CRL_new());
   X509_CRL_set_version(list.get(), 1);
   X509_CRL_set_issuer_name(list.get(), X509_get_subject_name(own_.get()));
-  std::unique_ptr<ASN1_TIME, freed_by<ASN1_TIME, ASN1_TIME_free>> time{ASN1_TIME_new()};
+  const auto time = tls::owned(ASN1_TIME_new());
   X509_gmtime_adj(time.get(), -86'400);
   X509_CRL_set1_lastUpdate(list.get(), time.get());
   for (auto serial : serials) {
     auto* revoked = X509_REVOKED_new();
-    std::unique_ptr<ASN1_INTEGER, freed_by<ASN1_INTEGER, ASN1_INTEGER_free>> number{
-      ASN1_INTEGER_new()};
+    const auto number = tls::owned(ASN1_INTEGER_new());
     ASN1_INTEGER_set(number.get(), serial);
     X509_REVOKED_set_serialNumber(revoked, number.get());
     X509_REVOKED_set_revocationDate(revoked, time.get());

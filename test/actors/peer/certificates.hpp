@@ -1,9 +1,8 @@
 #pragma once
 
+#include "actors/runtime/tls/openssl_ptr.hpp"
+
 #include <filesystem>
-#include <memory>
-#include <openssl/evp.h>
-#include <openssl/x509.h>
 #include <string>
 #include <vector>
 
@@ -48,14 +47,8 @@ public:
                                int valid_seconds = 3600);
 
 private:
-  template <class T, void (*Free)(T*)>
-  struct freed_by {
-    void operator()(T* it) const {
-      Free(it);
-    }
-  };
-  using key_ptr = std::unique_ptr<EVP_PKEY, freed_by<EVP_PKEY, EVP_PKEY_free>>;
-  using certificate_ptr = std::unique_ptr<X509, freed_by<X509, X509_free>>;
+  using key_ptr = tls::openssl_ptr<EVP_PKEY>;
+  using certificate_ptr = tls::openssl_ptr<X509>;
 
   certificate_ptr make(const certificate_wish& wish, EVP_PKEY* key, bool is_authority);
   certificate_wish own_wish() const;

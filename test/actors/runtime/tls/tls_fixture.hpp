@@ -5,7 +5,6 @@
 #include "test/actors/peer/raw_client.hpp"
 
 #include <gtest/gtest.h>
-#include <memory>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <string>
@@ -67,9 +66,8 @@ public:
   }
 
 private:
-  std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context_{SSL_CTX_new(TLS_client_method()),
-                                                             SSL_CTX_free};
-  std::unique_ptr<SSL, decltype(&SSL_free)> ssl_{SSL_new(context_.get()), SSL_free};
+  tls::openssl_ptr<SSL_CTX> context_{SSL_CTX_new(TLS_client_method())};
+  tls::openssl_ptr<SSL> ssl_{SSL_new(context_.get())};
 };
 
 /// A CA, a client certificate with the CN "alice", and options for mutual TLS.
