@@ -1,9 +1,9 @@
 """Includes point one way: apps -> actors -> storage -> messages; raft/core sees messages alone.
 
 The folders of storage/ and actors/ are in the order of FOLDERS, and no folders at any depth form a cycle.
-Also: no CAF in what must stay free of it, not even by a detour; RocksDB in storage only; Boost.Program_options in apps
-and the lab's command line only. A public header, <troupe/...>, may be included from actors/client on, and counts as the
-headers that it includes.
+Also: no CAF in what must stay free of it, not even by a detour; RocksDB in storage only; Boost.Program_options in
+actors/cli only. A public header, <troupe/...>, may be included from actors/client on, and counts as the headers that it
+includes.
 
 Usage: arrows_test.py ROOT
 """
@@ -20,7 +20,7 @@ LAYERS = ["messages", "storage", "actors", "apps"]
 FOLDERS = {
     "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "auth", "etcd", "v2", "requests"],
     "actors": ["runtime", "auth", "raft", "peer", "snapshot", "storage", "lease", "watch", "read", "apply", "api",
-               "client", "node", "relay", "cluster", "include", "sim", "lab"],
+               "client", "node", "relay", "cluster", "include", "cli", "sim", "lab"],
 }
 RELEASED_HEADERS = ["actors/node/node.hpp", "actors/node/node_config.hpp", "actors/watch/subscription.hpp",
                     "actors/watch/remote_subscription.hpp", "messages/subscription.hpp"]
@@ -30,7 +30,7 @@ PUBLIC = "actors/include/"
 HOST_LOG = ("actors/runtime/log/host_log.cpp", "troupe/log.hpp")
 CORE = "actors/raft/core/"
 CAF_IN_MESSAGES = "messages/type_ids."
-ONLY_IN = {"rocksdb/": ("storage/",), "boost/program_options": ("apps/", "actors/lab/run/")}
+ONLY_IN = {"rocksdb/": ("storage/",), "boost/program_options": ("actors/cli/",)}
 
 
 def includes(root):
@@ -163,7 +163,7 @@ class CanFail(unittest.TestCase):
             return violations(root)
 
     def test_good_arrows(self):
-        self.assertEqual(self.broken(apps__a='#include "actors/a.hpp"\n#include <boost/program_options.hpp>',
+        self.assertEqual(self.broken(apps__a='#include "actors/a.hpp"',
                                      actors__a='#include "storage/a.hpp"\n#include <caf/all.hpp>',
                                      storage__a='#include "messages/a.hpp"\n#include <rocksdb/db.h>',
                                      messages__type_ids='#include <caf/type_id.hpp>',
@@ -207,8 +207,8 @@ class CanFail(unittest.TestCase):
     def test_libraries_stay_at_home(self):
         self.assertEqual(len(self.broken(actors__a='#include <rocksdb/db.h>')), 1)
         self.assertEqual(len(self.broken(actors__a='#include <boost/program_options.hpp>')), 1)
-        self.assertEqual(len(self.broken(actors__lab__core__a='#include <boost/program_options.hpp>')), 1)
-        self.assertEqual(self.broken(actors__lab__run__a='#include <boost/program_options.hpp>'), [])
+        self.assertEqual(len(self.broken(apps__a='#include <boost/program_options.hpp>')), 1)
+        self.assertEqual(self.broken(actors__cli__a='#include <boost/program_options.hpp>'), [])
         self.assertEqual(len(self.broken(storage__a='#include <boost/program_options/cmdline.hpp>')), 1)
 
     def test_public_headers_start_at_the_client(self):

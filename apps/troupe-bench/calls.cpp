@@ -1,4 +1,4 @@
-#include "apps/troupe-bench/progress_bar.hpp"
+#include "apps/troupe-bench/progress_job.hpp"
 #include "apps/troupe-bench/scenarios.hpp"
 #include "apps/troupe-bench/sources.hpp"
 
@@ -45,7 +45,7 @@ load_plan plan_of(const settings& chosen) {
 }
 
 /// Total and done calls, or milliseconds where only the duration is given.
-void show_progress(progress_bar& bar, const std::string& label, const settings& chosen,
+void show_progress(progress_job& bar, const std::string& label, const settings& chosen,
                    const std::atomic<std::uint64_t>& ended) {
   const auto total = chosen.total > 0
                        ? chosen.total
@@ -65,7 +65,7 @@ struct worker {
   std::exception_ptr failure;
 
   void run(const settings& chosen, std::uint64_t connections, const load_plan& plan,
-           progress_bar* bar) try {
+           progress_job* bar) try {
     event_loop loop{chosen};
     const auto source = source_of(chosen);
     call_load load{*source, connect_all(loop, chosen, connections, large_window), plan};
@@ -90,7 +90,7 @@ load_result run_threads(const settings& chosen) {
     log.emplace(chosen.calls_to);
   const auto threads = chosen.total > 0 ? std::min(chosen.threads, chosen.total) : chosen.threads;
   std::vector<worker> workers(threads);
-  progress_bar bar;
+  progress_job bar;
   show_progress(bar, section_of(chosen.wanted), chosen, ended);
   auto first = chosen.first;
   std::vector<std::jthread> running;
@@ -160,7 +160,7 @@ outcome run_renewals(const settings& chosen) {
   plan.keep_streams = true;
   plan.ended = &ended;
   call_load load{source, over, plan};
-  progress_bar bar;
+  progress_job bar;
   show_progress(bar, "lease renewal", chosen, ended);
   loop.add(load);
   loop.add(bar);

@@ -1,4 +1,4 @@
-#include "apps/troupe-bench/progress_bar.hpp"
+#include "apps/troupe-bench/progress_job.hpp"
 #include "apps/troupe-bench/scenarios.hpp"
 #include "apps/troupe-bench/sources.hpp"
 #include "apps/troupe-bench/watch_swarm.hpp"
@@ -227,7 +227,7 @@ private:
   const settings& chosen_;
   std::vector<connection*> over_;
   std::vector<granted_lease> leases_;
-  progress_bar bar_;
+  progress_job bar_;
 };
 
 } // namespace

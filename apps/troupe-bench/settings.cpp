@@ -1,12 +1,12 @@
 #include "apps/troupe-bench/settings.hpp"
 
+#include "actors/cli/flag_parser.hpp"
+#include "actors/cli/value_text.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
 #include "apps/troupe-bench/flag_table.hpp"
 #include "apps/troupe-bench/key_space.hpp"
-#include "apps/troupe/nearest.hpp"
 
-#include <boost/program_options.hpp>
-#include <charconv>
+#include <algorithm>
 #include <cmath>
 #include <sstream>
 
@@ -14,33 +14,25 @@ namespace troupe::bench {
 
 namespace {
 
-namespace po = boost::program_options;
-
-bool is_toggle(const flag& which) {
-  return std::holds_alternative<bool settings::*>(which.field);
-}
-
 std::vector<preset> presets_of(const command_entry& entry) {
   std::vector<preset> result{entry.flags.begin(), entry.flags.end()};
   result.insert(result.end(), common_flags().begin(), common_flags().end());
   return result;
 }
 
-po::options_description describe(const std::string& title, std::span<const preset> presets) {
-  po::options_description result{title + " (defaults in parentheses)", 110, 60};
+std::vector<cli::flag> flags_with(std::span<const preset> presets) {
+  std::vector<cli::flag> result;
   for (const auto& [name, value] : presets) {
     const auto& which = *find_flag(name);
-    const std::string help{which.help};
-    if (is_toggle(which)) {
-      result.add_options()(std::string{name}.c_str(), po::bool_switch(), help.c_str());
-      continue;
-    }
-    auto* semantic = po::value<std::string>()->value_name(std::string{which.argument});
-    semantic->default_value(std::string{value});
-    result.add_options()(std::string{name}.c_str(), semantic, help.c_str());
+    result.push_back({std::string{name}, std::string{which.argument}, std::string{which.help},
+                      std::string{value}});
   }
-  result.add_options()("help", po::bool_switch(), "Print this help and exit.");
+  result.push_back({"help", "", "Print this help and exit."});
   return result;
+}
+
+std::string describe(const std::string& title, std::span<const preset> presets) {
+  return cli::describe_flags(title + " (defaults in parentheses)", flags_with(presets), 110, 60);
 }
 
 std::string general_help() {
@@ -74,79 +66,39 @@ std::string help_of(const command_entry& entry) {
   throw usage_error(text);
 }
 
-/// Removes the value from "--flag=value" for an error message, because it may be a password.
-std::string without_value(const std::string& argument) {
-  return argument.substr(0, argument.find('='));
-}
-
 const command_entry& command_of(const std::string& name) {
   const auto* found = find_command(name);
   if (found != nullptr)
     return *found;
-  if (name.starts_with("-"))
-    refuse("the command must come before its flags, as in 'troupe-bench put " + without_value(name)
-           + " ...'");
   std::vector<std::string_view> names;
   for (const auto& each : commands())
     names.push_back(each.name);
-  const auto close = options::nearest(name, names);
-  refuse("unknown command '" + name + "'"
-         + (close.empty() ? "; 'troupe-bench --help' lists them"
-                          : "; did you mean '" + std::string{close} + "'?"));
+  cli::reject_command("troupe-bench", name, names);
 }
 
-/// Whose flag it is, or what it was meant to be.
-[[noreturn]] void refuse_unknown(const std::string& given, const command_entry& entry) {
-  const auto name = given.substr(std::min(given.find_first_not_of('-'), given.size()));
-  std::string owners;
-  for (const auto& each : commands())
-    for (const auto& one : each.flags)
-      if (one.name == name)
-        owners += (owners.empty() ? "" : ", ") + std::string{each.name};
-  if (!owners.empty())
-    refuse("--" + name + " is a flag of " + owners + ", not of " + std::string{entry.name});
-  std::vector<std::string_view> names{"help"};
-  const auto presets = presets_of(entry);
-  for (const auto& each : presets)
-    names.push_back(each.name);
-  const auto close = options::nearest(name, names);
-  refuse("unknown flag " + given
-         + (close.empty() ? "; 'troupe-bench " + std::string{entry.name} + " --help' lists them"
-                          : "; did you mean --" + std::string{close} + "?"));
-}
-
-po::variables_map parse(std::span<const std::string> arguments, const command_entry& entry) {
-  using style = po::command_line_style::style_t;
-  const auto known = describe("Flags", presets_of(entry));
+cli::flag_values parse(std::span<const std::string> arguments, const command_entry& entry) {
+  const std::string name{entry.name};
   try {
-    po::variables_map values;
-    po::store(po::command_line_parser(std::vector(arguments.begin(), arguments.end()))
-                .options(known)
-                .positional({})
-                .style(style::allow_long | style::long_allow_adjacent | style::long_allow_next)
-                .run(),
-              values);
-    return values;
-  } catch (const po::unknown_option& error) {
-    refuse_unknown(without_value(error.get_option_name()), entry);
-  } catch (const po::too_many_positional_options_error&) {
-    refuse("unexpected argument: " + std::string{entry.name}
-           + " takes only flags, which start with '--'");
-  } catch (const po::multiple_occurrences& error) {
-    refuse(error.get_option_name() + " is given twice");
-  } catch (const po::invalid_command_line_syntax& error) {
-    const bool missing = error.kind() == po::invalid_syntax::missing_parameter
-                         || error.kind() == po::invalid_syntax::empty_adjacent_parameter;
-    refuse(missing ? error.get_option_name() + " needs a value" : error.what());
-  } catch (const po::error& error) {
-    refuse(error.what());
+    return {arguments, flags_with(presets_of(entry)), "troupe-bench " + name};
+  } catch (const cli::unexpected_argument& error) {
+    if (!error.flag_name)
+      refuse("unexpected argument: " + name + " takes only flags, which start with '--'");
+    std::string owners;
+    for (const auto& each : commands())
+      for (const auto& one : each.flags)
+        if (one.name == *error.flag_name)
+          owners += (owners.empty() ? "" : ", ") + std::string{each.name};
+    if (!owners.empty())
+      refuse("--" + *error.flag_name + " is a flag of " + owners + ", not of " + name);
+    throw;
   }
 }
 
 template <class Number>
 bool read_number(const std::string& text, Number& to) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), to);
-  return error == std::errc{} && end == text.data() + text.size();
+  const auto number = cli::parse_number<Number>(text);
+  to = number.value_or(0);
+  return number.has_value();
 }
 
 /// Puts the text of a flag where it belongs.
@@ -154,26 +106,29 @@ struct assign {
   settings& to;
   const flag& which;
   const std::string& text;
+  bool given;
 
   [[noreturn]] void refuse_text(const std::string& wanted) const {
     refuse("--" + std::string{which.name} + " must be " + wanted + ", not '" + text + "'");
   }
 
-  void operator()(std::uint64_t settings::*field) const {
+  void operator()(std::uint64_t settings::* field) const {
     if (!read_number(text, to.*field) || to.*field < which.least)
       refuse_text("an integer of at least " + std::to_string(which.least));
   }
 
-  void operator()(double settings::*field) const {
+  void operator()(double settings::* field) const {
     if (!read_number(text, to.*field) || !std::isfinite(to.*field) || to.*field < 0)
       refuse_text("a non-negative number");
   }
 
-  void operator()(std::string settings::*field) const {
+  void operator()(std::string settings::* field) const {
     to.*field = text;
   }
 
-  void operator()(bool settings::*) const {}
+  void operator()(bool settings::* field) const {
+    to.*field = given;
+  }
 };
 
 bool is_valid(const endpoint& one, const std::string& text) {
@@ -265,25 +220,21 @@ void settle_end(settings& chosen, bool total_given) {
 
 settings read_settings(std::span<const std::string> arguments) {
   settings result;
-  if (arguments.empty() || arguments[0] == "--help" || arguments[0] == "-h"
-      || arguments[0] == "help") {
+  if (cli::asks_for_help(arguments)) {
     result.help_text = general_help();
     return result;
   }
   const auto& entry = command_of(arguments[0]);
   const auto values = parse(arguments.subspan(1), entry);
-  if (values["help"].as<bool>()) {
+  if (values.given("help")) {
     result.help_text = help_of(entry);
     return result;
   }
   result.wanted = entry.which;
   for (const auto& each : presets_of(entry)) {
     const auto& which = *find_flag(each.name);
-    const auto& value = values[std::string{each.name}];
-    if (is_toggle(which))
-      result.*std::get<bool settings::*>(which.field) = value.as<bool>();
-    else
-      std::visit(assign{result, which, value.as<std::string>()}, which.field);
+    const std::string name{each.name};
+    std::visit(assign{result, which, values.text(name), values.given(name)}, which.field);
   }
   result.endpoints = read_endpoints(result.endpoint_list, result.tls().any());
   read_user(result);
@@ -295,8 +246,8 @@ settings read_settings(std::span<const std::string> arguments) {
   check_watch(result);
   if (result.wanted == command::kubernetes)
     check_kubernetes(result);
-  if (values.count("total") != 0)
-    settle_end(result, !values["total"].defaulted());
+  if (std::ranges::count(entry.flags, "total", &preset::name) != 0)
+    settle_end(result, values.given("total"));
   return result;
 }
 

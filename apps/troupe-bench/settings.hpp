@@ -1,11 +1,11 @@
 #pragma once
 
+#include "actors/cli/usage_error.hpp"
 #include "actors/client/dial/address.hpp"
 #include "actors/client/dial/tls_credentials.hpp"
 
 #include <cstdint>
 #include <span>
-#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -91,10 +91,7 @@ struct settings {
   }
 };
 
-/// The command line is wrong; the text is one line and says what would be right.
-struct usage_error : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
+using cli::usage_error;
 
 /// @param arguments after the program's name.
 /// @throws usage_error

@@ -1,6 +1,6 @@
 #include "apps/troupe-bench/delivery_ledger.hpp"
 #include "apps/troupe-bench/key_space.hpp"
-#include "apps/troupe-bench/progress_bar.hpp"
+#include "apps/troupe-bench/progress_job.hpp"
 #include "apps/troupe-bench/scenarios.hpp"
 #include "apps/troupe-bench/sources.hpp"
 #include "apps/troupe-bench/watch_swarm.hpp"
@@ -29,7 +29,7 @@ watch_swarm::shape shape_of(const settings& chosen) {
 }
 
 /// Creates all watchers and adds how fast that went.
-void create_all(event_loop& loop, watch_swarm& swarm, progress_bar& bar, const settings& chosen,
+void create_all(event_loop& loop, watch_swarm& swarm, progress_job& bar, const settings& chosen,
                 outcome& to) {
   bar.show("watchers", chosen.watchers, [&] { return swarm.created(); });
   const auto begin = clock::now();
@@ -215,7 +215,7 @@ outcome run_watch_create(const settings& chosen) {
   const auto keys = chosen.keys == 0 ? chosen.watchers : chosen.keys;
   watch_swarm swarm{connect_all(loop, chosen, chosen.connections, usual_window), shape_of(chosen),
                     [&](std::uint32_t watcher) { return space.key(watcher % keys); }, ""};
-  progress_bar bar;
+  progress_job bar;
   loop.add(bar);
   handshake(chosen, "begin");
   create_all(loop, swarm, bar, chosen, result);
@@ -233,7 +233,7 @@ outcome run_fanout(const settings& chosen) {
   outcome result;
   event_loop loop{chosen};
   fanout watched{loop, chosen};
-  progress_bar bar;
+  progress_job bar;
   loop.add(bar);
   create_all(loop, watched.swarm(), bar, chosen, result);
   const usage_watch usage{chosen.server_pid};

@@ -71,7 +71,7 @@ campaign run_all(const settings& chosen, const campaign_progress& progress) {
 void check_writable(const settings& chosen) {
   const auto check = [](const char* flag, const std::string& path) {
     if (!path.empty() && !std::ofstream{path, std::ios::app})
-      throw lab::usage_error{
+      throw cli::usage_error{
         fmt::format("{}: cannot write {}: {}", flag, path, std::generic_category().message(errno))};
   };
   check("--trace", chosen.trace);

@@ -45,7 +45,7 @@ using campaign_progress = std::function<void(const campaign& so_far, std::uint64
 campaign run_all(const settings& chosen, const campaign_progress& progress);
 
 /// Creates the output files that are missing, and leaves the contents of the others.
-/// @throws lab::usage_error
+/// @throws cli::usage_error
 void check_writable(const settings& chosen);
 
 /// Writes the files that were asked for, of one run. @throws std::runtime_error

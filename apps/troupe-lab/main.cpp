@@ -1,5 +1,5 @@
+#include "actors/cli/progress_bar.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/core/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 
 #include <cstdio>
@@ -17,7 +17,7 @@ void list_bugs() {
 }
 
 sim::fault_script shrink(const settings& chosen, const finding& found) {
-  sim::progress_bar bar;
+  cli::progress_bar bar;
   return sim::shrink(plan_of(chosen, found.seed), found.report.faults, [&](std::size_t faults) {
     bar.show("shrinking: a run with " + std::to_string(faults) + " faults");
   });
@@ -27,7 +27,7 @@ int run(settings chosen) {
   check_writable(chosen);
   campaign done;
   {
-    sim::progress_bar bar;
+    cli::progress_bar bar;
     done = run_all(
       chosen, [&](const campaign& so_far, std::uint64_t total) { bar.show(so_far.runs, total); });
   }
@@ -61,7 +61,7 @@ int main(int argc, char** argv) {
     log::configure({.least = log::level::fatal});
     sim::keep_memory();
     return run(std::move(chosen));
-  } catch (const lab::usage_error& error) {
+  } catch (const cli::usage_error& error) {
     std::fprintf(stderr, "troupe-lab: %s\n", error.what());
     return 1;
   } catch (const std::exception& error) {

@@ -1,24 +1,21 @@
 #include "apps/troupe-lab/settings.hpp"
 
-#include "actors/lab/run/flag_parser.hpp"
-#include "actors/runtime/text/nearest.hpp"
+#include "actors/cli/flag_parser.hpp"
 #include "actors/sim/core/timeline.hpp"
 
 #include <algorithm>
-#include <boost/program_options.hpp>
 #include <fstream>
 #include <iterator>
 #include <sstream>
 #include <thread>
+#include <tuple>
 
 namespace troupe::lab_cli {
 
 namespace {
 
-namespace po = boost::program_options;
-
 [[noreturn]] void refuse(const std::string& text) {
-  throw lab::usage_error(text);
+  throw cli::usage_error(text);
 }
 
 std::string kind_list() {
@@ -28,41 +25,35 @@ std::string kind_list() {
   return all;
 }
 
-po::options_description describe_run() {
-  po::options_description result{"Flags of run (defaults in parentheses)", 110, 60};
-  auto text = [](const char* argument, const char* preset) {
-    return po::value<std::string>()->value_name(argument)->default_value(preset);
-  };
-  auto path = [] { return po::value<std::string>()->value_name("FILE")->default_value("", ""); };
+std::vector<cli::flag> run_flags() {
   auto faults =
     "Kinds of faults to inject: 'all', 'none', or a comma-separated list of: " + kind_list() + ".";
-  auto add = result.add_options();
-  add("nodes", text("N", "3"), "Number of members in the cluster, from 1 to 9.");
-  add("seeds", text("FIRST-LAST", "1-100"),
-      "Range of random seeds, or a single seed. Each seed is one reproducible run.");
-  add("jobs", text("N", "0"), "Number of runs in parallel. 0 means one per CPU.");
-  add("seconds", text("N", "10"),
-      "Simulated seconds during which faults are injected, at least 3. The cluster must then "
-      "recover.");
-  add("faults", text("KIND[,...]", "all"), faults.c_str());
-  add("script", path(),
-      "Inject the faults listed in FILE instead of random ones. A failed run prints its faults in "
-      "this format.");
-  add("bug", text("NAME", "none"),
-      "Plant a bug for the checkers to find. 'troupe-lab bugs' lists the names.");
-  add("leader-lease-reads", po::bool_switch(),
-      "Simulate members started with troupe --leader-lease-reads.");
-  add("shrink", po::bool_switch(),
-      "Reduce the faults of the first failed run to a smaller set that still fails.");
-  add("keep-going", po::bool_switch(), "Continue with the remaining seeds after a failed run.");
-  add("trace", path(), "Write every message and step of a run to FILE, one per line.");
-  add("history", path(),
-      "Write the client requests and responses of a run to FILE, as JSON lines.");
-  add("timeline", po::value<std::vector<std::string>>()->value_name("FILE"),
-      "Draw a run. FILE.svg shows the events before the violation, or else around the first fault "
-      "or election. FILE.html is a page that steps through the whole run. May be repeated.");
-  add("help", po::bool_switch(), "Print this help and exit.");
-  return result;
+  return {
+    {"nodes", "N", "Number of members in the cluster, from 1 to 9.", "3"},
+    {"seeds", "FIRST-LAST",
+     "Range of random seeds, or a single seed. Each seed is one reproducible run.", "1-100"},
+    {"jobs", "N", "Number of runs in parallel. 0 means one per CPU.", "0"},
+    {"seconds", "N",
+     "Simulated seconds during which faults are injected, at least 3. The cluster must then "
+     "recover.",
+     "10"},
+    {"faults", "KIND[,...]", faults, "all"},
+    {"script", "FILE",
+     "Inject the faults listed in FILE instead of random ones. A failed run prints its faults in "
+     "this format."},
+    {"bug", "NAME", "Plant a bug for the checkers to find. 'troupe-lab bugs' lists the names.",
+     "none"},
+    {"leader-lease-reads", "", "Simulate members started with troupe --leader-lease-reads."},
+    {"shrink", "", "Reduce the faults of the first failed run to a smaller set that still fails."},
+    {"keep-going", "", "Continue with the remaining seeds after a failed run."},
+    {"trace", "FILE", "Write every message and step of a run to FILE, one per line."},
+    {"history", "FILE", "Write the client requests and responses of a run to FILE, as JSON lines."},
+    {"timeline", "FILE",
+     "Draw a run. FILE.svg shows the events before the violation, or else around the first fault "
+     "or election. FILE.html is a page that steps through the whole run. May be repeated.",
+     "", true},
+    {"help", "", "Print this help and exit."},
+  };
 }
 
 constexpr const char* introduction =
@@ -98,9 +89,9 @@ aborted.
 )";
 
 std::string help_text() {
-  std::ostringstream result;
-  result << introduction << describe_run() << usage;
-  return result.str();
+  return introduction
+         + cli::describe_flags("Flags of run (defaults in parentheses)", run_flags(), 110, 60)
+         + usage;
 }
 
 std::set<sim::fault_kind> read_kinds(const std::string& text) {
@@ -123,34 +114,30 @@ sim::fault_script read_script(const std::string& path) {
   return sim::parse_faults(text);
 }
 
-void read_run(const po::variables_map& values, settings& to) {
-  auto text = [&](const char* name) { return values[name].as<std::string>(); };
-  to.nodes = static_cast<unsigned>(lab::detail::read_number(values, "nodes", 1, 9));
-  const auto seeds = lab::detail::read_seeds(values, "seeds");
-  to.first_seed = seeds.first;
-  to.last_seed = seeds.last;
-  to.jobs = static_cast<unsigned>(lab::detail::read_number(values, "jobs", 0, 256));
+void read_run(const cli::flag_values& values, settings& to) {
+  to.nodes = static_cast<unsigned>(values.number("nodes", 1, 9));
+  std::tie(to.first_seed, to.last_seed) = values.range("seeds");
+  to.jobs = static_cast<unsigned>(values.number("jobs", 0, 256));
   if (to.jobs == 0)
     to.jobs = std::max(std::thread::hardware_concurrency(), 1U);
-  to.span = std::chrono::seconds{lab::detail::read_number(values, "seconds", 3, 100'000)};
+  to.span = std::chrono::seconds{values.number("seconds", 3, 100'000)};
   try {
-    to.kinds = read_kinds(text("faults"));
-    if (!text("script").empty())
-      to.script = read_script(text("script"));
-    if (text("bug") != "none")
-      to.bug = sim::parse_planted_bug(text("bug"));
+    to.kinds = read_kinds(values.text("faults"));
+    if (!values.text("script").empty())
+      to.script = read_script(values.text("script"));
+    if (values.text("bug") != "none")
+      to.bug = sim::parse_planted_bug(values.text("bug"));
   } catch (const sim::fault_text_error& error) {
     refuse(error.what());
   } catch (const sim::unknown_bug& error) {
     refuse(error.what());
   }
-  to.leader_lease_reads = values["leader-lease-reads"].as<bool>();
-  to.shrink = values["shrink"].as<bool>();
-  to.keep_going = values["keep-going"].as<bool>();
-  to.trace = text("trace");
-  to.history = text("history");
-  if (values.contains("timeline"))
-    to.timelines = values["timeline"].as<std::vector<std::string>>();
+  to.leader_lease_reads = values.given("leader-lease-reads");
+  to.shrink = values.given("shrink");
+  to.keep_going = values.given("keep-going");
+  to.trace = values.text("trace");
+  to.history = values.text("history");
+  to.timelines = values.texts("timeline");
   for (const auto& path : to.timelines)
     if (!sim::timeline_format_of(path))
       refuse("--timeline must end in .svg or .html, not '" + path + "'");
@@ -160,30 +147,21 @@ void read_run(const po::variables_map& values, settings& to) {
 
 settings read_settings(std::span<const std::string> arguments) {
   settings result;
-  if (arguments.empty() || arguments[0] == "--help" || arguments[0] == "-h"
-      || arguments[0] == "help") {
+  if (cli::asks_for_help(arguments)) {
     result.help_text = help_text();
     return result;
   }
   const auto& name = arguments[0];
-  if (name.starts_with("-"))
-    refuse("the command must come before its flags, as in 'troupe-lab run " + name + " ...'");
-  if (name != "run" && name != "bugs") {
-    const std::vector<std::string_view> names{"run", "bugs", "help"};
-    const auto close = options::nearest(name, names);
-    refuse("unknown command '" + name + "'"
-           + (close.empty() ? "; 'troupe-lab --help' lists them"
-                            : "; did you mean '" + std::string{close} + "'?"));
-  }
+  if (name != "run" && name != "bugs")
+    cli::reject_command("troupe-lab", name, {"run", "bugs", "help"});
   if (name == "bugs") {
     if (arguments.size() > 1)
       refuse("'troupe-lab bugs' takes no flags, not '" + arguments[1] + "'");
     result.wanted = command::bugs;
     return result;
   }
-  const auto values =
-    lab::detail::parse_flags(arguments.subspan(1), describe_run(), "troupe-lab run");
-  if (values["help"].as<bool>()) {
+  const cli::flag_values values{arguments.subspan(1), run_flags(), "troupe-lab run"};
+  if (values.given("help")) {
     result.help_text = help_text();
     return result;
   }

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/lab/run/usage_error.hpp"
+#include "actors/cli/usage_error.hpp"
 #include "actors/sim/cluster/fault_script.hpp"
 #include "actors/sim/cluster/planted_bugs.hpp"
 
@@ -41,7 +41,7 @@ struct settings {
 };
 
 /// @param arguments after the program's name.
-/// @throws lab::usage_error
+/// @throws cli::usage_error
 settings read_settings(std::span<const std::string> arguments);
 
 } // namespace troupe::lab_cli

@@ -2,8 +2,8 @@
 
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
+#include "actors/runtime/text/nearest.hpp"
 #include "apps/troupe/memory_budget.hpp"
-#include "apps/troupe/nearest.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/trim.hpp>

@@ -1,6 +1,6 @@
 #include "apps/troupe/config_file.hpp"
 
-#include "apps/troupe/nearest.hpp"
+#include "actors/runtime/text/nearest.hpp"
 #include "apps/troupe/yaml_document.hpp"
 
 #include <algorithm>

@@ -22,4 +22,7 @@ struct flag_set {
 
 const flag_set& server_flags();
 
+/// Returns the `nearest` name of a flag, without the flags of earlier releases.
+std::string_view nearest_flag(std::string_view name, const flag_set& known = server_flags());
+
 } // namespace troupe::options

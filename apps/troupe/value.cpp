@@ -17,11 +17,7 @@ template <class Number>
 std::optional<Number> parse_number(std::string_view text) {
   if (text.starts_with('+') && !text.starts_with("+-"))
     text.remove_prefix(1);
-  Number result = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), result);
-  if (error != std::errc{} || end != text.data() + text.size())
-    return std::nullopt;
-  return result;
+  return cli::parse_number<Number>(text);
 }
 
 /// Applies `parse_magnitude` to the text after an optional sign.
@@ -76,16 +72,6 @@ std::string parse_url(const std::string& text, url& result) {
 
 } // namespace
 
-std::optional<bool> parse_boolean(std::string_view text) {
-  for (std::string_view yes : {"1", "t", "T", "true", "TRUE", "True"})
-    if (text == yes)
-      return true;
-  for (std::string_view no : {"0", "f", "F", "false", "FALSE", "False"})
-    if (text == no)
-      return false;
-  return std::nullopt;
-}
-
 std::optional<std::int64_t> parse_integer(std::string_view text) {
   return parse_signed(text, parse_count);
 }
@@ -93,21 +79,12 @@ std::optional<std::int64_t> parse_integer(std::string_view text) {
 std::optional<std::uint64_t> parse_count(std::string_view text) {
   if (text.starts_with('+'))
     text.remove_prefix(1);
-  if (text.starts_with('_') || text.ends_with('_') || text.find("__") != text.npos)
-    return std::nullopt;
-  auto digits = boost::algorithm::to_lower_copy(std::string{text});
-  int base = 10;
-  if (digits.starts_with("0x") || digits.starts_with("0o") || digits.starts_with("0b")) {
-    base = digits[1] == 'x' ? 16 : (digits[1] == 'o' ? 8 : 2);
-    digits.erase(0, 2);
-  } else if (digits.starts_with('0') && digits.find_first_of("89") == digits.npos) {
-    base = 8; // 08 and 09 are decimal, as in etcd's configuration file.
-  }
-  std::erase(digits, '_');
-  std::uint64_t result = 0;
-  const auto* last = digits.data() + digits.size();
-  const auto [end, error] = std::from_chars(digits.data(), last, result, base);
-  return error == std::errc{} && end == last ? std::optional{result} : std::nullopt;
+  auto number = cli::parse_go_unsigned(text, 0);
+  // 08 and 09 are decimal, as in etcd's configuration file.
+  if (number.error != std::errc{} && text.starts_with('0') && text.find("__") == text.npos)
+    number =
+      cli::parse_go_unsigned(text.substr(std::min(text.find_first_not_of("0_"), text.size())), 0);
+  return number.error == std::errc{} ? std::optional{number.value} : std::nullopt;
 }
 
 std::optional<std::int64_t> parse_decimal(std::string_view text) {
@@ -129,19 +106,6 @@ std::optional<std::uint64_t> parse_bytes(std::string_view text) {
 
 std::optional<std::int64_t> parse_signed_bytes(std::string_view text) {
   return parse_signed(text, parse_bytes);
-}
-
-std::vector<std::string> split_list(std::string_view text) {
-  std::vector<std::string> result;
-  while (!text.empty()) {
-    auto comma = std::min(text.find(','), text.size());
-    auto part = text.substr(0, comma);
-    auto first = part.find_first_not_of(" \t\r\n");
-    if (first != part.npos)
-      result.emplace_back(part.substr(first, part.find_last_not_of(" \t\r\n") - first + 1));
-    text.remove_prefix(std::min(comma + 1, text.size()));
-  }
-  return result;
 }
 
 std::string url::to_string() const {

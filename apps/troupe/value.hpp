@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/cli/value_text.hpp"
 #include "actors/runtime/text/go_duration.hpp"
 #include "apps/troupe/flag_table.hpp"
 
@@ -13,7 +14,8 @@
 /// Texts of flags as values, by the rules of Go's flag package. Nothing here throws.
 namespace troupe::options {
 
-std::optional<bool> parse_boolean(std::string_view text);
+using cli::parse_boolean;
+using cli::split_list;
 
 /// As in Go: 0x, 0o, 0b or a leading 0 select the base, and underscores may separate digits.
 std::optional<std::int64_t> parse_integer(std::string_view text);
@@ -28,9 +30,6 @@ using troupe::parse_duration;
 /// are powers of 1024 in either case. A fraction of a byte is dropped.
 std::optional<std::uint64_t> parse_bytes(std::string_view text);
 std::optional<std::int64_t> parse_signed_bytes(std::string_view text);
-
-/// Splits at commas; whitespace around a part and empty parts are dropped.
-std::vector<std::string> split_list(std::string_view text);
 
 /// An address in etcd's form.
 struct url {

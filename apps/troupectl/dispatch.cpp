@@ -1,6 +1,6 @@
 #include "apps/troupectl/dispatch.hpp"
 
-#include "apps/troupe/nearest.hpp"
+#include "actors/runtime/text/nearest.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/globals.hpp"
 #include "apps/troupectl/go_text.hpp"

@@ -1,22 +1,21 @@
 #include "apps/troupectl/flags.hpp"
 
-#include "apps/troupe/value.hpp"
+#include "actors/cli/go_arguments.hpp"
+#include "actors/cli/value_text.hpp"
+#include "actors/runtime/text/go_duration.hpp"
 #include "apps/troupectl/go_text.hpp"
 
 #include <algorithm>
-#include <boost/program_options.hpp>
 #include <cctype>
 
 namespace troupe::ctl {
-
-namespace po = boost::program_options;
 
 const flag help_flag{"help", flag_kind::boolean, "false", "Print this help", 'h'};
 
 namespace {
 
 std::string duration_problem(std::string_view text) {
-  if (options::parse_duration(text))
+  if (parse_duration(text))
     return {};
   auto last_digit = text.find_last_not_of("0123456789.");
   if (!text.empty() && last_digit == text.npos)
@@ -47,7 +46,7 @@ std::string without_secret(std::string_view assignment) {
 std::string problem_of(flag_kind kind, std::string_view text) {
   switch (kind) {
   case flag_kind::boolean:
-    if (options::parse_boolean(text))
+    if (cli::parse_boolean(text))
       return {};
     return "strconv.ParseBool: parsing " + go::quote(text) + ": invalid syntax";
   case flag_kind::integer:
@@ -95,7 +94,7 @@ void flag_values::set(const flag& which, std::string_view text, std::string_view
 }
 
 bool flag_values::boolean(std::string_view name) const {
-  return options::parse_boolean(text_.at(name)).value();
+  return cli::parse_boolean(text_.at(name)).value();
 }
 
 std::int64_t flag_values::integer(std::string_view name) const {
@@ -107,7 +106,7 @@ std::uint64_t flag_values::count(std::string_view name) const {
 }
 
 std::chrono::nanoseconds flag_values::duration(std::string_view name) const {
-  return options::parse_duration(text_.at(name)).value();
+  return parse_duration(text_.at(name)).value();
 }
 
 const std::string& flag_values::text(std::string_view name) const {
@@ -115,82 +114,55 @@ const std::string& flag_values::text(std::string_view name) const {
 }
 
 std::vector<std::string> flag_values::list(std::string_view name) const {
-  return options::split_list(text_.at(name));
+  return cli::split_list(text_.at(name));
 }
 
 namespace {
 
-/// Reads the flags at the front of `arguments` as pflag does; Boost does the rest.
-class pflag_style {
-public:
-  explicit pflag_style(const flag_values& known) : known_(known) {}
+using flag_assignments = std::vector<std::pair<const flag*, std::string>>;
 
-  std::vector<po::option> operator()(std::vector<std::string>& arguments) const {
-    auto first = arguments.front();
-    if (first.size() < 2 || first[0] != '-' || first == "--")
-      return {};
-    arguments.erase(arguments.begin());
-    return first[1] == '-' ? read_long(first, arguments) : read_short(first, arguments);
-  }
+bool needs_value(const flag* which) {
+  return which != nullptr && which->kind != flag_kind::boolean;
+}
 
-private:
-  static po::option option(const flag& which, std::string spelled, std::string value) {
-    po::option result(std::string{which.name}, {std::move(value)});
-    result.original_tokens = {std::move(spelled)};
-    return result;
-  }
+/// In a group such as -lw, only the last letter can take the next word.
+bool takes_next_word(const cli::go_argument& argument, const flag_values& known) {
+  if (argument.word.starts_with("--"))
+    return needs_value(known.find(argument.name));
+  const auto first =
+    std::ranges::find_if(argument.name, [&](char each) { return needs_value(known.find(each)); });
+  return first == argument.name.end() - 1;
+}
 
-  static std::string take(std::vector<std::string>& arguments, const std::string& complaint) {
-    if (arguments.empty())
-      throw flag_error("flag needs an argument: " + complaint);
-    auto value = arguments.front();
-    arguments.erase(arguments.begin());
-    return value;
-  }
+void read_long(const cli::go_argument& argument, const flag_values& known, flag_assignments& to) {
+  if (argument.name.empty() || argument.name.starts_with('-'))
+    throw flag_error("bad flag syntax: " + without_secret(argument.word));
+  const auto* which = known.find(argument.name);
+  if (which == nullptr)
+    throw flag_error("unknown flag: --" + argument.name);
+  if (needs_value(which) && !argument.value)
+    throw flag_error("flag needs an argument: " + argument.word);
+  to.emplace_back(which, argument.value.value_or("true"));
+}
 
-  std::vector<po::option> read_long(const std::string& token,
-                                    std::vector<std::string>& arguments) const {
-    if (token[2] == '-' || token[2] == '=')
-      throw flag_error("bad flag syntax: " + without_secret(token));
-    auto equals = token.find('=');
-    auto name = token.substr(2, equals == token.npos ? equals : equals - 2);
-    const auto* known = known_.find(name);
-    if (known == nullptr)
-      throw flag_error("unknown flag: --" + name);
-    if (equals != token.npos)
-      return {option(*known, full_name(*known), token.substr(equals + 1))};
-    if (known->kind == flag_kind::boolean)
-      return {option(*known, full_name(*known), "true")};
-    return {option(*known, full_name(*known), take(arguments, token))};
-  }
-
-  std::vector<po::option> read_short(const std::string& token,
-                                     std::vector<std::string>& arguments) const {
-    std::vector<po::option> result;
-    for (std::string_view letters = std::string_view{token}.substr(1); !letters.empty();
-         letters.remove_prefix(1)) {
-      const auto* known = known_.find(letters[0]);
-      auto where = "'" + std::string{letters[0]} + "' in -" + without_secret(letters);
-      if (known == nullptr)
-        throw flag_error("unknown shorthand flag: " + where);
-      auto rest = letters.substr(1);
-      if (rest.starts_with('=') && rest.size() > 1) {
-        result.push_back(option(*known, full_name(*known), std::string{rest.substr(1)}));
-        return result;
-      }
-      if (known->kind == flag_kind::boolean) {
-        result.push_back(option(*known, full_name(*known), "true"));
-        continue;
-      }
-      auto value = rest.empty() ? take(arguments, where) : std::string{rest};
-      result.push_back(option(*known, full_name(*known), value));
-      return result;
+void read_short(const cli::go_argument& argument, const flag_values& known, flag_assignments& to) {
+  for (auto letters = argument.word.substr(1); !letters.empty(); letters.erase(0, 1)) {
+    const auto* which = known.find(letters[0]);
+    const auto where = "'" + std::string{letters[0]} + "' in -" + without_secret(letters);
+    if (which == nullptr)
+      throw flag_error("unknown shorthand flag: " + where);
+    const auto rest = letters.substr(1);
+    const bool has_equals = rest.starts_with('=') && rest.size() > 1;
+    if (!has_equals && !needs_value(which)) {
+      to.emplace_back(which, "true");
+      continue;
     }
-    return result;
+    if (rest.empty() && !argument.value)
+      throw flag_error("flag needs an argument: " + where);
+    to.emplace_back(which, rest.empty() ? *argument.value : rest.substr(has_equals ? 1 : 0));
+    return;
   }
-
-  const flag_values& known_;
-};
+}
 
 } // namespace
 
@@ -198,19 +170,18 @@ parsed_arguments parse_arguments(std::span<const std::string> arguments,
                                  std::vector<const flag*> known) {
   known.push_back(&help_flag);
   parsed_arguments result{flag_values(std::move(known)), {}};
-  po::options_description description;
-  for (const auto* one : result.flags.known())
-    description.add_options()(std::string{one->name}.c_str(), po::value<std::string>());
-  auto parser = po::command_line_parser(std::vector(arguments.begin(), arguments.end()));
-  parser.options(description).extra_style_parser(pflag_style(result.flags));
-  for (const auto& option : parser.run().options) {
-    if (option.string_key.empty()) {
-      result.positional.insert(result.positional.end(), option.value.begin(), option.value.end());
-      continue;
-    }
-    result.flags.set(*result.flags.find(option.string_key), option.value.at(0),
-                     option.original_tokens.at(0));
+  flag_assignments assignments;
+  const auto takes_value = [&](const auto& each) { return takes_next_word(each, result.flags); };
+  for (const auto& argument : cli::split_go_arguments(arguments, takes_value)) {
+    if (!argument.is_flag)
+      result.positional.push_back(argument.word);
+    else if (argument.word.starts_with("--"))
+      read_long(argument, result.flags, assignments);
+    else
+      read_short(argument, result.flags, assignments);
   }
+  for (const auto& [which, value] : assignments)
+    result.flags.set(*which, value, full_name(*which));
   return result;
 }
 

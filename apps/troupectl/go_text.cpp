@@ -1,5 +1,7 @@
 #include "apps/troupectl/go_text.hpp"
 
+#include "actors/cli/value_text.hpp"
+
 #include <array>
 #include <cmath>
 #include <cstdio>
@@ -229,62 +231,18 @@ unquoted unquote_prefix(std::string_view text) {
 
 namespace {
 
-/// Underscores are allowed between digits, and only in base 0.
-bool well_placed_underscores(std::string_view text) {
-  return text.find("__") == text.npos && !text.ends_with('_');
-}
-
-/// A base of 0 becomes that of the prefix, which is cut off.
-int base_of(std::string_view& digits, int base) {
-  if (base != 0)
-    return base;
-  if (digits.size() < 2 || digits[0] != '0')
-    return 10;
-  auto letter = digits[1] | 0x20;
-  int found = letter == 'x' ? 16 : letter == 'o' ? 8 : letter == 'b' ? 2 : 0;
-  digits.remove_prefix(found == 0 ? 1 : 2);
-  return found == 0 ? 8 : found;
-}
-
-enum class reading { good, bad_syntax, out_of_range };
-
-reading read_digits(std::string_view digits, int base, std::uint64_t& value) {
-  bool by_prefix = base == 0;
-  if (digits.empty() || (by_prefix && digits.starts_with('_')))
-    return reading::bad_syntax;
-  auto whole = digits;
-  base = base_of(digits, base);
-  if (digits.empty())
-    return whole == "0" ? reading::good : reading::bad_syntax;
-  if (!well_placed_underscores(digits))
-    return reading::bad_syntax;
-  auto result = reading::good;
-  for (auto c : digits) {
-    if (by_prefix && c == '_')
-      continue;
-    auto digit = digit_value(c);
-    if (digit >= base)
-      return reading::bad_syntax;
-    if (__builtin_mul_overflow(value, static_cast<std::uint64_t>(base), &value)
-        || __builtin_add_overflow(value, static_cast<std::uint64_t>(digit), &value))
-      result = reading::out_of_range;
-  }
-  return result;
-}
-
-std::string problem(const char* function, std::string_view text, reading how) {
-  if (how == reading::good)
+std::string problem(const char* function, std::string_view text, std::errc error) {
+  if (error == std::errc{})
     return {};
-  auto why = how == reading::bad_syntax ? "invalid syntax" : "value out of range";
+  auto why = error == std::errc::invalid_argument ? "invalid syntax" : "value out of range";
   return std::string{"strconv."} + function + ": parsing " + quote(text) + ": " + why;
 }
 
 } // namespace
 
 parsed_number<std::uint64_t> parse_uint(std::string_view text, int base) {
-  parsed_number<std::uint64_t> result;
-  result.problem = problem("ParseUint", text, read_digits(text, base, result.value));
-  return result;
+  const auto [value, error] = cli::parse_go_unsigned(text, base);
+  return {value, problem("ParseUint", text, error)};
 }
 
 parsed_number<std::int64_t> parse_int(std::string_view text, int base) {
@@ -292,13 +250,12 @@ parsed_number<std::int64_t> parse_int(std::string_view text, int base) {
   bool negative = text.starts_with('-');
   if (negative || text.starts_with('+'))
     digits.remove_prefix(1);
-  std::uint64_t magnitude = 0;
-  auto how = read_digits(digits, base, magnitude);
+  auto [magnitude, error] = cli::parse_go_unsigned(digits, base);
   constexpr auto greatest = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
-  if (how == reading::good && magnitude > greatest + (negative ? 1 : 0))
-    how = reading::out_of_range;
-  if (how != reading::good)
-    return {0, problem("ParseInt", text, how)};
+  if (error == std::errc{} && magnitude > greatest + (negative ? 1 : 0))
+    error = std::errc::result_out_of_range;
+  if (error != std::errc{})
+    return {0, problem("ParseInt", text, error)};
   return {static_cast<std::int64_t>(negative ? 0 - magnitude : magnitude), {}};
 }
 

@@ -1,6 +1,6 @@
+#include "actors/cli/progress_bar.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/sim/scenario/handover.hpp"
-#include "actors/sim/core/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 
 #include <algorithm>
@@ -58,7 +58,7 @@ TEST_P(long_simulation, keeps_every_promise) {
       if (steady_clock::now() - told < 30s)
         return;
       told = steady_clock::now();
-      std::cout << sim::progress_line(so_far.runs, total, seconds_since(begin)) << std::endl;
+      std::cout << cli::progress_line(so_far.runs, total, seconds_since(begin)) << std::endl;
     });
   std::cout << lab_cli::summary(chosen, done) << "in " << seconds_since(begin) << " s on "
             << chosen.jobs << " processors" << std::endl;

@@ -1,5 +1,6 @@
 #include "actors/lab/run/campaign.hpp"
 
+#include "actors/cli/progress_bar.hpp"
 #include "actors/lab/core/simulation.hpp"
 #include "actors/lab/faults/draw.hpp"
 #include "actors/lab/faults/script.hpp"
@@ -7,7 +8,6 @@
 #include "actors/lab/run/determinism.hpp"
 #include "actors/lab/run/failure_context.hpp"
 #include "actors/lab/run/replay.hpp"
-#include "actors/sim/core/progress_bar.hpp"
 #include "actors/sim/core/seed_loop.hpp"
 #include "actors/sim/core/timeline.hpp"
 
@@ -118,7 +118,7 @@ private:
 
   void run_seeds() {
     const sim::seed_range seeds{options_.first_seed, options_.last_seed};
-    sim::progress_bar bar;
+    cli::progress_bar bar;
     std::mutex mutex;
     sim::for_each_seed(seeds, options_.jobs, [&](std::uint64_t seed) {
       auto plan = plan_of(seed);
@@ -150,7 +150,7 @@ private:
 
   /// Replaces the run by one with fewer faults in which the same property fails.
   void shrink(failed_run& failed) const {
-    sim::progress_bar bar;
+    cli::progress_bar bar;
     const auto property = failed.result.violation->property;
     auto attempt = failed.plan;
     const auto fails = [&](const std::vector<fault>& faults) {

@@ -1,11 +1,10 @@
+#include "actors/cli/flag_parser.hpp"
 #include "actors/lab/core/definition.hpp"
 #include "actors/lab/network/serve.hpp"
 #include "actors/lab/run/campaign.hpp"
-#include "actors/lab/run/flag_parser.hpp"
 #include "actors/lab/run/replay.hpp"
 
 #include <algorithm>
-#include <boost/program_options/value_semantic.hpp>
 #include <cerrno>
 #include <filesystem>
 #include <fmt/format.h>
@@ -14,66 +13,67 @@
 #include <limits>
 #include <sstream>
 #include <system_error>
+#include <tuple>
 
 namespace troupe::lab::detail {
 
 namespace {
 
-using boost::program_options::options_description;
+using cli::flag_values;
+using cli::usage_error;
 
 constexpr int exit_failed = 1;
 constexpr int exit_error = 2;
 
 /// The flags of an experiment, in the groups that --help shows.
 struct flag_groups {
-  static constexpr unsigned line_width = 100;
-  static constexpr unsigned description_width = 65;
-
-  options_description switches{"Switches of this experiment", line_width, description_width};
-  options_description simulation{"Simulation", line_width, description_width};
-  options_description process{"Real processes", line_width, description_width};
+  std::vector<cli::flag> switches, simulation, process;
   /// The three groups and --help.
-  options_description all;
+  std::vector<cli::flag> all;
 };
 
-flag_groups describe_flags(const definition& experiment) {
-  namespace po = boost::program_options;
-  const auto text = [](const char* name) { return po::value<std::string>()->value_name(name); };
+flag_groups flags_of(const definition& experiment) {
   flag_groups flags;
-  auto add = flags.simulation.add_options();
-  add("seeds", text("FIRST-LAST"), "Seeds to run, one run each. Default: 1-1000.");
-  add("seed", text("N"), "Run only this seed.");
-  add("jobs", text("N"), "Number of runs in parallel. Default: one per CPU.");
-  add("faults", text("KIND,...|none"), "Draw faults of these kinds only.");
-  add("script", text("TEXT"), "Inject these faults instead of random ones.");
-  add("script-file", text("FILE"), "Read the text of --script from FILE.");
-  add("no-shrink", "Report a failed run with all of its faults.");
-  add("trace", text("FILE"), "Write every event of the failed or else the last run to FILE.");
-  add("timeline", po::value<std::vector<std::string>>()->value_name("FILE"),
-      "Draw that run as an image (FILE.svg) or an interactive page (FILE.html). Repeatable.");
-  auto add_process = flags.process.add_options();
-  add_process("serve", text("NODE"),
-              "Run this node (name or id) as a real process. Its port has no authentication or "
-              "encryption: use a trusted network.");
+  flags.simulation = {
+    {"seeds", "FIRST-LAST", "Seeds to run, one run each. Default: 1-1000."},
+    {"seed", "N", "Run only this seed."},
+    {"jobs", "N", "Number of runs in parallel. Default: one per CPU."},
+    {"faults", "KIND,...|none", "Draw faults of these kinds only."},
+    {"script", "TEXT", "Inject these faults instead of random ones."},
+    {"script-file", "FILE", "Read the text of --script from FILE."},
+    {"no-shrink", "", "Report a failed run with all of its faults."},
+    {"trace", "FILE", "Write every event of the failed or else the last run to FILE."},
+    {"timeline", "FILE",
+     "Draw that run as an image (FILE.svg) or an interactive page (FILE.html). Repeatable.", "",
+     true},
+  };
   const auto peers = fmt::format("Addresses of all nodes in id order. Default: 127.0.0.1, with "
                                  "ports from {}.",
                                  first_default_port);
-  add_process("peers", text("HOST:PORT,..."), peers.c_str());
-  add_process("data-dir", text("DIR"), "The node's disk. Default: EXPERIMENT-NODE.lab.");
-  add_process("endpoints", text("HOST:PORT,..."),
-              "Client addresses of the Troupe cluster, if the experiment has one.");
-  flags.all.add(flags.simulation).add(flags.process).add_options()("help", "");
+  flags.process = {
+    {"serve", "NODE",
+     "Run this node (name or id) as a real process. Its port has no authentication or "
+     "encryption: use a trusted network."},
+    {"peers", "HOST:PORT,...", peers},
+    {"data-dir", "DIR", "The node's disk. Default: EXPERIMENT-NODE.lab."},
+    {"endpoints", "HOST:PORT,...",
+     "Client addresses of the Troupe cluster, if the experiment has one."},
+  };
+  flags.all = flags.simulation;
+  flags.all.insert(flags.all.end(), flags.process.begin(), flags.process.end());
+  flags.all.push_back({"help", "", ""});
   for (const auto& [name, help] : experiment.switches) {
-    if (flags.all.find_nothrow(name, false) != nullptr)
+    if (std::ranges::count(flags.all, name, &cli::flag::name) != 0)
       throw usage_error{"the switch '" + name
                         + "' clashes with a built-in flag; give add_switch another name"};
-    // Boost rejects a description with two tabs.
-    auto description = help;
-    std::ranges::replace(description, '\t', ' ');
-    flags.switches.add_options()(name.c_str(), description.c_str());
+    flags.switches.push_back({name, "", help});
   }
-  flags.all.add(flags.switches);
+  flags.all.insert(flags.all.end(), flags.switches.begin(), flags.switches.end());
   return flags;
+}
+
+void print_flags(std::ostream& out, const std::string& title, std::span<const cli::flag> flags) {
+  out << cli::describe_flags(title, flags, 100, 65) << '\n';
 }
 
 void print_properties(std::ostream& out, std::string_view kind, const auto& properties) {
@@ -103,8 +103,10 @@ Examples:
                      experiment.name, command,
                      experiment.nodes.empty() ? "NODE" : experiment.nodes.front().name);
   if (!experiment.switches.empty())
-    out << flags.switches << '\n';
-  out << flags.simulation << '\n' << flags.process << "\nNodes:\n";
+    print_flags(out, "Switches of this experiment", flags.switches);
+  print_flags(out, "Simulation", flags.simulation);
+  print_flags(out, "Real processes", flags.process);
+  out << "Nodes:\n";
   for (node_id id = 1; id <= experiment.size(); ++id) {
     const auto& node = experiment.at(id);
     out << fmt::format("  {:<4}{}{}{}\n", id, node.name, node.type ? "" : " (Troupe member)",
@@ -134,9 +136,9 @@ error.
 
 /// Empty if the flag is not given.
 std::string flag_text(const flag_values& values, const std::string& flag) {
-  if (!values.contains(flag))
+  if (!values.given(flag))
     return {};
-  const auto& text = values[flag].as<std::string>();
+  const auto& text = values.text(flag);
   // An empty script has no faults. Any other empty value is likely an unset shell variable.
   if (text.empty() && flag != "script")
     throw usage_error{"--" + flag + " needs a value"};
@@ -145,7 +147,7 @@ std::string flag_text(const flag_values& values, const std::string& flag) {
 
 std::vector<std::string> flag_list(const flag_values& values, const std::string& flag) {
   std::vector<std::string> result;
-  if (!values.contains(flag))
+  if (!values.given(flag))
     return result;
   std::istringstream items{flag_text(values, flag) + ","};
   for (std::string item; std::getline(items, item, ',');) {
@@ -156,22 +158,22 @@ std::vector<std::string> flag_list(const flag_values& values, const std::string&
   return result;
 }
 
-void reject_flags(const flag_values& values, const options_description& group,
+void reject_flags(const flag_values& values, std::span<const cli::flag> group,
                   const std::string& reason) {
-  for (const auto& flag : group.options())
-    if (values.contains(flag->long_name()))
-      throw usage_error{"--" + flag->long_name() + " " + reason};
+  for (const auto& flag : group)
+    if (values.given(flag.name))
+      throw usage_error{"--" + flag.name + " " + reason};
 }
 
 void reject_both(const flag_values& values, const std::string& one, const std::string& other) {
-  if (values.contains(one) && values.contains(other))
+  if (values.given(one) && values.given(other))
     throw usage_error{"--" + one + " cannot be used with --" + other};
 }
 
 std::set<std::string> read_switches(const definition& experiment, const flag_values& values) {
   std::set<std::string> result;
   for (const auto& [name, help] : experiment.switches)
-    if (values.contains(name))
+    if (values.given(name))
       result.insert(name);
   return result;
 }
@@ -195,28 +197,24 @@ run_options read_run_options(const definition& experiment, const flag_values& va
   reject_both(values, "faults", "script");
   reject_both(values, "faults", "script-file");
   run_options result{.switches = read_switches(experiment, values),
-                     .shrink = !values.contains("no-shrink"),
+                     .shrink = !values.given("no-shrink"),
                      .trace = flag_text(values, "trace")};
-  if (values.contains("seeds")) {
-    const auto seeds = read_seeds(values, "seeds");
-    result.first_seed = seeds.first;
-    result.last_seed = seeds.last;
-  }
-  if (values.contains("seed"))
+  if (values.given("seeds"))
+    std::tie(result.first_seed, result.last_seed) = values.range("seeds");
+  if (values.given("seed"))
     result.first_seed = result.last_seed =
-      read_number(values, "seed", 0, std::numeric_limits<std::uint64_t>::max());
-  if (values.contains("jobs"))
-    result.jobs = static_cast<unsigned>(read_number(values, "jobs", 0, 256));
+      values.number("seed", 0, std::numeric_limits<std::uint64_t>::max());
+  if (values.given("jobs"))
+    result.jobs = static_cast<unsigned>(values.number("jobs", 0, 256));
   if (flag_text(values, "faults") == "none")
     result.faults.emplace();
-  else if (values.contains("faults"))
+  else if (values.given("faults"))
     result.faults = flag_list(values, "faults");
-  if (values.contains("script"))
+  if (values.given("script"))
     result.script = flag_text(values, "script");
-  if (values.contains("script-file"))
+  if (values.given("script-file"))
     result.script = read_script_file(flag_text(values, "script-file"));
-  if (values.contains("timeline"))
-    result.timelines = values["timeline"].as<std::vector<std::string>>();
+  result.timelines = values.texts("timeline");
   return result;
 }
 
@@ -250,15 +248,15 @@ int serve_node(const definition& experiment, const flag_values& values,
 
 int run_command(const definition& experiment, const std::string& program,
                 const std::string& command, std::vector<std::string> arguments) {
-  const auto flags = describe_flags(experiment);
+  const auto flags = flags_of(experiment);
   if (arguments == std::vector<std::string>{"-h"})
     arguments = {"--help"};
-  const auto values = parse_flags(arguments, flags.all, command);
-  if (values.contains("help")) {
+  const flag_values values{arguments, flags.all, command};
+  if (values.given("help")) {
     print_help(std::cout, experiment, flags, command);
     return 0;
   }
-  if (values.contains("serve")) {
+  if (values.given("serve")) {
     reject_flags(values, flags.simulation, "cannot be used with --serve");
     return serve_node(experiment, values, command);
   }

@@ -1,12 +1,12 @@
 #include "apps/troupectl/commands/load.hpp"
 
+#include "apps/troupectl/progress.hpp"
+
 #include <atomic>
 #include <cmath>
 #include <mutex>
-#include <ostream>
 #include <random>
 #include <thread>
-#include <unistd.h>
 
 namespace troupe::ctl {
 
@@ -85,16 +85,11 @@ void load_run::put_from_one_client(std::uint64_t seed) {
 }
 
 void load_run::show_progress() {
-  constexpr int width = 40;
-  bool shown = isatty(STDERR_FILENO) == 1;
-  while (shown && done_ < wanted_.puts) {
-    auto filled = static_cast<std::size_t>(width * done_ / wanted_.puts);
-    it_.err << "\r[" << std::string(filled, '=') << std::string(width - filled, ' ') << "] "
-            << done_ << " / " << wanted_.puts << std::flush;
+  cli::progress_bar bar{it_.err, it_.err_is_terminal}; // etcdctl shows this one too
+  while (bar.visible() && done_ < wanted_.puts) {
+    bar.show(progress_text(done_, wanted_.puts, "", 0));
     std::this_thread::sleep_for(std::chrono::milliseconds{250});
   }
-  if (shown)
-    it_.err << "\r\x1b[K" << std::flush;
 }
 
 load_result load_run::carry_out() {

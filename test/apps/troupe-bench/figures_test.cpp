@@ -1,6 +1,5 @@
 #include "apps/troupe-bench/delivery_ledger.hpp"
 #include "apps/troupe-bench/key_space.hpp"
-#include "apps/troupe-bench/progress_bar.hpp"
 #include "apps/troupe-bench/report.hpp"
 
 #include <gmock/gmock.h>
@@ -248,13 +247,6 @@ TEST(LoadResult, ManyDifferentErrorsShareOneLine) {
   EXPECT_EQ(result.failed, 100u);
   EXPECT_EQ(result.errors.size(), load_result::distinct_errors + 1);
   EXPECT_EQ(result.errors.at("other"), 80u);
-}
-
-TEST(ProgressLine, ShowsShareAndRate) {
-  EXPECT_EQ(progress_line("put", 500, 1000, 5),
-            "put  [###############               ]  50 %  500 of 1000  100/s");
-  EXPECT_THAT(progress_line("put", 0, 0, 0), HasSubstr("0 %  0 of 0  0/s"));
-  EXPECT_THAT(progress_line("put", 7, 5, 1), HasSubstr("100 %  7 of 5"));
 }
 
 } // namespace

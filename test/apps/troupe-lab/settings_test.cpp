@@ -1,4 +1,3 @@
-#include "actors/sim/core/progress_bar.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 #include "apps/troupe-lab/settings.hpp"
 
@@ -14,7 +13,7 @@ settings read(std::vector<std::string> arguments) {
 std::string refusal(std::vector<std::string> arguments) {
   try {
     read_settings(arguments);
-  } catch (const lab::usage_error& error) {
+  } catch (const cli::usage_error& error) {
     return error.what();
   }
   return {};
@@ -62,7 +61,7 @@ TEST(lab_settings, timelines_are_svg_or_html_files_that_can_be_written) {
             (std::vector<std::string>{"a.svg", "b.html"}));
   EXPECT_EQ(refusal({"run", "--timeline", "a.png"}),
             "--timeline must end in .svg or .html, not 'a.png'");
-  EXPECT_THROW(check_writable(read({"run", "--timeline", "/dev/null/a.svg"})), lab::usage_error);
+  EXPECT_THROW(check_writable(read({"run", "--timeline", "/dev/null/a.svg"})), cli::usage_error);
 }
 
 TEST(lab_settings, help_has_examples) {
@@ -94,11 +93,6 @@ TEST(lab_campaign, stops_at_the_first_that_fails_and_shows_it) {
   auto text = summary(chosen, done);
   EXPECT_NE(text.find("not on its disk"), std::string::npos) << text;
   EXPECT_NE(text.find("last steps:"), std::string::npos);
-}
-
-TEST(lab_progress, says_how_far_and_how_fast) {
-  EXPECT_EQ(sim::progress_line(50, 100, 10),
-            "[###############               ]  50 %  50 of 100  5.0/s");
 }
 
 } // namespace

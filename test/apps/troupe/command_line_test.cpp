@@ -70,6 +70,11 @@ TEST(command_line, an_unknown_flag_ends_with_2_and_a_suggestion) {
   EXPECT_EQ(read({"--nam", "x"}).exit_code, 2);
 }
 
+TEST(command_line, a_flag_without_a_name_ends_with_2) {
+  for (const auto* text : {"--=x", "-="})
+    EXPECT_EQ(read({text, "stray"}).exit_code, 2) << text;
+}
+
 TEST(command_line, a_missing_value_ends_with_2) {
   auto end = read({"--data-dir"});
   EXPECT_EQ(end.exit_code, 2);

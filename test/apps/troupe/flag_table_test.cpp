@@ -1,6 +1,6 @@
+#include "apps/troupe/flag_set.hpp"
 #include "apps/troupe/flag_table.hpp"
 #include "apps/troupe/help.hpp"
-#include "apps/troupe/nearest.hpp"
 #include "apps/troupe/settings.hpp"
 
 #include <fstream>
