@@ -1,5 +1,6 @@
 #include "apps/troupectl/go_json.hpp"
 
+#include "actors/runtime/text/base64.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/json_line.hpp"
 
@@ -81,21 +82,6 @@ std::string list_of(const Message& message, const Reflection& reflection,
 
 } // namespace
 
-std::string base64(std::string_view bytes) {
-  constexpr std::string_view digits =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  for (std::size_t at = 0; at < bytes.size(); at += 3) {
-    auto some = bytes.substr(at, 3);
-    std::uint32_t group = 0;
-    for (std::size_t i = 0; i < 3; ++i)
-      group = group << 8 | (i < some.size() ? static_cast<unsigned char>(some[i]) : 0);
-    for (std::size_t i = 0; i < 4; ++i)
-      out += i <= some.size() ? digits[group >> (18 - 6 * i) & 63] : '=';
-  }
-  return out;
-}
-
 std::string json_string(std::string_view text) {
   std::string out = "\"";
   auto escape = [&](char32_t code) { out += "\\u" + hex(code, 4); };
@@ -119,7 +105,7 @@ std::string json_string(std::string_view text) {
 }
 
 std::string json_bytes(std::string_view bytes, bytes_form form) {
-  return form == bytes_form::readable ? readable_json(bytes) : '"' + base64(bytes) + '"';
+  return form == bytes_form::readable ? readable_json(bytes) : '"' + encode_base64(bytes) + '"';
 }
 
 std::string json_fields(const Message& message, bytes_form form) {

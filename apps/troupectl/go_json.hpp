@@ -14,8 +14,6 @@ namespace troupe::ctl::go {
 /// A string with its quotes; <, > and & escaped, what is not UTF-8 replaced by U+FFFD.
 std::string json_string(std::string_view text);
 
-std::string base64(std::string_view bytes);
-
 /// Keys and values, with quotes and braces.
 std::string json_bytes(std::string_view bytes, bytes_form form);
 

@@ -1,7 +1,7 @@
 #include "apps/troupectl/json_line.hpp"
 
+#include "actors/runtime/text/base64.hpp"
 #include "actors/runtime/text/nearest.hpp"
-#include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/safe_text.hpp"
 
@@ -21,7 +21,7 @@ ordered_json value_of(std::string_view bytes, bool all_base64 = false) {
   if (!all_base64 && is_utf8(bytes))
     return std::string{bytes};
   auto marked = ordered_json::object();
-  marked["base64"] = go::base64(bytes);
+  marked["base64"] = encode_base64(bytes);
   return marked;
 }
 
@@ -36,7 +36,7 @@ std::string bytes_of(const json& line, const char* name, bool base64) {
   const auto& value = line.at(name);
   if (value.is_string()) {
     const auto& text = value.get_ref<const std::string&>();
-    auto decoded = base64 ? decode_base64(text) : text;
+    auto decoded = base64 ? decode_canonical_base64(text) : text;
     if (!decoded)
       throw bad_line('"' + std::string{name} + "\" is not base64, but --base64 is set");
     return std::move(*decoded);
@@ -108,13 +108,6 @@ void refuse_unknown_fields(const json& record) {
 }
 
 } // namespace
-
-std::optional<std::string> decode_base64(const std::string& text) {
-  std::string bytes;
-  if (!google::protobuf::Base64Unescape(text, &bytes) || go::base64(bytes) != text)
-    return std::nullopt;
-  return bytes;
-}
 
 std::string readable_json(std::string_view bytes) {
   return dumped(value_of(bytes));

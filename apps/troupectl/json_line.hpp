@@ -41,7 +41,4 @@ public:
 /// @throws bad_line
 exported_key parse_json_line(std::string_view line, bool base64 = false);
 
-/// Decodes standard base64 with padding. Returns nothing for any other text.
-std::optional<std::string> decode_base64(const std::string& text);
-
 } // namespace troupe::ctl

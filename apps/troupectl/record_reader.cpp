@@ -1,5 +1,6 @@
 #include "apps/troupectl/record_reader.hpp"
 
+#include "actors/runtime/text/base64.hpp"
 #include "apps/troupectl/safe_text.hpp"
 
 #include <streambuf>
@@ -78,8 +79,8 @@ bool record_reader::read_line(std::string& text) {
 }
 
 void record_reader::look_for_base64(const exported_key& record) {
-  const auto key = decode_base64(record.key);
-  all_base64_ = key && decode_base64(record.value);
+  const auto key = decode_canonical_base64(record.key);
+  all_base64_ = key && decode_canonical_base64(record.value);
   // A word such as "user" is valid base64 too, but has no padding and decodes to binary data.
   if (key && (record.key.ends_with('=') || is_safe(*key)))
     has_encoded_key_ = true;

@@ -1,5 +1,6 @@
 #include "actors/api/gateway/json_body.hpp"
 
+#include "actors/runtime/text/base64.hpp"
 #include "messages/ensure.hpp"
 
 #include <algorithm>
@@ -7,7 +8,6 @@
 #include <charconv>
 #include <cstdint>
 #include <google/protobuf/descriptor.h>
-#include <openssl/evp.h>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -22,10 +22,6 @@ using google::protobuf::FieldDescriptor;
 
 /// Bytes of a value that one step encodes; a multiple of 3, so that only the last step pads.
 constexpr std::size_t base64_step_bytes = 12'288;
-
-std::size_t base64_size(std::string_view bytes) {
-  return (bytes.size() + 2) / 3 * 4;
-}
 
 struct size_sink {
   void append(std::string_view part) {
@@ -45,12 +41,7 @@ struct text_sink {
   }
 
   void append_base64(std::string_view bytes) {
-    const auto at = text.size();
-    // EVP_EncodeBlock adds a terminating zero, which lands on the string's own.
-    text.resize(at + base64_size(bytes));
-    EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data() + at),
-                    reinterpret_cast<const unsigned char*>(bytes.data()),
-                    static_cast<int>(bytes.size()));
+    troupe::append_base64(text, bytes);
   }
 
   std::string text;

@@ -1,13 +1,12 @@
 #include "actors/api/service/auth_requests.hpp"
 
 #include "actors/auth/password.hpp"
+#include "actors/runtime/text/base64.hpp"
 #include "messages/ensure.hpp"
 #include "storage/requests/request_parser.hpp"
 
 #include <algorithm>
-#include <boost/beast/core/detail/base64.hpp>
 #include <source_location>
-#include <string_view>
 #include <utility>
 
 namespace troupe::service {
@@ -49,17 +48,6 @@ google::protobuf::Message& request_in(record::AuthCommand& command, rpc_method m
   }
 }
 
-/// Returns an empty string unless `text` is padded base64.
-std::string decode_hash(std::string_view text) {
-  namespace base64 = boost::beast::detail::base64;
-  if (text.size() % 4 != 0)
-    return {};
-  std::string bytes(base64::decoded_size(text.size()), '\0');
-  const auto [written, read] = base64::decode(bytes.data(), text.data(), text.size());
-  bytes.resize(text.find_first_not_of('=', read) == std::string_view::npos ? written : 0);
-  return bytes;
-}
-
 void set_new_password(auth_request& result, std::string password) {
   result.detail = auth::password_problem(password);
   if (result.detail.empty())
@@ -83,7 +71,7 @@ void take_password(auth_request& result, etcdserverpb::AuthUserChangePasswordReq
     set_new_password(result, std::exchange(*request.mutable_password(), {}));
   } else if (!supplied.empty()) {
     const auto max_cost = std::max(bcrypt_cost, max_supplied_cost);
-    auto hash = decode_hash(supplied);
+    auto hash = decode_base64(supplied).value_or("");
     if (auth::is_bcrypt_hash(hash, max_cost)) {
       request.set_hashedpassword(std::move(hash));
     } else {

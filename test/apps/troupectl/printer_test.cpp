@@ -204,11 +204,6 @@ TEST(Printer, Endpoints) {
 TEST(GoJson, EscapesAsGo) {
   EXPECT_EQ(go::json_string("a\"\\\n\t\x01<>&\xff\xe2\x80\xa8é"),
             "\"a\\\"\\\\\\n\\t\\u0001\\u003c\\u003e\\u0026\\ufffd\\u2028é\"");
-  EXPECT_EQ(go::base64(""), "");
-  EXPECT_EQ(go::base64("f"), "Zg==");
-  EXPECT_EQ(go::base64("fo"), "Zm8=");
-  EXPECT_EQ(go::base64("foo"), "Zm9v");
-  EXPECT_EQ(go::base64("\xff\xfe\xfd\xfc"), "//79/A==");
 }
 
 TEST(Printer, SnapshotStatus) {
