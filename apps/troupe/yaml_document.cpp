@@ -1,5 +1,7 @@
 #include "apps/troupe/yaml_document.hpp"
 
+#include "actors/runtime/text/utf8.hpp"
+
 #include <algorithm>
 #include <boost/locale/utf.hpp>
 #include <iterator>
@@ -33,8 +35,6 @@ std::size_t line_at(std::string_view text, std::size_t offset) {
   return line;
 }
 
-using utf8 = boost::locale::utf::utf_traits<char>;
-
 /// Converts UTF-16 or UTF-32, in code units of type `Unit`, to UTF-8.
 template <class Unit>
 std::string wide_to_utf8(std::string_view text, bool is_big_endian) {
@@ -49,7 +49,7 @@ std::string wide_to_utf8(std::string_view text, bool is_big_endian) {
     const auto code = boost::locale::utf::utf_traits<Unit>::decode(next, units.end());
     if (!boost::locale::utf::is_valid_codepoint(code) || text.size() % sizeof(Unit) != 0)
       throw yaml_error(0, "the file is binary, or broken UTF-16 or UTF-32; save it as UTF-8 text");
-    utf8::encode(code, std::back_inserter(result));
+    append_utf8(result, code);
   }
   return result;
 }
@@ -75,18 +75,17 @@ constexpr std::uint32_t first_masked_byte = 0x10ff00;
 std::string mask_bytes(std::string_view text) {
   std::string result;
   while (!text.empty()) {
-    const auto* end = text.data();
-    const auto code = utf8::decode(end, text.data() + text.size());
-    const bool is_kept = code == 0 || code == '\t' || code == '\n' || code == '\r' || code == 0x85
-                         || (code >= ' ' && code <= '~') || (code >= 0xa0 && code < 0xfffe)
-                         || (code > 0xffff && code < first_masked_byte);
-    const auto size = is_kept ? static_cast<std::size_t>(end - text.data()) : 1;
+    const auto [code, length, valid] = first_character(text);
+    const bool is_kept =
+      valid
+      && (code == 0 || code == '\t' || code == '\n' || code == '\r' || code == 0x85
+          || (code >= ' ' && code <= '~') || (code >= 0xa0 && code < 0xfffe)
+          || (code > 0xffff && code < first_masked_byte));
     if (is_kept)
-      result += text.substr(0, size);
+      result += text.substr(0, length);
     else
-      utf8::encode(first_masked_byte + static_cast<unsigned char>(text[0]),
-                   std::back_inserter(result));
-    text.remove_prefix(size);
+      append_utf8(result, first_masked_byte + static_cast<unsigned char>(text[0]));
+    text.remove_prefix(is_kept ? length : 1);
   }
   return result;
 }
@@ -94,12 +93,13 @@ std::string mask_bytes(std::string_view text) {
 /// The inverse of `mask_bytes`.
 std::string unmask_bytes(std::string_view text) {
   std::string result;
-  for (const auto* next = text.begin(); next != text.end();) {
-    const auto* start = next;
-    if (const auto code = utf8::decode(next, text.end()); code >= first_masked_byte)
-      result += static_cast<char>(code - first_masked_byte);
+  while (!text.empty()) {
+    const auto next = first_character(text);
+    if (next.code >= first_masked_byte)
+      result += static_cast<char>(next.code - first_masked_byte);
     else
-      result.append(start, next);
+      result += text.substr(0, next.length);
+    text.remove_prefix(next.length);
   }
   return result;
 }

@@ -1,7 +1,6 @@
 #include "apps/troupectl/go_json.hpp"
 
 #include "actors/runtime/text/base64.hpp"
-#include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/json_line.hpp"
 
 #include <google/protobuf/descriptor.h>
@@ -81,28 +80,6 @@ std::string list_of(const Message& message, const Reflection& reflection,
 }
 
 } // namespace
-
-std::string json_string(std::string_view text) {
-  std::string out = "\"";
-  auto escape = [&](char32_t code) { out += "\\u" + hex(code, 4); };
-  while (!text.empty()) {
-    auto next = first_rune(text);
-    auto c = text[0];
-    if (!next.valid)
-      out += "\\ufffd";
-    else if (c == '"' || c == '\\')
-      out += std::string{'\\', c};
-    else if (c == '\n' || c == '\r' || c == '\t')
-      out += std::string{'\\', c == '\n' ? 'n' : c == '\r' ? 'r' : 't'};
-    else if (next.code < 0x20 || c == '<' || c == '>' || c == '&' || next.code == 0x2028
-             || next.code == 0x2029)
-      escape(next.code);
-    else
-      out += text.substr(0, next.length);
-    text.remove_prefix(next.length);
-  }
-  return out + '"';
-}
 
 std::string json_bytes(std::string_view bytes, bytes_form form) {
   return form == bytes_form::readable ? readable_json(bytes) : '"' + encode_base64(bytes) + '"';

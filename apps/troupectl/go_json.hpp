@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/runtime/text/json_string.hpp"
 #include "apps/troupectl/printer.hpp"
 
 #include <google/protobuf/message.h>
@@ -11,8 +12,7 @@
 /// enumerations as plain numbers, bytes in base64. This is not the JSON form of Protobuf.
 namespace troupe::ctl::go {
 
-/// A string with its quotes; <, > and & escaped, what is not UTF-8 replaced by U+FFFD.
-std::string json_string(std::string_view text);
+using troupe::json_string;
 
 /// Keys and values, with quotes and braces.
 std::string json_bytes(std::string_view bytes, bytes_form form);

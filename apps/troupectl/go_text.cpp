@@ -1,6 +1,7 @@
 #include "apps/troupectl/go_text.hpp"
 
 #include "actors/cli/value_text.hpp"
+#include "actors/runtime/text/utf8.hpp"
 
 #include <array>
 #include <cmath>
@@ -104,51 +105,10 @@ void append_escaped(std::string& out, char32_t code) {
 
 } // namespace
 
-rune first_rune(std::string_view text) {
-  auto byte = [&](std::size_t at) { return static_cast<unsigned char>(text[at]); };
-  if (text.empty())
-    return {};
-  auto lead = byte(0);
-  if (lead < 0x80)
-    return {lead, 1, true};
-  std::size_t length = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  if (lead < 0xc2 || lead > 0xf4 || text.size() < length)
-    return {};
-  char32_t code = lead & (0xff >> (length + 1));
-  for (std::size_t i = 1; i < length; ++i) {
-    if ((byte(i) & 0xc0) != 0x80)
-      return {};
-    code = code << 6 | (byte(i) & 0x3f);
-  }
-  constexpr std::array<char32_t, 5> least{0, 0, 0x80, 0x800, 0x10000};
-  if (code < least[length] || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
-    return {};
-  return {code, length, true};
-}
-
-void append_utf8(std::string& out, char32_t code) {
-  auto put = [&](char32_t byte) { out += static_cast<char>(byte); };
-  if (code < 0x80) {
-    put(code);
-  } else if (code < 0x800) {
-    put(0xc0 | code >> 6);
-    put(0x80 | (code & 0x3f));
-  } else if (code < 0x10000) {
-    put(0xe0 | code >> 12);
-    put(0x80 | (code >> 6 & 0x3f));
-    put(0x80 | (code & 0x3f));
-  } else {
-    put(0xf0 | code >> 18);
-    put(0x80 | (code >> 12 & 0x3f));
-    put(0x80 | (code >> 6 & 0x3f));
-    put(0x80 | (code & 0x3f));
-  }
-}
-
 std::string quote(std::string_view text) {
   std::string out = "\"";
   while (!text.empty()) {
-    auto next = first_rune(text);
+    auto next = first_character(text);
     if (!next.valid) {
       out += "\\x";
       append_hex(out, static_cast<unsigned char>(text[0]), 2);

@@ -43,13 +43,4 @@ std::string escaped_hex(std::string_view bytes);
 /// go-humanize's Bytes: powers of 1000, "20 kB", "2.1 GB".
 std::string human_bytes(std::uint64_t bytes);
 
-/// The rune that `text` starts with; `length` 1 and `valid` false if it is not UTF-8.
-struct rune {
-  char32_t code = 0;
-  std::size_t length = 1;
-  bool valid = false;
-};
-rune first_rune(std::string_view text);
-void append_utf8(std::string& out, char32_t code);
-
 } // namespace troupe::ctl::go

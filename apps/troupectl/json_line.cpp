@@ -2,6 +2,7 @@
 
 #include "actors/runtime/text/base64.hpp"
 #include "actors/runtime/text/nearest.hpp"
+#include "actors/runtime/text/utf8.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/safe_text.hpp"
 

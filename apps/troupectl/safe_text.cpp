@@ -1,5 +1,6 @@
 #include "apps/troupectl/safe_text.hpp"
 
+#include "actors/runtime/text/utf8.hpp"
 #include "apps/troupectl/go_text.hpp"
 
 namespace troupe::ctl {
@@ -29,7 +30,7 @@ std::string escaped(char32_t code) {
 std::string safe(std::string_view bytes, std::string_view kept) {
   std::string out;
   while (!bytes.empty()) {
-    auto next = go::first_rune(bytes);
+    auto next = first_character(bytes);
     bool stays = kept.find(bytes[0]) != kept.npos;
     if (!next.valid)
       out += "\\x" + go::hex(static_cast<unsigned char>(bytes[0]), 2);
@@ -58,16 +59,6 @@ std::string safe_text_if(bool wanted, std::string_view bytes) {
 
 bool is_safe(std::string_view bytes) {
   return safe_line(bytes) == bytes;
-}
-
-bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    auto next = go::first_rune(bytes);
-    if (!next.valid)
-      return false;
-    bytes.remove_prefix(next.length);
-  }
-  return true;
 }
 
 } // namespace troupe::ctl

@@ -20,6 +20,4 @@ std::string safe_text_if(bool wanted, std::string_view bytes);
 /// Whether safe_line would leave it as it is.
 bool is_safe(std::string_view bytes);
 
-bool is_utf8(std::string_view bytes);
-
 } // namespace troupe::ctl

@@ -2,9 +2,10 @@
 // path and the query, and the rest is the body.
 
 #include "actors/api/edge/url_text.hpp"
-#include "actors/api/v2/json_text.hpp"
 #include "actors/api/v2/responses.hpp"
 #include "actors/api/v2/routes.hpp"
+#include "actors/runtime/text/json_string.hpp"
+#include "actors/runtime/text/utf8.hpp"
 #include "messages/ensure.hpp"
 
 #include <algorithm>

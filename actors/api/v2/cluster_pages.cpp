@@ -1,8 +1,9 @@
 #include "actors/api/v2/cluster_pages.hpp"
 
-#include "actors/api/v2/json_text.hpp"
 #include "actors/api/v2/responses.hpp"
+#include "actors/api/v2/rfc3339.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/text/json_string.hpp"
 #include "messages/peer.hpp"
 #include "messages/proto/rpc.pb.h"
 

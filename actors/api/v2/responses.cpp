@@ -1,6 +1,7 @@
 #include "actors/api/v2/responses.hpp"
 
-#include "actors/api/v2/json_text.hpp"
+#include "actors/api/v2/rfc3339.hpp"
+#include "actors/runtime/text/json_string.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 #include "actors/api/v2/token_cache.hpp"
 
-#include "actors/api/v2/json_text.hpp"
 #include "actors/auth/authenticator.hpp"
+#include "actors/runtime/text/utf8.hpp"
 
 #include <boost/beast/core/string.hpp>
 #include <google/protobuf/stubs/strutil.h>

@@ -1,10 +1,10 @@
 #include "actors/node/config/config_check.hpp"
 
 #include "actors/node/launch_error.hpp"
+#include "actors/runtime/text/utf8.hpp"
 
 #include <algorithm>
 #include <cstdint>
-#include <google/protobuf/wrappers.pb.h>
 #include <string>
 #include <utility>
 
@@ -15,9 +15,7 @@ namespace {
 /// Protobuf refuses other text only when it reads it, which is what every member does once it is in
 /// the log.
 void check_text(const std::string& text) {
-  google::protobuf::StringValue written;
-  written.set_value(text);
-  if (!google::protobuf::StringValue{}.ParseFromString(written.SerializeAsString()))
+  if (!is_utf8(text))
     throw launch_error{"names and URLs must be UTF-8: " + text};
 }
 

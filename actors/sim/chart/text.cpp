@@ -1,38 +1,14 @@
 #include "actors/sim/chart/text.hpp"
 
+#include "actors/runtime/text/utf8.hpp"
+
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <fmt/format.h>
 
 namespace troupe::sim::chart {
 
 namespace {
-
-struct character {
-  /// 0 if the bytes are not valid UTF-8.
-  char32_t code = 0;
-  std::size_t bytes = 1;
-};
-
-character first_character(std::string_view text) {
-  const auto lead = static_cast<unsigned char>(text.front());
-  if (lead < 0x80)
-    return {lead, 1};
-  const std::size_t bytes = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  if (lead < 0xc0 || lead > 0xf4 || text.size() < bytes)
-    return {};
-  char32_t code = lead & (0x7fU >> bytes);
-  for (const char next : text.substr(1, bytes - 1)) {
-    if ((static_cast<unsigned char>(next) & 0xc0U) != 0x80)
-      return {};
-    code = code << 6U | (static_cast<unsigned char>(next) & 0x3fU);
-  }
-  constexpr std::array<char32_t, 3> lowest{0x80, 0x800, 0x10000};
-  if (code < lowest.at(bytes - 2) || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff))
-    return {};
-  return {code, bytes};
-}
 
 bool is_printable(char32_t code) {
   const bool control = (code < 0x20 && code != '\n') || (code >= 0x7f && code < 0xa0);
@@ -42,7 +18,7 @@ bool is_printable(char32_t code) {
 }
 
 /// East Asian scripts and emoji take two columns.
-int columns_of(character shown) {
+int columns_of(utf8_character shown) {
   return shown.code >= 0x2e80 ? 2 : 1;
 }
 
@@ -54,7 +30,7 @@ std::size_t fitting_bytes(std::string_view text, int columns) {
     columns -= columns_of(next);
     if (columns < 0)
       break;
-    bytes += next.bytes;
+    bytes += next.length;
   }
   return bytes;
 }
@@ -89,14 +65,14 @@ std::string printable(std::string_view text) {
   std::string result;
   while (!text.empty()) {
     const auto next = first_character(text);
-    const auto bytes = text.substr(0, next.bytes);
+    const auto bytes = text.substr(0, next.length);
     if (is_printable(next.code)) {
       result += bytes;
     } else {
       for (const char byte : bytes)
         result += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
     }
-    text.remove_prefix(next.bytes);
+    text.remove_prefix(next.length);
   }
   return result;
 }
@@ -121,7 +97,7 @@ int columns_of(std::string_view text) {
   while (!text.empty()) {
     const auto next = first_character(text);
     columns += columns_of(next);
-    text.remove_prefix(next.bytes);
+    text.remove_prefix(next.length);
   }
   return columns;
 }

@@ -1,4 +1,4 @@
-#include "apps/troupectl/go_text.hpp"
+#include "actors/runtime/text/utf8.hpp"
 #include "apps/troupectl/printers/printers.hpp"
 #include "apps/troupectl/safe_text.hpp"
 
@@ -12,7 +12,7 @@ namespace {
 /// Code points: what a terminal shows of the texts that occur here.
 std::size_t width_of(std::string_view text) {
   std::size_t count = 0;
-  for (; !text.empty(); text.remove_prefix(go::first_rune(text).length))
+  for (; !text.empty(); text.remove_prefix(first_character(text).length))
     ++count;
   return count;
 }

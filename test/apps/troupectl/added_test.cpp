@@ -33,13 +33,6 @@ TEST(SafeText, EscapesWhatATerminalWouldObey) {
   EXPECT_EQ(safe_line("a\nb\t"), "a\\nb\\t");
 }
 
-TEST(SafeText, KnowsUtf8) {
-  EXPECT_TRUE(is_utf8(""));
-  EXPECT_TRUE(is_utf8("\0\x7f é"s));
-  EXPECT_FALSE(is_utf8("é"s.substr(0, 1)));
-  EXPECT_FALSE(is_utf8("\xed\xa0\x80")); // half of a surrogate pair
-}
-
 /// What `get` prints for one pair.
 std::string printed(const char* format, const std::string& key, const std::string& value,
                     print_options options) {

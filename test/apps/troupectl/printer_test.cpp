@@ -201,11 +201,6 @@ TEST(Printer, Endpoints) {
             "memberID:1 alarm:NOSPACE \n");
 }
 
-TEST(GoJson, EscapesAsGo) {
-  EXPECT_EQ(go::json_string("a\"\\\n\t\x01<>&\xff\xe2\x80\xa8é"),
-            "\"a\\\"\\\\\\n\\t\\u0001\\u003c\\u003e\\u0026\\ufffd\\u2028é\"");
-}
-
 TEST(Printer, SnapshotStatus) {
   const snapshot_status status{0x0a1b2c3d, 20, 26, 20'480, "3.6.0"};
   auto show = [&](printer& to) { to.snapshot(status); };

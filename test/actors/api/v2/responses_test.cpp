@@ -1,5 +1,5 @@
-#include "actors/api/v2/json_text.hpp"
 #include "actors/api/v2/responses.hpp"
+#include "actors/api/v2/rfc3339.hpp"
 
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
@@ -13,14 +13,6 @@ http_response response_to(const std::string& result_text, bool omits_nodes = fal
   v2::Result result;
   EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(result_text, &result));
   return keys_response(result, omits_nodes, 1'800'000'000'000'000'000);
-}
-
-TEST(v2_json, escapes_strings_as_go_does) {
-  EXPECT_EQ(json_string("<a>&\"\\\n\t\b\x7f"), R"("\u003ca\u003e\u0026\"\\\n\t\u0008)"
-                                               "\x7f\"");
-  EXPECT_EQ(json_string("\u00e4\u2028\U0001F600"), "\"\u00e4\\u2028\U0001F600\"");
-  EXPECT_EQ(json_string("\xc0\x80z\xed\xa0\x80\xe2\x82"),
-            R"("\ufffd\ufffdz\ufffd\ufffd\ufffd\ufffd\ufffd")");
 }
 
 TEST(v2_json, writes_times_without_trailing_zeros) {

@@ -1,12 +1,11 @@
-// JSON values, written byte for byte as Go's encoding/json writes them for etcd.
+// JSON strings, written byte for byte as Go's encoding/json writes them for etcd and etcdctl.
 
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
-namespace troupe::v2_http {
+namespace troupe {
 
 /// Appends `text` as a JSON string. '<', '>' and '&' are escaped, and each byte that is not valid
 /// UTF-8 becomes U+FFFD.
@@ -18,9 +17,4 @@ inline std::string json_string(std::string_view text) {
   return result;
 }
 
-bool is_utf8(std::string_view text);
-
-/// Returns a time in RFC 3339 form, in UTC and without trailing zeros in the fraction.
-std::string rfc3339(std::int64_t unix_ns);
-
-} // namespace troupe::v2_http
+} // namespace troupe
