@@ -1,5 +1,7 @@
 #pragma once
 
+#include "messages/varint.hpp"
+
 #include <cstdint>
 #include <string_view>
 
@@ -15,7 +17,7 @@ public:
     std::uint64_t tag = 0;
     if (rest_.empty() || failed_)
       return false;
-    failed_ = !take_varint(tag) || tag >> 3 == 0 || !take_value(tag & 7);
+    failed_ = !take_varint(rest_, tag) || tag >> 3 == 0 || !take_value(tag & 7);
     field_ = tag >> 3;
     return !failed_;
   }
@@ -50,18 +52,6 @@ public:
 private:
   enum : std::uint8_t { varint = 0, fixed64 = 1, length_delimited = 2, fixed32 = 5 };
 
-  bool take_varint(std::uint64_t& out) {
-    out = 0;
-    for (int shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
-      const std::uint64_t byte = static_cast<std::uint8_t>(rest_.front());
-      rest_.remove_prefix(1);
-      out |= (byte & 0x7f) << shift;
-      if (byte < 0x80)
-        return true;
-    }
-    return false;
-  }
-
   bool take_bytes(std::uint64_t count) {
     if (count > rest_.size())
       return false;
@@ -74,11 +64,11 @@ private:
     type_ = type;
     switch (type) {
     case varint:
-      return take_varint(number_);
+      return take_varint(rest_, number_);
     case fixed64:
       return take_bytes(8);
     case length_delimited:
-      return take_varint(number_) && take_bytes(number_);
+      return take_varint(rest_, number_) && take_bytes(number_);
     case fixed32:
       return take_bytes(4);
     default:

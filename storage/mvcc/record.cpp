@@ -1,6 +1,7 @@
 #include "storage/mvcc/record.hpp"
 
 #include "messages/ensure.hpp"
+#include "messages/varint.hpp"
 #include "storage/storage_error.hpp"
 
 #include <google/protobuf/io/coded_stream.h>
@@ -12,8 +13,6 @@ namespace {
 using google::protobuf::io::CodedInputStream;
 using google::protobuf::io::CodedOutputStream;
 using storage::storage_error;
-
-constexpr std::size_t max_varint = 10;
 
 [[noreturn]] void damaged(const char* what) {
   throw storage_error{errc::data_damaged,
@@ -52,7 +51,7 @@ std::uint64_t big_endian(std::string_view bytes) {
 } // namespace
 
 void encode_version(const key_head& head, std::string_view value, std::string& out) {
-  std::uint8_t bytes[4 * max_varint];
+  std::uint8_t bytes[4 * max_varint_bytes];
   auto* end = put(bytes, head.mod_revision);
   end = put(end, head.mod_revision - head.create_revision);
   end = put(end, head.version);
@@ -94,7 +93,7 @@ void encode_event(const event_record& event, std::string& out) {
     out += event.key;
     return;
   }
-  std::uint8_t bytes[max_varint];
+  std::uint8_t bytes[max_varint_bytes];
   const auto* end = put(bytes, static_cast<std::int64_t>(event.key.size()));
   out += static_cast<char>(kind | replaced_flag);
   out.append(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(end - bytes));

@@ -1,5 +1,7 @@
 #include "storage/requests/request_parser.hpp"
 
+#include "messages/varint.hpp"
+
 #include <cctype>
 #include <cstdint>
 #include <google/protobuf/descriptor.h>
@@ -79,16 +81,11 @@ private:
   }
 
   bool number(std::uint64_t& value) {
-    value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      if (at_ >= bytes_.size())
-        return fail(end_early);
-      auto byte = static_cast<std::uint8_t>(bytes_[at_++]);
-      value |= static_cast<std::uint64_t>(byte & 0x7f) << shift;
-      if (byte < 0x80)
-        return true;
-    }
-    return fail(overflow);
+    std::string_view rest{bytes_.data() + at_, bytes_.size() - at_};
+    if (!take_varint(rest, value))
+      return fail(bytes_.size() - at_ < max_varint_bytes ? end_early : overflow);
+    at_ = bytes_.size() - rest.size();
+    return true;
   }
 
   bool skip_bytes(std::uint64_t count) {

@@ -2,6 +2,7 @@
 
 #include "actors/runtime/text/base64.hpp"
 #include "messages/ensure.hpp"
+#include "messages/varint.hpp"
 
 #include <algorithm>
 #include <array>
@@ -46,18 +47,6 @@ struct text_sink {
 
   std::string text;
 };
-
-bool take_varint(std::string_view& bytes, std::uint64_t& number) {
-  number = 0;
-  for (unsigned shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
-    const auto byte = static_cast<std::uint8_t>(bytes.front());
-    bytes.remove_prefix(1);
-    number |= std::uint64_t{byte & 0x7fU} << shift;
-    if (byte < 0x80)
-      return true;
-  }
-  return false;
-}
 
 template <class Sink, class Number>
 void append_quoted(Sink& out, Number number) {
