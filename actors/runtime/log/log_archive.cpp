@@ -1,5 +1,7 @@
 #include "actors/runtime/log/log_archive.hpp"
 
+#include "actors/runtime/files/temporary_file.hpp"
+
 #include <cerrno>
 #include <charconv>
 #include <cstdint>
@@ -70,8 +72,9 @@ auto find_backups(const fs::path& log_file, bool local_time) {
   return result;
 }
 
-/// Writes `source` to `target` in gzip format. Returns false with errno set if that fails.
-bool write_gzip(const fs::path& source, int target) {
+/// Writes `source` to `target` in gzip format. Returns false with errno set if it cannot read
+/// or compress `source`.
+bool write_gzip(const fs::path& source, temporary_file& target) {
   constexpr std::uint32_t chunk_bytes = 64 << 10;
   std::ifstream file{source, std::ios::binary};
   std::string input(chunk_bytes, '\0');
@@ -97,8 +100,7 @@ bool write_gzip(const fs::path& source, int target) {
       errno = EINVAL;
       return false;
     }
-    if (!write_all(target, {output.data(), chunk_bytes - stream->avail_out}))
-      return false;
+    target.write({output.data(), chunk_bytes - stream->avail_out});
   }
   return true;
 }
@@ -110,16 +112,14 @@ void compress_backup(const fs::path& backup) {
     return; // It is compressed already.
   const auto temporary = with_suffix(backup, ".gz.tmp");
   fs::remove(temporary);
-  const int target = create_like(temporary, status);
-  const bool written = target >= 0 && write_gzip(backup, target) && ::fsync(target) == 0;
-  const int error = errno;
-  if (target >= 0)
-    ::close(target);
-  if (!written) {
-    ::unlink(temporary.c_str());
-    throw std::system_error{error, std::generic_category(), "compress " + backup.string()};
-  }
-  fs::rename(temporary, with_suffix(backup, ".gz"));
+  const auto label = "compress " + backup.string();
+  const int descriptor = create_like(temporary, status);
+  if (descriptor < 0)
+    throw std::system_error{errno, std::generic_category(), label};
+  temporary_file target{descriptor, temporary, label};
+  if (!write_gzip(backup, target))
+    throw std::system_error{errno, std::generic_category(), label};
+  target.commit(with_suffix(backup, ".gz"));
   fs::remove(backup);
 }
 
@@ -172,17 +172,6 @@ int create_like(const fs::path& path, const struct stat& original) {
   // Another group must not inherit the rights of the original's group.
   ::fchmod(descriptor, original.st_mode & (has_group ? 0777U : 0707U));
   return descriptor;
-}
-
-bool write_all(int descriptor, std::string_view bytes) {
-  while (!bytes.empty()) {
-    const auto written = ::write(descriptor, bytes.data(), bytes.size());
-    if (written < 0 && errno != EINTR)
-      return false;
-    if (written > 0)
-      bytes.remove_prefix(static_cast<std::size_t>(written));
-  }
-  return true;
 }
 
 } // namespace troupe::log

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <filesystem>
 #include <string>
-#include <string_view>
 #include <sys/stat.h>
 #include <vector>
 
@@ -26,8 +25,5 @@ std::vector<std::string> clean_up_backups(const std::filesystem::path& log_file,
 /// Creates a file for appending with the mode of `original` and, as far as the process may set
 /// them, its owner and group. Returns the descriptor, or -1 with errno set.
 int create_like(const std::filesystem::path& path, const struct stat& original);
-
-/// Writes all of `bytes`. Returns false with errno set if that fails.
-bool write_all(int descriptor, std::string_view bytes);
 
 } // namespace troupe::log

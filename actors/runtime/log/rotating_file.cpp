@@ -1,5 +1,7 @@
 #include "actors/runtime/log/rotating_file.hpp"
 
+#include "actors/runtime/files/write_all.hpp"
+
 #include <algorithm>
 #include <cerrno>
 #include <chrono>

@@ -1,11 +1,10 @@
 #include "actors/node/data/log_directory.hpp"
+#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/commands/running_source.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
-#include "apps/troupectl/saved_file.hpp"
-#include "apps/troupectl/scratch_file.hpp"
 #include "storage/etcd/import.hpp"
 #include "storage/etcd/stopped_member.hpp"
 #include "storage/storage_error.hpp"
@@ -183,16 +182,15 @@ restored_directory migrate_running_cluster(context& it, restore_order order) {
   });
   it.out << "Taking a snapshot of " << it.for_out(source.first_endpoint()) << '\n' << std::flush;
   try {
-    if (const auto& path = it.flags().text("save-snapshot"); !path.empty()) {
-      saved_file file{path};
-      source.download([&](std::string_view bytes) { file.write(bytes); });
-      order.backup = path + ".part";
-      return import_download(it, order, source, shown, [&] { file.keep(); });
-    }
-    scratch_file file{scratch_near};
+    const auto& path = it.flags().text("save-snapshot");
+    auto file =
+      path.empty() ? temporary_file::unnamed(scratch_near) : temporary_file::locked(path + ".part");
     source.download([&](std::string_view bytes) { file.write(bytes); });
     order.backup = file.path();
-    return import_download(it, order, source, shown, [] {});
+    return import_download(it, order, source, shown, [&] {
+      if (!path.empty())
+        file.commit(path);
+    });
   } catch (const command_failed&) {
     shown.check_canceled();
     throw;

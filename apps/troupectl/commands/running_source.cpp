@@ -1,7 +1,7 @@
 #include "apps/troupectl/commands/running_source.hpp"
 
+#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/commands/range_pages.hpp"
-#include "apps/troupectl/scratch_file.hpp"
 #include "storage/etcd/bbolt_reader.hpp"
 #include "storage/etcd/file_hashes.hpp"
 #include "storage/etcd/schema.hpp"
@@ -210,7 +210,7 @@ running_source::auth_state running_source::read_auth_state() {
 
 // etcd 3.4 has no AuthStatus, and no other call reveals a changed password.
 running_source::auth_state running_source::download_auth_state() {
-  scratch_file second{scratch_near_};
+  auto second = temporary_file::unnamed(scratch_near_);
   download([&](std::string_view bytes) { second.write(bytes); });
   const etcd::bbolt_reader file{second.path()};
   auth_state state;

@@ -16,7 +16,7 @@ namespace troupe::ctl {
 class running_source {
 public:
   /// Connects to every endpoint, and checks that all belong to one cluster.
-  /// @param scratch_near see `scratch_file`.
+  /// @param scratch_near see `temporary_file::unnamed`.
   running_source(context& it, restore_progress& shown, std::filesystem::path scratch_near);
 
   /// The endpoint that sends the snapshot.

@@ -1,10 +1,10 @@
 #include "actors/node/data/etcd_files.hpp"
+#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/commands/snapshot_download.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/interrupt.hpp"
-#include "apps/troupectl/saved_file.hpp"
 #include "messages/version.hpp"
 #include "storage/backup/backup_file.hpp"
 #include "storage/etcd/file_hashes.hpp"
@@ -36,7 +36,7 @@ std::string receive(context& it, const std::string& path) {
     if (parts != nullptr)
       parts->cancel();
   });
-  saved_file file(path);
+  auto file = temporary_file::locked(path + ".part");
   {
     auto opened = it.client().open(rpc_method::maintenance_snapshot, timeout);
     const std::lock_guard lock{opening};
@@ -52,7 +52,7 @@ std::string receive(context& it, const std::string& path) {
   }
   if (interrupted)
     throw command_failed(exit_interrupted, "interrupted; no snapshot was saved");
-  file.keep();
+  file.commit(path);
   return version;
 }
 
