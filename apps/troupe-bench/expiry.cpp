@@ -2,6 +2,7 @@
 #include "apps/troupe-bench/scenarios.hpp"
 #include "apps/troupe-bench/sources.hpp"
 #include "apps/troupe-bench/watch_swarm.hpp"
+#include "storage/mvcc/key_range.hpp"
 
 #include <algorithm>
 #include <unordered_map>
@@ -98,7 +99,7 @@ public:
         swarm_{connect_all(loop, chosen, 1, large_window),
                {.watchers = 1, .streams = 1},
                [this](std::uint32_t) { return space_.prefix(); },
-               end_of_prefix(chosen.prefix)} {
+               mvcc::prefix_end(chosen.prefix)} {
     swarm_.create();
     loop.finish([&] { return swarm_.created() == 1; }, "the watcher of the attached keys");
   }

@@ -65,14 +65,4 @@ std::string key_space::value(std::uint64_t number, std::uint64_t size) const {
   return result;
 }
 
-std::string end_of_prefix(std::string_view prefix) {
-  std::string end{prefix};
-  while (!end.empty() && end.back() == '\xff')
-    end.pop_back();
-  if (end.empty())
-    return std::string(1, '\0');
-  ++end.back();
-  return end;
-}
-
 } // namespace troupe::bench

@@ -36,8 +36,4 @@ private:
   std::uint64_t seed_;
 };
 
-/// The end of the range of all keys that start with `prefix`, as the API writes it: one zero byte
-/// if there is no end.
-std::string end_of_prefix(std::string_view prefix);
-
 } // namespace troupe::bench

@@ -2,6 +2,7 @@
 #include "apps/troupe-bench/scenarios.hpp"
 #include "apps/troupe-bench/sources.hpp"
 #include "apps/troupe-bench/watch_swarm.hpp"
+#include "storage/mvcc/key_range.hpp"
 
 namespace troupe::bench {
 
@@ -59,8 +60,8 @@ public:
   }
 
   void request(std::uint64_t, std::string& to) override {
-    encode_page(revision_ == 0 ? prefix_ : next_key_, end_of_prefix(prefix_), page_size_, revision_,
-                to);
+    encode_page(revision_ == 0 ? prefix_ : next_key_, mvcc::prefix_end(prefix_), page_size_,
+                revision_, to);
   }
 
   std::string judge(std::uint64_t, std::string_view answer, instant, instant) override {
@@ -125,7 +126,7 @@ outcome run_kubernetes(const settings& chosen) {
   watch_swarm watcher{over,
                       {.watchers = 1, .streams = 1, .prev_kv = true},
                       [&](std::uint32_t) { return chosen.prefix; },
-                      end_of_prefix(chosen.prefix)};
+                      mvcc::prefix_end(chosen.prefix)};
   watcher.listen(
     [&](std::uint32_t, const watch_event& event, instant) { ledger.event(0, event.mod_revision); });
   watcher.create();

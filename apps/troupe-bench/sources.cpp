@@ -1,5 +1,7 @@
 #include "apps/troupe-bench/sources.hpp"
 
+#include "storage/mvcc/key_range.hpp"
+
 #include <algorithm>
 
 namespace troupe::bench {
@@ -32,7 +34,7 @@ void range_source::request(std::uint64_t call, std::string& to) {
   if (shape_.keys_per_range == 1)
     encode_range(key, "", 0, shape_.serializable, to);
   else
-    encode_range(key, end_of_prefix(space_.prefix()), shape_.keys_per_range, shape_.serializable,
+    encode_range(key, mvcc::prefix_end(space_.prefix()), shape_.keys_per_range, shape_.serializable,
                  to);
 }
 

@@ -1,12 +1,12 @@
 #pragma once
 
-#include "actors/client/recipes/prefix_end.hpp"
+#include "storage/mvcc/key_range.hpp"
 
 #include <string>
 
 namespace troupe::ctl {
 
-using clients::prefix_end;
+using mvcc::prefix_end;
 
 /// Returns a range as etcdctl prints it: "[a, b)" or "[a, <open ended>".
 inline std::string range_text(const std::string& key, const std::string& range_end) {

@@ -6,6 +6,16 @@
 
 namespace troupe::mvcc {
 
+/// Returns the range end that covers all keys with `prefix`. The byte 0 means no upper bound.
+inline std::string prefix_end(std::string prefix) {
+  while (!prefix.empty() && prefix.back() == '\xff')
+    prefix.pop_back();
+  if (prefix.empty())
+    return std::string(1, '\0');
+  ++prefix.back();
+  return prefix;
+}
+
 /// The keys k with begin <= k, and k < *end if there is an end; in the order of unsigned bytes.
 /// A single key is [key, key + '\0').
 struct key_range {
@@ -15,6 +25,11 @@ struct key_range {
   /// By etcd's addressing: `range_end` empty = just `key`, the one byte 00 = every key from `key`
   /// on, else [key, range_end), which is empty if range_end <= key.
   static key_range of(std::string_view key, std::string_view range_end);
+
+  /// All keys that start with `prefix`.
+  static key_range with_prefix(const std::string& prefix) {
+    return of(prefix, prefix_end(prefix));
+  }
 
   bool contains(std::string_view key) const {
     return key >= begin && (!end || key < *end);

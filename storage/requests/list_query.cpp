@@ -14,16 +14,6 @@ namespace {
 /// About how many keys a count reads at the two ends of its range (see count_index.hpp).
 constexpr std::size_t keys_read_by_count = 256;
 
-/// Returns the first key after all that start with `prefix`, if there is one.
-std::optional<std::string> first_key_after(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff')
-    prefix.pop_back();
-  if (prefix.empty())
-    return std::nullopt;
-  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
-  return prefix;
-}
-
 mvcc::key_range intersection_of(const mvcc::key_range& a, const mvcc::key_range& b) {
   return {std::max(a.begin, b.begin), !a.end || (b.end && *b.end < *a.end) ? b.end : a.end};
 }
@@ -43,7 +33,7 @@ public:
   errc build() {
     if (const auto error = source_.check(at_); error != errc::none)
       return error;
-    const mvcc::key_range all{request_.prefix(), first_key_after(request_.prefix())};
+    const auto all = mvcc::key_range::with_prefix(request_.prefix());
     const bool is_first = request_.page_token().empty();
     if (const auto error = add_entries({is_first ? all.begin : request_.page_token(), all.end});
         error != errc::none || !is_first)
@@ -65,7 +55,7 @@ private:
     for (;;) {
       if (const auto error = visit(rest); error != errc::none || !skip_from_)
         return error;
-      auto end = first_key_after(folder_->key());
+      auto end = mvcc::key_range::with_prefix(folder_->key()).end;
       auto keys = folder_->count();
       if (const auto error = add_count({*std::exchange(skip_from_, std::nullopt), end}, keys);
           error != errc::none)

@@ -1,4 +1,4 @@
-#include "actors/client/recipes/prefix_end.hpp"
+#include "storage/mvcc/key_range.hpp"
 
 #include <troupe/kv.hpp>
 
@@ -6,7 +6,7 @@ namespace troupe::kv {
 
 key_range prefix(std::string_view text) {
   auto result = between(text, {});
-  result.range_end = clients::prefix_end(std::string{text});
+  result.range_end = mvcc::prefix_end(std::string{text});
   return result;
 }
 

@@ -1,8 +1,8 @@
 #include "actors/client/recipes/wait_queue.hpp"
 
-#include "actors/client/recipes/prefix_end.hpp"
 #include "actors/client/recipes/resumable_watch.hpp"
 #include "actors/client/recipes/retry.hpp"
+#include "storage/mvcc/key_range.hpp"
 
 #include <array>
 #include <charconv>
@@ -16,7 +16,7 @@ using status_handler = std::function<void(const call_status&)>;
 pb::RangeRequest by_creation(const std::string& name, pb::RangeRequest::SortOrder order) {
   pb::RangeRequest request;
   request.set_key(name + "/");
-  request.set_range_end(prefix_end(request.key()));
+  request.set_range_end(mvcc::prefix_end(request.key()));
   request.set_sort_target(pb::RangeRequest::CREATE);
   request.set_sort_order(order);
   request.set_limit(1);

@@ -1,6 +1,6 @@
 #include "actors/relay/access/checked_ranges.hpp"
 
-#include "actors/client/recipes/prefix_end.hpp"
+#include "storage/mvcc/key_range.hpp"
 
 #include <iterator>
 
@@ -19,7 +19,7 @@ bool contains(const mvcc::key_range& outer, const mvcc::key_range& inner) {
 mvcc::key_range range_of_prefix(const std::string& prefix) {
   // Requests cannot name the empty key.
   return mvcc::key_range::of(prefix.empty() ? std::string(1, '\0') : prefix,
-                             clients::prefix_end(prefix));
+                             mvcc::prefix_end(prefix));
 }
 
 void checked_ranges::add(const mvcc::key_range& range) {

@@ -1,6 +1,6 @@
 #include "actors/relay/feed/prefix_set.hpp"
 
-#include "actors/client/recipes/prefix_end.hpp"
+#include "storage/mvcc/key_range.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -12,7 +12,7 @@ prefix_set::prefix_set(std::vector<std::string> prefixes) {
     prefixes.emplace_back();
   std::ranges::sort(prefixes);
   for (const auto& prefix : prefixes) {
-    auto next = mvcc::key_range::of(prefix, clients::prefix_end(prefix));
+    auto next = mvcc::key_range::with_prefix(prefix);
     auto* last = ranges_.empty() ? nullptr : &ranges_.back();
     if (last == nullptr || (last->end && *last->end < next.begin))
       ranges_.push_back(std::move(next));

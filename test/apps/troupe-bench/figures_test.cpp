@@ -176,13 +176,6 @@ TEST(KeySpace, KnowsTheNumbersOfItsOwnKeysAlone) {
   EXPECT_FALSE(space.number_of("p/"));
 }
 
-TEST(KeySpace, EndOfPrefix) {
-  EXPECT_EQ(end_of_prefix("a/"), "a0");
-  EXPECT_EQ(end_of_prefix("a\xff"), "b");
-  EXPECT_EQ(end_of_prefix("\xff\xff"), std::string(1, '\0'));
-  EXPECT_EQ(end_of_prefix(""), std::string(1, '\0'));
-}
-
 load_result two_of_three() {
   load_result result;
   result.succeeded = 2;

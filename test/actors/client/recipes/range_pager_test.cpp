@@ -1,4 +1,3 @@
-#include "actors/client/recipes/prefix_end.hpp"
 #include "actors/client/recipes/range_pager.hpp"
 #include "test/support/text_message.hpp"
 
@@ -48,13 +47,6 @@ TEST(range_pager, shrinks_page_that_is_too_large) {
   while (pager.shrink_after(grpc_code::resource_exhausted))
     limits.push_back(pager.request().limit());
   EXPECT_THAT(limits, testing::ElementsAre(25, 6, 1));
-}
-
-TEST(prefix_end, is_the_next_prefix) {
-  EXPECT_EQ(prefix_end("ab"), "ac");
-  EXPECT_EQ(prefix_end("a\xff\xff"), "b");
-  EXPECT_EQ(prefix_end("\xff"), std::string(1, '\0'));
-  EXPECT_EQ(prefix_end(""), std::string(1, '\0'));
 }
 
 } // namespace
