@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/api/edge/status_table.hpp"
+#include "actors/runtime/counters/rpc_counters.hpp"
 #include "messages/rpc_method.hpp"
 
 #include <chrono>
@@ -34,6 +35,11 @@ struct slow_call {
   std::size_t request_bytes = 0;
   std::size_t response_bytes = 0;
   grpc_code code = grpc_code::ok;
+
+  /// The entry for the console's list of slow requests.
+  metrics::slow_request ended_at(time_point now) const {
+    return {now, method->method, took, request_bytes, response_bytes, static_cast<unsigned>(code)};
+  }
 };
 
 /// False for streams, and for Lock and Campaign, which wait by design.

@@ -252,9 +252,7 @@ void edge_host::write_logs() {
   for (const auto& call : std::exchange(sockets_.shared().slow_calls, {})) {
     write_log(call);
     if (parts_.rpcs)
-      parts_.rpcs->add_slow({parts_.clock->now(), call.method->method, call.took,
-                             call.request_bytes, call.response_bytes,
-                             static_cast<unsigned>(call.code)});
+      parts_.rpcs->add_slow(call.ended_at(parts_.clock->now()));
   }
 }
 

@@ -428,8 +428,7 @@ void gateway_core::count_end(const call& c, grpc_code code, gateway_output& out)
   out.slow_calls.push_back(
     {c.shape, c.metadata->remote, took, c.request_bytes, c.response_bytes, code});
   if (counters_)
-    counters_->add_slow({now_, c.shape->method, took, c.request_bytes, c.response_bytes,
-                         static_cast<unsigned>(code)});
+    counters_->add_slow(out.slow_calls.back().ended_at(now_));
 }
 
 void gateway_core::forget(call& c) {

@@ -98,9 +98,9 @@ void call::close(grpc_code code, std::size_t response_bytes) {
   session_->server().count_end(shape_.method, code, took);
   if (!is_slow_call(shape_, took, settings().limits.slow_call_duration))
     return;
-  write_log(slow_call{&shape_, remote_name, took, request_bytes_, response_bytes, code});
-  settings().counters->add_slow({settings().time->now(), shape_.method, took, request_bytes_,
-                                 response_bytes, static_cast<unsigned>(code)});
+  const slow_call slow{&shape_, remote_name, took, request_bytes_, response_bytes, code};
+  write_log(slow);
+  settings().counters->add_slow(slow.ended_at(settings().time->now()));
 }
 
 void call::on_answer(charged_answer&& received) {
