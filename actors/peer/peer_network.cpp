@@ -204,8 +204,4 @@ const peer_counters& peer_network::counters() const {
   return *parts_->config.counters;
 }
 
-std::optional<std::string> peer_network::reload_certificates() {
-  return parts_->tls ? parts_->tls->reload() : std::nullopt;
-}
-
 } // namespace troupe::peer

@@ -95,10 +95,6 @@ public:
 
   const peer_counters& counters() const;
 
-  /// Reads the certificates anew at once instead of within a second of their change.
-  /// @returns why they cannot be used; then the old ones stay.
-  std::optional<std::string> reload_certificates();
-
 private:
   struct parts;
   std::unique_ptr<parts> parts_;

@@ -224,14 +224,14 @@ struct tls_context::parts {
     return current;
   }
 
-  enum class scope : std::uint8_t { changed, changed_or_failing, all };
+  enum class scope : std::uint8_t { changed, changed_or_failing };
 
   reload_result reload(scope files) {
     const std::scoped_lock lock{reload_mutex};
     reload_result result;
     auto next = in_use();
     for (auto& group : groups) {
-      const bool due = group.update_stamps() || files == scope::all;
+      const bool due = group.update_stamps();
       if (!due && !(files == scope::changed_or_failing && group.failing()))
         continue;
       try {
@@ -328,14 +328,6 @@ session tls_context::connect(int descriptor, const std::string& host) {
     throw_error("invalid TLS server name " + name);
   SSL_set_tlsext_host_name(ssl, name.c_str());
   return result;
-}
-
-std::optional<std::string> tls_context::reload() {
-  return parts_->reload(parts::scope::all).error;
-}
-
-std::optional<std::string> tls_context::reload_if_changed() {
-  return parts_->reload(parts::scope::changed).error;
 }
 
 void tls_context::maintain(std::chrono::system_clock::time_point now) {

@@ -56,12 +56,6 @@ public:
   /// @throws tls_error
   session connect(int descriptor, const std::string& host);
 
-  /// Reads all files again. Returns why some cannot be used, and logs nothing.
-  std::optional<std::string> reload();
-
-  /// The same for the files that changed since they were last read.
-  std::optional<std::string> reload_if_changed();
-
   /// To be called about once a second. Reloads changed files and logs the result once per change.
   /// Warns every `warning_interval` of certificates that expire within `warning_period`.
   void maintain(std::chrono::system_clock::time_point now = std::chrono::system_clock::now());

@@ -1,5 +1,6 @@
 /// Who gets through over TLS, without actors.
 
+#include "actors/runtime/log/log.hpp"
 #include "test/actors/peer/certificates.hpp"
 #include "test/actors/peer/member_stand_in.hpp"
 #include "test/actors/peer/open_door.hpp"
@@ -277,19 +278,25 @@ TEST_F(certificates_test, new_files_count_at_once_and_bad_ones_leave_the_old_in_
     return std::string{std::istreambuf_iterator<char>{file}, {}};
   }();
   std::ofstream{options.certificate} << pem.substr(0, pem.size() / 2);
-  auto why = context->reload();
-  ASSERT_TRUE(why) << "half written";
-  EXPECT_NE(why->find("own.pem"), std::string::npos) << *why;
+  const auto log_file = directory.path / "log";
+  log::configure({.outputs = {log_file.string()}});
   EXPECT_TRUE(gets_through(context, context_for(ours.issue())));
-  EXPECT_FALSE(context->reload_if_changed()) << "it has been looked at";
-  EXPECT_EQ(context->reloads().refused, 1u);
+  log::configure({});
+  std::string logged;
+  std::getline(std::ifstream{log_file}, logged, '\0');
+  EXPECT_NE(logged.find("own.pem"), std::string::npos) << logged;
+  EXPECT_TRUE(context->reloads().failing) << "half written";
+  context->maintain();
+  EXPECT_EQ(context->reloads().refused, 1u) << "each change counts once";
   const auto loaded = context->reloads().loaded;
   use(ours.issue({.alternative_names = "DNS:other.example"}));
-  EXPECT_FALSE(context->reload_if_changed());
+  context->maintain();
+  EXPECT_FALSE(context->reloads().failing);
   EXPECT_EQ(context->reloads().loaded, loaded + 1);
   EXPECT_FALSE(gets_through(context, context_for(good))) << "the new one is for another host";
   std::filesystem::permissions(options.key, std::filesystem::perms::owner_read);
-  EXPECT_FALSE(context->reload_if_changed());
+  context->maintain();
+  EXPECT_FALSE(context->reloads().failing);
   EXPECT_EQ(context->reloads().loaded, loaded + 2) << "it may be readable only now";
 }
 

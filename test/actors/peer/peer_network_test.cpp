@@ -420,7 +420,6 @@ TEST_F(secured_network, a_member_whose_certificate_is_revoked_is_not_let_in_agai
   ASSERT_TRUE(two->await_link({1}));
   two.reset();
   authority.revoke("crl.pem", {files.serial});
-  ASSERT_FALSE(one.network().reload_certificates());
   two = std::make_unique<member_stand_in>(2, with(files));
   two->configure({{{1}, {one.url()}}});
   EXPECT_FALSE(two->await_link({1}, 500ms));

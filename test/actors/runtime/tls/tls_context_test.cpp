@@ -265,9 +265,9 @@ TEST_F(tls_contexts, retries_a_file_that_could_not_be_opened) {
   getrlimit(RLIMIT_NOFILE, &limit);
   const rlimit none{0, limit.rlim_max};
   setrlimit(RLIMIT_NOFILE, &none);
-  const auto error = context.reload_if_changed();
+  context.maintain();
   setrlimit(RLIMIT_NOFILE, &limit);
-  EXPECT_TRUE(error);
+  EXPECT_TRUE(context.reloads().failing);
   context.maintain(std::chrono::system_clock::now());
   EXPECT_THAT(refusal(context, alice), HasSubstr("revoked"));
 }
