@@ -190,7 +190,11 @@ void store_core::execute_entry(const batch_entry& next, store_result& out) {
         meter_.since(start));
   if (identity_.proposed(what) && counter >= first_lease_counter)
     out.leases.applied_proposals.push_back(counter);
-  if (awaited_ && answer.error != errc::user_not_found)
+  // These errors are about the user that the request names, not about its caller.
+  const bool names_bad_user =
+    answer.error == errc::user_not_found
+    || (answer.error == errc::user_empty && auth_.state().check_root(sender_) == errc::none);
+  if (awaited_ && !names_bad_user)
     auth::audit_denial(name_of(command->kind), sender_, answer.error);
   if (awaited_) {
     const bool after_removal = answer.error == errc::none && is_physical_compaction(*command);

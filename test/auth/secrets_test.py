@@ -165,6 +165,13 @@ class Audit(AuthCase):
         (line,) = self.lines_of(lambda: admin.call("Auth/AuthEnable"))
         self.assertEqual(len(messages | {line["msg"]}), len(changes) + 1)
 
+    def test_adding_a_user_without_a_name_is_not_a_denial(self):
+        root = self.single()
+        before = len(self.audit())
+        self.assertIn("user name is empty", root.status("Auth/UserAdd", name="", password="secret"))
+        self.lines_of(lambda: root.call("Auth/RoleAdd", name="later"))
+        self.assertNotIn("denied a request", [line["msg"] for line in self.audit()[before:]])
+
     def test_failed_logins_and_denials_are_logged_with_user_and_address(self):
         alice = self.single().add_user("alice", prefix("READ", b"a/"))
         hostile = 'x"\n{"audit":true}'
