@@ -31,11 +31,6 @@ public:
     return state_;
   }
 
-  /// The newest revision that the engine holds.
-  std::int64_t committed_revision() const {
-    return committed_revision_;
-  }
-
   // Reads as `source` describes them, at most at state().revision.
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const;
   errc visit(const key_range& range, std::int64_t at,

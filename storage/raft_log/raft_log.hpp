@@ -161,7 +161,6 @@ private:
   std::uint64_t next_file_bytes_due() const;
   void start_segment();
   std::unique_ptr<file> take_file(const std::string& path);
-  void begin_new_log();
   void write_batch(std::span<const log_group> groups);
   void stage(const log_group& group, batch_writer& writer);
   void cut_to(log_index last, batch_writer& writer);

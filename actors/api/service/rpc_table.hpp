@@ -50,9 +50,6 @@ enum class rpc_guard : std::uint8_t {
   v2_role,
 };
 
-/// Which kind of room a call needs when the node is short of it; nobody sheds load by it yet.
-enum class rpc_rate_class : std::uint8_t { write, read, control };
-
 /// Everything that is decided about a method before its request is looked at.
 struct rpc_rule {
   rpc_method method;
@@ -62,7 +59,6 @@ struct rpc_rule {
   bool leader_matters;
   /// Refused while a NOSPACE alarm is raised; of transactions those that can put.
   bool quota;
-  rpc_rate_class rate_class;
 };
 
 /// One row per method that clients can call, in the order of `rpc_method`.

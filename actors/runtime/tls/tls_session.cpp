@@ -127,8 +127,4 @@ std::string session::verified_common_name() const {
   return proven ? common_name_of(*certificate) : std::string{};
 }
 
-std::size_t session::pending() const {
-  return static_cast<std::size_t>(SSL_pending(ssl_.get()));
-}
-
 } // namespace troupe::tls

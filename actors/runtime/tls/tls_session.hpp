@@ -52,9 +52,6 @@ public:
   /// Sends close_notify. Must not be called after an operation has `failed`.
   void shutdown();
 
-  /// Bytes that were received and decrypted: the socket will not announce them.
-  std::size_t pending() const;
-
   /// Whether the certificate of the other end was rejected.
   bool distrusts() const {
     return !rejection_.empty();

@@ -62,11 +62,6 @@ public:
     return seen_;
   }
 
-  /// The newest revision in any answer.
-  std::int64_t revision() const {
-    return revision_;
-  }
-
   /// One put from outside the plan, to the node that leads: `done` hears whether it was
   /// acknowledged.
   void put_once(node_number to, std::function<void(bool)> done);
