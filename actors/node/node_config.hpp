@@ -73,6 +73,7 @@ struct thread_config {
   bool detach_storage = true;
   bool detach_applier = true;
   bool detach_member = false;
+  /// Has no effect; kept for source compatibility.
   bool detach_roles = false;
   bool detach_history = true;
   /// Has no effect.
