@@ -1,6 +1,5 @@
 #include "actors/read/read_core.hpp"
 
-#include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/slow_request_log.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/record.pb.h"
@@ -342,81 +341,6 @@ rpc_answer read_core::next_part(call_id call, range_stream& stream) {
   auto part = reply(call, response);
   part.ends = stream.done();
   return part;
-}
-
-rpc_answer read_core::start_backup(const read_call& call, const clock& time) {
-  if (backups_.size() >= max_backups)
-    return refuse_with(call.call, errc::too_many_requests);
-  auto sizes = engine_.sizes();
-  auto pinned = store_.pin();
-  if (const auto denial = shared_auth_->get()->check_root(caller_of(call.sender));
-      denial != errc::none)
-    return deny(call, denial);
-  backup::backup_writer writer{std::move(pinned),
-                               {identity_.cluster, identity_.member, time.unix_seconds()}};
-  log::info("sending database snapshot to client",
-            {{"revision", writer.about().revision}, {"estimated-bytes", sizes.in_use()}});
-  backup_stream stream{std::move(writer), sizes.live + sizes.unflushed, stream_part_bytes,
-                       std::string{etcd_cluster_version}};
-  const auto now = time.now();
-  open_backup backup{std::move(stream), now, now};
-  auto first = next_part(call.call, backup);
-  if (!first.ends)
-    backups_.emplace(call.call, std::move(backup));
-  return first;
-}
-
-rpc_answer read_core::next_part(call_id call, open_backup& backup) {
-  etcdserverpb::SnapshotResponse response;
-  try {
-    backup.stream.next(response);
-  } catch (const storage::storage_error& failure) {
-    if (failure.code() != errc::data_damaged)
-      throw;
-    log::error("data corruption detected while sending database snapshot to client",
-               {{"error", failure.what()}});
-    meter_->maintenance.damage_found.add();
-    backup_found_damage_ = true;
-    return refuse_with(call, errc::corrupt);
-  }
-  backup.sent_bytes += response.blob().size();
-  auto part = reply(call, response);
-  part.ends = backup.stream.done();
-  if (part.ends) {
-    const auto took = backup.last_taken - backup.begun;
-    meter_->maintenance.backup_duration.observe(took);
-    log::info("successfully sent database snapshot to client",
-              {{"total-bytes", backup.sent_bytes}, {"took", took}});
-  }
-  return part;
-}
-
-std::vector<rpc_answer> read_core::go_on(open_backups::iterator backup, bool cancelled,
-                                         time_point now) {
-  std::vector<rpc_answer> answers;
-  if (!cancelled) {
-    backup->second.last_taken = now;
-    answers.push_back(next_part(backup->first, backup->second));
-  } else {
-    log::warn("failed to send database snapshot to client",
-              {{"error", "the client canceled the request"}});
-  }
-  if (cancelled || answers.back().ends)
-    backups_.erase(backup);
-  return answers;
-}
-
-std::vector<rpc_answer> read_core::on_tick(time_point now) {
-  std::vector<rpc_answer> given_up;
-  std::erase_if(backups_, [&](const auto& open) {
-    if (now - open.second.last_taken < backup_patience)
-      return false;
-    log::warn("failed to send database snapshot to client",
-              {{"error", "the client stopped reading"}});
-    given_up.push_back(refuse_with(open.first, errc::timeout));
-    return true;
-  });
-  return given_up;
 }
 
 rpc_answer read_core::member_list(const read_call& call) {
