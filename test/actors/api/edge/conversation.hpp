@@ -79,6 +79,13 @@ struct conversation {
     link.answer(std::move(x), now, out);
   }
 
+  /// Sends an empty response to each of `requests`.
+  void answer_all(const std::vector<call_event>& requests) {
+    for (const auto& request : requests)
+      answer(reply_with(request.call, blob{}));
+    run();
+  }
+
   connection_limits limits;
   time_point now{std::chrono::hours{1}};
   heard out;
