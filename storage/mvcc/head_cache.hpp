@@ -34,10 +34,6 @@ public:
   /// The key's slot, to read and to write until the next call; new if nothing is known.
   slot& at(std::string_view key);
 
-  std::size_t bytes() const {
-    return bytes_;
-  }
-
 private:
   struct entry {
     std::string key;

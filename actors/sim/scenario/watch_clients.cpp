@@ -72,7 +72,6 @@ void watch_clients::open(stream& on) {
   ++on.id;
   say(on, call_event::what::open);
   for (auto& request : std::exchange(on.wanted, {})) {
-    resumed_ += request.start_revision() != 0 ? 1 : 0;
     judges_[on.node].validator.asked({on.number + 1000ULL * on.id, request});
     WatchRequest message;
     *message.mutable_create_request() = request;

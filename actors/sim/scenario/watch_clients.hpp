@@ -38,10 +38,6 @@ public:
 
   std::uint64_t events() const;
 
-  std::uint64_t resumed() const {
-    return resumed_;
-  }
-
   void answered(node_number from, const rpc_answers& answers) override;
   void started(node_number node) override;
   void ended(node_number node) override;
@@ -93,7 +89,6 @@ private:
   std::map<std::int64_t, std::vector<mvcc::event>> truth_;
   std::map<node_number, judge> judges_;
   std::uint64_t events_before_ = 0;
-  std::uint64_t resumed_ = 0;
   sim_time last_change_{0};
   bool calm_ = false;
 };

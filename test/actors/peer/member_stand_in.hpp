@@ -111,10 +111,6 @@ public:
     return counters_;
   }
 
-  peer_network& network() {
-    return *network_;
-  }
-
 private:
   using listener = raft::peer_handle::extend<caf::reacts_to<raft::peer_table>,
                                              caf::reacts_to<link_lost>, caf::reacts_to<link_found>>;
