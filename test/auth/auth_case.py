@@ -13,7 +13,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from auth_client import CHEAP_HASHES, Caller
-from server_process import founding, wait_until
+from server_process import Cluster, founding
 
 # A single member elects itself at once and cannot lose its leadership.
 QUICK_ELECTION = ["--heartbeat-interval=20", "--election-timeout=200"]
@@ -37,12 +37,7 @@ class AuthCase(unittest.TestCase):
         return founding(count, self.troupe, self.directory / directory, flags)
 
     def start(self, members):
-        for member in members:
-            self.addCleanup(member.kill)
-            member.start()
-        for member in members:
-            member.wait_ready()
-        return members
+        return self.enterContext(Cluster(members))
 
     def connect(self, server, token=None, tls=None):
         return self.enterContext(Caller(server, token, tls))
@@ -51,16 +46,6 @@ class AuthCase(unittest.TestCase):
         """Starts `self.server` with auth on, and returns root."""
         (self.server,) = self.start(self.members(1, *flags))
         return self.connect(self.server).enable_auth()
-
-    def leader_first(self, members):
-        found = []
-
-        def has_leader():
-            found[:] = [member for member in members if member.metric("etcd_server_is_leader")]
-            return len(found) == 1
-
-        wait_until(has_leader, "a leader")
-        return found + [member for member in members if member not in found]
 
 
 def main(programs=1):

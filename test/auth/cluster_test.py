@@ -35,7 +35,7 @@ LOCAL = [
 class Cluster(AuthCase):
     def found(self, *flags):
         """Starts `self.cluster`, leader first, with `self.root` and `self.alice` connected to the leader."""
-        self.cluster = self.leader_first(self.start(self.members(3, *flags)))
+        self.cluster = self.start(self.members(3, *flags)).leader_first()
         root = self.connect(self.cluster[0]).enable_auth()
         self.alice = root.add_user("alice", prefix("READWRITE", b"a/"))
         self.root = root.login("root")
@@ -53,7 +53,7 @@ class Cluster(AuthCase):
             member.signal(how)
         for member in self.cluster:
             self.assertEqual(member.wait_end(), 0 if how == signal.SIGTERM else -how)
-        self.cluster = self.leader_first(self.start(self.cluster))
+        self.cluster = self.start(self.cluster).leader_first()
         self.root = self.connect(self.cluster[0]).login("root")
 
 

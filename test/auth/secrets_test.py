@@ -86,7 +86,7 @@ class Secrets(AuthCase):
         self.assertEqual(found, [])
 
     def check(self, *flags):
-        members = self.leader_first(self.start(self.members(3, *LOG_EVERYTHING, *flags)))
+        members = self.start(self.members(3, *LOG_EVERYTHING, *flags)).leader_first()
         anonymous = self.connect(members[1])
         password = self.password()
         anonymous.call("Auth/UserAdd", name="root", password=password)

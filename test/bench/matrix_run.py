@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 import measure
 from matrix_rows import Calls, Report, Row
 from process_usage import Usage, usage_of
-from server_process import DIE_WITH_PARENT, Server, founding, wait_until
+from server_process import DIE_WITH_PARENT, Cluster, Server, founding, wait_until
 
 Sample = dict[str, float | None]
 
@@ -20,21 +20,12 @@ WARM_UP = "put --prefix warm-up/ --total 500 --connections 1 --streams 16"
 
 
 @contextlib.contextmanager
-def cluster(command: str, size: int, parent: str | None) -> Iterator[list[Server]]:
+def cluster(command: str, size: int, parent: str | None) -> Iterator[Cluster]:
     """Starts a cluster on empty directories and yields its members once one of them leads."""
     with measure.work_directory(parent) as work, contextlib.ExitStack() as stack:
-        members = founding(size, shlex.split(command), work, SERVER_FLAGS)
-        for member in members:
-            stack.callback(member.kill)
-            member.start()
-        for member in members:
-            member.wait_ready()
-        wait_until(lambda: len(leaders(members)) == 1, "a leader")
+        members = stack.enter_context(founding(size, shlex.split(command), work, SERVER_FLAGS))
+        members.leader()
         yield members
-
-
-def leaders(members: list[Server]) -> list[Server]:
-    return [member for member in members if member.metric("etcd_server_is_leader")]
 
 
 def bench(
@@ -65,7 +56,7 @@ def bench(
 def run_row(row: Row, server: str, load: str, directory: str | None, seconds: float) -> Sample:
     """Measures the row on a new cluster. Costs are sums over the members."""
     with cluster(server, row.members, directory) as members:
-        leader = leaders(members)
+        leader = members.leaders()
         target = next(member for member in members if (member in leader) != row.at_follower)
         snapshots: list[list[Usage]] = []
 
@@ -82,7 +73,7 @@ def run_row(row: Row, server: str, load: str, directory: str | None, seconds: fl
             time.sleep(2 * seconds)
             snapshot()
             calls = Calls(time.monotonic() - begin)
-        if leaders(members) != leader:
+        if members.leaders() != leader:
             raise measure.LoadFailed("the leader changed during the load")
     if calls.count == 0:
         raise measure.LoadFailed("the load made no calls")

@@ -23,9 +23,8 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
 
-from etcd_api import Client, EtcdApi
 from relay_process import Relay
-from server_process import DIE_WITH_PARENT, ServerFailed, founding
+from server_process import DIE_WITH_PARENT, Cluster, ServerFailed, founding
 
 GO_SOURCES = "/usr/share/gocode"
 CLIENT_OF_3_4, CLIENT_SINCE_3_5 = "go.etcd.io/etcd/clientv3", "go.etcd.io/etcd/client/v3"
@@ -112,35 +111,17 @@ class GoClient:
         self._process.wait()
 
 
-def leader_of(api, members):
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while time.monotonic() < deadline:
-        for member in members:
-            client = Client(member.address)
-            answer = client.call("Maintenance/Status", b"", 1.0)
-            client.close()
-            if answer.ok:
-                status = api.StatusResponse.FromString(answer.payload)
-                if status.leader == status.header.member_id:
-                    return member
-        time.sleep(0.05)
-    raise ServerFailed("nobody leads")
-
-
-def run(api, program, binary, rounds, directory, behind_relays):
+def run(program, binary, rounds, directory, behind_relays):
     """What is broken."""
     members = founding(3, binary, directory, [ELECTION_TIMEOUT])
     relays = [Relay(binary, directory / name, members) for name in ("r1", "r2") if behind_relays]
-    client = None
+    servers, client = Cluster(members + relays), None
     try:
-        for server in members + relays:
-            server.start()
-        for server in members + relays:
-            server.wait_ready()
+        servers.start()
         client, outages = GoClient(program, relays or members), []
         for _ in range(rounds):
             client.await_writes(WRITES_BETWEEN_KILLS)
-            leader = leader_of(api, members)
+            leader = members.leader()
             leader.kill()
             client.forget_waiting()
             outages.append(client.await_writes(1))
@@ -156,8 +137,7 @@ def run(api, program, binary, rounds, directory, behind_relays):
     finally:
         if client:
             client.kill()
-        for server in members + relays:
-            server.kill()
+        servers.kill()
 
 
 def main():
@@ -172,7 +152,6 @@ def main():
         directory = pathlib.Path(directory)
         try:
             broken = run(
-                EtcdApi(),
                 build(directory),
                 os.path.abspath(arguments.troupe),
                 arguments.rounds,

@@ -38,15 +38,8 @@ class ApiServerCase(unittest.TestCase):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.ca = Authority(self.directory / "pki")
         self.members = founding(3, self.program, self.directory, self.flags, authority=self.ca)
-        self.start_members()
+        self.enterContext(self.members)
         self.start_api_server()
-
-    def start_members(self):
-        for member in self.members:
-            self.addCleanup(member.kill)
-            member.start()
-        for member in self.members:
-            member.wait_ready()
 
     def start_api_server(self, *flags):
         self.server = ApiServer(APISERVER, self.directory, self.ca, self.endpoints(self.directory, self.ca), flags)
@@ -88,17 +81,13 @@ class Kubernetes(ApiServerCase):
             token = page["metadata"].get("continue")
         return names
 
-    def leader(self):
-        wait_until(lambda: any(each.metric("etcd_server_is_leader") for each in self.members), "a leader")
-        return max(self.members, key=lambda each: each.metric("etcd_server_is_leader"))
-
     def test_serves_writes_lists_and_a_watch_across_a_leader_kill(self):
         before, after = ([f"{prefix}-{n:02}" for n in range(30)] for prefix in ("a", "b"))
         watch = self.watch(self.get(CONFIG_MAPS)["metadata"]["resourceVersion"])
 
         self.create(before)
         self.assertEqual(self.listed(), before)
-        leader = self.leader()
+        leader = self.members.leader()
         leader.kill()
         self.create(after)
         self.assertEqual(self.listed(), before + after)
@@ -160,7 +149,7 @@ class Migration(ApiServerCase):
             ], check=True, timeout=300)
         for source in sources:
             source.signal(signal.SIGTERM)
-        self.start_members()
+        self.enterContext(self.members)
 
     def test_keeps_objects_and_resource_versions_and_resumes_a_watch(self):
         self.create(f"a-{n:02}" for n in range(30))

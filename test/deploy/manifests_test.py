@@ -22,10 +22,7 @@ class Manifests(unittest.TestCase):
     def setUpClass(cls):
         cls.directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         ca = Authority(cls.directory / "pki")
-        (member,) = founding(1, PROGRAM, cls.directory, authority=ca)
-        cls.addClassCleanup(member.kill)
-        member.start()
-        member.wait_ready()
+        (member,) = cls.enterClassContext(founding(1, PROGRAM, cls.directory, authority=ca))
         cls.server = ApiServer(APISERVER, cls.directory, ca, [member])
         cls.addClassCleanup(cls.server.kill)
         wait_until(lambda: cls.server.request("GET", "/readyz")[0] == 200, cls.server.log_tail, 300)

@@ -8,11 +8,11 @@ The command takes etcd's flags (--initial-cluster and so on); Debian's etcd does
 """
 
 import subprocess
-import time
 from typing import NamedTuple
 
+import server_process
 from etcd_api import Client
-from server_process import Server, ServerFailed
+from server_process import Server, wait_until
 
 CLIENT_PORT, PEER_PORT = 2379, 2380
 STATUS_TIMEOUT = 0.5
@@ -73,6 +73,8 @@ class Member(Server):
 
 
 class Cluster:
+    """Members by name. Unlike server_process.Cluster, it finds the leader under pauses and partitions."""
+
     def __init__(self, api, command, network, directory, timing, environments=None):
         """`environments`: name -> environment of that member."""
         self.api = api
@@ -86,11 +88,7 @@ class Cluster:
         self._clients = {}
 
     def __enter__(self):
-        try:
-            self.start(self.names)
-        except BaseException:
-            self.kill(self.names)
-            raise
+        self._servers(self.names).__enter__()
         return self
 
     def __exit__(self, *_):
@@ -105,19 +103,14 @@ class Cluster:
     def names(self):
         return list(self.members)
 
+    def _servers(self, names):
+        return server_process.Cluster(self[name] for name in names)
+
     def start(self, names):
-        """All at once, and waits until each serves."""
-        for name in names:
-            self[name].start()
-        for name in names:
-            self[name].wait_ready()
+        self._servers(names).start()
 
     def kill(self, names):
-        for name in names:
-            if self[name].running:
-                self[name].signal(9)
-        for name in names:
-            self[name].kill()
+        self._servers(names).kill()
 
     def call(self, name, method, request, timeout):
         client = self._clients.get(name)
@@ -140,12 +133,7 @@ class Cluster:
         return max(claims)[1] if claims else None
 
     def leader(self, timeout=15.0):
-        deadline = time.monotonic() + timeout
-        while time.monotonic() < deadline:
-            if name := self.leader_now():
-                return name
-            time.sleep(0.02)
-        raise ServerFailed(f"no leader after {timeout} s\n" + self.log_tails())
+        return wait_until(self.leader_now, lambda: f"a leader\n{self.log_tails()}", timeout)
 
     def followers(self):
         leader = self.leader()
@@ -166,7 +154,7 @@ class Cluster:
         return result
 
     def log_tails(self):
-        return "\n".join(f"--- {name}\n{self[name].log_tail()}" for name in self.names)
+        return self._servers(self.names).log_tail()
 
 
 def mount_tmpfs(directory, megabytes):

@@ -11,7 +11,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from auth_client import CHEAP_HASHES, Caller
-from server_process import ETCD, Server, founding
+from server_process import ETCD, Cluster, Server, founding
 
 TROUPECTL, TROUPE = (os.path.abspath(path) for path in sys.argv[1:3])
 TIMEOUT_SECONDS = 120
@@ -60,10 +60,7 @@ class MigrationCase(unittest.TestCase):
 
     @staticmethod
     def start(*members: Server) -> None:
-        for member in members:
-            member.start()
-        for member in members:
-            member.wait_ready()
+        Cluster(members).start()
 
     @staticmethod
     def stop(*members: Server) -> None:

@@ -134,11 +134,7 @@ class Outages(RelayCase):
 
     def test_no_leader_passes_through_stacked_relays(self):
         members = founding(2, MEMBER, self.directory, ["--heartbeat-interval=50", "--election-timeout=500"])
-        for member in members:
-            self.addCleanup(member.kill)
-            member.start()
-        for member in members:
-            member.wait_ready()
+        self.enterContext(members)
         inner = self.enterContext(Relay(TROUPE, self.directory / "inner", members[:1]))
         outer = self.enterContext(Relay(TROUPE, self.directory / "outer", [inner]))
         strict, patient = (self.watch(outer, metadata, key=b"k") for metadata in (REQUIRE_LEADER, ()))

@@ -1,5 +1,4 @@
-"""Starts and ends one server process (ours or etcd: they take the same flags) on free loopback
-ports.
+"""Runs servers and clusters (Troupe or etcd: they take the same flags) on free loopback ports.
 
 Usage:
     with Server(ETCD, directory) as server:                 # starts it and waits until it serves
@@ -8,6 +7,9 @@ Usage:
         server.start(); server.wait_ready()                 # again, on the same data
 
     Server(ETCD, directory).secure(pki.Authority(directory / "pki"))     # mutual TLS on both ports
+
+    with founding(3, TROUPE, directory) as members:         # a Cluster
+        members.leader().kill()
 
 A server dies with its parent, however that ends. Its log is `directory`/log.
 """
@@ -85,18 +87,19 @@ def free_port():
 
 
 def wait_until(condition, what, seconds=60.0):
-    """ServerFailed if condition() does not hold within `seconds`. `what` was waited for: a text, or a
-    function that makes it then.
+    """Returns the first true result of condition(), or raises ServerFailed after `seconds`. `what`
+    names the condition for that error: a string, or a function that returns one.
     """
     deadline = time.monotonic() + seconds
-    while not condition():
+    while not (result := condition()):
         if time.monotonic() > deadline:
             raise ServerFailed(f"not within {seconds} s: {what() if callable(what) else what}")
         time.sleep(0.02)
+    return result
 
 
 def founding(count, binary, directory, arguments=(), peer_scheme="http", authority=None):
-    """Servers m1, m2, ... that found a cluster together; none is started yet. With a pki.Authority,
+    """Returns a new Cluster of the servers m1, m2, ..., not started yet. With a pki.Authority,
     both ports use mutual TLS.
     """
     members = [Server(binary, pathlib.Path(directory) / f"m{n}", arguments) for n in range(1, count + 1)]
@@ -108,7 +111,57 @@ def founding(count, binary, directory, arguments=(), peer_scheme="http", authori
     cluster = ",".join(f"{each.name}={each.peer_url}" for each in members)
     for member in members:
         member.initial_cluster = cluster
-    return members
+    return Cluster(members)
+
+
+class Cluster(list):
+    """A list of servers that start together. As a context manager it starts and kills them."""
+
+    def __enter__(self):
+        try:
+            self.start()
+        except BaseException:
+            self.kill()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        self.kill()
+
+    def start(self):
+        """Starts all servers before it waits for any, because a member is ready only with a quorum."""
+        for server in self:
+            server.start()
+        for server in self:
+            server.wait_ready()
+
+    def kill(self):
+        """Signals all servers before it waits for any, so that they crash together."""
+        for server in self:
+            if server.running:
+                server.signal(signal.SIGKILL)
+        for server in self:
+            server.kill()
+
+    @property
+    def running(self):
+        return all(server.running for server in self)
+
+    def leaders(self):
+        """The members that consider themselves the leader now."""
+        return [member for member in self if member.is_leader()]
+
+    def leader(self):
+        """Waits until exactly one member leads, and returns it."""
+        return wait_until(lambda: len(found := self.leaders()) == 1 and found[0],
+                          lambda: f"a leader\n{self.log_tail()}")
+
+    def leader_first(self):
+        leader = self.leader()
+        return Cluster([leader, *(member for member in self if member is not leader)])
+
+    def log_tail(self):
+        return "\n".join(f"--- {server.name}\n{server.log_tail()}" for server in self)
 
 
 class Server:
@@ -160,13 +213,7 @@ class Server:
         return f"{self.peer_scheme}://{self.peer_address}"
 
     def __enter__(self):
-        try:
-            self.start()
-            self.wait_ready()
-        except BaseException:
-            self.kill()
-            raise
-        return self
+        return Cluster([self]).__enter__()[0]
 
     def __exit__(self, *_):
         self.kill()
@@ -283,6 +330,21 @@ class Server:
         values = re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", text, re.MULTILINE)
         return sum(float(value) for value in values)
 
+    def polled_metric(self, name):
+        """Like metric(), but 0 while the server does not respond, as when it installs a snapshot."""
+        try:
+            return self.metric(name)
+        except OSError:
+            return 0.0
+
+    def is_leader(self):
+        return self.running and self.polled_metric("etcd_server_is_leader") == 1
+
+    def wait_for_snapshot(self):
+        """Waits until this run of the server has received a snapshot."""
+        wait_until(lambda: self.polled_metric("etcd_network_snapshot_receive_success"),
+                   lambda: f"a snapshot\n{self.log_tail()}")
+
     def cpu_seconds(self):
         """User and system time of all its threads so far."""
         fields = pathlib.Path(f"/proc/{self.pid}/stat").read_text().rsplit(")", 1)[1].split()
@@ -313,10 +375,7 @@ class Follower(Server):
         self.initial_cluster = first.initial_cluster
 
     def start(self):
-        for member in self.others:
-            member.start()
-        for member in self.others:
-            member.wait_ready()
+        Cluster(self.others).start()
         super().start()
 
     def wait_ready(self, timeout_seconds=60.0):

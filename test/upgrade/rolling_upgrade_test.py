@@ -35,7 +35,6 @@ from server_process import Server, ServerFailed, wait_until
 
 LEVEL = "troupe_cluster_feature_level"
 NEW_LEVEL = 3
-SNAPSHOTS_RECEIVED = "etcd_network_snapshot_receive_success"
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth
 STAGE_SECONDS = 4  # of load on each mix of releases; members compare state hashes once a second
@@ -162,15 +161,8 @@ class RollingUpgrade:
         (self.upgraded.add if program == self.new else self.upgraded.discard)(name)
         self.cluster.start([name])
         if by_snapshot:
-            self.wait(lambda: self.received_snapshot(member), f"{name} to receive a snapshot")
+            member.wait_for_snapshot()
         self.run.all_serve("after a step")
-
-    @staticmethod
-    def received_snapshot(member):
-        try:
-            return member.metric(SNAPSHOTS_RECEIVED) > 0
-        except OSError:  # it restarts to install the snapshot
-            return False
 
     def release_log(self):
         """Makes the running members delete the log that a stopped member needs. The filler is a transaction

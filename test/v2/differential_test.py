@@ -19,7 +19,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from call_generator import CallGenerator
 from server_process import ETCD, wait_until
-from v2_client import Call, Client, cluster, leads
+from v2_client import Call, Client, cluster
 
 # Later releases have no v2 API.
 DEBIAN_ETCD = {"ETCD_BIN": "/usr/bin/etcd"}
@@ -68,7 +68,7 @@ class Differential(unittest.TestCase):
             member.wait_for_v2_writes()
         # Setting the cluster version is etcd's last write of its own.
         wait_until(lambda: all(map(has_cluster_version, self.clusters[0])), "etcd's cluster version")
-        self.clients = [self.connect(min(members, key=leads).address) for members in self.clusters]
+        self.clients = [self.connect(members.leader_first()[-1].address) for members in self.clusters]
         self.generator = CallGenerator(SEED)
         self.recent = collections.deque(maxlen=8)
         self.outcomes = collections.Counter()

@@ -17,10 +17,10 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
+from auth_client import Caller
 from call_generator import CallGenerator
-from catch_up import Members
 from server_process import Server, wait_until
-from v2_client import Call, Client, cluster, leads
+from v2_client import Call, Client, cluster
 
 
 def connected(member):
@@ -76,8 +76,7 @@ class Case(unittest.TestCase):
         members = self.enterContext(cluster(TROUPE, self.directory, count, arguments))
         for member in members:
             member.wait_for_v2_writes()
-        wait_until(lambda: any(map(leads, members)), "a leader")
-        return sorted(members, key=leads, reverse=True)
+        return members.leader_first()
 
     def troupectl(self, *arguments):
         return subprocess.run([TROUPECTL, *map(str, arguments)], check=True, stdout=subprocess.PIPE, text=True,
@@ -137,27 +136,23 @@ class Durability(Case):
         self.assertEqual(contents(member), contents(leader))
 
     def test_data_arrive_in_a_snapshot(self):
-        members = Members(TROUPE, self.directory, arguments=["--enable-v2", f"--quota-backend-bytes={512 << 20}"])
-        self.addCleanup(members.end)
-        leader = members.leader()
-        away, other = (leader + 1) % 3, (leader + 2) % 3
-        members.servers[leader].wait_for_v2_writes()
-        members.servers[away].kill()
-        fill(members.servers[leader], 1)
+        leader, away, other = members = self.start(3, [f"--quota-backend-bytes={512 << 20}"])
+        away.kill()
+        fill(leader, 1)
         # More than the log keeps for a member that is away.
-        for number in range(100):
-            members.put(leader, f"large{number}".encode(), os.urandom(1 << 20))
-        for number in (leader, other):
-            server = members.servers[number]
+        with Caller(leader) as caller:
+            for number in range(100):
+                caller.call("KV/Put", key=f"large{number}".encode(), value=os.urandom(1 << 20))
+        for server in (leader, other):
             self.troupectl("--endpoints", server.address, "--command-timeout=60s", "defrag")
             first = server.data_dir / "log" / "0000000000000001.log"
             wait_until(lambda first=first: not first.exists(), "the release of the log")
-        restart(members.servers[away])
-        members.await_snapshot(away)
-        self.assertEqual(contents(members.servers[away]), contents(members.servers[leader]))
-        fill(members.servers[away], 2)
-        self.assertEqual(contents(members.servers[away]), contents(members.servers[leader]))
-        self.assertEqual([members.metric(number, "troupe_state_quarantined") for number in range(3)], [0, 0, 0])
+        restart(away)
+        away.wait_for_snapshot()
+        self.assertEqual(contents(away), contents(leader))
+        fill(away, 2)
+        self.assertEqual(contents(away), contents(leader))
+        self.assertEqual([member.metric("troupe_state_quarantined") for member in members], [0, 0, 0])
 
     def test_data_survive_backup_and_restore(self):
         [member] = self.start(1)

@@ -1,6 +1,5 @@
 """A client for /v2/keys on one connection, and a cluster that serves it."""
 
-import contextlib
 import http.client
 import json
 import urllib.parse
@@ -60,21 +59,9 @@ class Client:
         return self.call(Call("PUT", path, {}, form))
 
 
-@contextlib.contextmanager
 def cluster(binary, directory, count, arguments=(), environment=None):
-    """Yields the members of a new cluster with --enable-v2."""
+    """Returns a new Cluster with --enable-v2, not started yet."""
     members = founding(count, binary, directory, ["--enable-v2", *arguments])
-    try:
-        for member in members:
-            member.environment = dict(environment or {})
-            member.start()
-        for member in members:
-            member.wait_ready()
-        yield members
-    finally:
-        for member in members:
-            member.kill()
-
-
-def leads(member):
-    return member.running and member.metric("etcd_server_is_leader") == 1
+    for member in members:
+        member.environment = dict(environment or {})
+    return members

@@ -65,12 +65,7 @@ class LeasePermissions(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         directory = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="troupe-lease-permissions-"))
-        cls.members = founding(3, SERVER, directory, [CHEAP_HASHES])
-        for member in cls.members:
-            cls.addClassCleanup(member.kill)
-            member.start()
-        for member in cls.members:
-            member.wait_ready()
+        cls.members = cls.enterClassContext(founding(3, SERVER, directory, [CHEAP_HASHES]))
         cls.callers = {member: cls.enterClassContext(Caller(member)) for member in cls.members}
         cls.root = cls.callers[cls.members[0]].enable_auth()
 

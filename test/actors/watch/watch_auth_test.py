@@ -108,7 +108,7 @@ class Watches(AuthCase):
         self.assertEqual(stream.next(), [b"a/1"])
 
     def test_a_follower_that_applies_a_revocation_and_a_put_together_sends_no_event(self):
-        leader, follower, _ = self.leader_first(self.start(self.members(3)))
+        leader, follower, _ = self.start(self.members(3)).leader_first()
         wait_until(lambda: self.connect(leader).status("Auth/RoleAdd", name="probe") == OK, "the feature level")
         root = self.connect(leader).enable_auth()
         alice = root.add_user("alice", prefix("READ", b"a/"))

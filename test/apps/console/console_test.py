@@ -27,12 +27,9 @@ class Console(unittest.TestCase):
         cls.members[2].name = MEMBER_MARKUP
         for member in cls.members:
             member.initial_cluster = ",".join(f"{each.name}={each.peer_url}" for each in cls.members)
-            cls.addClassCleanup(member.kill)
-            member.start()
+        cls.enterClassContext(cls.members)
         cls.browser = start_browser(directory / "profile")
         cls.addClassCleanup(cls.browser.quit)
-        for member in cls.members:
-            member.wait_ready()
         cls.page = Page(cls.browser, cls.members[0])
         cls.client = Gateway(cls.members[1])
 

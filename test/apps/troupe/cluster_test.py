@@ -52,7 +52,7 @@ class Cluster(Running):
         self.assertEqual(leader.wait_end(), 0)
         self.assertIn("leadership transfer starting", leader.log_path.read_text())
         rest = [each for each in members if each is not leader]
-        self.assertIsNotNone(self.current_leader(rest))
+        self.assertTrue(any(each["leader"] == each["header"]["member_id"] for each in self.statuses(rest).values()))
         etcdctl(rest, "put", "k", "v")
 
     def test_one_member_grows_to_three_and_changes_under_load(self):

@@ -7,7 +7,6 @@ import pathlib
 import shutil
 import signal
 import sys
-import tempfile
 import unittest
 import urllib.request
 from datetime import timedelta
@@ -15,7 +14,7 @@ from datetime import timedelta
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from etcd_api import Client, EtcdApi  # noqa: E402
 from pki import Authority, Identity  # noqa: E402
-from running_cluster import until  # noqa: E402
+from running_cluster import Running, until  # noqa: E402
 from server_process import Server, founding  # noqa: E402
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
@@ -27,23 +26,11 @@ def certificate_flags(signed, authority):
     return [*FAST, *Identity(authority.root, signed.certificate, signed.key).peer_flags()]
 
 
-class Peers(unittest.TestCase):
-    def setUp(self):
-        directory = tempfile.TemporaryDirectory()
-        self.addCleanup(directory.cleanup)
-        self.directory = pathlib.Path(directory.name)
-
+class Peers(Running):
     def found(self, peer_scheme="http"):
         self.members = founding(3, PROGRAM, self.directory, FAST, peer_scheme)
-        for member in self.members:
-            self.addCleanup(member.kill)
+        self.addCleanup(self.members.kill)
         return self.members
-
-    def start(self, members):
-        for member in members:
-            member.start()
-        for member in members:
-            member.wait_ready()
 
     def wait_listening(self, member):
         """Ready it is only once it has waited in vain for a leader."""

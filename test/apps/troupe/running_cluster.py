@@ -13,7 +13,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from etcd_api import Client, EtcdApi  # noqa: E402
-from server_process import Server, founding, wait_until  # noqa: E402
+from server_process import Cluster, Server, founding, wait_until  # noqa: E402
 
 API = EtcdApi()
 ENVIRONMENT = {"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}
@@ -80,16 +80,10 @@ class Running(unittest.TestCase):
         self.directory = pathlib.Path(directory.name)
 
     def start(self, members):
-        for member in members:
-            self.addCleanup(member.kill)
-            member.start()
-        for member in members:
-            member.wait_ready()
+        return self.enterContext(Cluster(members))
 
     def found(self, count, arguments=()):
-        members = founding(count, self.program, self.directory, arguments)
-        self.start(members)
-        return members
+        return self.start(founding(count, self.program, self.directory, arguments))
 
     def joiner(self, name, members):
         """Not started yet."""
@@ -114,18 +108,8 @@ class Running(unittest.TestCase):
     def id_of(self, member):
         return f"{self.statuses([member])[member]['header']['member_id']:x}"
 
-    def current_leader(self, members):
-        """None during an election."""
-        for member, status in self.statuses([each for each in members if each.running]).items():
-            if status["leader"] == status["header"]["member_id"]:
-                return member
-        return None
-
     def leader(self, members):
-        """Waits for an election to end."""
-        found = []
-        wait_until(lambda: found.append(self.current_leader(members)) or found[-1], "a leader")
-        return found[-1]
+        return Cluster(members).leader()
 
     def hashes(self, members, revision=0):
         """The different ones."""

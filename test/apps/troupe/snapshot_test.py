@@ -9,7 +9,8 @@ import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
-from catch_up import Members  # noqa: E402
+from auth_client import OK, Caller
+from server_process import founding, wait_until
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
 VALUE_BYTES = 1 << 20
@@ -21,28 +22,22 @@ class CatchingUp(unittest.TestCase):
     def setUp(self):
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
-        self.members = Members(PROGRAM, directory.name, arguments=QUOTA)
-        self.addCleanup(self.members.end)
-        self.leader = self.members.leader()
-        self.away = (self.leader + 1) % 3
+        self.members = self.enterContext(founding(3, PROGRAM, directory.name, QUOTA))
+        self.callers = {member: self.enterContext(Caller(member)) for member in self.members}
+        self.leader, self.away, _ = self.members.leader_first()
 
-    def write(self, first=0):
-        for number in range(first, first + VALUES):
-            self.members.put(self.leader, f"large{number}".encode(), os.urandom(VALUE_BYTES))
-        self.release_log()
+    def put(self, key, value):
+        return self.callers[self.leader].call("KV/Put", key=key, value=value)
 
-    def release_log(self):
-        """Whoever runs makes its state durable; then its log does not reach back to the beginning."""
-        api = self.members.api
-        for number, server in enumerate(self.members.servers):
-            if not server.running:
-                continue
-            self.members.call(number, "Maintenance/Defragment", api.DefragmentRequest(), api.DefragmentResponse)
-            first = server.data_dir / "log" / "0000000000000001.log"
-            deadline = time.monotonic() + 60
-            while first.exists():
-                self.assertLess(time.monotonic(), deadline, "the log is not released")
-                time.sleep(0.05)
+    def write(self):
+        """Writes until the running members have deleted the start of their logs."""
+        for number in range(VALUES):
+            self.put(f"large{number}".encode(), os.urandom(VALUE_BYTES))
+        for member in self.members:
+            if member.running:
+                self.callers[member].call("Maintenance/Defragment")
+                first = member.data_dir / "log" / "0000000000000001.log"
+                wait_until(lambda: not first.exists(), "the release of the log")
 
     def keep_writing(self):
         """Small puts until the returned function is called, which says how many were acknowledged."""
@@ -53,7 +48,7 @@ class CatchingUp(unittest.TestCase):
             number = 0
             while not ended.is_set():
                 number += 1
-                if self.members.try_put(self.leader, f"small{number % 500}".encode(), str(number).encode()):
+                if self.callers[self.leader].status("KV/Put", key=b"small%d" % (number % 500), value=b"%d" % number) == OK:
                     acknowledged.append(number)
 
         writer = threading.Thread(target=write)
@@ -68,7 +63,7 @@ class CatchingUp(unittest.TestCase):
         return end
 
     def wait_for_line(self, text, since):
-        log = self.members.servers[self.away].log_path
+        log = self.away.log_path
         deadline = time.monotonic() + 60
         while text.encode() not in log.read_bytes()[since:]:
             self.assertLess(time.monotonic(), deadline, f"no line says: {text}")
@@ -76,13 +71,14 @@ class CatchingUp(unittest.TestCase):
 
     def expect_level(self):
         """All members hold the same keys at the newest revision."""
-        revision = self.members.put(self.leader, b"last", b"x").header.revision
-        hashes = [self.members.hash_at(number, revision) for number in range(3)]
+        revision = self.put(b"last", b"x").header.revision
+        hashes = [wait_until(lambda: caller.send("Maintenance/HashKV", revision=revision).response,
+                             self.members.log_tail).hash for caller in self.callers.values()]
         self.assertEqual(len(set(hashes)), 1, hashes)
 
     def test_it_catches_up_while_writes_go_on_and_after_a_kill_in_the_middle(self):
-        away = self.members.servers[self.away]
-        self.members.put(self.leader, b"before", b"x")
+        away = self.away
+        self.put(b"before", b"x")
         away.kill()
         self.write()
         end_writes = self.keep_writing()
@@ -92,15 +88,11 @@ class CatchingUp(unittest.TestCase):
         away.kill()
         away.start()
         away.wait_ready()
-        self.members.await_snapshot(self.away)
+        away.wait_for_snapshot()
         self.assertGreater(end_writes(), 10, "puts do not wait for it")
         self.expect_level()
-        sender = self.members.servers[self.leader]
-        deadline = time.monotonic() + 60
-        while (sender.data_dir / "outgoing").exists() and time.monotonic() < deadline:
-            time.sleep(0.05)
-        self.assertFalse((sender.data_dir / "outgoing").exists(), "the checkpoint takes room for nobody")
-        self.assertGreater(self.members.metric(self.leader, "etcd_network_snapshot_send_success"), 0)
+        wait_until(lambda: not (self.leader.data_dir / "outgoing").exists(), "the removal of the checkpoint")
+        self.assertGreater(self.leader.metric("etcd_network_snapshot_send_success"), 0)
         # What came has to be good for the next start, too.
         away.kill()
         away.start()
@@ -108,20 +100,20 @@ class CatchingUp(unittest.TestCase):
         self.expect_level()
 
     def test_another_leader_goes_on_where_one_was_killed_in_the_middle(self):
-        away = self.members.servers[self.away]
+        away = self.away
         away.kill()
         self.write()
         begun = away.log_path.stat().st_size
         away.start()
         self.wait_for_line("receiving database snapshot", begun)
         killed = self.leader
-        self.members.servers[killed].kill()
+        killed.kill()
         # The two that are left are a quorum only with the one that lags: it votes, and is sent the rest.
         self.leader = self.members.leader()
         self.assertNotEqual(self.leader, self.away, "who lacks entries is not elected")
-        self.members.await_snapshot(self.away)
-        self.members.servers[killed].start()
-        self.members.servers[killed].wait_ready()
+        away.wait_for_snapshot()
+        killed.start()
+        killed.wait_ready()
         self.expect_level()
 
 

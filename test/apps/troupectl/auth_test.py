@@ -132,12 +132,7 @@ class Renewal(AuthCase):
         self.assertIn('"Version" : 2\n', self.root("get", "app/a", "-w", "fields"))
 
     def test_watch_logs_in_again_after_a_failover(self):
-        members = founding(3, SERVER, self.directory, ["--bcrypt-cost=4", self.jwt("10m")])
-        for member in members:
-            self.addCleanup(member.kill)
-            member.start()
-        for member in members:
-            member.wait_ready()
+        members = self.enterContext(founding(3, SERVER, self.directory, ["--bcrypt-cost=4", self.jwt("10m")]))
         self.add_users(",".join(member.url for member in members))
         watch = self.alice("watch", "app/a", "--rev=1")
         self.root("put", "app/a", "1")

@@ -71,12 +71,8 @@ class ServiceLog(unittest.TestCase):
 
     def test_reads_writes_and_health_without_a_leader(self):
         members = founding(2, SERVER, self.directory, ["--election-timeout=1250", "--log-format=json"])
-        for member in members:
-            self.addCleanup(member.kill)
-            member.start()
-        for member in members:
-            member.wait_ready()
-        follower, leader = sorted(members, key=lambda member: member.metric("etcd_server_is_leader"))
+        self.enterContext(members)
+        leader, follower = members.leader_first()
         follower.signal(signal.SIGSTOP)
         wait_for_line(leader, "stopped lease expiry: no longer leader")
         wait_until(lambda: not leader.metric("etcd_server_has_leader"), "the leader to step down")

@@ -45,14 +45,10 @@ class V2Case(unittest.TestCase):
 
     def start_cluster(self, *flags):
         """Returns three members, the leader first."""
-        members = founding(3, TROUPE, self.directory, ["--enable-v2", *flags])
+        members = self.enterContext(founding(3, TROUPE, self.directory, ["--enable-v2", *flags]))
         for member in members:
-            self.addCleanup(member.kill)
-            member.start()
-        for member in members:
-            member.wait_ready()
             member.wait_for_v2_writes()
-        members.sort(key=lambda member: -member.metric("etcd_server_is_leader"))
+        members = members.leader_first()
         self.server = members[0]
         return members
 

@@ -14,14 +14,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
 import pki  # noqa: E402
 from auth_client import CHEAP_HASHES, Caller, password_of  # noqa: E402
 from relay_process import Relay  # noqa: E402
-from server_process import founding  # noqa: E402
-
-
-def start_all(servers):
-    for server in servers:
-        server.start()
-    for server in servers:
-        server.wait_ready()
+from server_process import Cluster, founding  # noqa: E402
 
 
 def start_servers(options, directory, stack):
@@ -29,9 +22,7 @@ def start_servers(options, directory, stack):
     authority = pki.Authority(directory / "pki") if options.secure else None
     flags = ["--heartbeat-interval=50", "--election-timeout=500", CHEAP_HASHES]
     servers = founding(options.members, options.server, directory, flags, authority=authority)
-    for server in servers:
-        stack.callback(server.kill)
-    start_all(servers)
+    stack.enter_context(servers)
     environment = {"ENDPOINTS": ",".join(server.url for server in servers)}
     if options.secure:
         with Caller(servers[0]) as caller:
@@ -68,7 +59,7 @@ def main():
         while control.recv(1):  # Each byte asks for a crash and restart of all processes.
             for server in servers:
                 server.kill()
-            start_all(servers)
+            Cluster(servers).start()
             control.sendall(b"k")
         return suite.wait()
 
