@@ -36,7 +36,7 @@ if(NOT PROJECT_IS_TOP_LEVEL AND NOT TROUPE_INSTALL)
   set(on_demand EXCLUDE_FROM_ALL)
 endif()
 
-# One target per directory makes the include arrows real: apps -> actors -> storage -> messages.
+# One library per folder makes the include arrows real: apps -> actors -> storage -> messages.
 add_subdirectory(messages ${on_demand})
 add_subdirectory(storage ${on_demand})
 add_subdirectory(actors ${on_demand})
@@ -56,5 +56,6 @@ if(TROUPE_TESTS)
   find_package(GTest REQUIRED)
   include(GoogleTest)
   add_custom_target(unit_tests) # builds what the tests with the label `unit` need
+  add_custom_target(long_tests) # builds the benchmarks, and what else only long tests need
   add_subdirectory(test)
 endif()

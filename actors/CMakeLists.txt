@@ -15,8 +15,9 @@ add_subdirectory(relay)
 add_subdirectory(cluster)
 add_subdirectory(sim)
 if(TARGET Boost::program_options)
+  add_subdirectory(cli)
   add_subdirectory(lab)
 endif()
 
 # The public target for programs that launch nodes.
-troupe_library(troupe_node LINKS troupe_client troupe_cluster troupe_node_client troupe_node_core troupe_relay)
+troupe_library(troupe_node LINKS troupe_cluster troupe_relay)

@@ -1,20 +1,10 @@
 include(support/PythonTest.cmake)
 
-# Mirrors the source tree. Each directory registers its own tests; docs/testing.md explains the labels.
-foreach(directory support messages storage actors apps preload fuzz sim)
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
-    add_subdirectory(${directory})
-  endif()
+# Mirrors the source tree. Each folder registers its own tests; docs/testing.md explains the labels.
+foreach(folder support messages storage actors apps preload fuzz sim
+    auth judge v2 crash faults relay upgrade bench clients deploy migration monitoring docs package)
+  add_subdirectory(${folder})
 endforeach()
-
-# These drive the daemon as a process.
-if(TARGET troupe)
-  foreach(directory auth judge v2 crash faults relay upgrade bench clients deploy migration monitoring docs package)
-    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${directory}/CMakeLists.txt)
-      add_subdirectory(${directory})
-    endif()
-  endforeach()
-endif()
 
 troupe_python_test(arrows SCRIPT arrows_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} LABELS unit)
 troupe_python_test(report_self_test SCRIPT support/report_test.py LABELS unit)

@@ -1,2 +1,1 @@
-# Clusters in one process: <troupe/cluster.hpp>.
-troupe_library(troupe_cluster COLD SOURCES cluster.cpp cluster_member.cpp leader_probe.cpp LINKS troupe_node_client)
+troupe_library(troupe_cluster COLD SOURCES *.cpp LINKS troupe_node_client)

@@ -1,11 +1,11 @@
-add_subdirectory(core)
-add_subdirectory(disk)
-add_subdirectory(faults)
-add_subdirectory(linearizability)
-add_subdirectory(network)
-add_subdirectory(run)
-add_subdirectory(store)
+# Only the unit `store` needs a Troupe cluster, so other protocols load neither RocksDB nor gRPC.
+troupe_library(troupe_lab ACTORS COLD
+  SOURCES *.cpp UNITS store
+  LINKS troupe_cli troupe_client troupe_sim_cluster)
 
-# The public target of the protocol lab.
-troupe_library(troupe_lab LINKS troupe_lab_core troupe_lab_disk troupe_lab_faults troupe_lab_linearizability
-  troupe_lab_network troupe_lab_run troupe_lab_store)
+if(TROUPE_SANITIZE MATCHES undefined)
+  # CAF's inline mailbox code downcasts the sentinel of an empty queue.
+  set_source_files_properties(core/simulation.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)
+  # For a spawn without arguments, CAF binds a reference to a null pointer to an empty tuple.
+  set_source_files_properties(store/actor_loop.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=null)
+endif()

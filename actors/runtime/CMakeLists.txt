@@ -1,8 +1,6 @@
-add_subdirectory(counters)
-add_subdirectory(failure)
-add_subdirectory(inlining)
-add_subdirectory(log)
-add_subdirectory(port)
-add_subdirectory(resources)
-add_subdirectory(routing)
-add_subdirectory(tls)
+# Of these files only host_log.cpp needs gRPC, so it stays an object of its own.
+troupe_library(troupe_runtime ACTORS
+  SOURCES *.cpp UNITS inlining ALONE log/host_log.cpp
+  LINKS troupe_messages_caf Boost::headers CAF::io fmt::fmt nlohmann_json::nlohmann_json OpenSSL::SSL)
+target_link_libraries(troupe_runtime PRIVATE spdlog::spdlog PkgConfig::troupe_grpc++ PkgConfig::troupe_isal
+  PkgConfig::troupe_systemd)

@@ -28,10 +28,6 @@ if(TROUPE_SANITIZE)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
 endif()
 
-# Most of what a source costs is what it includes: a build from nothing compiles twelve of a target at a time. Where sources
-# change often that is too coarse; the preset `dev` compiles each alone.
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
-
 # Everything that shares a precompiled header is compiled alike.
 add_compile_options(-fpch-preprocess -pthread)
 
@@ -58,16 +54,35 @@ endif()
 set(TROUPE_COMMON_HEADERS <algorithm> <array> <chrono> <deque> <filesystem> <functional> <map> <memory> <mutex>
   <optional> <set> <sstream> <string> <thread> <unordered_map> <variant> <vector> <messages/proto/rpc.pb.h>)
 
-# troupe_library(NAME [ACTORS] [COLD] SOURCES a.cpp ... [ALONE b.cpp ...] LINKS target ...)
-# A static library whose includes are written from the root of the source tree. Without sources: an interface library.
-# ACTORS: uses CAF's precompiled headers instead of the common ones. COLD: not on the path of a put, a range or a watch
-# event, so it is compiled with -O1, which takes a quarter less time. SOURCES are compiled in unity batches; a file
-# whose local names clash with theirs goes under ALONE.
+# troupe_sources(TARGET PATTERN... [EXCEPT file...] [UNITS folder...] [ALONE file...])
+# Adds the files in and below the current folder that match a pattern. Most of the compile time goes into headers and
+# CAF's templates, so a unity build compiles them as one unit. The subfolders in UNITS are units of their own, which
+# a program can also link separately. A file whose local names clash with those of its unit goes under ALONE.
+function(troupe_sources name)
+  cmake_parse_arguments(ARG "" "" "EXCEPT;UNITS;ALONE" ${ARGN})
+  file(GLOB_RECURSE files RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS ${ARG_UNPARSED_ARGUMENTS})
+  list(REMOVE_ITEM files ${ARG_EXCEPT})
+  target_sources(${name} PRIVATE ${files})
+  set_target_properties(${name} PROPERTIES UNITY_BUILD_MODE GROUP)
+  list(REMOVE_ITEM files ${ARG_ALONE})
+  foreach(file IN LISTS files)
+    string(REGEX REPLACE "/.*" "" unit ${file})
+    if(NOT unit IN_LIST ARG_UNITS)
+      set(unit ${name})
+    endif()
+    set_property(SOURCE ${file} PROPERTY UNITY_GROUP ${unit})
+  endforeach()
+endfunction()
+
+# troupe_library(NAME [ACTORS] [COLD] [SOURCES arguments of troupe_sources] LINKS target...)
+# A static library whose includes are written from the root of the source tree. Without SOURCES: an interface library.
+# ACTORS: CAF's headers are precompiled too. COLD: not on the path of a put, a range or a watch event, so it is compiled
+# with -O1, which takes a quarter less time.
 function(troupe_library name)
-  cmake_parse_arguments(ARG "ACTORS;COLD" "" "SOURCES;ALONE;LINKS" ${ARGN})
+  cmake_parse_arguments(ARG "ACTORS;COLD" "" "SOURCES;LINKS" ${ARGN})
   if(ARG_SOURCES)
-    add_library(${name} STATIC ${ARG_SOURCES} ${ARG_ALONE})
-    set_property(SOURCE ${ARG_ALONE} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
+    add_library(${name} STATIC)
+    troupe_sources(${name} ${ARG_SOURCES})
     set(scope PUBLIC)
     target_compile_options(${name} PRIVATE ${TROUPE_WARNINGS})
     if(ARG_COLD)
@@ -93,7 +108,7 @@ function(troupe_test_code name)
   cmake_parse_arguments(ARG "ACTORS" "" "" ${ARGN})
   target_compile_options(${name} PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
   # The precompiled headers need the same flags, whether the target is a program or a library.
-  target_link_libraries(${name} PRIVATE GTest::gtest)
+  target_link_libraries(${name} PRIVATE GTest::gtest troupe_messages_proto)
   set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
   target_compile_options(${name} PRIVATE -fPIE)
   if(ARG_ACTORS)
@@ -125,16 +140,13 @@ function(troupe_test_properties out default_label)
   set(${out} ${properties} PARENT_SCOPE)
 endfunction()
 
-# troupe_test(NAME [ACTORS] [OPTIMIZED] [ISOLATED [LONG_CASES filter]] SOURCES a_test.cpp ... [ALONE b_test.cpp ...]
-#             LINKS target ... [options of troupe_test_properties])
-# A GoogleTest executable, run as one ctest test with the label `unit`. ACTORS: its sources use CAF. OPTIMIZED: it runs
-# for longer than it compiles. ISOLATED: each case is a ctest test; those that match LONG_CASES have the label `long`.
-# SOURCES are compiled in unity batches; a file whose local names clash with theirs goes under ALONE.
-function(troupe_test name)
-  cmake_parse_arguments(ARG "ACTORS;OPTIMIZED;ISOLATED;WAITS;SERIAL" "LONG_CASES;LABELS;TIMEOUT;COST"
-    "SOURCES;ALONE;LINKS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES} ${ARG_ALONE})
-  set_property(SOURCE ${ARG_ALONE} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
+# troupe_test_program(NAME [ACTORS] [OPTIMIZED] [LONG] SOURCES arguments of troupe_sources LINKS target...)
+# A program that tests run. ACTORS: its sources use CAF. OPTIMIZED: it runs for longer than it compiles. LONG: only the
+# target `long_tests` builds it.
+function(troupe_test_program name)
+  cmake_parse_arguments(ARG "ACTORS;OPTIMIZED;LONG" "" "SOURCES;LINKS" ${ARGN})
+  add_executable(${name})
+  troupe_sources(${name} ${ARG_SOURCES})
   if(ARG_OPTIMIZED)
     target_compile_options(${name} PRIVATE ${TROUPE_WARNINGS})
   elseif(ARG_ACTORS)
@@ -142,8 +154,23 @@ function(troupe_test name)
   else()
     troupe_test_code(${name})
   endif()
+  if(ARG_LONG)
+    set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+    add_dependencies(long_tests ${name})
+  endif()
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${name} PRIVATE ${ARG_LINKS} GTest::gmock GTest::gtest_main)
+  target_link_libraries(${name} PRIVATE ${ARG_LINKS})
+endfunction()
+
+# troupe_test(NAME [ISOLATED [LONG_CASES filter]] [SWEEPS] [options of troupe_test_properties]
+#   arguments of troupe_test_program)
+# A GoogleTest program, run as one ctest test with the label `unit`. ISOLATED: each case is a ctest test; those that
+# match LONG_CASES have the label `long` and four hours. SWEEPS: the long test NAME_sweeps runs the program again with
+# all seeds (test/support/sweep.hpp).
+function(troupe_test name)
+  cmake_parse_arguments(ARG "ISOLATED;SWEEPS;WAITS;SERIAL" "LONG_CASES;LABELS;TIMEOUT;COST" "" ${ARGN})
+  troupe_test_program(${name} ${ARG_UNPARSED_ARGUMENTS})
+  target_link_libraries(${name} PRIVATE GTest::gmock GTest::gtest_main)
   troupe_test_properties(properties unit ${ARGN})
   if(unit IN_LIST properties)
     add_dependencies(unit_tests ${name})
@@ -151,12 +178,17 @@ function(troupe_test name)
   set(discovery ${name} NO_PRETTY_VALUES DISCOVERY_TIMEOUT 60)
   if(ARG_LONG_CASES)
     gtest_discover_tests(${discovery} TEST_FILTER -${ARG_LONG_CASES} PROPERTIES ${properties})
-    troupe_test_properties(properties long ${ARGN})
+    troupe_test_properties(properties long TIMEOUT 14400)
     gtest_discover_tests(${discovery} TEST_FILTER ${ARG_LONG_CASES} PROPERTIES ${properties})
   elseif(ARG_ISOLATED)
     gtest_discover_tests(${discovery} PROPERTIES ${properties})
   else()
     add_test(NAME ${name} COMMAND ${name})
     set_tests_properties(${name} PROPERTIES ${properties})
+  endif()
+  if(ARG_SWEEPS)
+    add_test(NAME ${name}_sweeps COMMAND ${name})
+    troupe_test_properties(properties long TIMEOUT 1800)
+    set_tests_properties(${name}_sweeps PROPERTIES ${properties} ENVIRONMENT TROUPE_FULL_SWEEPS=1)
   endif()
 endfunction()

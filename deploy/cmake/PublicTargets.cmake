@@ -14,6 +14,5 @@ foreach(name IN LISTS public_names)
     target_link_options(troupe_${name} INTERFACE -fsanitize=${TROUPE_SANITIZE})
   endif()
 endforeach()
-target_link_libraries(troupe_client INTERFACE troupe_host_log)
 
 include(${CMAKE_CURRENT_LIST_DIR}/ReleasedNames.cmake)

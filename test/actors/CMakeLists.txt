@@ -1,4 +1,3 @@
-foreach(directory api/metrics runtime/inlining runtime/log runtime/tls auth raft peer snapshot storage lease apply
-    apply/compare read api/service watch api/recipe api/edge api/gateway api/v2 sim client node relay cluster lab)
-  add_subdirectory(${directory})
+foreach(folder runtime auth raft peer snapshot storage lease watch read apply api client node relay cluster cli sim lab)
+  add_subdirectory(${folder})
 endforeach()

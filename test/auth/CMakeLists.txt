@@ -4,6 +4,6 @@ troupe_python_test(auth_advisories SCRIPT advisories_test.py ARGUMENTS $<TARGET_
 troupe_python_test(auth_secrets SCRIPT secrets_test.py ARGUMENTS ${programs} WAITS)
 troupe_python_test(auth_clients SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 list(APPEND programs $<TARGET_FILE:spoil_state>)
-troupe_python_test(auth_followers SCRIPT cluster_test.py ARGUMENTS ${programs} Followers WAITS)
+troupe_python_test(auth_followers SCRIPT cluster_test.py ARGUMENTS ${programs} Followers SharedCluster WAITS)
 troupe_python_test(auth_tokens SCRIPT cluster_test.py ARGUMENTS ${programs} Tokens COST 20)
 troupe_python_test(auth_replicated_state SCRIPT cluster_test.py ARGUMENTS ${programs} State COST 15)

@@ -1,18 +1,14 @@
-# The state machine alone; by hand, storage/format.md quotes it.
-add_executable(mvcc_bench mvcc_bench.cpp)
-target_compile_options(mvcc_bench PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(mvcc_bench PRIVATE troupe_storage_mvcc)
+# The state machine alone.
+troupe_test_program(mvcc_bench OPTIMIZED LONG SOURCES mvcc_bench.cpp LINKS troupe_storage)
 
 # A node and its subscribers in one process.
-add_executable(subscribers_node subscribers.cpp)
-target_compile_options(subscribers_node PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(subscribers_node PRIVATE troupe_node_core troupe_node_allocator)
+troupe_test_program(subscribers_node OPTIMIZED LONG
+  SOURCES subscribers.cpp
+  LINKS troupe_node_core troupe_node_allocator)
 set(subscribers --program $<TARGET_FILE:subscribers_node> --load $<TARGET_FILE:troupe-bench>)
 
 # Puts through an embedded client and over gRPC.
-add_executable(embedded_puts embedded_puts.cpp)
-target_compile_options(embedded_puts PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(embedded_puts PRIVATE troupe_cluster troupe_host_log troupe_node_allocator)
+troupe_test_program(embedded_puts OPTIMIZED LONG SOURCES embedded_puts.cpp LINKS troupe_cluster troupe_node_allocator)
 
 # Smoke tests: the scripts run and their correctness checks pass. No test judges a figure.
 # The data goes on disk because /dev/shm may be small.

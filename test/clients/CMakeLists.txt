@@ -1,17 +1,16 @@
 troupe_python_test(live_clients SCRIPT live_clients_test.py ARGUMENTS $<TARGET_FILE:troupe>
   LABELS long TIMEOUT 900)
 troupe_python_test(go_client SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:troupe> --rounds 50
-  LABELS long TIMEOUT 900)
+  LABELS release TIMEOUT 900)
 troupe_python_test(go_client_relay SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:troupe> --rounds 20 --relays
   LABELS long TIMEOUT 900)
 set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Kubernetes
-  LABELS long TIMEOUT 900)
+  LABELS release TIMEOUT 900)
 troupe_python_test(kube_apiserver_relay SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} BehindRelay
   LABELS long TIMEOUT 900)
 troupe_python_test(kube_apiserver_migration SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Migration
   LABELS long TIMEOUT 900)
-set_tests_properties(kube_apiserver kube_apiserver_relay kube_apiserver_migration PROPERTIES SKIP_RETURN_CODE 77)
 
 # add_client_example(LANGUAGE [options of troupe_test_properties]): the program in apps/examples/clients.
 function(add_client_example language)
@@ -23,4 +22,3 @@ add_client_example(curl WAITS)
 add_client_example(Python WAITS)
 add_client_example(Go LABELS long TIMEOUT 900)
 add_client_example(Java LABELS long TIMEOUT 900)
-set_tests_properties(client_example_go PROPERTIES SKIP_RETURN_CODE 77)

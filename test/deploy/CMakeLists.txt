@@ -18,5 +18,3 @@ add_test(NAME image_remove COMMAND ${CMAKE_COMMAND} -E rm -rf ${image})
 set_tests_properties(image_build PROPERTIES FIXTURES_SETUP image)
 set_tests_properties(image_compose image_statefulset image_kubeadm PROPERTIES FIXTURES_REQUIRED image)
 set_tests_properties(image_remove PROPERTIES FIXTURES_CLEANUP image LABELS long)
-set_tests_properties(kubernetes_manifests image_build image_compose image_statefulset image_kubeadm
-  PROPERTIES SKIP_RETURN_CODE 77)

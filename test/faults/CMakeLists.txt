@@ -1,6 +1,4 @@
-add_executable(check_history check_history.cpp)
-target_compile_options(check_history PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(check_history PRIVATE troupe_history_check)
+troupe_test_program(check_history SOURCES check_history.cpp LINKS troupe_sim)
 set(checker --checker $<TARGET_FILE:check_history>)
 
 # These run against etcd to test the checker itself.
@@ -31,8 +29,3 @@ troupe_python_test(leader_kill_fast SCRIPT leader_kill
   ARGUMENTS ${troupe} --heartbeat-ms 20 --election-ms 200 LABELS long TIMEOUT 1800)
 troupe_python_test(leader_transfer SCRIPT leader_kill ARGUMENTS ${troupe} --transfer --rounds 20
   LABELS long TIMEOUT 600)
-
-# Where no namespaces can be made: a failure under CI, else a skip that is counted.
-set_tests_properties(faults_self_test faults_on_etcd_long leader_kill_short faults faults_long
-  faults_lease_reads leader_kill_default leader_kill_fast leader_transfer
-  PROPERTIES SKIP_RETURN_CODE 77)

@@ -28,6 +28,11 @@ troupe_python_test(auth_judge_cluster SCRIPT auth_judge.py
 troupe_python_test(auth_judge_long SCRIPT auth_judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seed 1000 --seeds 300
   LABELS long TIMEOUT 1800)
 
+foreach(judge judge service_judge auth_judge)
+  troupe_python_test(${judge}_second_etcd SCRIPT second_etcd.py
+    ARGUMENTS ${CMAKE_CURRENT_SOURCE_DIR}/${judge}.py --right $<TARGET_FILE:troupe> --seeds 5 LABELS release)
+endforeach()
+
 # A relay answers as the member behind it does.
 set(behind_relay --right $<TARGET_FILE:troupe> --relay $<TARGET_FILE:troupe>)
 troupe_python_test(service_judge_relay SCRIPT service_judge.py ARGUMENTS ${behind_relay} --seed 3 --seeds 2 --calls 150)

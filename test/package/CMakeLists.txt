@@ -15,6 +15,9 @@ get_directory_property(examples DIRECTORY ${examples_directory}/lab BUILDSYSTEM_
 foreach(example IN LISTS examples)
   target_compile_options(${example} PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
   troupe_python_test(lab_example_${example} SCRIPT lab_examples_test.py ARGUMENTS $<TARGET_FILE:${example}>)
+  troupe_python_test(lab_example_${example}_sweeps SCRIPT lab_examples_test.py
+    ARGUMENTS $<TARGET_FILE:${example}> -k correct_variant LABELS long)
+  set_tests_properties(lab_example_${example}_sweeps PROPERTIES ENVIRONMENT TROUPE_FULL_SWEEPS=1)
 endforeach()
 
 if(TROUPE_SANITIZE OR NOT TROUPE_INSTALL)
@@ -26,11 +29,10 @@ troupe_python_test(package_headers_and_examples SCRIPT package_test.py ARGUMENTS
   LABELS long TIMEOUT 900)
 troupe_python_test(package_subdirectory SCRIPT package_test.py ARGUMENTS ${arguments} Subdirectory)
 troupe_python_test(package_fetch_content SCRIPT package_test.py ARGUMENTS ${arguments} Fetched
-  LABELS long SERIAL TIMEOUT 7200)
+  LABELS release SERIAL TIMEOUT 7200)
 
 troupe_python_test(package_man_pages SCRIPT man_pages_test.py
   ARGUMENTS ${PROJECT_SOURCE_DIR}/deploy/packaging/man_pages.py
     $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe-bench> $<TARGET_FILE:troupe-lab>)
 troupe_python_test(package_debian SCRIPT debian_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
-  LABELS long TIMEOUT 3600)
-set_tests_properties(package_debian PROPERTIES SKIP_RETURN_CODE 77)
+  LABELS release TIMEOUT 3600)

@@ -55,7 +55,7 @@ class Project(unittest.TestCase):
         self.assertIn("libtroupe_client.a", link)
         self.assertIn("libsystemd", link)
         link = self.commands("lab_user").splitlines()[-1]
-        self.assertIn("libtroupe_lab_core.a", link)
+        self.assertIn("libtroupe_lab.a", link)
         self.assertIn("boost_program_options", link)
 
     def check_lab_example(self, program):
@@ -111,6 +111,13 @@ class Installed(Installation):
     def test_names_a_missing_dependency(self):
         with self.assertRaisesRegex(AssertionError, "Troupe needs these libraries: RocksDB"):
             self.configure(HERE / "consumer", self.find_it, "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON")
+
+    def test_refuses_caf_0_18(self):
+        (self.directory / "caf").mkdir()
+        for header in ("config.hpp", "all.hpp"):
+            (self.directory / "caf" / header).write_text("#define CAF_VERSION 1800\n")
+        with self.assertRaisesRegex(AssertionError, r"CAF\s+0.17\s+\(found\s+0.18.0\)"):
+            self.configure(HERE / "consumer", self.find_it, f"-DCAF_INCLUDE_DIR={self.directory}")
 
     def test_component_lab_needs_program_options(self):
         with self.assertRaisesRegex(AssertionError, "component lab needs Boost.Program_options"):

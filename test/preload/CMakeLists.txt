@@ -8,15 +8,9 @@ target_link_libraries(unsynced PRIVATE Threads::Threads ${CMAKE_DL_LIBS})
 # A preload library cannot come before a sanitizer's runtime: with one it is built, and tested in
 # the other builds.
 if(NOT TROUPE_SANITIZE)
-  add_executable(unsynced_scenarios scenarios.cpp)
-  target_compile_options(unsynced_scenarios PRIVATE ${TROUPE_WARNINGS})
-  target_link_libraries(unsynced_scenarios PRIVATE Threads::Threads)
-
-  add_executable(unsynced_rocksdb_writer rocksdb_writer.cpp)
-  target_compile_options(unsynced_rocksdb_writer PRIVATE ${TROUPE_WARNINGS})
-  target_link_libraries(unsynced_rocksdb_writer PRIVATE RocksDB::rocksdb)
-
-  troupe_test(preload_test SOURCES preload_test.cpp rocksdb_power_cut_test.cpp LABELS long)
+  troupe_test_program(unsynced_scenarios OPTIMIZED LONG SOURCES scenarios.cpp LINKS Threads::Threads)
+  troupe_test_program(unsynced_rocksdb_writer OPTIMIZED LONG SOURCES rocksdb_writer.cpp LINKS RocksDB::rocksdb)
+  troupe_test(preload_test LONG SOURCES *_test.cpp LINKS troupe_messages_proto LABELS long)
   target_compile_definitions(preload_test PRIVATE
     UNSYNCED_LIBRARY="$<TARGET_FILE:unsynced>"
     SCENARIOS_PROGRAM="$<TARGET_FILE:unsynced_scenarios>"

@@ -1,6 +1,4 @@
-add_executable(check_watches check_watches.cpp)
-target_compile_options(check_watches PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
-target_link_libraries(check_watches PRIVATE troupe_watch_validator)
+troupe_test_program(check_watches SOURCES check_watches.cpp LINKS troupe_sim)
 troupe_python_test(relay_checker SCRIPT checker_test.py ARGUMENTS $<TARGET_FILE:check_watches>)
 
 troupe_python_test(relay_command SCRIPT command_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
@@ -20,5 +18,3 @@ troupe_python_test(relay_faults ${faults} --prefixes COST 25)
 troupe_python_test(relay_faults_all_keys ${faults} COST 20)
 troupe_python_test(relay_faults_long ${faults} --prefixes --rounds 5 --seed 2 LABELS long TIMEOUT 1800)
 troupe_python_test(relay_faults_all_keys_long ${faults} --rounds 5 --seed 3 LABELS long TIMEOUT 1800)
-set_tests_properties(relay_faults relay_faults_all_keys relay_faults_long relay_faults_all_keys_long
-  PROPERTIES SKIP_RETURN_CODE 77)

@@ -1,11 +1,3 @@
-# Whole clusters in simulation; 'troupe-lab run' takes more seeds.
-troupe_test(simulation_test
-  SOURCES fault_script_test.cpp permission_oracle_test.cpp run_timeline_test.cpp second_bootstrap_test.cpp
-    simulation_test.cpp
-  LINKS troupe_sim
-  ISOLATED LONG_CASES *many_seeds*_from_??? COST 15)
-troupe_test(planted_bugs_test SOURCES planted_bugs_test.cpp LINKS troupe_sim ISOLATED)
-# A hundred thousand seeds: an hour of two processors, more or less.
-troupe_test(simulation_long_test
-  SOURCES simulation_long_test.cpp
-  LINKS troupe_lab_parts TIMEOUT 14400 LABELS long ISOLATED)
+# Whole clusters in simulation. The long cases run a hundred thousand seeds, in about an hour on two cores.
+troupe_test(simulation_test SOURCES *_test.cpp LINKS troupe_lab_parts
+  ISOLATED LONG_CASES clusters/many_seeds*:*long_simulation*:long_handovers* COST 15)

@@ -133,7 +133,7 @@ void log_leader(const raft_status& before, const raft_status& now) {
 
 service_actor::behavior_type service_behavior(service_actor::stateful_pointer<service_state> self,
                                               const std::shared_ptr<service_host>& host) {
-  self->set_exception_handler(failure_of);
+  self->set_exception_handler(troupe::failure_of);
   inlining::set_class(self, inlining::actor_class::client);
   self->state.host = host;
   host->core.set_unix_seconds(host->time->unix_seconds());

@@ -35,9 +35,9 @@ private:
 
 /// A unary call. It makes another attempt only after one that was not executed, so an unknown
 /// outcome is always the last.
-class retrying_call final : public operation, private pending_request {
+class failover_call final : public operation, private pending_request {
 public:
-  retrying_call(connection_state& state, rpc_method method, blob request, call_options options,
+  failover_call(connection_state& state, rpc_method method, blob request, call_options options,
                 response_handler done)
       : pending_request{state, method, std::move(options)}, request_{std::move(request)},
         done_{std::move(done)}, caller_requires_leader_{headers().require_leader} {
@@ -232,7 +232,7 @@ operation_ptr connection::log_in(time_point deadline,
 
 operation_ptr connection::call(rpc_method method, blob request, call_options options,
                                response_handler done) {
-  return std::make_unique<retrying_call>(*impl_, method, std::move(request), std::move(options),
+  return std::make_unique<failover_call>(*impl_, method, std::move(request), std::move(options),
                                          std::move(done));
 }
 

@@ -14,7 +14,7 @@ namespace troupe {
 namespace {
 
 constexpr std::chrono::milliseconds lookup_wait{100};
-constexpr std::chrono::milliseconds retry_interval{500};
+constexpr std::chrono::milliseconds dns_retry_interval{500};
 
 using url_list = std::vector<std::string>;
 
@@ -72,8 +72,8 @@ void verify_advertised_urls(const url_list& listed, const url_list& advertised,
         error.empty() ? std::string{"they must resolve to the same addresses"} : error)};
     if (first)
       log::warn("failed to resolve URL Host",
-                {{"error", error}, {"retry-interval", retry_interval}});
-    std::this_thread::sleep_for(retry_interval);
+                {{"error", error}, {"retry-interval", dns_retry_interval}});
+    std::this_thread::sleep_for(dns_retry_interval);
   }
 }
 

@@ -19,12 +19,12 @@ using range_list = std::vector<mvcc::key_range>;
 constexpr std::chrono::milliseconds access_tick{100};
 constexpr std::chrono::seconds failure_log_interval{10};
 /// Leaves room for the other metadata within gRPC's default limit of 8 KiB.
-constexpr std::size_t max_token_bytes = 7 << 10;
+constexpr std::size_t max_probe_token_bytes = 7 << 10;
 
 /// Replaces a token that gRPC cannot send with one that no cluster accepts while auth is on.
 std::string sendable(std::string token) {
   const auto printable = [](char x) { return x > ' ' && x <= '~'; };
-  const bool fits = token.size() <= max_token_bytes;
+  const bool fits = token.size() <= max_probe_token_bytes;
   const auto inner = [&](char x) { return x == ' ' || printable(x); };
   // HTTP/2 forbids white space at either end of a value.
   if (token.empty()

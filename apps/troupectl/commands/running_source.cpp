@@ -188,7 +188,7 @@ void running_source::check_unchanged(const etcd::import_report& imported) {
     leases.push_back(static_cast<std::uint64_t>(lease.id()));
   std::ranges::sort(leases);
   if (!std::ranges::equal(leases, imported.leases, {}, {},
-                          [](lease_id id) { return static_cast<std::uint64_t>(id.value); }))
+                          [](auto id) { return static_cast<std::uint64_t>(id.value); }))
     fail_source_changed("leases were granted, were revoked or expired");
 }
 

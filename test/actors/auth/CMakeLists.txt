@@ -1,7 +1,5 @@
-troupe_test(auth_crypto_test SOURCES jwt_test.cpp password_test.cpp LINKS troupe_auth_crypto troupe_messages_proto)
+troupe_test(auth_test SOURCES *_test.cpp LINKS troupe_auth)
 
-add_executable(auth_crypto_tool auth_crypto_tool.cpp)
-troupe_test_code(auth_crypto_tool)
-target_link_libraries(auth_crypto_tool PRIVATE troupe_auth_crypto troupe_messages_proto)
+troupe_test_program(auth_crypto_tool SOURCES auth_crypto_tool.cpp LINKS troupe_auth)
 
 troupe_python_test(etcd_credentials_exchange SCRIPT etcd_exchange_test.py ARGUMENTS $<TARGET_FILE:auth_crypto_tool>)

@@ -1,3 +1,3 @@
-add_subdirectory(transport)
-add_subdirectory(recipes)
+troupe_test(client_test SOURCES *_test.cpp LINKS troupe_client_core PkgConfig::troupe_grpc++)
+
 add_subdirectory(api)

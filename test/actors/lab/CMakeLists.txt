@@ -1,7 +1,10 @@
-add_subdirectory(core)
-add_subdirectory(faults)
-add_subdirectory(linearizability)
+troupe_test(lab_test ACTORS SOURCES *_test.cpp LINKS troupe_lab)
+if(TROUPE_SANITIZE MATCHES undefined)
+  # For a spawn without arguments, CAF binds a reference to a null pointer to an empty tuple.
+  set_source_files_properties(core/node_life_test.cpp network/serve_test.cpp PROPERTIES
+    COMPILE_OPTIONS -fno-sanitize=null)
+endif()
+
 add_subdirectory(network)
-add_subdirectory(run)
 add_subdirectory(store)
 add_subdirectory(timeline)

@@ -3,17 +3,8 @@ add_library(peer_stand_in STATIC certificates.cpp member_stand_in.cpp raw_client
 troupe_test_code(peer_stand_in ACTORS)
 target_link_libraries(peer_stand_in PUBLIC troupe_peer)
 
-troupe_test(peer_test ACTORS
-  SOURCES peer_actors_test.cpp peer_certificates_test.cpp peer_core_test.cpp peer_door_test.cpp
-    peer_network_test.cpp unknown_message_test.cpp inquiry_test.cpp
-  LINKS troupe_peer troupe_peer_metrics peer_stand_in ISOLATED WAITS)
+troupe_test_program(peer_child ACTORS SOURCES peer_child.cpp LINKS peer_stand_in)
 
-add_executable(peer_child peer_child.cpp)
-troupe_test_code(peer_child ACTORS)
-target_link_libraries(peer_child PRIVATE peer_stand_in)
-
-troupe_test(peer_process_test ACTORS
-  SOURCES peer_process_test.cpp
-  LINKS troupe_peer peer_stand_in ISOLATED WAITS LABELS process)
-target_compile_definitions(peer_process_test PRIVATE PEER_CHILD="$<TARGET_FILE:peer_child>")
-add_dependencies(peer_process_test peer_child)
+troupe_test(peer_test ACTORS SOURCES *_test.cpp LINKS peer_stand_in troupe_api ISOLATED WAITS)
+target_compile_definitions(peer_test PRIVATE PEER_CHILD="$<TARGET_FILE:peer_child>")
+add_dependencies(peer_test peer_child)

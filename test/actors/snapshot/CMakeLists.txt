@@ -1,3 +1,1 @@
-troupe_test(snapshot_core_test SOURCES snapshot_core_test.cpp LINKS troupe_snapshot_core)
-troupe_test(snapshot_actor_test ACTORS SOURCES snapshot_actor_test.cpp LINKS troupe_snapshot troupe_sim_disk
-  troupe_storage_engine)
+troupe_test(snapshot_test ACTORS SOURCES *_test.cpp ALONE snapshot_core_test.cpp LINKS troupe_sim_core troupe_snapshot)

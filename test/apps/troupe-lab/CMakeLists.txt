@@ -1,1 +1,1 @@
-troupe_test(lab_settings_test SOURCES settings_test.cpp LINKS troupe_lab_parts)
+troupe_test(lab_settings_test SOURCES *_test.cpp LINKS troupe_lab_parts)

@@ -1,8 +1,6 @@
 troupe_test(troupe_options_test
-  SOURCES command_line_test.cpp config_file_test.cpp config_forms_test.cpp environment_test.cpp flag_table_test.cpp
-    log_options_test.cpp resource_limits_test.cpp server_options_test.cpp value_test.cpp
-  ALONE relay_options_test.cpp transport_security_test.cpp
-  LINKS troupe_options troupe_resources)
+  SOURCES *_test.cpp ALONE relay_options_test.cpp transport_security_test.cpp
+  LINKS troupe_options)
 target_compile_definitions(troupe_options_test PRIVATE
   ETCD_FLAGS="${CMAKE_CURRENT_SOURCE_DIR}/etcd_flags.tsv"
   CONFIGURATION_PAGE="${PROJECT_SOURCE_DIR}/docs/configuration.md")
@@ -21,7 +19,6 @@ troupe_python_test(troupe_tls_cluster SCRIPT tls_cluster_test.py ARGUMENTS $<TAR
 troupe_python_test(troupe_v3_discovery SCRIPT v3_discovery_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
 troupe_python_test(troupe_srv_discovery SCRIPT srv_discovery_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 20)
-set_tests_properties(troupe_srv_discovery PROPERTIES SKIP_RETURN_CODE 77)
 troupe_python_test(troupe_kubeadm SCRIPT kubeadm_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_rotation SCRIPT rotation_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 10)
 troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
@@ -30,9 +27,7 @@ if(TROUPE_CONSOLE)
 endif()
 troupe_python_test(troupe_configuration SCRIPT configuration_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 
-add_executable(spoil_state spoil_state.cpp)
-troupe_test_code(spoil_state)
-target_link_libraries(spoil_state PRIVATE troupe_storage_mvcc troupe_storage_engine)
+troupe_test_program(spoil_state SOURCES spoil_state.cpp LINKS troupe_storage)
 troupe_python_test(troupe_quarantine SCRIPT quarantine_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:spoil_state> WAITS COST 30)
 troupe_python_test(troupe_volumes SCRIPT volumes_test.py

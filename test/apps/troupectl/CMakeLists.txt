@@ -1,7 +1,4 @@
-troupe_test(troupectl_test
-  SOURCES added_test.cpp dialog_test.cpp flags_test.cpp go_text_test.cpp key_tree_test.cpp printer_test.cpp
-  ALONE auth_test.cpp dispatch_test.cpp
-  LINKS troupe_ctl)
+troupe_test(troupectl_test SOURCES *_test.cpp ALONE auth_test.cpp dispatch_test.cpp LINKS troupe_ctl)
 
 troupe_python_test(troupectl_tour SCRIPT tour_test.py ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM} LABELS long)
 troupe_python_test(troupectl_tour_of_node SCRIPT tour_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>

@@ -1,7 +1,3 @@
-troupe_test(relay_access_test
-  SOURCES access_core_test.cpp access_model_test.cpp upstream_authority_test.cpp
-  LINKS troupe_relay_access troupe_storage_auth)
-
 set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:print_subscription>)
 troupe_python_test(relay_access SCRIPT relay_access_test.py ARGUMENTS ${programs} OnTroupe WAITS COST 20)
 troupe_python_test(relay_access_etcd SCRIPT relay_access_test.py ARGUMENTS ${programs} OnEtcd WAITS COST 25)

@@ -1,1 +1,0 @@
-troupe_library(troupe_lab_linearizability ACTORS SOURCES linearizability.cpp order_search.cpp LINKS CAF::core)

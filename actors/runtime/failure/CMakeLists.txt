@@ -1,1 +1,0 @@
-troupe_library(troupe_failure ACTORS SOURCES failure.cpp LINKS troupe_messages_caf)

@@ -1,1 +1,0 @@
-troupe_test(comparison_core_test SOURCES comparison_core_test.cpp LINKS troupe_comparison_core)

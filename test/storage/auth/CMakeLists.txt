@@ -1,2 +1,0 @@
-troupe_test(auth_store_test SOURCES auth_store_test.cpp permission_model_test.cpp LINKS troupe_storage_auth
-  troupe_storage_engine)
