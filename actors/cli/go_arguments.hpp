@@ -25,8 +25,8 @@ struct go_argument {
 /// "--" ends the flags, and a flag for which `takes_value` holds takes the next word, whatever it
 /// looks like. The caller reports unknown flags and missing values.
 ///
-/// Boost.Program_options cannot do this: it rejects "--name=" and a value that looks like a flag,
-/// and it gives a boolean flag the next word.
+/// This is a custom style for Boost.Program_options, whose own styles reject "--name=" and a value
+/// that looks like a flag, and give a boolean flag the next word.
 std::vector<go_argument>
 split_go_arguments(std::span<const std::string> words,
                    const std::function<bool(const go_argument&)>& takes_value);
