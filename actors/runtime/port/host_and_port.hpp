@@ -57,7 +57,7 @@ std::string to_string(const host_and_port& where);
 /// Whether `host` is an IPv4 or IPv6 address, without brackets or a zone.
 bool is_ip_literal(const std::string& host);
 
-/// Whether `host` is an IP literal in 127.0.0.0/8, or ::1. False for "localhost".
+/// Whether `host` is an IP literal in 127.0.0.0/8, also IPv4-mapped, or ::1. False for "localhost".
 bool is_loopback(const std::string& host);
 
 /// Whether `host` is "0.0.0.0", "::" or empty.

@@ -13,10 +13,10 @@ TEST(host_and_port, parses_what_it_formats) {
 }
 
 TEST(host_and_port, only_loopback_literals_are_loopback) {
-  for (const char* host : {"127.0.0.1", "127.8.9.1", "::1"})
+  for (const char* host : {"127.0.0.1", "127.8.9.1", "::1", "::ffff:127.0.0.1"})
     EXPECT_TRUE(is_loopback(host)) << host;
-  for (const char* host :
-       {"", "0.0.0.0", "::", "10.0.0.1", "128.0.0.1", "fe80::1", "localhost", "x"})
+  for (const char* host : {"", "0.0.0.0", "::", "10.0.0.1", "128.0.0.1", "fe80::1",
+                           "::ffff:10.0.0.1", "localhost", "x"})
     EXPECT_FALSE(is_loopback(host)) << host;
 }
 
