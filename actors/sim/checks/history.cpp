@@ -1,5 +1,7 @@
 #include "actors/sim/checks/history.hpp"
 
+#include "actors/runtime/text/utf8.hpp"
+
 #include <array>
 #include <istream>
 #include <nlohmann/json.hpp>
@@ -66,24 +68,20 @@ auto value_in(const Names& names, const std::string& wanted) {
 std::string text_of(std::string_view bytes) {
   std::string text;
   text.reserve(bytes.size());
-  for (unsigned char c : bytes) {
-    if (c >= 0x80)
-      text.push_back(static_cast<char>(0xc0 | c >> 6));
-    text.push_back(static_cast<char>(c >= 0x80 ? 0x80 | (c & 0x3f) : c));
-  }
+  for (unsigned char c : bytes)
+    append_utf8(text, c);
   return text;
 }
 
 std::string bytes_of(const std::string& text) {
   std::string bytes;
   bytes.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    auto c = static_cast<unsigned char>(text[i]);
-    if (c >= 0xc4)
+  for (std::string_view rest = text; !rest.empty();) {
+    const auto next = first_character(rest);
+    if (next.code > 0xff)
       throw history_error{"a character above FF in a key or value"};
-    if (c >= 0xc0) // the parser has seen to it that one more byte follows
-      c = static_cast<unsigned char>(c << 6 | (static_cast<unsigned char>(text[++i]) & 0x3f));
-    bytes.push_back(static_cast<char>(c));
+    bytes.push_back(static_cast<char>(next.code));
+    rest.remove_prefix(next.length);
   }
   return bytes;
 }
