@@ -96,12 +96,21 @@ class LintRunner(unittest.TestCase):
 
     def test_clashing_names_neither_hide_nor_add_findings(self):
         for name in ("a.cpp", "b.cpp", "c.cpp"):
-            self.write(name, "namespace {\nint local = 0;\n}\nint main() {}\n" + (BAD_NAME if name == "c.cpp" else ""))
-        for expected in ("3 files to check", "1 files to check"):
+            self.write(name, "namespace {\nint local = 0;\n}\nvoid same() {}\n" + (BAD_NAME if name == "c.cpp" else ""))
+        self.write("other/d.cpp", "int good = 0;\n")
+        for expected in ("4 files to check", "3 files to check"):
             output = self.tidy(1)
             self.assertIn(expected, output)
             self.assertRegex(output, rf"(?m)^c.cpp:5:.*{NAMING}")
             self.assertNotRegex(output, r"error|[ab]\.cpp")
+
+    def test_forward_declaration_is_reported_whatever_shares_its_batch(self):
+        self.write("library.hpp", "class Descriptor {};\n")
+        self.exempt("library.hpp")
+        self.write("b.hpp", "class Descriptor;\n")
+        for neighbor in ("", '#include "library.hpp"\n'):
+            self.write("a.cpp", neighbor)
+            self.assertIn("b.hpp:1:", self.tidy(1))
 
     def test_reports_a_file_that_does_not_compile(self):
         self.write("a.cpp", "int good = 0;\n")

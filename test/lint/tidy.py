@@ -1,20 +1,18 @@
-"""Runs clang-tidy on batches of files, and caches the files that pass.
+"""Runs clang-tidy on batches of files, and caches the batches that pass.
 
-Most of clang-tidy's time goes into the headers of CAF, protobuf and GoogleTest. A batch is one generated
-translation unit that includes many sources and headers, and so pays that cost once. Files whose local names
-clash are moved to another batch: findings are taken only from a batch that compiles.
+Most of clang-tidy's time goes into parsing the headers of CAF, protobuf and GoogleTest. A batch is one generated
+translation unit that includes the files of one folder, and so pays that cost once. Batches depend only on the source
+tree, so neither the cache nor the number of jobs can change a verdict.
 """
 
 import hashlib
 import json
-import math
 import re
 import shlex
 import subprocess
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
@@ -22,20 +20,9 @@ import tools
 
 COMPILE_COMMANDS = Path("build/release/compile_commands.json")
 CONFIG = Path(".clang-tidy")
-# Fewer files are not worth a second process; more need too much memory.
-MIN_BATCH_FILES = 8
-MAX_BATCH_FILES = 80
 CACHE_LIFETIME_SECONDS = 30 * 24 * 3600
 DIAGNOSTIC = re.compile(r"^(.+?):\d+:\d+: (warning|error|fatal error|note): .*$", re.MULTILINE)
-
-
-@dataclass
-class BatchResult:
-    checked: list[Path] = field(default_factory=list)
-    # Files that need another batch.
-    deferred: list[Path] = field(default_factory=list)
-    # The text of each finding, with its notes, and the file it is in.
-    findings: dict[str, Path] = field(default_factory=dict)
+FORWARD_DECLARATION = re.compile(r"\s*(class|struct) \w*[A-Z]\w*;(?!.*NOLINT)")
 
 
 def run(command: list[str]) -> subprocess.CompletedProcess[str]:
@@ -76,8 +63,8 @@ class Tidy:
     def __init__(self, files: list[Path], scratch: Path) -> None:
         self.files = files
         self.scratch = scratch
-        self.clang_tidy = [tools.find("clang-tidy-19"), f"--config-file={CONFIG}"]
-        self.compiler = [tools.find("clang++-19", "clang-tools-19"), *compiler_flags()]
+        self.clang_tidy = [tools.find("clang-tidy-22"), f"--config-file={CONFIG}"]
+        self.compiler = [tools.find("clang++-22", "clang-tools-22"), *compiler_flags()]
         verified = run([*self.clang_tidy, "--verify-config"])
         if verified.returncode != 0:
             raise tools.SetupError(f"{CONFIG} is invalid:\n{verified.stderr}")
@@ -90,7 +77,7 @@ class Tidy:
             for path in self.files
         ]
         database.write_text(json.dumps(commands))
-        scanner = tools.find("clang-scan-deps-19", "clang-tools-19")
+        scanner = tools.find("clang-scan-deps-22", "clang-tools-22")
         scan = run([scanner, f"--compilation-database={database}", "--format=experimental-full"])
         if not scan.stdout:
             raise tools.SetupError(f"clang-scan-deps failed:\n{scan.stderr}")
@@ -101,34 +88,34 @@ class Tidy:
             for command in unit["commands"]
         }
 
-    def cache_keys(self, dependencies: dict[Path, list[Path]]) -> dict[Path, str]:
-        """Hashes everything that a file's result depends on, except for the location of the source tree."""
+    def cache_keys(self, groups: list[list[Path]], dependencies: dict[Path, list[Path]]) -> list[str]:
+        """Hashes everything that each batch's result depends on, except for the location of the source tree."""
+        checked = set(self.files)
         root = str(Path.cwd())
 
         @cache
         def fingerprint(path: Path) -> str:
-            return f"{str(path).replace(root, '')} {hashlib.sha256(path.read_bytes()).hexdigest()}"
+            return f"{str(path).replace(root, '')} {path in checked} {hashlib.sha256(path.read_bytes()).hexdigest()}"
 
         common = [fingerprint(Path(self.clang_tidy[0])), fingerprint(CONFIG), fingerprint(Path(__file__))]
         common += [flag.replace(root, "") for flag in self.compiler]
-        return {
-            path: hashlib.sha256("\n".join([*common, *map(fingerprint, included)]).encode()).hexdigest()
-            for path, included in dependencies.items()
-        }
+        inputs = ([fingerprint(each) for path in batch for each in dependencies.get(path, [path])] for batch in groups)
+        return [hashlib.sha256("\n".join(common + each).encode()).hexdigest() for each in inputs]
 
     def translation_unit(self, batch: list[Path]) -> str:
         with tempfile.NamedTemporaryFile("w", dir=self.scratch, suffix=".cpp", delete=False) as unit:
             unit.writelines(f'#include "{path}"\n' for path in batch)
         return unit.name
 
-    def compile_errors(self, batch: list[Path]) -> str:
-        """Returns the compiler's output, or "" if the batch compiles. Much faster than clang-tidy."""
-        done = run([*self.compiler, "-fsyntax-only", "-ferror-limit=0", self.translation_unit(batch)])
-        return "" if done.returncode == 0 else done.stderr or f"the compiler ended with status {done.returncode}"
-
-    def findings(self, batch: list[Path]) -> dict[str, Path]:
+    def findings(self, batch: list[Path]) -> list[str]:
+        """Returns the text of each finding, with its notes. A batch whose local names clash is split."""
         options = ["--quiet", "--header-filter=.*", self.translation_unit(batch), "--", *self.compiler[1:]]
-        done = run([*self.clang_tidy, *options])
+        done = run([*self.clang_tidy, *options, "-ferror-limit=0"])
+        if "[clang-diagnostic-error]" in done.stdout:
+            if len(batch) == 1:
+                return [f"{batch[0]}: error: clang cannot compile this file alone:\n{done.stdout}"]
+            clashing = suspects(batch, done.stdout)
+            return self.findings(clashing) + self.findings([path for path in batch if path not in clashing])
         if done.returncode != 0:
             raise tools.SetupError(f"clang-tidy ended with status {done.returncode}:\n{done.stdout}{done.stderr}")
         found: list[tuple[Path, list[str]]] = []
@@ -136,34 +123,38 @@ class Tidy:
             if severity != "note":
                 found.append((path, []))
             found[-1][1].append(line)
-        return {"\n".join(lines): path for path, lines in found if path in self.files}
-
-    def check_batch(self, batch: list[Path]) -> BatchResult:
-        deferred: list[Path] = []
-        while errors := self.compile_errors(batch):
-            clashing = suspects(batch, errors)
-            if own_errors := self.compile_errors(clashing[:1]):
-                # A real error, not a clash. The rest of the batch is checked once it is fixed.
-                text = f"{clashing[0]}: error: clang cannot compile this file alone:\n{own_errors}"
-                return BatchResult(findings={text: clashing[0]})
-            deferred += clashing
-            batch = [path for path in batch if path not in clashing]
-        return BatchResult(batch, deferred, self.findings(batch))
+        return ["\n".join(lines) for path, lines in found if path in self.files]
 
 
 def suspects(batch: list[Path], errors: str) -> list[Path]:
-    """Returns the files to remove from a batch that does not compile: at least one, and all only if there is one."""
-    reported = diagnostics(errors)
-    with_errors = {path for path, severity, _ in reported if severity != "note"}
-    mentioned = {path for path, _, _ in reported}
-    blamed = [path for path in batch if path in with_errors] or [path for path in batch if path in mentioned][-1:]
+    """Returns the files to remove from a batch that does not compile: at least one, but not all."""
+    with_errors = {path for path, severity, _ in diagnostics(errors) if "error" in severity}
+    blamed = [path for path in batch if path in with_errors]
     return blamed if 0 < len(blamed) < len(batch) else batch[len(batch) // 2 :]
 
 
-def batches(files: list[Path], jobs: int) -> list[list[Path]]:
-    """Deals the files out in turn. That balances the batches and separates neighbors, which clash most often."""
-    count = max(min(jobs, math.ceil(len(files) / MIN_BATCH_FILES)), math.ceil(len(files) / MAX_BATCH_FILES))
-    return [files[first::count] for first in range(count)]
+def batches(files: list[Path]) -> list[list[Path]]:
+    """Groups the files by folder, such as storage, actors/api or test/actors/api. The largest batch comes first.
+    A file with a program's entry point is a batch of its own.
+    """
+    folders: dict[str, list[Path]] = {}
+    for path in files:
+        folder = re.match(r"(test/)?(actors/|apps/)?[^/]+/", str(path))
+        is_program = re.search(rb"\bint (main|LLVMFuzzerTestOneInput)\(", path.read_bytes())
+        folders.setdefault(str(path) if is_program else folder[0] if folder else "", []).append(path.resolve())
+    return sorted(folders.values(), key=len, reverse=True)
+
+
+def forward_declarations(files: list[Path]) -> list[str]:
+    """The naming check sees only a type's first declaration, so it misses these if another file of the batch has
+    already included the library's header.
+    """
+    return [
+        f"{path}:{number}: include the header of this type, or add NOLINT(readability-identifier-naming) to the line"
+        for path in files
+        for number, line in enumerate(path.read_text(errors="replace").splitlines(), 1)
+        if FORWARD_DECLARATION.match(line)
+    ]
 
 
 def cache_of_passes() -> Path:
@@ -183,24 +174,17 @@ def check(files: list[Path], jobs: int) -> bool:
     passes = cache_of_passes()
     with tempfile.TemporaryDirectory(prefix="troupe-lint-") as scratch, ThreadPoolExecutor(jobs) as pool:
         tidy = Tidy([path.resolve() for path in files], Path(scratch))
-        dependencies = tidy.dependencies()
-        keys = tidy.cache_keys(dependencies)
-        passed = {path for path, key in keys.items() if (passes / key).exists()}
-        pending = [path for path in tidy.files if path not in passed]
-        print(f"clang-tidy: {len(pending)} files to check, {len(passed)} cached", flush=True)
-        findings: dict[str, Path] = {}
-        while pending:
-            results = list(pool.map(tidy.check_batch, batches(pending, jobs)))
-            pending = [path for result in results for path in result.deferred]
-            for result in results:
-                findings |= result.findings
-                # A finding in a header can depend on the file that includes it, as in a template.
-                failed = set(result.findings.values())
-                passed |= {path for path in result.checked if path in keys and failed.isdisjoint(dependencies[path])}
-        # A file that was edited during the run has a new key, and is not cached.
-        for path, key in tidy.cache_keys(dependencies).items():
-            if path in passed and key == keys[path]:
+        groups, dependencies = batches(files), tidy.dependencies()
+        keys = tidy.cache_keys(groups, dependencies)
+        pending = {key: batch for key, batch in zip(keys, groups, strict=True) if not (passes / key).exists()}
+        count = sum(map(len, pending.values()))
+        print(f"clang-tidy: {count} files to check, {len(files) - count} cached", flush=True)
+        results = dict(zip(pending, pool.map(tidy.findings, pending.values()), strict=True))
+        # A batch that was edited during the run has a new key, and is not cached.
+        for key in set(keys) & set(tidy.cache_keys(groups, dependencies)):
+            if not results.get(key):
                 (passes / key).touch()
+    findings = set(forward_declarations(files)).union(*results.values())
     for text in sorted(findings):
         print(text.replace(f"{Path.cwd()}/", ""))
     return not findings

@@ -7,7 +7,7 @@
 
 namespace google::protobuf {
 
-class Descriptor;
+class Descriptor; // NOLINT(readability-identifier-naming): protobuf's name.
 
 } // namespace google::protobuf
 
