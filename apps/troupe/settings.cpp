@@ -34,7 +34,7 @@ option_error::option_error(std::vector<std::string> texts)
                                                                                std::move(texts)} {}
 
 void settings::set(const flag& which, std::string text) {
-  ensure(problem_with(which, text).empty(), "only checked texts are set");
+  ensure(problem_with(which, text).empty(), "the flag value was validated");
   unset(which);
   if (which.kind == flag_kind::urls && text.empty())
     return;
@@ -68,7 +68,7 @@ std::string settings::text(std::string_view name) const {
   if (auto found = texts_.find(name); found != texts_.end())
     return found->second;
   const auto* known = known_->find(name);
-  ensure(known != nullptr, "the name of a flag");
+  ensure(known != nullptr, "the flag is defined");
   return std::string{known->preset};
 }
 

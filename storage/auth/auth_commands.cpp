@@ -33,7 +33,7 @@ blob encode_with_caller(const caller& sender, command_kind kind, std::string_vie
 void unwrap_with_caller(command& what, caller& sender) {
   const auto bytes = what.body.view();
   const auto name_bytes = number_at(bytes, 2);
-  ensure(name_bytes < bytes.size() - caller_header_bytes, "a command follows its caller");
+  ensure(name_bytes < bytes.size() - caller_header_bytes, "a command follows the user name");
   sender.proven_by = static_cast<caller::proof>(number_at(bytes, 0));
   sender.token_revision = number_at(bytes, 1);
   sender.user = bytes.substr(caller_header_bytes, name_bytes);

@@ -41,7 +41,7 @@ void check_groups(std::span<const log_group> groups, log_index before, log_index
       continue;
     auto next = group.entries.front().id.index;
     ensure(next > before, "released entries are not written again");
-    ensure(next <= last + 1, "entries leave no gap behind the log");
+    ensure(next <= last + 1, "first new index <= last index + 1");
     for (const auto& x : group.entries) {
       ensure(x.id.index == next, "entries are consecutive");
       next = next + 1;

@@ -128,7 +128,7 @@ private:
     case RequestOp::REQUEST_NOT_SET:
       break;
     }
-    fail_invariant("an empty operation was refused before", std::source_location::current());
+    fail_invariant("a validated transaction has no empty operation", std::source_location::current());
   }
 
   /// Unlike in a plain range, a negative revision is not the newest but a very old one.

@@ -292,7 +292,7 @@ void write_edges(const std::vector<edge_source>& from, family_writer& to) {
            "Client connections closed forcibly, such as after an error or a timeout.", Counter,
            &edge_counters::connections_cut);
   per_edge("troupe_edge_accept_pauses_total",
-           "Timer ticks during which accepting was paused at the connection limit.", Counter,
+           "Timer ticks with accepting paused at the connection or open file limit.", Counter,
            &edge_counters::accept_pauses);
   per_edge("troupe_edge_batches_total",
            "Batches of gRPC call events dispatched by this I/O thread.", Counter,

@@ -86,7 +86,7 @@ bool installation::complete(const node_config& config, storage::state_files& sta
     return false;
   const data_directory directory{files_, directory_};
   const auto identity = directory.identity();
-  ensure(identity.has_value(), "only a member of a cluster receives a state");
+  ensure(identity.has_value(), "the identity file exists before a snapshot");
   auto found = recover_log(files_, directory.log_path(), config, *identity, at->index);
   // The state may be of a term that this member had heard of, and not yet written down.
   if (found.state.term < at->term) {

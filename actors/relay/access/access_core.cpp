@@ -37,7 +37,7 @@ void access_core::request(holder_id id, const std::vector<mvcc::key_range>& rang
   if (found == holders_.end())
     return;
   auto& who = found->second;
-  ensure(who.request.empty() && !ranges.empty(), "a holder has one request at a time");
+  ensure(who.request.empty() && !ranges.empty(), "a client has one pending permission check");
   const auto [position, added] = tokens_.try_emplace(who.token);
   auto& owner = position->second;
   if (added) {

@@ -48,7 +48,7 @@ void session_core::ask_authority(session_output& out) {
 const char* session_core::take_verdict(const mvcc::key_range& keys, session_output& out) {
   if (keys.empty())
     return nullptr; // The caller refuses it.
-  ensure(!deferred_.verdicts.empty(), "the authority decides every requested range");
+  ensure(!deferred_.verdicts.empty(), "every watch range has a permission result");
   const auto verdict = deferred_.verdicts.front();
   deferred_.verdicts = deferred_.verdicts.subspan(1);
   if (verdict != errc::none)

@@ -212,7 +212,7 @@ void session_core::on_registered(std::int64_t published, std::int64_t floor, ter
                                  session_output& out) {
   if (over_)
     return;
-  ensure(!awaited_.empty() && !awaited_.front().creations.empty(), "the hub answers in order");
+  ensure(!awaited_.empty() && !awaited_.front().creations.empty(), "watch hub responses are in order");
   auto creations = std::move(awaited_.front().creations);
   awaited_.pop_front();
   term_ = term;
@@ -254,7 +254,8 @@ void session_core::end_compacted(std::int64_t id, std::int64_t floor, session_ou
 void session_core::on_dropped(std::int64_t published, term_t term, session_output& out) {
   if (over_)
     return;
-  ensure(!awaited_.empty() && !awaited_.front().cancellations.empty(), "the hub answers in order");
+  ensure(!awaited_.empty() && !awaited_.front().cancellations.empty(),
+         "watch hub responses are in order");
   term_ = term;
   for (const auto& [id, reason] : awaited_.front().cancellations) {
     auto message = response(id, published);
