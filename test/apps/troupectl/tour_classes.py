@@ -5,7 +5,12 @@ into what they have in common; whatever is left must be equal, byte by byte.
 """
 
 import dataclasses
+import pathlib
 import re
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from auth_client import API
 
 
 @dataclasses.dataclass
@@ -28,13 +33,24 @@ MASKS = tuple((re.compile(pattern), replacement) for pattern, replacement in (
     (rb"\b\d{17,20}\b", b"ID"),
     (rb"(Member|cluster) +(?=ID)", rb"\1 "),  # padded to 16 digits
     (rb'"key":"bDEv[\w+/=]+"', b'"key":"l1/ID"'),  # a key of `lock l1` in base64
-    (rb"\x30[\x80-\xff]{6,8}[\x01-\x7f]", b"\x30LEASE"),  # in a KeyValue of Protobuf; most have 63 bits
     (rb'"(raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|hash)":\d+', rb'"\1":N'),
     (rb'"(RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|Hash)" : \d+', rb'"\1" : N'),
 ))
 
 
-def masked(result):
+def without_lease_ids(encoded):
+    """Encodes a RangeResponse again with lease id 1: a random id also changes the length of its KeyValue."""
+    response = API.RangeResponse.FromString(encoded)
+    assert response.SerializeToString() == encoded, f"not the canonical encoding: {encoded}"
+    for each in response.kvs:
+        each.lease = 1 if each.lease else 0
+    return response.SerializeToString()
+
+
+def masked(step, result):
+    if is_about(step, "get") and format_of(step) == "protobuf":
+        result = result.changed(out=without_lease_ids(result.out))
+
     def mask(data):
         for pattern, replacement in MASKS:
             data = pattern.sub(replacement, data)
@@ -252,7 +268,7 @@ CLASSES = (
 
 def settle(step, old, new):
     """The names of the classes that it took to make both equal; None if they differ still, with what is left."""
-    old, new = masked(old), masked(new)
+    old, new = masked(step, old), masked(step, new)
     used = []
     for one in CLASSES:
         if old == new:
