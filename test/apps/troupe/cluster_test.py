@@ -11,7 +11,7 @@ import unittest
 import urllib.request
 
 from running_cluster import API, Client, Running, attempt, ctl, etcdctl, until
-from server_process import Server
+from server_process import Server, founding
 
 PROGRAM, TROUPECTL = (os.path.abspath(path) for path in sys.argv[1:3])
 del sys.argv[1:3]
@@ -44,6 +44,19 @@ class Cluster(Running):
         for member in members:
             member.signal(15)
         self.assertEqual([member.wait_end() for member in members], [0, 0, 0])
+
+    def test_a_closed_connection_to_the_leader_starts_an_election_before_the_timeout(self):
+        leader, *followers = members = founding(3, PROGRAM, self.directory)
+        for follower in followers:
+            follower.arguments.append("--election-timeout=50000")
+        self.assertIs(self.start(members).leader(), leader)
+        for follower in followers:
+            etcdctl([follower], "put", "before", "v")
+        leader.kill()
+        etcdctl([members.leader()], "put", "after", "v")
+        logs = "".join(follower.log_path.read_text() for follower in followers)
+        self.assertIn("lost the connection to the leader", logs)
+        self.assertNotIn("no heartbeat from the leader", logs)
 
     def test_a_leader_that_is_told_to_end_hands_over_first(self):
         members = self.found(3)

@@ -1,6 +1,7 @@
-"""A real RocksDB write stall on the leader: its writes time out, Raft keeps running, and it recovers.
+"""Writes while the preload library blocks all file operations of RocksDB.
 
-The preload library blocks all file operations of RocksDB, so no memtable is flushed and RocksDB stops writes.
+A blocked defragmentation stops no write. Full memtables do: writes time out, Raft keeps running, and the leader
+recovers.
 
 Usage: write_stall_test.py TROUPE LIBUNSYNCED
 """
@@ -8,6 +9,7 @@ Usage: write_stall_test.py TROUPE LIBUNSYNCED
 import os
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from running_cluster import API, Running, etcdctl, until
 
@@ -39,8 +41,8 @@ class WriteStall(Running):
     def terms(self, members):
         return {(status["leader"], status["raftTerm"]) for status in self.statuses(members).values()}
 
-    def test_writes_time_out_during_a_stall_and_the_leader_recovers(self):
-        members = founding(3, self.program, self.directory, ["--memory-budget-bytes=64M", "--election-timeout=2000"])
+    def found(self, count, arguments=()):
+        members = founding(count, self.program, self.directory, arguments)
         for member in members:
             member.data_dir.mkdir(mode=0o700)
             member.environment = {
@@ -48,7 +50,27 @@ class WriteStall(Running):
                 "UNSYNCED_ROOT": member.data_dir / "state",
                 "UNSYNCED_HOLD": member.directory / "hold",
             }
-        self.start(members)
+        return self.start(members)
+
+    def test_writes_and_reads_complete_while_a_defragmentation_is_blocked(self):
+        pool = self.enterContext(ThreadPoolExecutor())
+        (member,) = self.found(1)
+        client, hold = self.connect(member), member.directory / "hold"
+        self.assertTrue(self.put(client, b"before").ok)
+        for blocked_in in ("flush", "compaction"):
+            hold.touch()
+            defragmentation = pool.submit(client.call, "Maintenance/Defragment", b"", None)
+            until(lambda: member.metric("etcd_disk_defrag_inflight"), "the start of the defragmentation")
+            for number in range(100):
+                self.assertTrue(self.put(client, blocked_in.encode(), b"%d" % number).ok, blocked_in)
+            self.assertEqual(etcdctl([member], "get", blocked_in, "--print-value-only"), "99\n")
+            self.assertFalse(defragmentation.done(), blocked_in)
+            hold.unlink()
+            self.assertTrue(defragmentation.result(60).ok)
+            etcdctl([member], "defrag")  # leaves nothing to flush for the next round
+
+    def test_writes_time_out_during_a_stall_and_the_leader_recovers(self):
+        members = self.found(3, ["--memory-budget-bytes=64M", "--election-timeout=2000"])
         etcdctl(members, "put", "before", "v")
         leader = self.leader(members)
         client = self.connect(leader)
