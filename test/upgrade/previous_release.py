@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Builds `troupe` and `troupectl` of the previous release from git history, once, and prints where they are.
+"""Builds `troupe` and `troupectl` of a release from git history, once, and prints their directory.
 
-Usage: previous_release.py CACHE_DIRECTORY
+Usage: previous_release.py COMMIT
 """
 
 import os
@@ -10,23 +10,24 @@ import shutil
 import subprocess
 import sys
 
-COMMIT = "6dc6fa11435ffdb378b89e5e8177162df39b320b"
-PROGRAMS = ("troupe", "troupectl")
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(1, str(ROOT / "test/faults"))
+
+import namespaces
+
+# The highest feature level of each release.
+FEATURE_LEVELS = {"6dc6fa1": 0, "b4b2afb": 3}
+PROGRAMS = ("troupe", "troupectl")
 
 
-def is_in_history():
-    """False in a shallow clone or a source archive."""
-    found = subprocess.run(["git", "-C", ROOT, "cat-file", "-e", COMMIT], capture_output=True, check=False)
-    return found.returncode == 0
-
-
-def build(cache):
+def build(commit):
     """Returns the directory that holds the programs. An interrupted build is resumed."""
-    home = pathlib.Path(cache).resolve() / COMMIT[:7]
+    home = ROOT / "build/previous-release" / commit
     source, binaries = home / "source", home / "bin"
     if binaries.exists():
         return binaries
+    if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit], capture_output=True, check=False).returncode:
+        namespaces.skip(f"commit {commit} is not in this clone; run git fetch --unshallow")
     partial = home / "partial"
 
     def start_partial():
@@ -35,13 +36,15 @@ def build(cache):
 
     if not source.exists():
         start_partial()
-        archive = subprocess.run(["git", "-C", ROOT, "archive", COMMIT], stdout=subprocess.PIPE, check=True).stdout
+        archive = subprocess.run(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE, check=True).stdout
         subprocess.run(["tar", "-x", "-C", partial], input=archive, check=True)
         partial.rename(source)
     # Without the ceiling the old programs would report the commit of the enclosing repository.
     environment = {**os.environ, "GIT_CEILING_DIRECTORIES": str(home)}
     tree = source / "build" / "release"
-    subprocess.run(["cmake", "-S", source, "--preset", "release", "-DTROUPE_TESTS=OFF"], env=environment, check=True)
+    # The tests need the release's formats and protocols, not its speed.
+    options = ["-DTROUPE_TESTS=OFF", "-DCMAKE_CXX_FLAGS=-O0 -w"]
+    subprocess.run(["cmake", "-S", source, "--preset", "release", *options], env=environment, check=True)
     subprocess.run(["cmake", "--build", tree, "--target", *PROGRAMS], env=environment, check=True)
     start_partial()
     for program in PROGRAMS:
@@ -52,6 +55,6 @@ def build(cache):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
-        sys.exit(__doc__)
+    if len(sys.argv) != 2 or sys.argv[1] not in FEATURE_LEVELS:
+        sys.exit(f"{__doc__}COMMIT is one of: {', '.join(FEATURE_LEVELS)}")
     print(build(sys.argv[1]))

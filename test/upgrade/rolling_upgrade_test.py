@@ -1,16 +1,15 @@
 #!/usr/bin/python3
-"""Upgrades three members of the previous release one at a time, under load.
+"""Upgrades three members of a previous release one at a time, under load.
 
 Usage:
-    rolling_upgrade_test.py --troupe PROGRAM --troupectl PROGRAM --checker PROGRAM --cache DIRECTORY
+    rolling_upgrade_test.py --troupe PROGRAM --troupectl PROGRAM --checker PROGRAM --release COMMIT
 
-The previous release is built from git history into the cache directory, unless --old-binaries or
-OLD_TROUPE_BINARIES names a directory with its `troupe` and `troupectl`.
+The release is built from git history, unless --old-binaries names a directory with its `troupe` and `troupectl`.
 
 The load and the checks of the history, the watches and the leases are those of test/faults. On the way both
 releases lead and send each other a snapshot, and one member is rolled back. No member may be quarantined.
-Until the last upgrade, changes of users and roles are refused. Then the feature level rises, they succeed, all
-members store the same bootstrap id, and the previous release is locked out.
+The feature level stays that of the release until the last upgrade; at level 0, changes of users and roles are refused.
+If the level then rises, the release is locked out. All members must store the same bootstrap id.
 Exit status: 0 passed, 1 failed, 77 no namespaces or no git history here (1 under CI).
 """
 
@@ -47,7 +46,8 @@ class RollingUpgrade:
 
     faults = 12  # restarts and leader transfers; each may cost terms
 
-    def __init__(self, old, new, new_troupectl):
+    def __init__(self, old, old_level, new, new_troupectl):
+        self.old_level = old_level
         self.old, self.old_troupectl = str(old / "troupe"), str(old / "troupectl")
         self.new, self.new_troupectl = new, new_troupectl
         self.upgraded = set()
@@ -79,9 +79,14 @@ class RollingUpgrade:
         self.restart(last, self.new)
         self.wait(lambda: self.levels() == {NEW_LEVEL}, "the new feature level on all members")
         self.auth_calls_work()
-        self.old_release_refuses_data(last, signal.SIGKILL)
+        if self.old_level < NEW_LEVEL:
+            self.old_release_refuses_data(last, signal.SIGKILL)
         self.stage("all new")
         run.must(self.common_bootstrap_id() == bootstrap_id, "the bootstrap id changed")
+        if self.old_level == NEW_LEVEL:
+            self.restart(first, self.old)
+            self.stage("rolled back after the last upgrade")
+            return
         self.old_release_refuses_data(first, signal.SIGTERM)
         self.old_release_refuses_backup(second)
         self.old_release_cannot_join()
@@ -108,7 +113,7 @@ class RollingUpgrade:
         """Keeps the load running on this mix of releases, and checks each member meanwhile."""
         print(what, flush=True)
         self.run.all_serve("after a step")
-        level = NEW_LEVEL if len(self.upgraded) == len(self.cluster.names) else 0
+        level = NEW_LEVEL if len(self.upgraded) == len(self.cluster.names) else self.old_level
         end = time.monotonic() + STAGE_SECONDS
         while time.monotonic() < end:
             time.sleep(0.2)
@@ -116,7 +121,7 @@ class RollingUpgrade:
             for name, member in self.cluster.members.items():
                 quarantined = (member.data_dir / "quarantine").exists() or member.metric("troupe_state_quarantined")
                 self.run.must(not quarantined, f"{what}: {name} was quarantined\n{member.log_tail()}")
-        if level < NEW_LEVEL:
+        if level == 0:
             self.auth_calls_are_refused()
         leader = self.cluster.leader()
         alarms = self.api.AlarmResponse.FromString(self.call(leader, "Maintenance/Alarm", self.api.AlarmRequest()))
@@ -251,15 +256,14 @@ def main():
     parser.add_argument("--troupe", required=True, type=os.path.abspath)
     parser.add_argument("--troupectl", required=True, type=os.path.abspath)
     parser.add_argument("--checker", required=True, help="the program check_history")
-    parser.add_argument("--cache", default=TEST.parent / "build" / "previous-release")
-    parser.add_argument("--old-binaries", default=os.environ.get("OLD_TROUPE_BINARIES"))
+    parser.add_argument("--release", required=True, choices=previous_release.FEATURE_LEVELS)
+    parser.add_argument("--old-binaries")
     parser.add_argument("--keep", help="directory for the history and the logs of a failed run")
     arguments = parser.parse_args()
-    if not arguments.old_binaries and not previous_release.is_in_history():
-        namespaces.skip(f"commit {previous_release.COMMIT} is not in this clone; run git fetch --unshallow")
-    old = pathlib.Path(arguments.old_binaries or previous_release.build(arguments.cache)).resolve()
+    old = pathlib.Path(arguments.old_binaries or previous_release.build(arguments.release)).resolve()
     namespaces.enter()
-    upgrade = RollingUpgrade(old, arguments.troupe, arguments.troupectl)
+    old_level = previous_release.FEATURE_LEVELS[arguments.release]
+    upgrade = RollingUpgrade(old, old_level, arguments.troupe, arguments.troupectl)
     settings = Settings(server=[upgrade.old, QUOTA], checker=arguments.checker, timing=Timing(100, 1000))
     run = FaultRun(EtcdApi(), settings)
     try:

@@ -1,25 +1,24 @@
-"""Remote subscribers as processes. The tests of the previous release need OLD_TROUPE_BINARIES.
+"""Remote subscribers as processes.
 
-Usage: remote_subscription_test.py TROUPE PRINT_SUBSCRIPTION
+Usage: remote_subscription_test.py TROUPE PRINT_SUBSCRIPTION [unittest arguments]
 """
 
-import os
 import pathlib
 import subprocess
 import sys
 import tempfile
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("support", "upgrade")]
+import previous_release
 from auth_client import Caller
 from server_process import Server, free_port, wait_until
 from subscriber_process import COMPACTED, MALFORMED, TOO_MANY, SubscriberProcess
 
 AS_PID_1 = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"]
-OLD_BINARIES = os.environ.get("OLD_TROUPE_BINARIES")
 
 
-class RemoteSubscriptions(unittest.TestCase):
+class SubscriberCase(unittest.TestCase):
     def start(self, *flags, binary=None):
         self.port = free_port()
         directory = self.enterContext(tempfile.TemporaryDirectory())
@@ -32,6 +31,8 @@ class RemoteSubscriptions(unittest.TestCase):
     def put(self, key):
         return self.client.call("KV/Put", key=key).header.revision
 
+
+class RemoteSubscriptions(SubscriberCase):
     def test_idle_subscriber_resumes_from_its_progress_after_a_compaction(self):
         self.start()
         with_progress, without = self.subscribe(progress_ms=100), self.subscribe()
@@ -46,6 +47,9 @@ class RemoteSubscriptions(unittest.TestCase):
         self.assertEqual(self.subscribe(start=2).next(), COMPACTED)
         resumed = self.subscribe(start=revision + 1)
         self.assertEqual([resumed.next(), resumed.next()], [f"started {revision + 1}", "changed k"])
+
+    def test_subscriber_loads_neither_rocksdb_nor_grpc(self):
+        self.assertNotRegex(subprocess.check_output(["ldd", SUBSCRIBER], text=True), "rocksdb|grpc")
 
     def test_flag_limits_the_subscriptions(self):
         self.start("--max-remote-subscriptions=2")
@@ -62,9 +66,14 @@ class RemoteSubscriptions(unittest.TestCase):
         self.put(b"k")
         self.assertEqual([each.next() for each in subscribers], ["changed k"] * 2)
 
-    @unittest.skipUnless(OLD_BINARIES, "OLD_TROUPE_BINARIES is not set")
-    def test_previous_release_serves_subscriptions_and_refuses_progress(self):
-        self.start(binary=f"{OLD_BINARIES}/troupe")
+
+class FirstRelease(SubscriberCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.program = str(previous_release.build("6dc6fa1") / "troupe")
+
+    def test_serves_subscriptions_and_refuses_progress(self):
+        self.start(binary=self.program)
         subscribers = [self.subscribe(), self.subscribe(user="alice", password="unused")]
         self.assertEqual([each.next() for each in subscribers], ["started 1"] * 2)
         self.assertEqual(self.subscribe(progress_ms=100).next(), MALFORMED)
@@ -74,4 +83,4 @@ class RemoteSubscriptions(unittest.TestCase):
 
 if __name__ == "__main__":
     TROUPE, SUBSCRIBER = sys.argv.pop(1), sys.argv.pop(1)
-    unittest.main()
+    unittest.main(defaultTest="RemoteSubscriptions", verbosity=2)
