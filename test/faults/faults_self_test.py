@@ -215,4 +215,4 @@ if __name__ == "__main__":
     from etcd_api import EtcdApi
 
     API = EtcdApi()
-    unittest.main(argv=[sys.argv[0], *rest])
+    unittest.main(argv=[sys.argv[0], *rest], verbosity=2)

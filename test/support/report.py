@@ -1,4 +1,4 @@
-"""Summarizes ctest runs: measured figures, failure messages, and a last line "N passed, N failed".
+"""Summarizes ctest runs: measured figures, skipped tests, failure messages, and a last line "N passed, N failed".
 
 Usage: report.py JUNIT_FILE...
 
@@ -18,6 +18,7 @@ MIN_LINES_PER_FAILURE = 6
 MAX_LINE_LENGTH = 400
 CASE_START = re.compile(r"\[ RUN      \] (\S+)")
 MESSAGE_START = re.compile(r": Failure$|^(FAIL|ERROR): |(ERROR|WARNING): \w+Sanitizer|runtime error: ")
+UNITTEST_START = re.compile(r"^\w+ \(__main__\.(\S+)\)", re.MULTILINE)
 DECORATION = re.compile(r"[-=^~\s]*")
 
 Outcome = Literal["passed", "failed", "skipped"]
@@ -44,12 +45,25 @@ def googletest_cases(test: str, output: str) -> Iterator[Result]:
             yield Result(name, "failed", f"{text}\nThe program crashed or timed out in this case.")
 
 
+def unittest_skips(test: str, output: str) -> list[Result]:
+    """Returns the cases that a Python script skipped. Skipping one without printing the reason is a failure."""
+    parts = UNITTEST_START.split(output)
+    skips = [
+        Result(f"{test}: {case}", "skipped", reason)
+        for case, text in zip(parts[1::2], parts[2::2], strict=True)
+        for reason in re.findall(r"\bskipped ['\"](.*)['\"]$", text, re.MULTILINE)
+    ]
+    if len(skips) < sum(map(int, re.findall(r"^OK \(skipped=(\d+)", output, re.MULTILINE))):
+        skips.append(Result(test, "failed", "A case was skipped silently. Call unittest.main(verbosity=2)."))
+    return skips
+
+
 def results_of(test: ElementTree.Element) -> list[Result]:
     """Returns the results of one ctest test."""
     name, output = test.attrib["name"], test.findtext("system-out", "")
     cases = list(googletest_cases(name, output))
     if test.attrib["status"] == "run":
-        return cases or [Result(name, "passed", output)]
+        return cases or [Result(name, "passed", output), *unittest_skips(name, output)]
     # ctest also reports a missing program as skipped.
     reason = "".join(child.get("message", "") for child in test)
     if reason.startswith("SKIP_"):
@@ -98,7 +112,8 @@ def main(paths: list[str]) -> int:
             print(figure)
     for result in results:
         if result.outcome == "skipped":
-            print(f"SKIPPED {result.name}")
+            reason = re.sub(r"(?i)^skipped: ", "", result.output.strip().rpartition("\n")[2])
+            print(f"SKIPPED {result.name}: {reason}")
     for line in failure_lines([result for result in results if result.outcome == "failed"]):
         print(line)
     counts = Counter(result.outcome for result in results)

@@ -26,10 +26,11 @@ class Report(unittest.TestCase):
         return done.returncode, (done.stdout + done.stderr).splitlines()
 
     def test_counts_cases_and_prints_figures(self):
-        program = case("s.a", "       OK ", "figure: 7 ms") + case("s.b", "       OK ") + case("s.c", "  SKIPPED ")
+        program = case("s.a", "       OK ", "figure: 7 ms") + case("s.b", "       OK ")
+        program += case("s.c", "  SKIPPED ", "needs root")
         self.assertEqual(
             self.report({"program": program, "script": "true"}),
-            (0, ["7 ms", "SKIPPED program: s.c", "3 passed, 0 failed, 1 skipped"]),
+            (0, ["7 ms", "SKIPPED program: s.c: needs root", "3 passed, 0 failed, 1 skipped"]),
         )
 
     def test_names_a_failed_case_with_its_message(self):
@@ -50,8 +51,16 @@ class Report(unittest.TestCase):
 
     def test_a_missing_program_is_a_failure_and_not_a_skip(self):
         more = "add_test(missing /no/such/program)\nset_tests_properties(skips PROPERTIES SKIP_RETURN_CODE 77)\n"
-        status, lines = self.report({"skips": "exit 77"}, more)
+        status, lines = self.report({"skips": "echo skipped: needs Go; exit 77"}, more)
+        self.assertEqual(lines[0], "SKIPPED skips: needs Go")
         self.assertEqual((status, lines[-1]), (1, "0 passed, 1 failed, 1 skipped"))
+
+    def test_lists_a_skipped_python_case_and_fails_if_its_reason_is_hidden(self):
+        script = (f"{sys.executable} -c 'import unittest\nclass A(unittest.TestCase):\n def test_a(self): pass\n"
+                  " def test_b(self): self.skipTest(\"needs root\")\nunittest.main()'")
+        self.assertEqual(self.report({"script": f"{script} -v"}),
+                         (0, ["SKIPPED script: A.test_b: needs root", "1 passed, 0 failed, 1 skipped"]))
+        self.assertEqual(self.report({"script": script})[0], 1)
 
     def test_a_run_without_tests_fails(self):
         self.assertEqual(self.report({})[0], 1)

@@ -132,4 +132,4 @@ class Exchange(unittest.TestCase):
 if __name__ == "__main__":
     TOOL = sys.argv.pop(1)
     API = EtcdApi()
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -180,8 +180,7 @@ TEST(peer_process, a_killed_peer_is_reached_again_after_its_restart_but_not_with
 void give_up(const char* why) {
   const auto* ci = std::getenv("CI");
   ASSERT_FALSE(ci && std::string{ci} == "true") << why;
-  std::cerr << "SKIPPED: " << why << '\n';
-  GTEST_SKIP();
+  GTEST_SKIP() << why;
 }
 
 bool run(const std::string& command) {
