@@ -30,6 +30,9 @@ PUBLIC = "actors/include/"
 HOST_LOG = ("actors/runtime/log/host_log.cpp", "troupe/log.hpp")
 CORE = "actors/raft/core/"
 CAF_IN_MESSAGES = "messages/type_ids."
+# The lab needs only the general simulator, except for the store that it offers to protocols: a simulated Troupe cluster.
+GENERAL_SIMULATOR = ("actors/sim/core/", "actors/sim/chart/")
+LAB_STORE = ("actors/lab/store/", "actors/sim/cluster/")
 ONLY_IN = {"rocksdb/": ("storage/",), "boost/program_options": ("actors/cli/",)}
 
 
@@ -121,6 +124,10 @@ def direct_violations(name, included):
             yield f"{name}: {layer} must not see {path}"
         elif is_quoted and name.startswith(CORE) and not path.startswith(("messages/", CORE)):
             yield f"{name}: raft/core must not see {path}"
+        elif (name.startswith(("actors/lab/", PUBLIC, *GENERAL_SIMULATOR)) and path.startswith("actors/sim/")
+              and not path.startswith(GENERAL_SIMULATOR)
+              and not (name.startswith(LAB_STORE[0]) and path.startswith(LAB_STORE[1]))):
+            yield f"{name}: {path} is not part of the general simulator"
         for library, homes in ONLY_IN.items():
             if path.startswith(library) and not name.startswith(homes):
                 yield f"{name}: <{path}> belongs to {' and '.join(homes)} alone"
@@ -194,6 +201,10 @@ class CanFail(unittest.TestCase):
     def test_core_sees_messages_alone(self):
         self.assertEqual(len(self.broken(actors__raft__core__a='#include "storage/a.hpp"\n#include "actors/raft/b.hpp"'
                                                                '\n#include "actors/raft/core/c.hpp"')), 2)
+
+    def test_lab_sees_only_the_general_simulator(self):
+        self.assertEqual(len(self.broken(actors__lab__core__a='#include "actors/sim/cluster/a.hpp"',
+                                         actors__lab__store__a='#include "actors/sim/checks/a.hpp"')), 2)
 
     def test_caf(self):
         for name in ("storage__a", "messages__a", "actors__raft__core__a"):

@@ -423,6 +423,9 @@ TEST_F(secured_network, a_member_whose_certificate_is_revoked_is_not_let_in_agai
   two = std::make_unique<member_stand_in>(2, with(files));
   two->configure({{{1}, {one.url()}}});
   EXPECT_FALSE(two->await_link({1}, 500ms));
+  member_stand_in three{3, with(authority.issue())};
+  three.configure({{{1}, {one.url()}}});
+  EXPECT_TRUE(three.await_link({1})) << "the new list loaded, and revokes only one certificate";
 }
 
 TEST_F(secured_network, a_plain_url_is_not_reached_over_tls_nor_the_other_way) {

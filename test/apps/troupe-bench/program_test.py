@@ -213,6 +213,14 @@ class Etcd(WatchAndLease):
 class Troupe(WatchAndLease):
     program = TROUPE
 
+    def test_draws_a_labelled_progress_bar_on_a_terminal(self):
+        screen, terminal = os.openpty()
+        self.addCleanup(os.close, screen)
+        subprocess.run([BENCH, "put", "--total", "2000", "--endpoints", self.server.address],
+                       stdout=subprocess.DEVNULL, stderr=terminal, timeout=60, check=True)
+        os.close(terminal)
+        self.assertRegex(os.read(screen, 4096), rb"put  \[[# ]{30}\] +\d+ %  \d+ of 2000  \d+/s")
+
 
 class Usage(unittest.TestCase):
     def test_a_wrong_flag_is_one_line(self):
