@@ -84,8 +84,17 @@ class Followers(Cluster):
     def test_a_fresh_jwt_works_on_a_lagging_follower(self):
         self.check_lagging_follower(LINEARIZABLE + LOCAL, jwt_flag(self.directory), log_in=True)
 
+
+class SharedCluster(Cluster):
+    @classmethod
+    def setUpClass(cls):
+        owner = cls()
+        cls.addClassCleanup(owner.doCleanups)
+        owner.setUp()
+        owner.found()
+        cls.cluster, cls.root, cls.alice = owner.cluster, owner.root, owner.alice
+
     def test_a_revocation_holds_at_once_on_all_members(self):
-        self.found()
         for member in self.cluster * 3:
             root = self.connect(member, self.root.token)
             root.call("Auth/UserRevokeRole", name="alice", role="alice")
@@ -95,7 +104,6 @@ class Followers(Cluster):
             self.assertEqual(self.everywhere(self.alice.token), {OK})
 
     def test_health_and_metrics_need_no_credentials(self):
-        self.found()
         for member in self.cluster:
             anonymous = self.connect(member)
             self.assertEqual(anonymous.status("KV/Range", key=b"k"), NO_USER)
@@ -103,11 +111,10 @@ class Followers(Cluster):
                 self.assertEqual(anonymous.page(page)[0], 200, page)
 
     def test_leases_expire_with_auth_on(self):
-        self.found()
         self.alice.call("Lease/LeaseGrant", ID=1, TTL=2)
-        self.alice.send("KV/Put", key=b"a/k", lease=1)
+        self.alice.send("KV/Put", key=b"a/leased", lease=1)
         wait_until(lambda: not self.root.call("Lease/LeaseLeases").leases, "the lease to expire")
-        self.assertEqual(self.root.call("KV/Range", key=b"a/k").count, 0)
+        self.assertEqual(self.root.call("KV/Range", key=b"a/leased").count, 0)
 
 
 class Tokens(Cluster):

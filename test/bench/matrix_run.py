@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 import measure
 from matrix_rows import Calls, Report, Row
 from process_usage import Usage, usage_of
-from server_process import DIE_WITH_PARENT, Cluster, Server, founding, wait_until
+from server_process import DIE_WITH_PARENT, Cluster, Server, founding
 
 Sample = dict[str, float | None]
 

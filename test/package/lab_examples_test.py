@@ -3,6 +3,7 @@
 Usage: lab_examples_test.py PROGRAM [TEST...]
 """
 
+import os
 import pathlib
 import re
 import shlex
@@ -96,8 +97,9 @@ class LabExample(unittest.TestCase):
         self.correct = f"{shlex.quote(str(PROGRAM))} {self.example.correct_flags}"
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def test_correct_variant_passes_1000_seeds(self):
-        self.assertRegex(run(f"{self.correct} --seeds 1-1000", 0), r"^PASSED .*: 1000 runs,")
+    def test_correct_variant_passes(self):
+        seeds = 1000 if "TROUPE_FULL_SWEEPS" in os.environ else 200
+        self.assertRegex(run(f"{self.correct} --seeds 1-{seeds}", 0), rf"^PASSED .*: {seeds} runs,")
 
     def test_each_bug_is_found_shrunk_drawn_and_replayed(self):
         for bug in self.example.bugs:

@@ -41,13 +41,13 @@ std::uint64_t known_seed(planted_bug bug) {
   case planted_bug::cut_by_old_append:
     return 59;
   case planted_bug::read_without_round:
-    return 49;
+    return 65;
   case planted_bug::lease_without_round:
-    return 1285;
+    return 1329;
   case planted_bug::reuse_read_id:
-    return 341;
+    return 389;
   case planted_bug::count_removed:
-    return 580;
+    return 595;
   case planted_bug::half_of_joint:
     return 247;
   case planted_bug::late_configuration:

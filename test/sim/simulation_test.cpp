@@ -96,6 +96,14 @@ protected:
   std::uint64_t forbidden_entries = 0;
 };
 
+TEST_F(simulation, a_sample_of_many_seeds_passes) {
+  run_seeds({3, 1, 100});
+  run_seeds({5, 1, 50});
+  for (const auto count : {elections, restarts, installations, quarantines, configurations, writes,
+                           reads, watch_events, denials})
+    EXPECT_GT(count, 0u);
+}
+
 class many_seeds : public simulation, public ::testing::WithParamInterface<range_of_seeds> {};
 
 TEST_P(many_seeds, keep_every_promise) {

@@ -4,6 +4,7 @@
 #include "storage/mvcc/store.hpp"
 #include "test/storage/engine_machine.hpp"
 #include "test/storage/store_model.hpp"
+#include "test/support/sweep.hpp"
 
 #include <gtest/gtest.h>
 #include <map>
@@ -345,7 +346,8 @@ class store_model_test : public testing::TestWithParam<engine_kind> {};
 
 TEST_P(store_model_test, random_histories_agree_with_the_model) {
   const auto rocksdb = GetParam() == engine_kind::rocksdb;
-  for (std::uint64_t seed = 1; seed <= (rocksdb ? 6 : 150) && !HasFatalFailure(); ++seed) {
+  const auto seeds = test::sweep(rocksdb ? 6 : 150);
+  for (std::uint64_t seed = 1; seed <= seeds && !HasFatalFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     walk w{GetParam(), seed};
     for (int i = 0; i < (rocksdb ? 300 : 800) && !HasFatalFailure(); ++i)

@@ -8,6 +8,7 @@
 #include "messages/proto/record.pb.h"
 #include "storage/engine/memory_engine.hpp"
 #include "test/support/inline_applier.hpp"
+#include "test/support/sweep.hpp"
 
 #include <algorithm>
 #include <deque>
@@ -442,7 +443,8 @@ TEST(lease_history_test, no_lease_ends_early_or_later_than_the_bound) {
   std::size_t expired = 0;
   std::size_t renewals = 0;
   std::size_t checkpoints = 0;
-  for (std::uint64_t seed = 1; seed <= 1'000; ++seed) {
+  const auto seeds = test::sweep(1'000);
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     cluster world{seed};
     for (int n = 0; n < 400; ++n)
@@ -454,9 +456,9 @@ TEST(lease_history_test, no_lease_ends_early_or_later_than_the_bound) {
     checkpoints += world.checkpoints;
   }
   // The histories are worth something only if much happens in them.
-  EXPECT_GT(expired, 5'000u);
-  EXPECT_GT(renewals, 5'000u);
-  EXPECT_GT(checkpoints, 1'000u);
+  EXPECT_GT(expired, 5 * seeds);
+  EXPECT_GT(renewals, 5 * seeds);
+  EXPECT_GT(checkpoints, seeds);
 }
 
 } // namespace

@@ -2,6 +2,7 @@
 #include "actors/watch/history/history_core.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "test/support/forwarding_engine.hpp"
+#include "test/support/sweep.hpp"
 
 #include <algorithm>
 #include <gtest/gtest.h>
@@ -358,7 +359,7 @@ TEST_F(history_core_test, later_transactions_stay_unfilled_where_it_is_too_much)
 }
 
 TEST_F(history_core_test, finds_what_a_list_of_all_changes_shows) {
-  for (std::uint64_t seed = 0; seed < 6; ++seed) {
+  for (std::uint64_t seed = 0; seed < test::sweep(6); ++seed) {
     std::mt19937_64 random{seed};
     make({.cache_bytes = random() % 2 == 0 ? 4'000U : 1'000'000U,
           .block_bytes = 200 + random() % 4000,

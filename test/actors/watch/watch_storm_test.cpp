@@ -2,6 +2,7 @@
 // validator finds it. TROUPE_WATCH_SEED runs one seed alone.
 #include "messages/command.hpp"
 #include "test/actors/watch/watch_storm.hpp"
+#include "test/support/sweep.hpp"
 
 #include <cstdlib>
 #include <deque>
@@ -279,7 +280,7 @@ std::vector<std::uint64_t> seeds(std::uint64_t count) {
 TEST(watch_storm, keeps_every_promise) {
   watch_storm::counts all;
   std::uint64_t events = 0;
-  for (auto seed : seeds(200)) {
+  for (auto seed : seeds(test::sweep(200))) {
     watch_storm storm{seed};
     storm.run_storm(storm_steps);
     ASSERT_TRUE(storm.judge().violations().empty())
