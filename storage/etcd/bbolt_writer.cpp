@@ -40,7 +40,7 @@ bool ends_leaf(std::size_t content_bytes, std::size_t record_bytes) {
 
 bbolt_writer::bbolt_writer(int descriptor, std::string path,
                            std::span<const std::string_view> buckets)
-    : descriptor_(descriptor), path_(std::move(path)), pages_(bbolt::first_data_page) {
+    : descriptor_(descriptor), path_(std::move(path)) {
   for (const auto name : buckets)
     buckets_.emplace(name, tree{});
 }

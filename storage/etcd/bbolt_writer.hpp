@@ -1,5 +1,6 @@
 #pragma once
 
+#include "storage/etcd/bbolt_format.hpp"
 #include "storage/etcd/progress.hpp"
 
 #include <cstddef>
@@ -70,7 +71,7 @@ private:
   const std::string path_;
   std::map<std::string, tree, std::less<>> buckets_;
   /// The number of pages so far, including the meta pages and those in `buffer_`.
-  std::uint64_t pages_;
+  std::uint64_t pages_ = bbolt::first_data_page;
   /// The last pages, which are not in the file yet.
   std::string buffer_;
 };

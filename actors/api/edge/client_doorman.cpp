@@ -22,6 +22,7 @@ public:
   half_close_policy(caf::io::scribe& owner, network::default_multiplexer& multiplexer)
       : owner_(owner), multiplexer_(multiplexer) {}
 
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): CAF binds policies statically.
   network::rw_state read_some(std::size_t& size, int socket, void* buffer, std::size_t capacity) {
     const auto result = ::recv(socket, buffer, capacity, 0);
     size = result > 0 ? static_cast<std::size_t>(result) : 0;

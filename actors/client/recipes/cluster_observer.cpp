@@ -91,7 +91,7 @@ private:
                  const call_status& status, const pb::MemberListResponse& response) mutable {
                  view.members.assign(response.members().begin(), response.members().end());
                  std::ranges::sort(view.members, {}, &pb::Member::id);
-                 std::exchange(done_, {})(status, status.ok() ? std::move(view) : cluster_view{});
+                 std::exchange(done_, {})(status, status.ok() ? view : cluster_view{});
                });
   }
 

@@ -22,6 +22,7 @@ constexpr char permissions_revoked[] = "relay: the user of this stream has lost 
 /// Returns the range of the entry that stands for `range`.
 const mvcc::key_range& entry_range(const std::string& token, const mvcc::key_range& range) {
   static const auto all_keys = range_of_prefix({});
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): callers pass no temporary.
   return token.empty() ? all_keys : range;
 }
 

@@ -21,7 +21,9 @@ std::optional<url_parts> split_url(std::string_view text, scheme_case allowed) {
   for (const auto& scheme : schemes) {
     const auto size = scheme.prefix.size();
     if (text.starts_with(scheme.prefix)
-        || (allowed == scheme_case::any && text.size() >= size
+        || (allowed == scheme_case::any
+            && text.size() >= size
+            // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): `size` bounds both.
             && strncasecmp(text.data(), scheme.prefix.data(), size) == 0))
       return url_parts{scheme.prefix, scheme.is_unix, scheme.tls, text.substr(size)};
   }

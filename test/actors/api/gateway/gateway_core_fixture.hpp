@@ -56,6 +56,7 @@ protected:
 
   static std::vector<what> kinds(const gateway_output& out) {
     std::vector<what> result;
+    result.reserve(out.calls.size());
     for (const auto& event : out.calls)
       result.push_back(event.kind);
     return result;
