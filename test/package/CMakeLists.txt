@@ -14,6 +14,7 @@ endforeach()
 get_directory_property(examples DIRECTORY ${examples_directory}/lab BUILDSYSTEM_TARGETS)
 foreach(example IN LISTS examples)
   target_compile_options(${example} PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
+  target_link_options(${example} PRIVATE -Wl,--as-needed) # the default, except under sanitizers
   troupe_python_test(lab_example_${example} SCRIPT lab_examples_test.py ARGUMENTS $<TARGET_FILE:${example}>)
   troupe_python_test(lab_example_${example}_sweeps SCRIPT lab_examples_test.py
     ARGUMENTS $<TARGET_FILE:${example}> -k correct_variant LABELS long)

@@ -106,6 +106,9 @@ class LabExample(unittest.TestCase):
             with self.subTest(bug.flags):
                 check_bug(self, PROGRAM, bug, self.directory)
 
+    def test_loads_rocksdb_only_for_a_store(self):
+        self.assertEqual("rocksdb" in run(f"ldd {shlex.quote(str(PROGRAM))}", 0), PROGRAM.name == "lease_lock")
+
     def test_seed_determines_the_trace(self):
         def trace(seed):
             run(f"{self.correct} --seed {seed} --trace trace.txt", 0, self.directory)
