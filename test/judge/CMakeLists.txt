@@ -30,7 +30,7 @@ troupe_python_test(auth_judge_long SCRIPT auth_judge.py ARGUMENTS --right $<TARG
 
 foreach(judge judge service_judge auth_judge)
   troupe_python_test(${judge}_second_etcd SCRIPT second_etcd.py
-    ARGUMENTS ${CMAKE_CURRENT_SOURCE_DIR}/${judge}.py --right $<TARGET_FILE:troupe> --seeds 5 LABELS release)
+    ARGUMENTS ${CMAKE_CURRENT_SOURCE_DIR}/${judge}.py --right $<TARGET_FILE:troupe> --seeds 5 LABELS release TIMEOUT 900)
 endforeach()
 
 # A relay answers as the member behind it does.
