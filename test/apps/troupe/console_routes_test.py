@@ -171,7 +171,7 @@ class Console(Running):
         members = self.found(3, FAST)
         leader = self.leader(members)
         serving, other = (each for each in members if each is not leader)
-        etcdctl(members, "put", "key", "value")
+        etcdctl([serving], "put", "key", "value")
         before = view_when(serving, lambda each: [member["status"] and member["status"]["lag"]
                                                   for member in each["members"]] == [0, 0, 0])
         self.assertEqual(roles(before), {leader.name: "leader", serving.name: "follower", other.name: "follower"})
