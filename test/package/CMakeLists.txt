@@ -31,6 +31,8 @@ troupe_python_test(package_headers_and_examples SCRIPT package_test.py ARGUMENTS
 troupe_python_test(package_subdirectory SCRIPT package_test.py ARGUMENTS ${arguments} Subdirectory)
 troupe_python_test(package_fetch_content SCRIPT package_test.py ARGUMENTS ${arguments} Fetched
   LABELS release SERIAL TIMEOUT 7200)
+troupe_python_test(package_fetch_content_optimized SCRIPT package_test.py ARGUMENTS ${arguments} FetchedOptimized
+  LABELS long SERIAL TIMEOUT 7200)
 
 troupe_python_test(package_man_pages SCRIPT man_pages_test.py
   ARGUMENTS ${PROJECT_SOURCE_DIR}/deploy/packaging/man_pages.py

@@ -175,6 +175,8 @@ class Subdirectory(Project):
 
 
 class Fetched(Project):
+    build_type = ""
+
     def test_builds_and_runs_from_a_git_url(self):
         # A repository of the working tree, which may have uncommitted changes or come from an archive.
         repository = self.directory / "repository"
@@ -186,11 +188,16 @@ class Fetched(Project):
         run(*git, "add", ".")
         run(*git, "commit", "--no-gpg-sign", "--message=snapshot")
 
-        self.configure(HERE / "consumer", f"-DTROUPE_GIT_URL={repository.as_uri()}", "-DCMAKE_BUILD_TYPE=Release")
+        self.configure(HERE / "consumer", f"-DTROUPE_GIT_URL={repository.as_uri()}",
+                       f"-DCMAKE_BUILD_TYPE={self.build_type}")
         run(CMAKE, "--build", self.build, "--parallel", os.environ.get("JOBS") or len(os.sched_getaffinity(0)))
         self.check_consumer()
         check_example(self, ROOT / "apps/examples/three_node_cluster.cpp", self.build / "three_node_cluster")
         self.check_lab_example(self.build / "bully_election")
+
+
+class FetchedOptimized(Fetched):
+    build_type = "Release"
 
 
 if __name__ == "__main__":
