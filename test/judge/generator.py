@@ -77,6 +77,7 @@ class Generator:
         self._random = random
         self._revision = 1
         self._compacted = -1
+        self.compactions = set()
         self._pending = []  # calls that must follow, last first
 
     @property
@@ -90,6 +91,7 @@ class Generator:
         self._revision = response.header.revision
         if call.method == "KV/Compact":
             self._compacted = call.message.revision
+            self.compactions.add(self._compacted)
 
     def next(self):
         if self._pending:

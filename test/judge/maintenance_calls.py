@@ -44,6 +44,8 @@ class MaintenanceCalls:
             revision = self._random.randint(max(compacted + 1, 1), max(now, 1))
         if revision < 0 or revision == compacted:
             revision = 0
+        if revision in self._kv.compactions:  # etcd 3.6 returns the hash that it cached then, even for 0
+            return True
         request = self._api.HashKVRequest(revision=revision)
         response, equal = self._call("HashKV", request)
         return equal and (response is None or self._same_as_before(request))

@@ -239,7 +239,8 @@ class WatchCalls:
             return False
         twin = self._twin_with_watch()
         revision = self._kv.revision
-        if twin is not None and all(
+        # etcd 3.6 keeps a watch that a compaction ended, and takes it for out of sync.
+        if twin is not None and not twin.ended_ids and all(
             watch.synced and watch.request.start_revision <= revision for watch in twin.live
         ):
             self._send(
