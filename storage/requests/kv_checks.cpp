@@ -181,10 +181,8 @@ errc check(const RangeRequest& request) {
 errc check_stream(const RangeRequest& request) {
   if (auto error = check(request); error != errc::none)
     return error;
-  bool ascending_keys =
-    request.sort_order() == RangeRequest::NONE
-    || (request.sort_order() == RangeRequest::ASCEND && request.sort_target() == RangeRequest::KEY);
-  if (!ascending_keys)
+  // A target without an order sorts too.
+  if (request.sort_target() != RangeRequest::KEY || request.sort_order() == RangeRequest::DESCEND)
     return errc::range_stream_sort;
   if (request.min_mod_revision() != 0 || request.max_mod_revision() != 0
       || request.min_create_revision() != 0 || request.max_create_revision() != 0)

@@ -79,8 +79,8 @@ TEST(range_check, unknown_sort_numbers_are_refused) {
 TEST(range_check, a_stream_gives_ascending_keys_only) {
   EXPECT_EQ(check_stream_text(R"(key: "a")"), errc::none);
   EXPECT_EQ(check_stream_text(R"(key: "a" sort_order: ASCEND)"), errc::none);
-  EXPECT_EQ(check_stream_text(R"(key: "a" sort_target: MOD)"), errc::none)
-    << "without an order the target does not matter to a stream";
+  for (const std::string target : {"VERSION", "CREATE", "MOD", "VALUE"})
+    EXPECT_EQ(check_stream_text(R"(key: "a" sort_target: )" + target), errc::range_stream_sort);
   EXPECT_EQ(check_stream_text(R"(key: "a" sort_order: DESCEND)"), errc::range_stream_sort);
   EXPECT_EQ(check_stream_text(R"(key: "a" sort_order: ASCEND sort_target: MOD)"),
             errc::range_stream_sort);
