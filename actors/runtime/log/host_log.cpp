@@ -13,6 +13,8 @@ namespace troupe {
 namespace {
 
 struct host_callback {
+  /// Serializes the functions that select a destination. Taken before `mutex`.
+  std::mutex selecting;
   /// Held during each call, so that replacing the callback waits for the running one.
   std::mutex mutex;
   std::function<void(const log_record&)> function;
@@ -57,23 +59,25 @@ log::format internal_format(log_format format) {
   }
 }
 
-void call_host(log::level level, std::string_view message, const std::vector<log::field>& fields) {
-  // A callback that uses Protobuf or gRPC can cause a record of its own, which is dropped.
-  static thread_local bool in_callback = false;
-  if (in_callback)
-    return;
-  log_record record{.level = public_level(level), .message = std::string{message}};
-  for (const auto& field : fields)
-    record.fields.push_back({std::string{field.name}, log::to_text(field.content)});
+bool call_host(const log::line& line) {
+  log_record record{.level = public_level(line.at), .message = line.text};
+  for (const auto& [name, value] : line.fields)
+    record.fields.push_back({name, value});
   auto& callback = current_callback();
   const std::scoped_lock lock{callback.mutex};
-  in_callback = true;
+  if (!callback.function)
+    return false;
   try {
-    if (callback.function)
-      callback.function(record);
+    callback.function(record);
   } catch (...) { // NOLINT(bugprone-empty-catch): a failed log call must not stop a node.
   }
-  in_callback = false;
+  return true;
+}
+
+void replace_callback(std::function<void(const log_record&)> function) {
+  auto& callback = current_callback();
+  const std::scoped_lock lock{callback.mutex};
+  callback.function = std::move(function);
 }
 
 void write_grpc_line(gpr_log_func_args* line) {
@@ -103,19 +107,18 @@ std::string_view to_string(log_level level) {
 }
 
 void log_to_callback(log_level level, std::function<void(const log_record&)> callback) {
-  auto& current = current_callback();
-  const std::scoped_lock lock{current.mutex};
+  const std::scoped_lock lock{current_callback().selecting};
+  log::flush();
+  replace_callback(std::move(callback));
   log::configure_sink(internal_level(level), call_host);
-  current.function = std::move(callback);
 }
 
 void log_to_outputs(log_level level, std::vector<std::string> outputs, log_format format) {
-  auto& current = current_callback();
-  const std::scoped_lock lock{current.mutex};
+  const std::scoped_lock lock{current_callback().selecting};
   log::configure({.least = internal_level(level),
                   .shape = internal_format(format),
                   .outputs = std::move(outputs)});
-  current.function = nullptr;
+  replace_callback(nullptr);
 }
 
 void disable_log() {

@@ -1,11 +1,12 @@
 #include "actors/runtime/log/log.hpp"
 
 #include "actors/runtime/log/file_output.hpp"
+#include "actors/runtime/log/line_queue.hpp"
 #include "actors/runtime/log/log_sink.hpp"
+#include "actors/runtime/log/output_sink.hpp"
 #include "actors/runtime/log/repeat_limiter.hpp"
 #include "actors/runtime/log/thread_mute.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
-#include "actors/runtime/sigpipe_guard.hpp"
 
 #include <atomic>
 #include <boost/algorithm/string/predicate.hpp>
@@ -14,15 +15,6 @@
 #include <fmt/format.h>
 #include <mutex>
 #include <nlohmann/json.hpp>
-#include <spdlog/logger.h>
-#include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/base_sink.h>
-#include <spdlog/sinks/basic_file_sink.h>
-#include <spdlog/sinks/stdout_color_sinks.h>
-#include <spdlog/sinks/systemd_sink.h>
-#include <stdexcept>
-#include <systemd/sd-daemon.h>
-#include <unistd.h>
 
 namespace troupe::log {
 
@@ -33,20 +25,7 @@ using json = nlohmann::json;
 constexpr auto level_names =
   std::to_array<std::string_view>({"debug", "info", "warn", "error", "panic", "fatal"});
 
-spdlog::level::level_enum spdlog_level(level at) {
-  switch (at) {
-  case level::debug:
-    return spdlog::level::debug;
-  case level::info:
-    return spdlog::level::info;
-  case level::warn:
-    return spdlog::level::warn;
-  case level::error:
-    return spdlog::level::err;
-  default:
-    return spdlog::level::critical;
-  }
-}
+constexpr std::chrono::seconds flush_timeout{2};
 
 /// Text as a JSON string, quotes included.
 std::string json_text(std::string_view text) {
@@ -95,112 +74,76 @@ std::string time_stamp() {
   return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:06}Z", fmt::gmtime(second), (now - second).count());
 }
 
-/// The outputs of one format.
-struct output_group {
-  bool as_json = true;
-  std::shared_ptr<spdlog::logger> logger;
+enum class line_layout : std::uint8_t { json, console, unformatted };
 
-  void write(level at, std::string_view message, const std::vector<field>& with,
-             const place& from) const {
-    auto name = level_names[static_cast<std::size_t>(at)];
-    auto extra = members(with);
-    auto line = as_json ? fmt::format(R"({{"level":"{}","ts":"{}","caller":{},"msg":{}{}{}}})",
-                                      name, time_stamp(), json_text(caller(from)),
-                                      json_text(message), extra.empty() ? "" : ",", extra)
-                        : fmt::format("{}  {:<5}  {}{}{}{}", time_stamp(), name, message,
-                                      extra.empty() ? "" : "  {", extra, extra.empty() ? "" : "}");
-    const sigpipe_guard guard; // An output can be a pipe whose reader has gone.
-    logger->log(spdlog_level(at), line);
+line make_line(line_layout layout, std::string_view time, level at, std::string_view message,
+               const std::vector<field>& with, const place& from) {
+  if (layout == line_layout::unformatted) {
+    line result{at, std::string{message}};
+    for (const auto& one : with)
+      result.fields.emplace_back(one.name, to_text(one.content));
+    return result;
   }
-};
+  auto name = level_names[static_cast<std::size_t>(at)];
+  auto extra = members(with);
+  if (layout == line_layout::console)
+    return {at, fmt::format("{}  {:<5}  {}{}{}{}", time, name, message, extra.empty() ? "" : "  {",
+                            extra, extra.empty() ? "" : "}")};
+  return {at, fmt::format(R"({{"level":"{}","ts":"{}","caller":{},"msg":{}{}{}}})", name, time,
+                          json_text(caller(from)), json_text(message), extra.empty() ? "" : ",",
+                          extra)};
+}
 
 struct outputs {
-  std::vector<output_group> groups;
+  std::vector<std::pair<line_layout, std::unique_ptr<line_queue>>> queues;
   std::atomic<level> least = level::info;
   std::mutex repeats_mutex;
   repeat_limiter repeats;
-  sink custom = nullptr;
 
-  void write(level at, std::string_view message, const std::vector<field>& with,
-             const place& from) const {
-    if (custom != nullptr)
-      custom(at, message, with);
-    for (const auto& group : groups)
-      group.write(at, message, with, from);
+  void add(line_layout layout, sink to) {
+    line_queue::drop_report report;
+    if (least <= level::error)
+      report = [layout](std::uint64_t dropped) {
+        return make_line(layout, time_stamp(), level::error,
+                         "dropped log lines: the output was blocked or failed",
+                         {{"dropped-lines", dropped}}, place::current());
+      };
+    queues.emplace_back(layout, std::make_unique<line_queue>(std::move(to), std::move(report)));
+  }
+
+  void write(level at, std::string_view message, const std::vector<field>& with, const place& from,
+             bool is_audit = false) const {
+    const auto time = time_stamp();
+    for (const auto& [layout, queue] : queues) {
+      auto next = make_line(layout, time, at, message, with, from);
+      next.is_audit = is_audit;
+      queue->push(std::move(next));
+    }
+  }
+
+  void flush() const {
+    const auto deadline = std::chrono::steady_clock::now() + flush_timeout;
+    for (const auto& [layout, queue] : queues)
+      queue->flush(deadline);
   }
 };
-
-/// Passes formatted lines to a `line_writer`.
-class line_sink final : public spdlog::sinks::base_sink<std::mutex> {
-public:
-  explicit line_sink(line_writer writer) : writer_(std::move(writer)) {}
-
-private:
-  void sink_it_(const spdlog::details::log_msg& message) override {
-    spdlog::memory_buf_t line;
-    formatter_->format(message, line);
-    writer_({line.data(), line.size()});
-  }
-
-  void flush_() override {}
-
-  line_writer writer_;
-};
-
-spdlog::sink_ptr open_output(const std::string& name, const file_opener& open_file) {
-  if (name == "default" || name == "stderr")
-    return std::make_shared<spdlog::sinks::stderr_color_sink_mt>();
-  if (name == "stdout")
-    return std::make_shared<spdlog::sinks::stdout_color_sink_mt>();
-  if (name == "systemd/journal") {
-    if (sd_booted() <= 0)
-      throw std::runtime_error("log output systemd/journal: this system does not run systemd");
-    return std::make_shared<spdlog::sinks::systemd_sink_mt>("troupe");
-  }
-  if (open_file)
-    return std::make_shared<line_sink>(open_file(name));
-  try {
-    return std::make_shared<spdlog::sinks::basic_file_sink_mt>(name);
-  } catch (const spdlog::spdlog_ex& error) {
-    throw std::runtime_error("log output " + name + ": " + error.what());
-  }
-}
-
-bool is_terminal(const std::string& name) {
-  if (name == "default" || name == "stderr")
-    return isatty(STDERR_FILENO) == 1;
-  return name == "stdout" && isatty(STDOUT_FILENO) == 1;
-}
-
-output_group make_group(bool as_json, std::vector<spdlog::sink_ptr> sinks) {
-  auto logger = std::make_shared<spdlog::logger>("troupe", sinks.begin(), sinks.end());
-  logger->set_level(spdlog::level::trace);
-  logger->flush_on(spdlog::level::trace);
-  logger->set_formatter(std::make_unique<spdlog::pattern_formatter>(
-    as_json ? "%v" : "%^%v%$", spdlog::pattern_time_type::utc));
-  return {as_json, std::move(logger)};
-}
 
 std::shared_ptr<outputs> open_outputs(const settings& wanted, const file_opener& open_file = {}) {
-  std::vector<spdlog::sink_ptr> json_sinks;
-  std::vector<spdlog::sink_ptr> console_sinks;
+  auto result = std::make_shared<outputs>();
+  result->least = wanted.least;
   for (const auto& name : wanted.outputs) {
     bool for_people =
       wanted.shape == format::console || (wanted.shape == format::automatic && is_terminal(name));
-    (for_people ? console_sinks : json_sinks).push_back(open_output(name, open_file));
+    result->add(for_people ? line_layout::console : line_layout::json,
+                open_sink(name, for_people, open_file));
   }
-  auto result = std::make_shared<outputs>();
-  result->least = wanted.least;
-  if (!json_sinks.empty())
-    result->groups.push_back(make_group(true, std::move(json_sinks)));
-  if (!console_sinks.empty())
-    result->groups.push_back(make_group(false, std::move(console_sinks)));
   return result;
 }
 
 /// Never destroyed: a node with static storage duration logs while the process exits.
 std::atomic<std::shared_ptr<outputs>>& current() {
   static auto& instance = *new std::atomic<std::shared_ptr<outputs>>{open_outputs({})};
+  [[maybe_unused]] static const int registered = std::atexit(flush);
   return instance;
 }
 
@@ -230,18 +173,18 @@ std::optional<level> parse_level(std::string_view name) {
 }
 
 void configure(const settings& wanted) {
-  current().store(open_outputs(wanted));
+  configure(wanted, {});
 }
 
 void configure(const settings& wanted, const file_opener& open_file) {
-  current().store(open_outputs(wanted, open_file));
+  current().exchange(open_outputs(wanted, open_file))->flush();
 }
 
 void configure_sink(level least, sink to) {
   auto result = std::make_shared<outputs>();
   result->least = least;
-  result->custom = to;
-  current().store(std::move(result));
+  result->add(line_layout::unformatted, std::move(to));
+  current().exchange(std::move(result))->flush();
 }
 
 std::string to_text(const value& x) {
@@ -268,7 +211,7 @@ void write_unlimited(level at, std::string_view message, const std::vector<field
                      place from) {
   const auto to = current().load();
   if (thread_mutes == 0 && at >= to->least)
-    to->write(at, message, with, from);
+    to->write(at, message, with, from, true);
 }
 
 void write(level at, std::string_view message, std::vector<field> with, place from) {
@@ -308,8 +251,7 @@ std::string show(std::chrono::nanoseconds span) {
 }
 
 void flush() {
-  for (const auto& group : current().load()->groups)
-    group.logger->flush();
+  current().load()->flush();
 }
 
 } // namespace troupe::log

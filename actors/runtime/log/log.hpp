@@ -131,7 +131,7 @@ inline void fatal(std::string_view message, fields with = {}, place from = place
 /// As Go writes it: "0s", "150.1ms", "1h30m0s".
 std::string show(std::chrono::nanoseconds span);
 
-/// Hands every line written so far to the system.
+/// Waits up to 2 s for the outputs to write their queued lines. `exit` and `configure` do so too.
 void flush();
 
 } // namespace troupe::log

@@ -2,14 +2,26 @@
 
 #include "actors/runtime/log/log.hpp"
 
+#include <functional>
 #include <string>
-#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe::log {
 
-/// Receives log lines in place of the outputs. Called concurrently, on the threads that log.
-using sink = void (*)(level at, std::string_view message, const std::vector<field>& with);
+/// A record on its way to one output.
+struct line {
+  level at = level::info;
+  /// The formatted record without a newline; for `configure_sink`, only the message.
+  std::string text;
+  /// Names and values; only for `configure_sink`.
+  std::vector<std::pair<std::string, std::string>> fields = {};
+  bool is_audit = false;
+};
+
+/// Writes a line, and returns whether that succeeded. It may block, but must not throw. Calls come
+/// from one thread.
+using sink = std::function<bool(const line&)>;
 
 /// Replaces the outputs with `to`, until the next `configure`.
 void configure_sink(level least, sink to);

@@ -16,8 +16,6 @@ namespace troupe::log {
 /// A log file that is renamed to a backup and started anew when it is full. Each line goes whole
 /// into one file. If a rotation fails, the file keeps growing and the next line tries again. A
 /// background thread deletes and compresses backups, at the start and after each rotation.
-///
-/// spdlog's rotating sink does not fit: it truncates the file when a rename fails.
 class rotating_file {
 public:
   /// Called on the background thread, once for a run of failed rotations. It may write to this

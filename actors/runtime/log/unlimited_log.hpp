@@ -7,7 +7,7 @@
 
 namespace troupe::log {
 
-/// As `write`, but never rate-limited: for audit records, of which none may be dropped.
+/// As `write`, for audit records: never rate-limited, and a blocked output buffers more of them.
 void write_unlimited(level at, std::string_view message, const std::vector<field>& with,
                      place from = place::current());
 

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import select
 import signal
 import socket
 import subprocess
@@ -13,8 +14,9 @@ import urllib.error
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from auth_client import Caller  # noqa: E402
 from etcd_api import Client  # noqa: E402
-from server_process import Server, free_port  # noqa: E402
+from server_process import Server, free_port, wait_until  # noqa: E402
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
 
@@ -174,8 +176,47 @@ class Running(unittest.TestCase):
         file = self.directory / "troupe.log"
         file.write_text("before\n")
         self.start("--log-outputs", f"stderr,{file}")
+        wait_until(lambda: "ready to serve client requests" in file.read_text(), "the line in the file")
         self.assertTrue(file.read_text().startswith("before\n{"))
-        self.assertIn("ready to serve client requests", file.read_text())
+
+    def test_blocked_log_outputs_stop_neither_requests_nor_the_exit(self):
+        path = self.directory / "pipe"
+        os.mkfifo(path)
+        pipe = self.enterContext(open(os.open(path, os.O_RDWR | os.O_NONBLOCK), "r+b", buffering=0))
+
+        def fill():
+            while pipe.write(b"\n"):
+                pass
+
+        server = Server(["sh", "-c", 'exec "$@" >pipe 2>&1', "sh", PROGRAM], self.directory,
+                        ["--log-outputs=stderr,stdout,pipe,log"])
+        caller = self.enterContext(Caller(self.enterContext(server)))
+        wait_until(lambda: server.metric("troupe_cluster_feature_level") >= 2, "the level for roles")
+        fill()
+        for letter in "abcdef":
+            caller.call("Auth/RoleAdd", name=letter * 1_000_000)  # an audit record
+        caller.call("KV/Put", key=b"k")
+        self.assertEqual(caller.page("/livez")[0], 200)
+        caller.call("Auth/RoleAdd", name="last")
+        self.assertGreater(server.metric("troupe_log_dropped_lines_total"), 0)
+
+        received = bytearray()
+
+        def all_report_drops():
+            while select.select([pipe], [], [], 0.05)[0]:
+                received.extend(pipe.read(1 << 16))
+            return received.count(b"dropped log lines") >= 3
+
+        wait_until(all_report_drops, "a report from each blocked output")
+        fill()
+        server.signal(signal.SIGTERM)
+        self.assertEqual(server.wait_end(), 0)
+        self.assertIn("closed etcd server", server.log_tail(1))
+
+        server.arguments.append("--data-dir=log/data")
+        server.start()
+        self.assertEqual(server.wait_end(), 1)
+        self.assertIn('"fatal"', server.log_tail(1))
 
     def test_systemd_is_told(self):
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:

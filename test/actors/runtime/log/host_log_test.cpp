@@ -1,3 +1,4 @@
+#include "actors/runtime/log/line_queue.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
 
@@ -8,6 +9,7 @@
 #include <google/protobuf/stubs/logging.h>
 #include <grpc/support/log.h>
 #include <gtest/gtest.h>
+#include <latch>
 #include <stdexcept>
 #include <thread>
 #include <troupe/log.hpp>
@@ -30,6 +32,11 @@ protected:
     });
   }
 
+  const std::vector<std::string>& flushed_lines() const {
+    log::flush();
+    return lines;
+  }
+
   std::vector<std::string> lines;
 };
 
@@ -40,8 +47,8 @@ TEST_F(host_log, callback_replaces_stderr_and_gets_level_message_and_fields) {
   log::warn("slow", {{"key", "a\"b"}, {"took", std::chrono::milliseconds{150}}, {"count", -7}});
   log::write_unlimited(log::level::fatal, "audit", {{"urls", std::vector<std::string>{"a", "b"}}});
   EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
-  EXPECT_THAT(lines, testing::ElementsAre("warn slow key=a\"b took=150ms count=-7",
-                                          R"(fatal audit urls=["a","b"])"));
+  EXPECT_THAT(flushed_lines(), testing::ElementsAre("warn slow key=a\"b took=150ms count=-7",
+                                                    R"(fatal audit urls=["a","b"])"));
 }
 
 TEST_F(host_log, callback_runs_one_call_at_a_time) {
@@ -53,7 +60,7 @@ TEST_F(host_log, callback_runs_one_call_at_a_time) {
         log::debug("line");
     }};
   threads = {};
-  EXPECT_EQ(lines.size(), 2000U);
+  EXPECT_EQ(flushed_lines().size(), 2000U);
 }
 
 TEST_F(host_log, callback_may_throw_or_cause_a_record) {
@@ -65,7 +72,51 @@ TEST_F(host_log, callback_may_throw_or_cause_a_record) {
   });
   log::info("first");
   log::info("second");
+  disable_log();
   EXPECT_EQ(calls, 2);
+}
+
+TEST_F(host_log, blocked_callback_drops_and_counts_records_but_keeps_audit_and_fatal_ones) {
+  std::latch entered{1};
+  std::latch released{1};
+  std::latch reported{1};
+  log_to_callback(log_level::debug, [&](const log_record& record) {
+    if (record.message == "first") {
+      entered.count_down();
+      released.wait();
+    } else if (record.message.starts_with("dropped log lines")) {
+      lines.push_back("dropped " + record.fields.at(0).value);
+      reported.count_down();
+    } else {
+      lines.push_back(record.message);
+    }
+  });
+  log::info("first");
+  entered.wait();
+  const auto dropped_before = log::dropped_lines();
+  const std::string large(log::line_queue::max_bytes, 'x');
+  for (int i = 0; i < 5; ++i)
+    log::info("plain", {{"text", large}});
+  for (int i = 0; i < 5; ++i)
+    log::write_unlimited(log::level::info, "audit", {{"text", large}});
+  log::fatal("fatal");
+  EXPECT_EQ(log::dropped_lines() - dropped_before, 6U);
+  released.count_down();
+  reported.wait();
+  disable_log();
+  EXPECT_THAT(lines,
+              testing::ElementsAre("fatal", "plain", "audit", "audit", "audit", "dropped 6"));
+}
+
+TEST_F(host_log, counts_lines_that_a_full_disk_refuses_and_sends_errors_to_stderr) {
+  log_to_outputs(log_level::info, {"/dev/full"});
+  const auto dropped_before = log::dropped_lines();
+  testing::internal::CaptureStderr();
+  log::info("lost");
+  log::fatal("no space");
+  log::flush();
+  EXPECT_THAT(testing::internal::GetCapturedStderr(), testing::StartsWith(R"({"level":"fatal")"));
+  EXPECT_EQ(log::dropped_lines() - dropped_before, 2U);
 }
 
 TEST_F(host_log, disabled_log_writes_nothing) {
@@ -74,7 +125,7 @@ TEST_F(host_log, disabled_log_writes_nothing) {
   testing::internal::CaptureStderr();
   log::fatal("dropped");
   EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
-  EXPECT_THAT(lines, testing::IsEmpty());
+  EXPECT_THAT(flushed_lines(), testing::IsEmpty());
 }
 
 TEST_F(host_log, outputs_use_the_given_level_and_format) {
@@ -82,6 +133,7 @@ TEST_F(host_log, outputs_use_the_given_level_and_format) {
   log_to_outputs(log_level::error, {"stdout"}, log_format::console);
   log::warn("below the level");
   log::error("failed");
+  log::flush();
   EXPECT_THAT(testing::internal::GetCapturedStdout(),
               testing::MatchesRegex("[^ ]+  error  failed\n"));
 }
@@ -90,7 +142,7 @@ TEST_F(host_log, keeps_the_callback_if_an_output_cannot_be_opened) {
   record_from(log_level::info);
   EXPECT_THROW(log_to_outputs(log_level::info, {"/dev/null/log"}), std::runtime_error);
   log::info("kept");
-  EXPECT_THAT(lines, testing::ElementsAre("info kept"));
+  EXPECT_THAT(flushed_lines(), testing::ElementsAre("info kept"));
 }
 
 TEST_F(host_log, captures_protobuf_and_grpc) {
@@ -99,8 +151,9 @@ TEST_F(host_log, captures_protobuf_and_grpc) {
   gpr_log_verbosity_init();
   GOOGLE_LOG(WARNING) << "bad field";
   gpr_log(GPR_ERROR, "bad handshake");
-  EXPECT_THAT(lines, testing::ElementsAre(testing::StartsWith("warn protobuf text=bad field"),
-                                          testing::StartsWith("error grpc text=bad handshake")));
+  EXPECT_THAT(flushed_lines(),
+              testing::ElementsAre(testing::StartsWith("warn protobuf text=bad field"),
+                                   testing::StartsWith("error grpc text=bad handshake")));
 }
 
 TEST_F(host_log, closed_pipe_does_not_kill_the_process) {
@@ -111,10 +164,12 @@ TEST_F(host_log, closed_pipe_does_not_kill_the_process) {
       std::_Exit(2);
     log_to_outputs(log_level::info);
     log::info("unread");
+    log::flush();
     sigset_t blocked;
     pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
     std::_Exit(sigismember(&blocked, SIGPIPE));
   };
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(log_to_closed_pipe(), testing::ExitedWithCode(0), "");
 }
 

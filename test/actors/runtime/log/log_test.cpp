@@ -33,6 +33,7 @@ protected:
   }
 
   std::vector<std::string> lines() const {
+    flush();
     std::vector<std::string> result;
     std::ifstream file{path_};
     for (std::string line; std::getline(file, line);)
