@@ -174,6 +174,8 @@ struct engine_listener {
   std::function<void(write_stall)> on_write_stall;
   /// A warning or error line from RocksDB's own log.
   std::function<void(std::string_view)> on_warning = nullptr;
+  /// A flush has begun (true) or completed (false); once for each of its column families.
+  std::function<void(bool)> on_flush = nullptr;
 };
 
 /// The state machine's store: atomic batches without a log of its own. A crash goes back to one of

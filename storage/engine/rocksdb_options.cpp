@@ -50,6 +50,16 @@ public:
       to_error(*status, compaction ? "compact the database" : "flush the database"));
   }
 
+  void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    if (to_.on_flush)
+      to_.on_flush(true);
+  }
+
+  void OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    if (to_.on_flush)
+      to_.on_flush(false);
+  }
+
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) override {
     if (info.status.ok())
       waits_for_room(false);
