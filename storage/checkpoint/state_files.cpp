@@ -1,5 +1,6 @@
 #include "storage/checkpoint/state_files.hpp"
 
+#include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
 #include <fcntl.h>
@@ -17,8 +18,6 @@ namespace fs = std::filesystem;
 
 /// Marks a directory that is being built or deleted. RocksDB uses it for checkpoints too.
 constexpr std::string_view draft_suffix = ".tmp";
-
-constexpr std::size_t copy_bytes = std::size_t{8} << 20;
 
 std::string draft_of(const std::string& path) {
   return path + std::string{draft_suffix};
@@ -147,17 +146,9 @@ void directory_state_files::link_files(const std::string& from, const std::strin
     std::error_code no_link;
     fs::create_hard_link(from + "/" + name, to + "/" + name, no_link);
     if (no_link)
-      copy_file(from + "/" + name, to + "/" + name);
+      copy_file(files_, from + "/" + name, to + "/" + name);
   }
   files_.sync_directory(to);
-}
-
-void directory_state_files::copy_file(const std::string& from, const std::string& to) {
-  const auto source = files_.open(from, open_mode::existing);
-  const auto target = files_.open(to, open_mode::create);
-  std::vector<std::byte> buffer(copy_bytes);
-  for (std::uint64_t offset = 0; const auto read = source->read(offset, buffer); offset += read)
-    target->write_durable(offset, std::span{buffer}.first(read));
 }
 
 } // namespace troupe::storage

@@ -71,7 +71,6 @@ private:
   std::vector<std::string> store_files(const std::string& directory) const;
   /// Hard-links a store's files, durably; copies them where links are not possible.
   void link_files(const std::string& from, const std::string& to);
-  void copy_file(const std::string& from, const std::string& to);
 
   file_system& files_;
   std::uint64_t reserve_bytes_;

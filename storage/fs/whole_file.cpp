@@ -49,4 +49,12 @@ std::optional<std::string> read_checked_file(file_system& files, const std::stri
   return bytes.substr(head);
 }
 
+void copy_file(file_system& files, const std::string& from, const std::string& to) {
+  const auto source = files.open(from, open_mode::existing);
+  const auto target = files.open(to, open_mode::create);
+  std::vector<std::byte> buffer(std::size_t{8} << 20);
+  for (std::uint64_t offset = 0; const auto read = source->read(offset, buffer); offset += read)
+    target->write_durable(offset, std::span{buffer}.first(read));
+}
+
 } // namespace troupe::storage
