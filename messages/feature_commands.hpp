@@ -37,6 +37,10 @@ inline std::uint64_t decode_raise_feature_level(const blob& body) {
   return number_at(body.view(), 0);
 }
 
+/// From this feature level on, the hash of the records does not depend on the first configuration,
+/// which each founder makes from its own flags. Below it, healthy members may differ in that hash.
+inline constexpr std::uint32_t records_rehash_level = 4;
+
 /// The live keys, and their bytes, that one transaction may read. 0: no limit.
 struct txn_read_limit {
   std::uint64_t keys = 0;

@@ -281,7 +281,8 @@ rpc_answer read_core::transaction(const read_call& call, const mvcc::snapshot& s
       denial != errc::none)
     return deny(call, denial);
   const auto start = meter_.now();
-  const brief_source brief{source, longest_};
+  const auto cached = source.with_scan_cache();
+  const brief_source brief{*cached, longest_};
   // Each pass over the transaction starts with the whole limit.
   std::optional<brief_source> reads;
   const auto next_pass = [&]() -> const brief_source& {

@@ -30,7 +30,8 @@ namespace troupe::apply {
 namespace {
 
 /// A batch ends once it has changed this many keys. A single entry may change many more.
-constexpr std::size_t max_batch_changes = 100'000;
+/// Each range in a later entry of the batch steps over the changes that it covers.
+constexpr std::size_t max_batch_changes = 10'000;
 /// It also ends once its v2 changes hold this much memory.
 constexpr std::size_t max_batch_v2_bytes = std::size_t{32} << 20;
 
@@ -70,7 +71,7 @@ store_overview store_core::overview() const {
 }
 
 store_status store_core::status() const {
-  return {.progress = {store_.applied(), store_.flushed(), raised_},
+  return {.progress = {store_.applied(), store_.flushed(), raised_, store_.feature_level()},
           .revision = store_.revision(),
           .floor = store_.compacted(),
           .feature_level = store_.feature_level(),
@@ -303,7 +304,10 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
 void store_core::raise_level(std::uint64_t level) {
   if (level > supported_feature_level)
     refuse_newer("cluster feature level", level);
+  const auto before = store_.feature_level();
   store_.raise_feature_level(static_cast<std::uint32_t>(level));
+  if (before < records_rehash_level && level >= records_rehash_level)
+    rehash_without_membership(store_);
 }
 
 rpc_answer store_core::apply_kv(const command& what) {

@@ -52,6 +52,15 @@ std::optional<errc> committed::get_cached(std::string_view key, std::int64_t at,
 
 errc committed::visit(const key_range& range, std::int64_t at,
                       const std::function<bool(const key_value_view&)>& show) const {
+  if (!scans_)
+    return scan(range, at, show);
+  return scans_->visit(range, at, show, [this, at](const key_range& part, const auto& take) {
+    return scan(part, at, take);
+  });
+}
+
+errc committed::scan(const key_range& range, std::int64_t at,
+                     const scan_cache::visitor& show) const {
   key_head head;
   return to_errc(view_.visit_versions(range.begin, end_of(range), at,
                                       [&](std::string_view key, std::string_view record) {
@@ -87,11 +96,10 @@ errc committed::count(const key_range& range, std::int64_t at, std::int64_t& key
 errc committed::walk(const key_range& range, std::int64_t at, std::int64_t& keys) const {
   if (range.empty())
     return errc::none;
-  return to_errc(
-    view_.visit_versions(range.begin, end_of(range), at, [&](std::string_view, std::string_view) {
-      ++keys;
-      return true;
-    }));
+  return visit(range, at, [&](const key_value_view&) {
+    ++keys;
+    return true;
+  });
 }
 
 } // namespace troupe::mvcc

@@ -2,6 +2,7 @@
 
 #include "storage/engine/engine.hpp"
 #include "storage/mvcc/count_index.hpp"
+#include "storage/mvcc/scan_cache.hpp"
 #include "storage/mvcc/source.hpp"
 
 #include <cstdint>
@@ -18,6 +19,11 @@ public:
   committed(const storage::read_view& view, const count_index& counts)
       : view_(view), counts_(counts) {}
 
+  /// Gives this object a new, empty `scan_cache`. From then on it is for one thread at a time.
+  void reset_scan_cache() {
+    scans_.emplace();
+  }
+
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const;
   /// See `snapshot::get_cached`.
   std::optional<errc> get_cached(std::string_view key, std::int64_t at, std::size_t max_bytes,
@@ -30,10 +36,12 @@ public:
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
 private:
+  errc scan(const key_range& range, std::int64_t at, const scan_cache::visitor& show) const;
   errc walk(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
   const storage::read_view& view_;
   const count_index& counts_;
+  mutable std::optional<scan_cache> scans_;
 };
 
 } // namespace troupe::mvcc

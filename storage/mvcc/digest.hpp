@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -45,6 +46,8 @@ struct state_digest {
 
   friend bool operator==(const state_digest&, const state_digest&) = default;
 };
+
+using record_filter = std::function<bool(storage::family where, std::string_view key)>;
 
 /// What fits into an answer: 32 bits of it that depend on all of them.
 std::uint32_t short_hash(std::uint64_t hash);

@@ -31,7 +31,9 @@ open_batch::open_batch(storage::engine& engine, const committed& below, store_st
                        std::size_t head_cache_bytes)
     : engine_(engine), below_(below), state_(opened), committed_revision_(opened.revision),
       feature_level_(storage::read_feature_level(engine.latest())), heads_(head_cache_bytes),
-      batch_(engine.make_batch()) {}
+      batch_(engine.make_batch()) {
+  below_.reset_scan_cache();
+}
 
 errc open_batch::get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const {
   found.reset();
@@ -193,6 +195,19 @@ void open_batch::raise_feature_level(std::uint32_t level) {
   feature_level_ = level;
 }
 
+void open_batch::rehash_records(const record_filter& includes) {
+  state_.digest->records = 0;
+  state_.digest->compact(state_.compacted);
+  for (const auto where : {family::lease, family::auth, family::member, family::meta, family::v2})
+    visit(where, {}, std::nullopt, [&](std::string_view key, std::string_view value) {
+      const bool is_local =
+        where == family::meta && (key == state_key || key == storage::timestamps_key);
+      if (!is_local && includes(where, key))
+        state_.digest->put(where, key, value);
+      return true;
+    });
+}
+
 void open_batch::put(family where, std::string_view key, std::string_view value) {
   state_.digest->put(where, key, value);
   plain_[index(where)].insert_or_assign(std::string{key}, std::string{value});
@@ -297,6 +312,7 @@ open_batch::written open_batch::commit(entry_id applied) {
   batch_->put(family::meta, state_key, encode_state(state_));
   engine_.write(*batch_);
   batch_->clear();
+  below_.reset_scan_cache();
   committed_revision_ = state_.revision;
   return {overlay_.take(), std::exchange(changes_, {}), std::exchange(obsoleted_, {})};
 }

@@ -60,6 +60,9 @@ public:
   /// As `store::raise_feature_level`.
   void raise_feature_level(std::uint32_t level);
 
+  /// As `store::rehash_records`.
+  void rehash_records(const record_filter& includes);
+
   void put(storage::family where, std::string_view key, std::string_view value);
   void erase(storage::family where, std::string_view key);
   bool get(storage::family where, std::string_view key, std::string& value) const;
@@ -102,7 +105,8 @@ private:
   void write_plain();
 
   storage::engine& engine_;
-  const committed& below_;
+  /// Its scan cache lasts for one batch.
+  committed below_;
   store_state state_;
   std::int64_t committed_revision_;
   std::uint32_t feature_level_;

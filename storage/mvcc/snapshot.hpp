@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 
 namespace troupe::mvcc {
 
@@ -19,6 +20,9 @@ public:
   virtual std::optional<errc> get_cached(std::string_view key, std::int64_t at,
                                          std::size_t max_bytes,
                                          std::optional<key_value>& found) const = 0;
+
+  /// Returns a copy with a `scan_cache`, for one request that may scan the same keys many times.
+  virtual std::unique_ptr<source> with_scan_cache() const = 0;
 
   /// Changes below it may be gone, and are for good soon: at least compacted(), and above it once a
   /// later compaction has begun.

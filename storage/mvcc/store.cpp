@@ -223,7 +223,8 @@ private:
 
 class store::reader final : public mvcc::snapshot {
 public:
-  explicit reader(const state& of) : of_(of), compacted_(of.compacted), revision_(of.revision) {}
+  explicit reader(const state& of)
+      : of_(of), below_(of.below), compacted_(of.compacted), revision_(of.revision) {}
 
   std::int64_t revision() const override {
     return revision_;
@@ -235,24 +236,30 @@ public:
 
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const override {
     const auto readable = check(at);
-    return readable == errc::none ? of_.below.get(key, at, found) : readable;
+    return readable == errc::none ? below_.get(key, at, found) : readable;
   }
 
   errc visit(const key_range& range, std::int64_t at,
              const std::function<bool(const key_value_view&)>& show) const override {
     const auto readable = check(at);
-    return readable == errc::none ? of_.below.visit(range, at, show) : readable;
+    return readable == errc::none ? below_.visit(range, at, show) : readable;
   }
 
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const override {
     const auto readable = check(at);
-    return readable == errc::none ? of_.below.count(range, at, keys) : readable;
+    return readable == errc::none ? below_.count(range, at, keys) : readable;
   }
 
   std::optional<errc> get_cached(std::string_view key, std::int64_t at, std::size_t max_bytes,
                                  std::optional<key_value>& found) const override {
     const auto readable = check(at);
-    return readable == errc::none ? of_.below.get_cached(key, at, max_bytes, found) : readable;
+    return readable == errc::none ? below_.get_cached(key, at, max_bytes, found) : readable;
+  }
+
+  std::unique_ptr<source> with_scan_cache() const override {
+    auto copy = std::make_unique<reader>(*this);
+    copy->below_.reset_scan_cache();
+    return copy;
   }
 
   std::int64_t events_floor() const override {
@@ -314,7 +321,7 @@ private:
       return errc::none;
     }
     std::optional<key_value> found;
-    const auto result = of_.below.get(record.key, at.main, found);
+    const auto result = below_.get(record.key, at.main, found);
     if (result != errc::none)
       return result;
     if (!found || found->mod_revision != at.main)
@@ -324,6 +331,7 @@ private:
   }
 
   const state& of_;
+  committed below_;
   // In this order: the floor is read before the revision.
   const std::int64_t compacted_;
   const std::int64_t revision_;
@@ -386,6 +394,10 @@ std::uint32_t store::feature_level() const {
 
 void store::raise_feature_level(std::uint32_t level) {
   state_->batch.raise_feature_level(level);
+}
+
+void store::rehash_records(const record_filter& includes) {
+  state_->batch.rehash_records(includes);
 }
 
 void store::put(family where, std::string_view key, std::string_view value) {

@@ -90,6 +90,10 @@ public:
   /// @throws storage_error data_newer if this release does not support `level`.
   void raise_feature_level(std::uint32_t level);
 
+  /// Recomputes `state_digest::records` from the floor and the plain records that `includes`
+  /// selects, as part of the open batch. Reads all plain records.
+  void rehash_records(const record_filter& includes);
+
   /// Plain records of lease, auth, member, v2 and meta. Reserved: in meta "state" and the keys
   /// named in engine.hpp, in lease the attachments (lease_key.hpp), which the store maintains.
   /// Reads see the open batch. `visit` shows [begin, end), ascending, until `show` returns false.

@@ -1,6 +1,7 @@
 #include "storage/requests/membership.hpp"
 
 #include "messages/ensure.hpp"
+#include "messages/feature_commands.hpp"
 
 #include <algorithm>
 #include <array>
@@ -45,6 +46,8 @@ std::optional<member_id> apply_configuration(mvcc::store& store, const entry& wh
                 gone.emplace(key);
                 return true;
               });
+  const bool is_first = gone.empty();
+  const bool is_rehashed = store.feature_level() >= records_rehash_level;
   // Who leaves with the joint configuration is still one.
   for (const auto& member : configuration.outgoing())
     gone.erase(key_of(member.id()));
@@ -55,7 +58,9 @@ std::optional<member_id> apply_configuration(mvcc::store& store, const entry& wh
       added = member_id{member.id()};
     if (auto published = stored_member(store, key)) {
       *member.mutable_client_urls() = published->client_urls();
-      if (!published->name().empty())
+      // Until a founder publishes its name, each member has the one from its own flags.
+      const bool has_published = published->boot() != 0 || !published->client_urls().empty();
+      if (!published->name().empty() && (has_published || !is_rehashed))
         member.set_name(published->name());
       member.set_boot(published->boot());
       member.set_incarnation(published->incarnation());
@@ -64,7 +69,17 @@ std::optional<member_id> apply_configuration(mvcc::store& store, const entry& wh
   }
   for (const auto& key : gone)
     store.erase(storage::family::member, key);
+  // A restored state keeps its feature level, so no later entry raises it.
+  if (is_first && is_rehashed)
+    rehash_without_membership(store);
   return added;
+}
+
+void rehash_without_membership(mvcc::store& store) {
+  store.rehash_records([](storage::family where, std::string_view key) {
+    return where != storage::family::member
+           && (where != storage::family::meta || key != configuration_key);
+  });
 }
 
 configuration stored_configuration(const mvcc::store& store, cluster_id cluster) {

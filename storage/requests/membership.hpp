@@ -18,6 +18,10 @@ namespace troupe::apply {
 /// several.
 std::optional<member_id> apply_configuration(mvcc::store& store, const entry& what);
 
+/// Recomputes the hash of the records without the configuration and the member records, in which
+/// founders may have given their peers different names. Later writes to those are hashed as usual.
+void rehash_without_membership(mvcc::store& store);
+
 /// The configuration as of the applied entries; without members if none was applied yet.
 /// @param cluster whose store it is.
 configuration stored_configuration(const mvcc::store& store, cluster_id cluster);

@@ -33,7 +33,7 @@ from network import HOST
 from server_process import Server, ServerFailed, wait_until
 
 LEVEL = "troupe_cluster_feature_level"
-NEW_LEVEL = 3
+NEW_LEVEL = 4
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth
 STAGE_SECONDS = 4  # of load on each mix of releases; members compare state hashes once a second

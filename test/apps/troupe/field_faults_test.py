@@ -10,6 +10,7 @@ import unittest
 
 from running_cluster import API, Running, etcdctl, until
 
+from auth_client import Caller  # isort: skip
 from etcd_api import Client  # isort: skip
 from server_process import founding  # isort: skip
 
@@ -36,7 +37,23 @@ class Faults(Running):
         return client.call(method, request.SerializeToString(), 60.0)
 
     def await_level(self, members):
-        until(lambda: all(each.metric("troupe_cluster_feature_level") == 3 for each in members), "feature level 3")
+        until(lambda: all(each.metric("troupe_cluster_feature_level") == 4 for each in members), "feature level 4")
+
+    def test_founders_may_name_and_order_their_peers_differently(self):
+        members = founding(3, self.program, self.directory)
+        for index, member in enumerate(members):
+            listed = [f"{member.name}-{each.name}={each.peer_url}" for each in members if each is not member]
+            listed.insert(2 - index, f"{member.name}={member.peer_url}")
+            member.initial_cluster = ",".join(listed)
+        self.start(members)
+        callers = [self.enterContext(Caller(member)) for member in members]
+        # Hash covers the state hash that members compare.
+        until(lambda: len({each.call("Maintenance/Hash").hash for each in callers}) == 1, "equal hashes", 30)
+        etcdctl(members, "put", "k", "v")
+        for member in members:
+            names = [line.split(", ")[2] for line in etcdctl([member], "member", "list").splitlines()]
+            self.assertCountEqual(names, ["m1", "m2", "m3"])
+            self.assertEqual(lines(member, "inconsistency") + lines(member, "quarantine"), [])
 
     def test_second_bootstrap_does_not_overwrite_the_last_copy(self):
         *lost, last = members = self.found(3)
