@@ -76,6 +76,13 @@ std::uint64_t database::find_number(std::string_view bucket, std::string_view ke
   return *number;
 }
 
+std::uint64_t database::count_members() const {
+  std::uint64_t count = 0;
+  for (auto members = pages_.open(bucket::members); members.next();)
+    ++count;
+  return count;
+}
+
 bool database::has_trailer() const {
   return file().size() % 512 == backup::sha256_bytes;
 }

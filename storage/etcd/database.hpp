@@ -68,6 +68,9 @@ public:
   /// The same for a record that holds a number; 0 if it is absent.
   std::uint64_t find_number(std::string_view bucket, std::string_view key) const;
 
+  /// Returns the number of members that the database lists, learners included.
+  std::uint64_t count_members() const;
+
   /// Returns whether a SHA-256 follows the database, as it does in a snapshot.
   bool has_trailer() const;
 

@@ -62,8 +62,7 @@ stopped_member::stopped_member(const std::string& data_dir, const std::string& w
                           + " is locked: etcd is still running; stop it, or take a snapshot"};
   const database source{lock_.path()};
   consistent_index_ = source.find_number(bucket::meta, consistent_index_key);
-  for (auto members = source.pages().open(bucket::members); members.next();)
-    ++cluster_size_;
+  cluster_size_ = source.count_members();
   const auto refuse = [&](const std::string& what, std::uint64_t index, const char* note = "") {
     throw storage_error{errc::data_outdated,
                         "the database in " + data_dir + " ends at index "

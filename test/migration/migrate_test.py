@@ -18,7 +18,7 @@ from migration_case import ENVIRONMENT, TIMEOUT_SECONDS, TROUPE, TROUPECTL, Migr
 from auth_client import password_of, prefix
 from pausing_proxy import pausing_proxy
 from pki import Authority
-from server_process import ETCD, free_port
+from server_process import ETCD, ServerFailed, free_port
 
 ROOT = f"--user=root:{password_of('root')}"
 INTERRUPTED, BAD_ARGUMENTS = 5, 128
@@ -47,6 +47,11 @@ class Case(MigrationCase):
         if code != 0:
             self.assertEqual(os.listdir(self.target.directory), [], output)
         return output
+
+    def assert_short_form_is_refused(self, source):
+        output = self.ctl("migrate", source, f"--data-dir={self.target.data_dir}", code=BAD_ARGUMENTS)
+        self.assertIn("has 3 members, but --initial-cluster is not set", output)
+        self.assertEqual(os.listdir(self.target.directory), [])
 
     def assert_serves(self, member, key, value):
         self.assertEqual([pair.value for pair in self.caller(member).call("KV/Range", key=key).kvs], [value])
@@ -133,6 +138,7 @@ class RunningCluster(Case):
         self.start(*sources)
         self.caller(sources[2]).call("KV/Put", key=b"k", value=b"v")
         first, *others = members = self.cluster(TROUPE, "new", 3)
+        self.assert_short_form_is_refused(endpoints(sources[:1]))
         flags = [*member_flags(first), "--data-dir=it's $HOME", "--initial-cluster-token=a b"]
         output = self.ctl("migrate", endpoints(sources), "--save-snapshot", first.directory / "a;b.db", *flags)
         self.assertEqual(output.count("the hash matches"), 3)
@@ -212,6 +218,8 @@ class StoppedMember(Case):
         self.assert_serves(sources[0], b"k", b"new")
         for source in sources[:2]:
             self.stop(source)
+        self.assert_short_form_is_refused(sources[0].data_dir)
+        self.assertIn("the new cluster has one", self.migrate(sources[0].data_dir))
 
         def cluster_id(source, member, *flags):
             output = self.ctl("migrate", source.data_dir, *member_flags(member), *flags)
@@ -222,6 +230,8 @@ class StoppedMember(Case):
         self.assertNotIn(cluster_id(sources[2], members[2], "--data-dir=stale"), ids)
         self.start(*members)
         self.assert_serves(members[2], b"k", b"new")
+        self.ctl("snapshot", "save", "troupe.db", endpoints(members[:1]))
+        self.assertIn("the source had 3 members", self.ctl("snapshot", "restore", "troupe.db"))
 
     def test_refuses_bad_arguments(self):
         for arguments, code, message in (
@@ -269,6 +279,20 @@ class SnapshotFile(Case):
         caller = self.caller(self.target)
         self.assertEqual(caller.call("KV/Range", key=b"a").header.revision, 1006)
         self.assertIn("compacted", caller.status("KV/Range", key=b"a", revision=6))
+
+    def test_a_member_that_was_restored_alone_does_not_start_as_one_of_three(self):
+        member = self.cluster(TROUPE, "new", 3)[0]
+        self.ctl("snapshot", "restore", self.file, f"--data-dir={member.data_dir}")
+        for state in ("new", "existing"):
+            member.arguments = [f"--initial-cluster-state={state}"]
+            with self.assertRaisesRegex(ServerFailed, "as a cluster of 1, but --initial-cluster lists 3"):
+                self.start(member)
+        member.arguments = [f"--initial-cluster={member.name}={member.peer_url}"]
+        self.start(member)
+        member.kill()
+        member.arguments = []
+        self.start(member)
+        self.assertEqual(member.log_path.read_text().count("ignoring --initial-cluster"), 1)
 
     def test_damaged_files_are_refused(self):
         good = self.file.read_bytes()

@@ -33,8 +33,11 @@ bool is_data_name(const std::string& name);
 ///   outgoing/  a checkpoint of the state, while another member gets it
 ///   replaced-state/  the last corrupt state that was replaced, kept for inspection
 ///   fixtures/  self-signed certificates; see self_signed.hpp
+///   member/snap  a file that keeps etcd from starting here; see etcd_files.hpp
 ///   restoring  empty: what is here is half of a restored backup
 ///   disowned   why the directory is not used any more, for people
+///   diverged   committed entries conflict with the leader's; see divergence_marker.hpp
+///   set-aside-N/  the files of a member that was replaced; see old_files.hpp
 class data_directory {
 public:
   static constexpr const char* identity_name = "identity";

@@ -3,7 +3,9 @@
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
+#include <span>
 #include <string>
+#include <string_view>
 #include <system_error>
 
 namespace troupe {
@@ -24,6 +26,8 @@ bool holds_extension(const fs::path& directory, const char* extension) {
 bool holds_etcd_data(const fs::path& data_dir) {
   std::error_code error;
   const auto member = data_dir / "member";
+  if (fs::is_regular_file(data_dir / etcd_guard_path, error))
+    return holds_extension(member / "wal", ".wal");
   if (fs::exists(data_dir / "snap/db", error) || fs::exists(member / "snap", error))
     return true;
   // etcd makes the directory readable only for its own user.
@@ -49,6 +53,22 @@ void refuse_etcd_wal(const fs::path& wal_dir) {
                                    + " holds etcd's WAL, which Troupe cannot use; nothing in it "
                                      "was changed. Use another --wal-dir. "
                                    + etcd_migration_advice};
+}
+
+void write_etcd_guard(storage::file_system& files, const fs::path& data_dir) {
+  constexpr std::string_view text =
+    "This is a Troupe data directory. This file keeps etcd from starting here with an empty "
+    "store.\n"
+    "To move the data to etcd, see 'troupectl snapshot convert --help'.\n";
+  const auto guard = data_dir / etcd_guard_path;
+  if (fs::is_directory(guard) && fs::is_empty(guard))
+    fs::remove(guard);
+  if (fs::exists(guard))
+    return;
+  files.make_directory(guard.parent_path().string());
+  files.open(guard.string(), storage::open_mode::create)
+    ->write_durable(0, std::as_bytes(std::span{text}));
+  files.sync_directory(guard.parent_path().string());
 }
 
 } // namespace troupe

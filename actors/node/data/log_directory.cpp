@@ -60,6 +60,7 @@ void check_new_wal_dir(const fs::path& wal_dir, const fs::path& data_dir) {
   const auto wal = absolute_path(fs::weakly_canonical(wal_dir));
   const auto data = absolute_path(fs::weakly_canonical(data_dir));
   if (is_within(data, wal) || is_within(wal, absolute_path(fs::weakly_canonical(data / "state")))
+      || is_within(wal, data / etcd_guard_path)
       || (is_within(wal, data)
           && storage::is_staging_name(wal.lexically_relative(data).begin()->string())))
     throw storage_error{errc::data_foreign,
@@ -97,6 +98,12 @@ void place_log(storage::file_system& files, const fs::path& data_dir, const fs::
     fs::create_directories(place.parent_path());
     // Creates the log, or verifies that it is this member's, before its place is recorded.
     storage::raft_log::open(files, place.string(), options);
+  }
+  try {
+    write_etcd_guard(files, data_dir);
+  } catch (const std::runtime_error& failure) {
+    log::warn("failed to create the file that keeps etcd from starting on this data directory",
+              {{"path", data_dir / etcd_guard_path}, {"error", failure.what()}});
   }
   if (place == recorded)
     return;

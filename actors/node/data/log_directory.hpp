@@ -21,7 +21,8 @@ void check_new_wal_dir(const std::filesystem::path& wal_dir, const std::filesyst
 
 /// Finds the member's log, or creates it at the first start, and records its place so that
 /// `data_directory::log_path` returns it. A log in `log/` wins; otherwise it is in `wal_dir` if
-/// that is not empty, or at the recorded place.
+/// that is not empty, or at the recorded place. Also creates the guard against etcd
+/// (etcd_files.hpp).
 /// @pre the data directory has an identity, and `options` name that member.
 /// @throws storage_error if the log is missing, belongs to another member, or is etcd's.
 void place_log(storage::file_system& files, const std::filesystem::path& data_dir,

@@ -51,14 +51,20 @@ struct target {
   }
 
   /// The names in `root` that neither are nor lead to one of the volumes. Self-signed certificates,
-  /// which a failed first start leaves behind, do not count.
+  /// which a failed first start leaves behind, and the guard against etcd do not count.
   std::vector<std::string> other_names() const {
     auto names = names_in(root);
     std::erase_if(names, [&](const std::string& name) {
       return name == "state" || name == "log" || name == data_directory::fixtures_name
-             || is_within(log, root / name);
+             || is_within(log, root / name) || holds_only_guard(root / name);
     });
     return names;
+  }
+
+  bool holds_only_guard(const fs::path& directory) const {
+    const auto guard = root / etcd_guard_path;
+    return directory == guard.parent_path() && fs::is_directory(directory)
+           && names_in(directory).size() == (fs::is_regular_file(guard) ? 1 : 0);
   }
 };
 
@@ -72,6 +78,8 @@ void remove_content(const target& where, storage::file_system& files) {
     fs::remove(volume / lock_name);
     files.sync_directory(volume.string());
   }
+  if (const auto guard = where.root / etcd_guard_path; fs::is_regular_file(guard))
+    fs::remove(guard);
   for (const auto& name : identity_names)
     fs::remove(where.root / name);
   files.sync_directory(where.root.string());
@@ -194,7 +202,7 @@ restored_directory make_directory(const restore_order& order, storage::file_syst
   check_target(where);
   // Children before their parents: a failed restore removes the directories that it created.
   std::vector<fs::path> created;
-  for (auto path : {root / "state", where.log})
+  for (auto path : {root / etcd_guard_path, root / "state", where.log})
     for (; !fs::exists(fs::symlink_status(path)); path = path.parent_path())
       created.push_back(path);
   fs::create_directories(root.parent_path());
@@ -208,6 +216,7 @@ restored_directory make_directory(const restore_order& order, storage::file_syst
   try {
     directory.begin_restore();
     auto result = fill(directory, load, order, where.log, files);
+    write_etcd_guard(files, root);
     directory.end_restore();
     finish();
     return result;
@@ -237,6 +246,8 @@ restored_directory restore_troupe_backup(const restore_order& order, storage::fi
   return make_directory(order, files, [&](auto& engine, const auto& rules, auto& result) {
     result.from = reader.about();
     result.state = backup::restore_state(reader, engine, rules);
+    result.source_members =
+      reader.all().records[static_cast<std::size_t>(backup::section::member) - 1];
     return reader.digest();
   });
 }
@@ -258,6 +269,7 @@ restored_directory restore_etcd_file(const restore_order& order, storage::file_s
     result.from.revision = report.revision;
     result.from.compacted = report.compacted;
     result.state = report.state;
+    result.source_members = source.count_members();
     return report.content_digest;
   });
 }

@@ -48,6 +48,8 @@ struct restored_directory {
   backup::restored_state state;
   /// Set if the source was an etcd file.
   std::optional<etcd::import_report> imported = std::nullopt;
+  /// The size of the cluster that the backup was taken from.
+  std::uint64_t source_members = 0;
 };
 
 /// Makes the checks of the member and the target directories with which `restore_backup` starts.

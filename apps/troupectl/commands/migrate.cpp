@@ -5,6 +5,7 @@
 #include "apps/troupectl/commands/running_source.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "storage/etcd/database.hpp"
 #include "storage/etcd/import.hpp"
 #include "storage/etcd/stopped_member.hpp"
 #include "storage/storage_error.hpp"
@@ -117,6 +118,20 @@ void check_apart_from_etcd(const std::string& theirs, const restore_order& order
   }
 }
 
+/// With the default --initial-cluster, each member of the source would become a cluster of its own.
+void require_initial_cluster(const context& it, const restore_order& order,
+                             std::uint64_t source_members) {
+  if (source_members > 1 && !it.flags().given("initial-cluster"))
+    throw command_failed(
+      exit_bad_arguments,
+      "the etcd cluster has " + count_text(source_members, "member")
+        + ", but --initial-cluster is not set; nothing was migrated.\n"
+          "Set --name, --initial-advertise-peer-urls and --initial-cluster as for this etcd "
+          "member. "
+          "For a cluster of one member, list only that one, as in --initial-cluster="
+        + shell_word(order.name + "=" + order.initial_cluster.front().peer_urls.front()));
+}
+
 restored_directory migrate_stopped_member(context& it, restore_order order) {
   const auto& directory = it.arguments[0];
   const auto& wal_directory = it.flags().text("etcd-wal-dir");
@@ -127,6 +142,7 @@ restored_directory migrate_stopped_member(context& it, restore_order order) {
   check_apart_from_etcd(directory, order);
   check_apart_from_etcd(wal_directory, order);
   const etcd::stopped_member source{directory, wal_directory};
+  require_initial_cluster(it, order, source.cluster_size());
   restore_progress shown(it);
   const interrupt on_signal([&] { shown.cancel(); });
   it.out << "Importing the database of etcd member " << go::hex(source.member().value) << '\n'
@@ -150,6 +166,7 @@ restored_directory import_download(context& it, restore_order order, running_sou
     throw command_failed(exit_error, source.first_endpoint()
                                        + " is not etcd; to copy a Troupe cluster, use 'troupectl "
                                          "snapshot save' and 'troupectl snapshot restore'");
+  require_initial_cluster(it, order, etcd::database{order.backup}.count_members());
   it.out << "Importing the snapshot\n" << std::flush;
   order.confirm_import = [&](const etcd::import_report& imported) {
     source.compare(order.backup, imported);
@@ -207,6 +224,7 @@ int migrate(context& it) try {
   it.out << "Revision " << made.from.revision << " migrated to " << it.for_out(order.data_dir)
          << '\n';
   print_restored(it, made);
+  warn_of_single_member(it, order, made);
   print_next_steps(it, order);
   return exit_success;
 } catch (const restore_canceled&) {

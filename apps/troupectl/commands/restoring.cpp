@@ -162,6 +162,15 @@ void print_restored(context& it, const restored_directory& made) {
          << '\n';
 }
 
+void warn_of_single_member(context& it, const restore_order& order,
+                           const restored_directory& made) {
+  if (made.source_members > 1 && order.initial_cluster.size() == 1)
+    it.err << "Warning: the source had " << made.source_members
+           << " members, but the new cluster has one. Start only one such directory: each is a "
+              "separate cluster, even with the same ID. To keep all members, list them in "
+              "--initial-cluster.\n";
+}
+
 std::string count_text(std::uint64_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }

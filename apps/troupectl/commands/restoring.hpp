@@ -56,6 +56,9 @@ restored_directory run_restore(restore_order order, restore_progress& shown);
 /// Prints the new member's IDs and, for an etcd file, what was and was not imported.
 void print_restored(context& it, const restored_directory& made);
 
+/// Warns if the data of a cluster with several members has become a cluster of one.
+void warn_of_single_member(context& it, const restore_order& order, const restored_directory& made);
+
 /// Returns "1 key" or "2 keys".
 std::string count_text(std::uint64_t count, const std::string& noun);
 

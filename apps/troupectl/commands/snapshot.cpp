@@ -169,6 +169,7 @@ int snapshot_restore(context& it) try {
   it.out << "Snapshot of revision " << made.from.revision << " restored to "
          << it.for_out(order.data_dir) << '\n';
   print_restored(it, made);
+  warn_of_single_member(it, order, made);
   if (made.imported && order.skip_digest)
     it.err
       << "Warning: without its hash, damage to the file's values cannot be detected. A copy of "

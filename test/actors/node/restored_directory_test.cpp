@@ -94,7 +94,7 @@ TEST_F(restored_directory_test, is_that_of_a_founding_member) {
   ::stat(wanted.data_dir.c_str(), &status);
   EXPECT_EQ(status.st_mode & 0777, 0700u);
   std::vector<std::string> names = files.list(wanted.data_dir);
-  EXPECT_EQ(names, (std::vector<std::string>{"identity", "log", "state"}));
+  EXPECT_EQ(names, (std::vector<std::string>{"identity", "log", "member", "state"}));
 
   const auto log =
     storage::raft_log::open(files, wanted.data_dir + "/log",

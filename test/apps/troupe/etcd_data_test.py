@@ -6,8 +6,8 @@ import subprocess
 import sys
 import unittest
 
-from running_cluster import Running, etcdctl
-from server_process import Server
+from running_cluster import Running, ctl, etcdctl
+from server_process import Server, ServerFailed
 
 PROGRAM, TROUPECTL, ETCD = (os.path.abspath(path) for path in sys.argv[1:4])
 del sys.argv[1:4]
@@ -64,10 +64,38 @@ class Etcd(Running):
         self.assertIn("holds etcd's WAL", self.refusal(self.troupe(f"--wal-dir={wal}")))
         self.assertEqual(fingerprint(wal), before)
 
+    def assert_etcd_refuses(self, member):
+        etcd = Server(ETCD, self.directory / "etcd", [f"--data-dir={member.data_dir}", *member.arguments])
+        with self.assertRaisesRegex(ServerFailed, "ended with"):
+            self.start([etcd])
+        self.start([member])
+        self.assertEqual(etcdctl([member], "get", "ours"), "ours\n1\n")
+        self.assertNotIn("etcd data", member.log_path.read_text())
+        member.kill()
+
+    def test_it_does_not_start_on_a_founded_restored_or_upgraded_directory(self):
+        member, backup = self.troupe(), self.directory / "backup"
+        self.start([member])
+        etcdctl([member], "put", "ours", "1")
+        etcdctl([member], "snapshot", "save", backup)
+        member.kill()
+        self.assert_etcd_refuses(member)
+
+        shutil.rmtree(member.data_dir / "member")  # as an earlier release leaves the directory
+        self.start([member]).kill()
+        self.assert_etcd_refuses(member)
+
+        for flags in ([], [f"--wal-dir={member.data_dir}/member/wal"], [f"--wal-dir={member.data_dir}/member"]):
+            shutil.rmtree(member.data_dir)
+            member.arguments = flags
+            ctl(TROUPECTL, [member], "snapshot", "restore", str(backup), f"--data-dir={member.data_dir}", *flags)
+            self.assert_etcd_refuses(member)
+
     def test_a_directory_with_the_data_of_both_starts_with_a_warning(self):
         (member,) = self.found(1)
         etcdctl([member], "put", "ours", "1")
         member.kill()
+        shutil.rmtree(member.data_dir / "member")
         shutil.move(self.etcd_data() / "member", member.data_dir)
         self.start([member])
         self.assertIn("also holds etcd data", member.log_path.read_text())
