@@ -2,6 +2,7 @@
 #include "test/storage/backup_file.hpp"
 #include "test/storage/engine_machine.hpp"
 #include "test/storage/split_tables.hpp"
+#include "test/support/sweep.hpp"
 
 #include <atomic>
 #include <cerrno>
@@ -199,6 +200,7 @@ TEST_P(corrupt_table, every_scan_is_complete_or_reports_corruption) {
   for (const auto& [name, result] : intact)
     ASSERT_NE(result, corrupt) << name;
   std::map<std::string, int> files_per_family;
+  std::uint64_t candidates = 0;
   for (const auto& file : files) {
     const auto size = static_cast<off_t>(fs::file_size(machine.path("intact") / file.name));
     // The first data block of every file; once per family also a later block and the metadata.
@@ -206,6 +208,9 @@ TEST_P(corrupt_table, every_scan_is_complete_or_reports_corruption) {
     if (++files_per_family[file.column_family] == 2)
       offsets.insert(offsets.end(), {size / 2, size - 400});
     for (const auto offset : offsets) {
+      // Always the start of a family's second file, which a scan enters midway.
+      if ((offsets.size() == 1 || offset != 20) && candidates++ % 5 >= test::sweep(5))
+        continue;
       SCOPED_TRACE(file.column_family + " " + file.name + " at " + std::to_string(offset));
       copy_database();
       damage(machine.path("copy") / file.name, offset);

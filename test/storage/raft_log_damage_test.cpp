@@ -2,6 +2,7 @@
 #include "storage/raft_log/raft_log.hpp"
 #include "storage/raft_log/raft_log_record.hpp"
 #include "test/storage/raft_log_fixture.hpp"
+#include "test/support/sweep.hpp"
 
 #include <cstring>
 #include <gmock/gmock.h>
@@ -145,7 +146,7 @@ TEST_F(DamagedRaftLog, AFlipInTheNewestBatchTrimsItAndAnywhereElseIsRefused) {
   auto [begin, end] = newest_batch();
   for (const auto& [name, bytes] : image_) {
     // Of a spare file one byte per block stands for all: nobody reads it.
-    auto step = name.ends_with(".spare") ? block_bytes : 1;
+    auto step = name.ends_with(".spare") ? block_bytes : 5 / test::sweep(5);
     for (std::size_t at = 0; at < bytes.size(); at += step) {
       auto damaged = bytes;
       damaged[at] ^= static_cast<char>(1 << at % 8);
@@ -179,7 +180,7 @@ TEST_F(DamagedRaftLog, AClosingRecordCertifiesTheNewestBatch) {
 TEST_F(DamagedRaftLog, AFileCutAtAnyByteShowsNoHalfBatch) {
   auto [begin, end] = newest_batch();
   for (const auto& [name, bytes] : image_) {
-    auto step = name.ends_with(".spare") ? block_bytes : 1;
+    auto step = name.ends_with(".spare") ? block_bytes : 5 / test::sweep(5);
     for (std::size_t size = 0; size < bytes.size(); size += step) {
       auto found = try_open(name, bytes.substr(0, size));
       std::optional<content> expected;

@@ -3,6 +3,7 @@
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 #include "test/storage/engine_machine.hpp"
+#include "test/support/sweep.hpp"
 
 #include <atomic>
 #include <csignal>
@@ -76,7 +77,7 @@ TEST(rocksdb_engine, a_killed_process_leaves_one_cut_through_all_families) {
   rocksdb_machine machine;
   std::mt19937 random{20};
   std::int64_t before = 0;
-  for (int round = 0; round < 8; ++round) {
+  for (auto rounds = test::sweep(8); rounds > 0; --rounds) {
     child writer{ENGINE_WRITER, machine.path("store").string()};
     std::int64_t flushed = before;
     for (auto lines = 1 + random() % 6; lines > 0; --lines) {
