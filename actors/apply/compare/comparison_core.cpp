@@ -1,5 +1,7 @@
 #include "actors/apply/compare/comparison_core.hpp"
 
+#include "messages/feature_commands.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -17,6 +19,8 @@ void comparison_core::on(const raft_status& status) {
 
 void comparison_core::on(const applied& done) {
   alarm_raised_ = done.alarms.corrupt;
+  if (!records_from_ && done.feature_level >= records_rehash_level)
+    records_from_ = done.upto.index;
 }
 
 void comparison_core::on(const state_mark& own, comparison_output& out) {
@@ -83,7 +87,10 @@ std::optional<comparison_core::hash> comparison_core::majority_of(const point& m
   return std::nullopt;
 }
 
-void comparison_core::judge(const point& marks, entry_id at, comparison_output& out) {
+void comparison_core::judge(point marks, entry_id at, comparison_output& out) {
+  if (!records_from_ || at.index < *records_from_)
+    for (auto& [member, hash] : marks)
+      hash.second = 0;
   const auto own = marks.find(self_);
   if (own == marks.end())
     return;

@@ -80,7 +80,7 @@ private:
   using point = std::map<member_id, hash>;
 
   void note(member_id whose, const state_mark& mark);
-  void judge(const point& marks, entry_id at, comparison_output& out);
+  void judge(point marks, entry_id at, comparison_output& out);
   std::optional<hash> majority_of(const point& marks) const;
   bool has_company() const;
   void quarantine(std::string why, comparison_output& out);
@@ -92,6 +92,8 @@ private:
   raft::electorate voters_;
   member_id leader_;
   bool alarm_raised_ = false;
+  /// The first entry known to be at `records_rehash_level`. Before it, only keys are compared.
+  std::optional<log_index> records_from_;
   std::map<entry_id, point> points_;
   /// How long ago each of the others has said something of its state.
   std::map<member_id, unsigned> silence_;
