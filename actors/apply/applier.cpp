@@ -124,6 +124,21 @@ void applier_host::publish(std::vector<mvcc::event>&& events) {
   caf::anon_send(hub, std::move(news));
 }
 
+void applier_host::tell_leases(std::span<const entry> committed) {
+  if (!leases || core.is_quarantined())
+    return;
+  auto news = scanner.scan(committed, core);
+  // The manager must also learn when a change was applied without effect.
+  if (!news.changes.empty())
+    leases_await = std::max(leases_await, news.changes.back().index);
+  const auto known = std::max(leases_committed, leases_told);
+  const bool awaited = news.upto.index > known.index && known.index < leases_await;
+  if (!awaited && news.upto.term <= known.term)
+    return;
+  leases_committed = news.upto;
+  caf::anon_send(leases, std::move(news));
+}
+
 void applier_host::tell_leases(lease_changes&& news) {
   bool new_term = news.upto.term > leases_told.term;
   bool awaited = news.upto.index > leases_told.index && leases_told.index < leases_await;
@@ -137,6 +152,7 @@ void applier_host::tell_leases(lease_changes&& news) {
 void applier_host::tell_leases(const await_index& wanted) {
   leases_await = std::max(leases_await, wanted.index);
   tell_leases(lease_changes{.upto = core.applied_entry()});
+  tell_leases(std::span<const entry>{});
 }
 
 void applier_host::tell_leases(const propose_refused& refused) const {
@@ -189,6 +205,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
     // By mutable reference: the entries move, the message is ours alone.
     [=](committed& batch) {
       auto& host = *self->state.host;
+      host.tell_leases(batch.entries);
       host.core.enqueue(std::move(batch.entries));
       host.schedule_batch();
       if (host.core.is_quarantined())
@@ -269,7 +286,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
     [=](const leases_managed_by& introduction) {
       auto& host = *self->state.host;
       host.leases = introduction.manager;
-      host.tell_leases({.upto = host.core.applied_entry()});
+      host.tell_leases(lease_changes{.upto = host.core.applied_entry()});
     },
     [=](const compared_by& introduction) { self->state.host->comparer = introduction.comparer; },
     [=](const mark_wanted& wanted) {

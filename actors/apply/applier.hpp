@@ -2,6 +2,7 @@
 
 #include "actors/apply/apply_core.hpp"
 #include "actors/apply/feature_tracker.hpp"
+#include "actors/apply/lease_scanner.hpp"
 #include "actors/apply/v2_feed.hpp"
 #include "actors/lease/handles.hpp"
 #include "actors/runtime/routing/answer_router.hpp"
@@ -14,6 +15,7 @@
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <memory>
+#include <span>
 #include <vector>
 
 namespace troupe::apply {
@@ -124,6 +126,7 @@ struct applier_host {
   void publish_features();
   void publish_auth(const auth_update& update);
   /// Tells the lease manager, if there is one, what concerns it.
+  void tell_leases(std::span<const entry> committed);
   void tell_leases(lease_changes&& news);
   void tell_leases(const await_index& wanted);
   void tell_leases(const propose_refused& refused) const;
@@ -161,6 +164,9 @@ struct applier_host {
   bool hub_knows = false;
   watched_state published;
   lease::manager_face leases;
+  lease_scanner scanner;
+  /// The end of the last `committed_changes` sent to the lease manager.
+  entry_id leases_committed;
   /// What it has heard: how far the state has come, and who leads.
   entry_id leases_told;
   /// How far it wants to be told, whatever happens.

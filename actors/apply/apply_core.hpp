@@ -128,6 +128,10 @@ public:
     return skipped_ ? applied{.upto = *skipped_, .flushed = {}, .alarms = {}} : store_.progress;
   }
 
+  const apply_identity& identity() const {
+    return identity_;
+  }
+
   const members_applied& members() const {
     return members_;
   }

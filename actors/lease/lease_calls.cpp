@@ -90,11 +90,14 @@ void lease_calls::renew(stream_table::iterator which, const call_event& event,
     return;
   }
   const lease_id lease{renewal_.id()};
-  if (renewing.unchecked == 0
-      && may_access_all_leases(*auth_, caller_of(event.sender), auth::access::write)) {
+  const auto& sender = caller_of(event.sender);
+  const auto final_at = core_.backlog().last_permission_change(*auth_, sender, lease);
+  if (renewing.unchecked == 0 && final_at == log_index{}
+      && may_access_all_leases(*auth_, sender, auth::access::write)) {
     ask(which, lease, now);
   } else {
-    checks_.add(call, {lease, event.sender});
+    checks_.add(call, {lease, event.sender, final_at});
+    checks_final_at_ = std::max(checks_final_at_, final_at);
     ++renewing.unchecked;
   }
   ++waiting_;
@@ -115,7 +118,11 @@ void lease_calls::on(const renewal_check_reply& reply, time_point now, call_outp
   for (const auto& checked : checks_.on(reply)) {
     const auto which = streams_.find(checked.stream);
     ensure(which != streams_.end(), "a permission check belongs to an open stream");
-    if (checked.verdict == errc::none) {
+    if (checked.provisional) {
+      // A hung store must not let a caller keep a lease for good after losing the permission.
+      if (serving_)
+        provisional_.push_back(desk_.ask(lease_question::what::renew, checked.renewal.lease, now));
+    } else if (checked.verdict == errc::none) {
       --which->second.unchecked;
       ask(which, checked.renewal.lease, now);
     } else {
@@ -158,6 +165,31 @@ void lease_calls::answer_in_order(stream_table::iterator which, std::int64_t rev
     resumed.since = now;
   }
   settle(which, out);
+}
+
+// A client renews all of its leases on one stream, and gives up those that get no response.
+void lease_calls::answer_out_of_order(stream_table::iterator which, call_output& out) {
+  auto& [call, blocked] = *which;
+  blocked.has_blocked = false;
+  std::set<lease_id> undecided;
+  for (const auto& each : std::exchange(blocked.unanswered, {})) {
+    if (each.ttl_seconds.value_or(0) > 0 && !undecided.contains(each.lease)) {
+      out.answers.push_back(answer_of(call, each, blocked.revision));
+      --waiting_;
+    } else {
+      undecided.insert(each.lease);
+      blocked.unanswered.push_back(each);
+    }
+  }
+}
+
+void lease_calls::repeat_provisional_renewals(time_point now) {
+  if (now < next_repetition_)
+    return;
+  next_repetition_ = now + limits_.desk.retry_after;
+  for (const auto number : std::exchange(provisional_, {}))
+    desk_.forget(number);
+  checks_.resume(checks_final_at_);
 }
 
 rpc_answer lease_calls::answer_of(call_id call, const renewal& renewed, std::int64_t revision) {
@@ -263,12 +295,14 @@ void lease_calls::finish(std::int64_t revision, time_point now, call_output& out
     take(answer, revision, now, out);
   answer_decided(revision, out);
   answer_lists(revision, out);
-  if (auto request = checks_.next_request())
+  if (auto request = checks_.next_request(applied_))
     out.to_check = std::move(request);
   std::ranges::move(desk.letters, std::back_inserter(out.letters));
   if (desk.to_confirm)
     out.to_confirm = desk.to_confirm;
   out.wanted = desk_.barrier().wanted();
+  if (checks_final_at_ > applied_)
+    out.wanted = std::max(out.wanted, checks_final_at_);
   if (!decided_.empty())
     out.wanted = std::max(out.wanted, decided_.begin()->first);
 }
@@ -290,6 +324,8 @@ void lease_calls::take(const lease_desk::answered& answer, std::int64_t revision
   renewed->ttl_seconds = answer.what.ttl_seconds;
   if (renewed == which->second.unanswered.begin())
     answer_in_order(which, revision, now, out);
+  else
+    which->second.has_blocked = true;
 }
 
 void lease_calls::take(const read_call& call, const lease_desk::answered& answer) {
@@ -352,8 +388,26 @@ void lease_calls::on_tick(time_point now, call_output& out) {
   if (raft_.leader == member_id{} && !leaderless_since_)
     leaderless_since_ = now;
   desk_.on_tick(now);
+  repeat_provisional_renewals(now);
+  for (const auto& call : busy_)
+    if (const auto which = streams_.find(call);
+        which->second.has_blocked && now - which->second.since >= limits_.max_blocking)
+      answer_out_of_order(which, out);
   end_late_calls(now, out);
   end_late_streams(now, out);
+}
+
+void lease_calls::on(const member_health& health, call_output& out) {
+  serving_ = health.serving;
+  if (serving_)
+    return;
+  while (!streams_.empty() && health.cause == health_cause::replication_stalled)
+    end(streams_.begin(), errc::not_serving, out);
+  while (!positions_.empty()) {
+    const auto call = positions_.begin()->first;
+    out.answers.push_back(refuse_with(call, errc::not_serving));
+    forget_unary(call);
+  }
 }
 
 void lease_calls::end_late_calls(time_point now, call_output& out) {
@@ -380,9 +434,14 @@ void lease_calls::end_late_calls(time_point now, call_output& out) {
 
 void lease_calls::end_late_streams(time_point now, call_output& out) {
   std::vector<std::pair<call_id, errc>> over;
-  for (const auto& call : busy_)
-    if (now - streams_.at(call).since >= limits_.request_timeout)
+  for (const auto& call : busy_) {
+    const auto& busy = streams_.at(call);
+    // A permission check may need this member's stalled store, and another member can do it.
+    if (!serving_ && busy.unchecked > 0 && now - busy.since >= limits_.max_blocking)
+      over.emplace_back(call, errc::not_serving);
+    else if (now - busy.since >= limits_.request_timeout)
       over.emplace_back(call, late());
+  }
   if (leaderless_since_ && now - *leaderless_since_ >= limits_.leader_loss)
     for (const auto& [call, each] : streams_)
       if (each.metadata && each.metadata->require_leader)

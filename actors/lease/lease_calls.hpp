@@ -3,6 +3,7 @@
 #include "actors/lease/lease_core.hpp"
 #include "actors/lease/lease_desk.hpp"
 #include "actors/lease/renewal_checks.hpp"
+#include "messages/health.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "messages/service.hpp"
 #include "storage/auth/shared_auth_state.hpp"
@@ -33,6 +34,8 @@ struct call_limits {
   std::size_t max_waiting_per_stream = 65'536;
   std::size_t max_waiting = 200'000;
   desk_limits desk = {};
+  /// How long an undecided renewal delays the responses for other leases on its stream.
+  std::chrono::nanoseconds max_blocking = std::chrono::milliseconds{500};
 };
 
 /// What one step asks of its host.
@@ -55,14 +58,15 @@ struct call_output {
 
 /// Answers what clients ask about leases beside the log: KeepAlive, TimeToLive and Leases, on any
 /// member. Its desk has the first two decided by the leader. One answer per renewal, in the order
-/// of its stream: what cannot be answered yet holds up those behind it.
+/// of its stream, except that renewals of other leases pass one that has waited for `max_blocking`.
 ///
 /// Leases is answered from the own state, which knows what is left of each on the leader alone; the
 /// state is one that holds every lease granted before the call, unless no leader is known: then, as
 /// in etcd, it is what this member has.
 ///
 /// Unless its sender may write all keys, a renewal waits for a permission check before it has any
-/// effect. A denial ends the stream after the responses to its earlier renewals.
+/// effect. A denial ends the stream after the responses to its earlier renewals. While an unapplied
+/// entry may take the permission away, the lease is kept alive but the response waits.
 class lease_calls {
 public:
   /// @param core outlives it.
@@ -101,6 +105,9 @@ public:
 
   void on_tick(time_point now, call_output& out);
 
+  /// Fails all calls if the member is not serving. Renewals continue if only its disk is stalled.
+  void on(const member_health& health, call_output& out);
+
   /// Last in each step: sends and answers what has become possible.
   void finish(std::int64_t revision, time_point now, call_output& out);
 
@@ -126,6 +133,8 @@ private:
   struct stream {
     /// Not answered to the client yet.
     std::deque<renewal> unanswered;
+    /// A renewal was decided behind an undecided one since the last `answer_out_of_order`.
+    bool has_blocked = false;
     /// The number of later renewals, which are in `checks_`.
     std::size_t unchecked = 0;
     /// When the first of them came to its turn, and the revision then.
@@ -176,6 +185,8 @@ private:
   void settle(stream_table::iterator which, call_output& out);
   void answer_in_order(stream_table::iterator which, std::int64_t revision, time_point now,
                        call_output& out);
+  void answer_out_of_order(stream_table::iterator which, call_output& out);
+  void repeat_provisional_renewals(time_point now);
   rpc_answer answer_of(call_id call, const renewal& renewed, std::int64_t revision);
   void end(stream_table::iterator which, errc error, call_output& out, std::string detail = {});
   void forget(stream_table::iterator which);
@@ -209,6 +220,7 @@ private:
   /// As of the current batch of calls.
   auth::auth_state_ptr auth_;
   raft_status raft_;
+  bool serving_ = true;
   log_index applied_;
   /// No leader since then, if there is none.
   std::optional<time_point> leaderless_since_;
@@ -217,6 +229,11 @@ private:
   std::set<call_id> busy_;
   /// Whose question has this number.
   std::unordered_map<std::uint64_t, call_id> renewals_;
+  /// The questions of provisional renewals since the last repetition. Their answers are dropped.
+  std::vector<std::uint64_t> provisional_;
+  time_point next_repetition_ = time_point::min();
+  /// The highest `renewal_check::final_at` so far.
+  log_index checks_final_at_;
   /// TimeToLive calls by the number of their question.
   asked_table unary_;
   /// By what has to be applied first.

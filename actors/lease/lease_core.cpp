@@ -67,7 +67,8 @@ std::size_t lease_core::mixed::operator()(lease_id id) const noexcept {
   return static_cast<std::size_t>((x ^ (x >> 31)) + number % neighbours);
 }
 
-lease_core::lease_core(lease_config config) : config_(config), leases_(0, mixed{config.seed}) {}
+lease_core::lease_core(lease_config config)
+    : config_(config), leases_(0, mixed{config.seed}), awaited_(0, mixed{config.seed}) {}
 
 lease_core::lease* lease_core::look(lease_id id) {
   auto found = leases_.find(id);
@@ -80,18 +81,27 @@ void lease_core::load(lease_id id, log_index granted_at, std::int64_t ttl_second
   loaded.granted_at = granted_at;
   loaded.ttl_seconds = ttl_seconds;
   loaded.checkpoint_seconds = checkpoint_seconds;
+  loaded.checkpoint_end = time_point{span_of(checkpoint_seconds)};
 }
 
 // -- what happens
 
+void lease_core::on(const committed_changes& news, time_point now, lease_output& out) {
+  backlog_.add(news);
+  check_leadership(now, out);
+  for (auto counter : news.checkpoint_proposals)
+    if (counter == checkpoints_.counter)
+      finish_checkpoints(out);
+}
+
 void lease_core::on(const lease_changes& news, time_point now, lease_output& out) {
+  backlog_.on_applied(news.upto, out.settled);
   for (const auto& change : news.changes)
     apply(change, now, out);
   for (auto counter : news.applied_proposals)
     on_applied(counter, now, out);
   if (!news.applied_proposals.empty())
     others_write_ = news.others;
-  applied_term_ = news.upto.term;
   check_leadership(now, out);
   propose_due(now, out);
 }
@@ -104,6 +114,8 @@ void lease_core::on(const raft_status& status, time_point now, lease_output& out
 std::vector<lease_id> lease_core::on(const propose_refused& refused) {
   std::vector<lease_id> not_revoked;
   for (auto counter : refused.counters) {
+    if (counter == unapplied_checkpoints_)
+      unapplied_checkpoints_ = 0;
     if (counter == checkpoints_.counter)
       return_checkpoints();
     else
@@ -113,27 +125,41 @@ std::vector<lease_id> lease_core::on(const propose_refused& refused) {
 }
 
 void lease_core::await_renewal(lease_id id, time_point now) {
-  auto* renewed = leads_ ? look(id) : nullptr;
-  if (renewed && renewed->is == phase::living && renewed->deadline > now)
-    renewed->deadline = std::max(renewed->deadline, after(now, renewed->ttl_seconds, {}));
+  if (auto* renewed = leads_ ? look(id) : nullptr) {
+    expire_if_due(id, *renewed, now);
+    // An inherited lease keeps its grace period until the renewal is confirmed.
+    if (const auto before = renewed->deadline; renewed->is == phase::living) {
+      start(*renewed, now);
+      renewed->deadline = std::max(renewed->deadline, before);
+    }
+  }
+  ++awaited_[id];
 }
 
-renewal lease_core::renew(lease_id id, time_point now, std::int64_t& ttl_seconds) {
-  if (!leads_)
+void lease_core::release_renewal(lease_id id) {
+  const auto found = awaited_.find(id);
+  ensure(found != awaited_.end(), "a renewal is released once");
+  if (--found->second == 0)
+    awaited_.erase(found);
+}
+
+renewal lease_core::renew(lease_id id, time_point now, std::int64_t& ttl_seconds, log_index upto) {
+  if (!renews_ || backlog_.first(id, pending_change::type::end, upto))
     return renewal::wait;
   auto* renewed = look(id);
   if (renewed == nullptr)
-    return renewal::gone;
-  if (renewed->is == phase::living && renewed->deadline <= now)
-    mark_expired(id, *renewed);
-  if (renewed->is != phase::living)
-    return renewal::wait;
-  start(*renewed, now, nanoseconds{0});
-  // As a rule its timer stays: it comes too early and is then set anew. After a promotion it may
-  // come too late, for the renewal ends the grace.
-  if (next_event(*renewed) < renewed->timer)
-    set_timer(id, *renewed);
-  if (renewed->checkpoint_seconds != 0 || renewed->noting) {
+    return renew_unapplied(id, ttl_seconds, upto);
+  if (leads_) {
+    expire_if_due(id, *renewed, now);
+    if (renewed->is != phase::living)
+      return renewal::wait;
+    start(*renewed, now);
+    // As a rule its timer stays: it comes too early and is then set anew. After a promotion it may
+    // come too late, for the renewal ends the grace.
+    if (next_event(*renewed) < renewed->timer)
+      set_timer(id, *renewed);
+  }
+  if (checkpoint_of(id, *renewed) != 0 || renewed->noting) {
     if (!renewed->clearing && !std::exchange(renewed->clear_wanted, true))
       to_clear_.push_back(id);
     return renewal::wait;
@@ -141,6 +167,23 @@ renewal lease_core::renew(lease_id id, time_point now, std::int64_t& ttl_seconds
   meter_->leases.renewed.add();
   ttl_seconds = renewed->ttl_seconds;
   return renewal::renewed;
+}
+
+// A faster member may have acknowledged the grant. The TTL starts when it is applied here, so there
+// is no deadline to move.
+renewal lease_core::renew_unapplied(lease_id id, std::int64_t& ttl_seconds, log_index upto) {
+  const auto* grant = backlog_.first(id, pending_change::type::grant, upto);
+  if (grant == nullptr)
+    return renewal::gone;
+  if (grant->seconds == 0 || backlog_.last_checkpoint(id, grant->index).value_or(0) != 0)
+    return renewal::wait;
+  meter_->leases.renewed.add();
+  ttl_seconds = grant->seconds;
+  return renewal::renewed;
+}
+
+std::int64_t lease_core::checkpoint_of(lease_id id, const lease& of) const {
+  return backlog_.last_checkpoint(id, of.granted_at).value_or(of.checkpoint_seconds);
 }
 
 std::optional<lease_view> lease_core::find(lease_id id, time_point now) const {
@@ -176,7 +219,7 @@ void lease_core::apply(const lease_change& change, time_point now, lease_output&
     meter_->leases.granted.add();
     meter_->leases.ttl_seconds.observe(static_cast<std::uint64_t>(change.seconds));
     if (leads_) {
-      start(granted, now, nanoseconds{0});
+      start(granted, now);
       set_timer(change.lease, granted);
     }
     break;
@@ -195,34 +238,55 @@ void lease_core::apply(const lease_change& change, time_point now, lease_output&
     break;
   }
   case lease_change::what::checkpointed:
-    if (auto* noted = look(change.lease))
-      noted->checkpoint_seconds = change.seconds;
+    if (auto* noted = look(change.lease)) {
+      // Without a reset in between the earlier checkpoint still holds, and has less rounding.
+      const auto end = after(clock_.read(now), span_of(change.seconds));
+      const bool first = std::exchange(noted->checkpoint_seconds, change.seconds) == 0;
+      noted->checkpoint_end = first ? end : std::min(noted->checkpoint_end, end);
+      noted->reprieved = noted->reprieved && !first;
+    }
     break;
   }
 }
 
 void lease_core::on_applied(std::uint64_t counter, time_point now, lease_output& out) {
+  if (counter == unapplied_checkpoints_)
+    unapplied_checkpoints_ = 0;
   if (counter != checkpoints_.counter) {
     // Whatever of it is still there is proposed again; if that is all, then not at once, since what
     // keeps it there may last (an alarm).
     if (return_expiries(counter, out.not_revoked))
       next_expiry_ = std::max(next_expiry_, now + pause_without_effect);
   } else {
-    for (auto id : std::exchange(checkpoints_, {}).leases)
-      if (auto* noted = look(id)) {
-        noted->noting = noted->clearing = false;
-        if (noted->checkpoint_seconds == 0)
-          out.settled.push_back(id);
-      }
+    finish_checkpoints(out);
   }
 }
 
+void lease_core::finish_checkpoints(lease_output& out) {
+  for (auto id : std::exchange(checkpoints_, {}).leases)
+    if (auto* noted = look(id)) {
+      noted->noting = noted->clearing = false;
+      if (checkpoint_of(id, *noted) == 0)
+        out.settled.push_back(id);
+    }
+}
+
 void lease_core::check_leadership(time_point now, lease_output& out) {
-  // Before it has applied the entry that opens its term it may not know the newest leases.
-  bool established = status_.role == raft_role::leader && status_.term == applied_term_;
-  if (leads_ && (!established || led_term_ != status_.term))
+  clock_.update(status_, backlog_.applied(), now);
+  // Until an entry of its term is committed, a leader may not know the newest leases.
+  const bool established =
+    status_.role == raft_role::leader && status_.term == backlog_.committed().term;
+  if (renews_ && (!established || led_term_ != status_.term))
     demote();
-  if (established && !leads_) {
+  if (established && !std::exchange(renews_, true)) {
+    led_term_ = status_.term;
+    for (auto& [id, of] : leases_) {
+      of.is = phase::living;
+      of.note_wanted = of.clear_wanted = of.noting = of.clearing = false;
+    }
+  }
+  // No TTL runs earlier, because a member that replays its log after a start admits no renewals.
+  if (renews_ && !leads_ && backlog_.applied().term == led_term_) {
     promote(now);
     out.promoted = true;
   }
@@ -230,22 +294,47 @@ void lease_core::check_leadership(time_point now, lease_output& out) {
 
 void lease_core::promote(time_point now) {
   leads_ = true;
-  led_term_ = status_.term;
+  promoted_at_ = now;
   timers_.reserve(leases_.size());
   for (auto& [id, of] : leases_) {
-    start(of, now, config_.election_timeout);
-    of.is = phase::living;
-    of.note_wanted = of.clear_wanted = of.noting = of.clearing = false;
-    if (of.checkpoint_seconds != 0)
-      of.deadline = after(now, of.checkpoint_seconds, config_.election_timeout);
+    // This member may already have committed a reset, and acknowledged the renewal.
+    if (checkpoint_of(id, of) == 0)
+      of.checkpoint_seconds = 0;
+    inherit(of, now);
     of.timer = next_event(of);
     timers_.push_back({of.timer, id});
   }
   std::make_heap(timers_.begin(), timers_.end(), later);
 }
 
+/// Sets the deadline and the first checkpoint of a lease whose holder may be dead.
+void lease_core::inherit(lease& of, time_point now) const {
+  const auto grace = config_.election_timeout;
+  of.inherited = true;
+  if (of.checkpoint_seconds != 0) {
+    const nanoseconds left = of.checkpoint_end - clock_.read(now);
+    // The grace period lets a delayed renewal arrive, but short terms must not repeat it forever.
+    const bool overdue = left <= -grace && std::exchange(of.reprieved, true);
+    of.deadline = overdue ? now : after(after(now, std::max(left, nanoseconds{0})), grace);
+    const auto age = span_of(of.checkpoint_seconds) - left;
+    of.checkpoint_due = now + std::max(checkpoint_step(of) - age, nanoseconds{0});
+    return;
+  }
+  of.deadline = after(now, of.ttl_seconds, grace);
+  // Clients renew after a third of the TTL, so waiting for half of it logs nothing for live
+  // holders. A leader does not wait that long if the previous term was, or may have been, too short
+  // for it.
+  auto delay = std::min(span_of(of.ttl_seconds) / 2, config_.checkpoint_interval);
+  if (const auto& previous = clock_.previous_term(); !previous)
+    delay = std::min(delay, checkpoint_step(of));
+  else if (of.granted_at <= previous->start && previous->length < 2 * delay)
+    delay = {};
+  of.checkpoint_due = now + delay;
+}
+
 void lease_core::demote() {
-  leads_ = false;
+  renews_ = leads_ = false;
+  unapplied_checkpoints_ = 0;
   timers_ = {};
   to_expire_ = {};
   to_note_ = {};
@@ -256,13 +345,35 @@ void lease_core::demote() {
 
 // -- time
 
-void lease_core::start(lease& started, time_point now, nanoseconds grace) const {
-  started.deadline = after(now, started.ttl_seconds, grace);
+void lease_core::start(lease& started, time_point now) const {
+  started.deadline = after(now, span_of(started.ttl_seconds));
   started.checkpoint_due = after(now, config_.checkpoint_interval);
+  started.inherited = false;
+}
+
+void lease_core::expire_if_due(lease_id id, lease& of, time_point now) {
+  if (of.is != phase::living || of.deadline > now)
+    return;
+  if (awaited_.contains(id))
+    start(of, now);
+  else
+    mark_expired(id, of);
+}
+
+nanoseconds lease_core::checkpoint_step(const lease& of) const {
+  return std::min(std::max(span_of(of.ttl_seconds) / 8, span_of(1)), config_.checkpoint_interval);
+}
+
+/// Leaves out the grace period, which the next leader adds again.
+std::int64_t lease_core::seconds_to_checkpoint(const lease& of, time_point now) const {
+  const auto grace = of.inherited ? config_.election_timeout : nanoseconds{0};
+  return std::max<std::int64_t>(1, rounded_up(of.deadline - now - grace));
 }
 
 /// When something has to be done about a lease that nobody renews.
 time_point lease_core::next_event(const lease& of) const {
+  if (of.inherited)
+    return std::min(of.checkpoint_due, of.deadline);
   bool long_way = of.deadline > after(of.checkpoint_due, config_.checkpoint_interval);
   return long_way ? of.checkpoint_due : of.deadline;
 }
@@ -299,10 +410,9 @@ void lease_core::run_timers(time_point now) {
     auto* of = look(due.of);
     if (of == nullptr || of->is != phase::living || of->timer != due.at)
       continue;
-    if (of->deadline <= now) {
-      mark_expired(due.of, *of);
+    expire_if_due(due.of, *of, now);
+    if (of->is != phase::living)
       continue;
-    }
     if (of->checkpoint_due <= now)
       wants_note(due.of, *of, now);
     set_timer(due.of, *of);
@@ -321,7 +431,11 @@ void lease_core::mark_expired(lease_id id, lease& expired) {
 }
 
 void lease_core::wants_note(lease_id id, lease& of, time_point now) {
-  of.checkpoint_due = after(now, config_.checkpoint_interval);
+  // A restart loses the countdown. Doubling intervals persist half of a term in few checkpoints.
+  auto interval = config_.checkpoint_interval;
+  if (of.inherited)
+    interval = std::clamp<nanoseconds>(now - promoted_at_, checkpoint_step(of), interval);
+  of.checkpoint_due = after(now, interval);
   if (!std::exchange(of.note_wanted, true))
     to_note_.push_back(id);
 }
@@ -330,7 +444,7 @@ void lease_core::wants_note(lease_id id, lease& of, time_point now) {
 
 /// Few entries are under way at a time: what comes meanwhile shares the next.
 void lease_core::propose_due(time_point now, lease_output& out) {
-  if (!leads_)
+  if (!renews_)
     return;
   if (to_expire_.size() < config_.max_expiries) {
     run_timers(now);
@@ -386,7 +500,9 @@ void lease_core::propose_expiries(time_point now, lease_output& out) {
 /// Those that a client waits for come first.
 void lease_core::propose_checkpoints(time_point now, lease_output& out) {
   take_clears(out, checkpoints_.leases);
-  take_notes(now, checkpoints_.leases);
+  const auto resets = checkpoints_.leases.size();
+  if (unapplied_checkpoints_ == 0)
+    take_notes(now, checkpoints_.leases);
   if (checkpoints_.leases.empty())
     return;
   record::LeaseCheckpoints entry;
@@ -397,9 +513,11 @@ void lease_core::propose_checkpoints(time_point now, lease_output& out) {
     auto& left = *entry.add_leases();
     left.mutable_lease()->set_id(id.value);
     left.mutable_lease()->set_granted_at(noted.granted_at.value);
-    left.set_seconds(noted.clearing ? 0 : rounded_up(noted.deadline - now));
+    left.set_seconds(noted.clearing ? 0 : seconds_to_checkpoint(noted, now));
   }
   checkpoints_.counter = ++counter_;
+  if (checkpoints_.leases.size() > resets)
+    unapplied_checkpoints_ = counter_;
   out.to_propose.push_back(
     proposal_of(checkpoints_.counter, command_kind::lease_checkpoints, entry));
 }
@@ -411,7 +529,7 @@ void lease_core::take_clears(lease_output& out, std::vector<lease_id>& into) {
     auto* of = look(id);
     if (of == nullptr || !std::exchange(of->clear_wanted, false))
       continue;
-    if (of->checkpoint_seconds == 0) {
+    if (checkpoint_of(id, *of) == 0) {
       out.settled.push_back(id);
       continue;
     }
@@ -427,10 +545,13 @@ void lease_core::take_notes(time_point now, std::vector<lease_id>& into) {
     auto* of = look(id);
     if (of == nullptr || !std::exchange(of->note_wanted, false))
       continue;
-    // Renewed meanwhile, or about to end.
-    auto left = of->deadline - now;
-    bool worth = of->is == phase::living && !of->clearing && left > config_.checkpoint_interval
-                 && rounded_up(left) < of->ttl_seconds;
+    if (of->is != phase::living || of->clearing || awaited_.contains(id))
+      continue;
+    // Not if it repeats the last checkpoint, or the lease was renewed meanwhile or is about to end.
+    const auto left = seconds_to_checkpoint(*of, now);
+    const bool worth = of->inherited
+                         ? left != checkpoint_of(id, *of)
+                         : span_of(left) > config_.checkpoint_interval && left < of->ttl_seconds;
     if (worth)
       into.push_back(id);
   }

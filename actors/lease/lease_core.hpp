@@ -1,5 +1,7 @@
 #pragma once
 
+#include "actors/lease/apply_backlog.hpp"
+#include "actors/lease/leadership_clock.hpp"
 #include "actors/runtime/counters/meter.hpp"
 #include "messages/clock.hpp"
 #include "messages/lease.hpp"
@@ -58,8 +60,8 @@ enum class renewal : std::uint8_t {
   renewed,
   /// There is no such lease.
   gone,
-  /// Not known yet: this member does not lead, the lease has expired and its end is on the way
-  /// through the log, or a checkpoint has to be cleared first. `settled` or `promoted` will tell.
+  /// Not known yet: this member does not lead, an unapplied entry may end or grant the lease, or a
+  /// checkpoint has to be reset first. `settled` or `promoted` says when to ask again.
   wait,
 };
 
@@ -78,12 +80,12 @@ struct lease_view {
 ///   renew --> living --deadline--> expired --proposed--> in flight --applied--> gone
 ///                                     ^------- refused ------'
 ///
-/// What has expired is not renewed any more. Ceasing to lead forgets all times; nothing expires
-/// then. Renewals are volatile: the next leader starts each lease anew, so nothing is lost, except
-/// after a checkpoint, which is therefore cleared through the log before a renewal counts.
+/// A leader renews leases as soon as that entry is committed, but never an expired one. Renewals
+/// are not logged, so the next leader restarts the TTL unless the lease has a checkpoint. Once one
+/// is proposed, a renewal succeeds only after its reset is committed. Every member can therefore
+/// count a checkpoint down, and further leader changes do not extend the lease.
 ///
-/// Renewals by a leader that has lost its majority without knowing count for at most one election
-/// timeout: with more than one voter that rests on leaders stepping down in time.
+/// The caller confirms leadership with a majority before it calls `renew` or `find`.
 class lease_core {
 public:
   explicit lease_core(lease_config config);
@@ -97,18 +99,26 @@ public:
   void load(lease_id lease, log_index granted_at, std::int64_t ttl_seconds,
             std::int64_t checkpoint_seconds);
 
+  void on(const committed_changes& news, time_point now, lease_output& out);
   void on(const lease_changes& news, time_point now, lease_output& out);
   void on(const raft_status& status, time_point now, lease_output& out);
   /// Proposes them again, at the next tick. Numbers that are not of its own are passed over.
   /// @returns the expired leases whose revocation was refused.
   std::vector<lease_id> on(const propose_refused& refused);
 
-  /// A renewal has come, and waits until it is certain that this member leads: the lease has a
-  /// whole TTL from now for that.
+  /// Registers a renewal that has arrived. If it is in time, the lease does not expire before the
+  /// matching `release_renewal`, nor within a TTL from now.
   void await_renewal(lease_id lease, time_point now);
+  void release_renewal(lease_id lease);
 
   /// @param ttl_seconds set if renewed.
-  renewal renew(lease_id lease, time_point now, std::int64_t& ttl_seconds);
+  /// @param upto at least the renewal's read index. Later unapplied entries do not delay it.
+  renewal renew(lease_id lease, time_point now, std::int64_t& ttl_seconds,
+                log_index upto = {UINT64_MAX});
+
+  const apply_backlog& backlog() const {
+    return backlog_;
+  }
 
   /// Proposes what may be proposed now; at each tick, after each batch of renewals, and when it has
   /// said so.
@@ -137,6 +147,8 @@ private:
     std::int64_t ttl_seconds = 0;
     /// As applied; 0: none.
     std::int64_t checkpoint_seconds = 0;
+    /// When the checkpoint runs out, on `clock_`.
+    time_point checkpoint_end;
     // The following only while this member leads.
     time_point deadline;
     time_point checkpoint_due;
@@ -150,6 +162,10 @@ private:
     /// The entry of the log that is under way sets or clears its checkpoint.
     bool noting = false;
     bool clearing = false;
+    /// Taken over from an earlier term, and not renewed since.
+    bool inherited = false;
+    /// This member has extended it once after its checkpoint ran out. Kept across terms.
+    bool reprieved = false;
   };
 
   struct timer {
@@ -176,11 +192,20 @@ private:
   lease* look(lease_id id);
   void apply(const lease_change& change, time_point now, lease_output& out);
   void on_applied(std::uint64_t counter, time_point now, lease_output& out);
+  void finish_checkpoints(lease_output& out);
+  /// The seconds of the last committed checkpoint; 0 if there is none.
+  std::int64_t checkpoint_of(lease_id id, const lease& of) const;
+  renewal renew_unapplied(lease_id id, std::int64_t& ttl_seconds, log_index upto);
   void check_leadership(time_point now, lease_output& out);
   void promote(time_point now);
+  void inherit(lease& of, time_point now) const;
   void demote();
 
-  void start(lease& started, time_point now, std::chrono::nanoseconds grace) const;
+  void start(lease& started, time_point now) const;
+  void expire_if_due(lease_id id, lease& of, time_point now);
+  /// The shortest time between two checkpoints of an inherited lease.
+  std::chrono::nanoseconds checkpoint_step(const lease& of) const;
+  std::int64_t seconds_to_checkpoint(const lease& of, time_point now) const;
   time_point next_event(const lease& of) const;
   void set_timer(lease_id id, lease& of);
   void drop_stale_timers();
@@ -202,9 +227,15 @@ private:
   metrics::meter meter_;
   table leases_;
   raft_status status_;
-  term_t applied_term_;
+  apply_backlog backlog_;
+  leadership_clock clock_;
+  /// The number of waiting renewals of each lease that has any.
+  std::unordered_map<lease_id, std::size_t, mixed> awaited_;
+  /// This member is the leader, and the first entry of its term is committed; is also applied.
+  bool renews_ = false;
   bool leads_ = false;
   term_t led_term_;
+  time_point promoted_at_;
 
   /// A heap with the next one in front. One entry per living lease, earlier than or at its next
   /// event, and some that are left over.
@@ -220,7 +251,11 @@ private:
   time_point next_shared_expiry_ = time_point::min();
   /// The applier had other entries between the last ones of them.
   bool others_write_ = false;
+  /// Until it is committed.
   proposed checkpoints_;
+  /// The counter of an unapplied proposal with new checkpoints, or 0. Further ones wait for it, so
+  /// that they do not pile up in the applier. Resets do not wait.
+  std::uint64_t unapplied_checkpoints_ = 0;
   std::uint64_t counter_ = first_lease_counter;
 };
 

@@ -64,7 +64,8 @@ void lease_desk::route(table::iterator which) {
 
 void lease_desk::enter(table::iterator which) {
   which->second.at = stage::at_barrier;
-  at_barrier_.emplace_back(barrier_.enter(), which->first);
+  const bool renews = which->second.kind == lease_question::what::renew;
+  (renews ? renewals_at_barrier_ : at_barrier_).emplace_back(barrier_.enter(), which->first);
 }
 
 void lease_desk::on(const raft_status& status) {
@@ -78,6 +79,7 @@ void lease_desk::on(const raft_status& status) {
 void lease_desk::route_all_anew() {
   waiting_.clear();
   at_barrier_.clear();
+  renewals_at_barrier_.clear();
   settling_.clear();
   forwarded_.clear();
   for (auto which = questions_.begin(); which != questions_.end();) {
@@ -94,19 +96,18 @@ void lease_desk::on_applied(log_index applied) {
   barrier_.on_applied(applied);
 }
 
-void lease_desk::take_passed(time_point now) {
-  while (!at_barrier_.empty() && at_barrier_.front().first <= barrier_.passed()) {
-    auto which = questions_.find(at_barrier_.front().second);
-    at_barrier_.pop_front();
-    if (which != questions_.end())
+void lease_desk::take_passed(ticket_queue& queue, std::uint64_t last_ticket, time_point now) {
+  for (; !queue.empty() && queue.front().first <= last_ticket; queue.pop_front())
+    if (auto which = questions_.find(queue.front().second); which != questions_.end()) {
+      which->second.committed = core_.backlog().committed().index;
       decide(which, now);
-  }
+    }
 }
 
 /// @pre it has passed the barrier.
 ///
-/// Whoever answered the round led after the question had come, and its term has begun in the
-/// applied state; so the core leads in no earlier term, or knows that it does not lead.
+/// Whoever answered the round led after the question had come, and the core has seen an entry of
+/// its term; so the core leads in no earlier term, or knows that it does not lead.
 void lease_desk::decide(table::iterator which, time_point now) {
   const auto& [who, asked] = *which;
   if (core_.leads() && asked.kind == lease_question::what::time_to_live) {
@@ -115,7 +116,8 @@ void lease_desk::decide(table::iterator which, time_point now) {
     return answer(which, {who.number, errc::none, view.remaining_seconds, view.granted_seconds});
   }
   lease_answer renewed{.number = who.number};
-  if (core_.leads() && core_.renew(asked.lease, now, renewed.ttl_seconds) != renewal::wait)
+  if (asked.kind == lease_question::what::renew
+      && core_.renew(asked.lease, now, renewed.ttl_seconds, asked.committed) != renewal::wait)
     return answer(which, renewed);
   which->second.at = stage::settling;
   settling_.emplace(asked.lease, who);
@@ -154,6 +156,8 @@ void lease_desk::answer(table::iterator which, lease_answer what) {
 
 lease_desk::table::iterator lease_desk::erase(table::iterator which) {
   const auto& [who, asked] = *which;
+  if (asked.kind == lease_question::what::renew)
+    core_.release_renewal(asked.lease);
   if (asked.at == stage::settling)
     settling_.erase({asked.lease, who});
   if (asked.at == stage::forwarded)
@@ -242,9 +246,10 @@ void lease_desk::drop_stale_places() {
   };
   if (waiting_.size() > most)
     std::erase_if(waiting_, [&](const asker& who) { return !stands_at(who, stage::waiting); });
-  if (at_barrier_.size() > most)
-    std::erase_if(at_barrier_,
-                  [&](const auto& place) { return !stands_at(place.second, stage::at_barrier); });
+  for (auto* queue : {&renewals_at_barrier_, &at_barrier_})
+    if (queue->size() > most)
+      std::erase_if(*queue,
+                    [&](const auto& place) { return !stands_at(place.second, stage::at_barrier); });
 }
 
 void lease_desk::drop_abandoned(time_point now) {
@@ -255,7 +260,9 @@ void lease_desk::drop_abandoned(time_point now) {
 }
 
 void lease_desk::finish(time_point now, output& out) {
-  take_passed(now);
+  take_passed(renewals_at_barrier_, barrier_.confirmed_upto(core_.backlog().committed().index),
+              now);
+  take_passed(at_barrier_, barrier_.passed(), now);
   forward_waiting(now, out);
   post_replies(out);
   std::ranges::move(answers_, std::back_inserter(out.answers));

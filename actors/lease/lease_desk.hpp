@@ -48,10 +48,9 @@ struct desk_limits {
 ///                         |                +--<== forward_lease of another member
 ///                         +--> forward_lease ==> leader
 ///
-/// The barrier makes sure of two things before anything is said, also that there is no such lease:
-/// this member still led when the question had come, and its state holds whatever was committed by
-/// then (checklist 63). A question that went astray, to a member that leads no more or on the way,
-/// is asked again; that does no harm.
+/// The barrier confirms that this member still led when the question arrived (checklist 63). A
+/// TimeToLive then waits until the read index is applied, a renewal only until the core's backlog
+/// covers it. A question that was lost, or reached a former leader, is asked again.
 class lease_desk {
 public:
   /// @param core outlives it.
@@ -102,7 +101,7 @@ public:
 
   /// Places in its queues, with those of questions that are gone.
   std::size_t places() const {
-    return waiting_.size() + at_barrier_.size();
+    return waiting_.size() + at_barrier_.size() + renewals_at_barrier_.size();
   }
 
 private:
@@ -127,9 +126,12 @@ private:
     stage at = stage::waiting;
     /// When it was forwarded, or came from another member.
     time_point since;
+    /// The commit index when it passed the barrier. Later entries do not delay it.
+    log_index committed;
   };
 
   using table = std::map<asker, question>;
+  using ticket_queue = std::deque<std::pair<std::uint64_t, asker>>;
 
   bool leads() const {
     return status_.role == raft_role::leader;
@@ -151,7 +153,7 @@ private:
   table::iterator erase(table::iterator which);
   void route_all_anew();
   void settle(const std::vector<asker>& who, time_point now);
-  void take_passed(time_point now);
+  void take_passed(ticket_queue& queue, std::uint64_t last_ticket, time_point now);
   void ask_again(time_point now);
   void drop_stale_places();
   void drop_abandoned(time_point now);
@@ -169,7 +171,8 @@ private:
   read_barrier barrier_{first_lease_round};
   // Who stands at which stage. Those that are gone, or stand elsewhere by now, are passed over.
   std::deque<asker> waiting_;
-  std::deque<std::pair<std::uint64_t, asker>> at_barrier_;
+  ticket_queue at_barrier_;
+  ticket_queue renewals_at_barrier_;
   std::set<std::pair<lease_id, asker>> settling_;
   std::set<std::uint64_t> forwarded_;
   /// Questions of other members that nobody waits for any more are looked for then.

@@ -65,6 +65,13 @@ void lease_manager_host::on(const call_batch& batch) {
   finish({}, std::move(out), now);
 }
 
+void lease_manager_host::on(const committed_changes& news) {
+  const auto now = time->now();
+  lease_output decided;
+  core.on(news, now, decided);
+  finish(std::move(decided), {}, now);
+}
+
 void lease_manager_host::on(const lease_changes& news) {
   auto now = time->now();
   lease_output decided;
@@ -72,6 +79,12 @@ void lease_manager_host::on(const lease_changes& news) {
   core.on(news, now, decided);
   calls.on_applied(applied);
   finish(std::move(decided), {}, now);
+}
+
+void lease_manager_host::on(const member_health& health) {
+  call_output out;
+  calls.on(health, out);
+  finish({}, std::move(out), time->now());
 }
 
 void lease_manager_host::on(const raft_status& status) {
@@ -209,6 +222,7 @@ lease_manager_behavior(manager_pointer self, const std::shared_ptr<lease_manager
   self->state.host = host;
   return {
     [=](const call_batch& batch) { take(self, [&](auto& host) { host.on(batch); }); },
+    [=](const committed_changes& news) { take(self, [&](auto& host) { host.on(news); }); },
     [=](const lease_changes& news) { take(self, [&](auto& host) { host.on(news); }); },
     [=](const propose_refused& refused) {
       log_not_revoked(self->state.host->core.on(refused), to_string(refused.reason));
@@ -218,6 +232,7 @@ lease_manager_behavior(manager_pointer self, const std::shared_ptr<lease_manager
     [=](const forward_lease_reply& letter) { take(self, [&](auto& host) { host.on(letter); }); },
     [=](const read_index_reply& reply) { take(self, [&](auto& host) { host.on(reply); }); },
     [=](const renewal_check_reply& reply) { take(self, [&](auto& host) { host.on(reply); }); },
+    [=](const member_health& health) { take(self, [&](auto& host) { host.on(health); }); },
     [=](const tick&) { take(self, [](auto& host) { host.on_tick(); }); },
     [=](const service::edge_joined& edge) { self->state.host->edges.add(edge); },
     [=](expiries_due) { take(self, [](auto& host) { host.on_expiries_due(); }); },

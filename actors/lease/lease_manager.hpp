@@ -25,8 +25,11 @@ struct expiries_due {};
 using lease_manager_actor = caf::typed_actor<
   // From the service: calls of the methods that the table of calls gives to leases.
   caf::reacts_to<call_batch>,
+  // From the service: ends the calls that a sick member cannot serve.
+  caf::reacts_to<member_health>,
   // From the applier (lease/handles.hpp).
-  caf::reacts_to<lease_changes>, caf::reacts_to<propose_refused>, caf::reacts_to<raft_status>,
+  caf::reacts_to<committed_changes>, caf::reacts_to<lease_changes>, caf::reacts_to<propose_refused>,
+  caf::reacts_to<raft_status>,
   // From other members, and from the leader role (raft/handles.hpp).
   caf::reacts_to<forward_lease>, caf::reacts_to<forward_lease_reply>,
   caf::reacts_to<read_index_reply>,
@@ -59,12 +62,14 @@ struct lease_manager_host {
   lease_manager_host& operator=(const lease_manager_host&) = delete;
 
   void on(const call_batch& batch);
+  void on(const committed_changes& news);
   void on(const lease_changes& news);
   void on(const raft_status& status);
   void on(const forward_lease& letter);
   void on(const forward_lease_reply& letter);
   void on(const read_index_reply& reply);
   void on(const renewal_check_reply& reply);
+  void on(const member_health& health);
   void on_tick();
   void on_expiries_due();
 

@@ -18,6 +18,8 @@ bool may_access_all_leases(const auth::auth_state& state, const caller& sender,
 struct renewal_check {
   lease_id lease;
   caller_ptr sender;
+  /// The caller may lose its permission by an entry up to this one.
+  log_index final_at;
 };
 
 /// To a reader: may these callers renew these leases?

@@ -1,6 +1,7 @@
 #include "actors/lease/read_barrier.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 namespace troupe::lease {
 
@@ -22,9 +23,16 @@ void read_barrier::on(const read_index_reply& reply) {
   }
   covered_ = last_ticket;
   // A later round may be answered by somebody whose commit index lags; what was said before holds.
-  auto index = confirmed_.empty() ? reply.index : std::max(reply.index, confirmed_.back().index);
-  confirmed_.push_back({index, last_ticket});
+  if (!confirmed_.empty() && reply.index <= confirmed_.back().index)
+    confirmed_.back().last_ticket = last_ticket;
+  else
+    confirmed_.push_back({reply.index, last_ticket});
   on_applied(applied_);
+}
+
+std::uint64_t read_barrier::confirmed_upto(log_index index) const {
+  const auto beyond = std::ranges::upper_bound(confirmed_, index, {}, &confirmed::index);
+  return beyond == confirmed_.begin() ? passed_ : std::prev(beyond)->last_ticket;
 }
 
 void read_barrier::on_applied(log_index applied) {

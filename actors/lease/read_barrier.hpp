@@ -41,9 +41,12 @@ public:
     return passed_;
   }
 
-  /// What has to be applied before more pass; 0: nothing is known to be missing.
+  /// Returns the last ticket whose round is confirmed with an index of at most `index`.
+  std::uint64_t confirmed_upto(log_index index) const;
+
+  /// The highest index that a confirmed ticket waits for, or 0.
   log_index wanted() const {
-    return confirmed_.empty() ? log_index{} : confirmed_.front().index;
+    return confirmed_.empty() ? log_index{} : confirmed_.back().index;
   }
 
 private:
@@ -67,7 +70,7 @@ private:
   std::optional<round> under_way_;
   /// A round has failed since the last tick.
   bool pausing_ = false;
-  /// Rising by index and ticket.
+  /// Strictly rising by index and ticket, so the number of unapplied entries bounds it.
   std::deque<confirmed> confirmed_;
 };
 

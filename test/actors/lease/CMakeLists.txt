@@ -8,3 +8,11 @@ troupe_python_test(leases SCRIPT leases_test.py ARGUMENTS $<TARGET_FILE:troupe> 
 troupe_python_test(leases_on_a_follower SCRIPT leases_test.py ARGUMENTS $<TARGET_FILE:troupe> MEMBERS 3
   WAITS COST 25)
 troupe_python_test(lease_permissions SCRIPT lease_permissions_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 10)
+
+# A preload library cannot be loaded before a sanitizer's runtime.
+if(NOT TROUPE_SANITIZE)
+  troupe_python_test(lease_faults SCRIPT lease_faults_test.py
+    ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:unsynced> Stall WAITS COST 20)
+  troupe_python_test(lease_faults_long SCRIPT lease_faults_test.py
+    ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:unsynced> Long LABELS long TIMEOUT 900)
+endif()

@@ -387,5 +387,19 @@ TEST_F(lease_calls_test, a_leader_that_cannot_be_reached_is_given_up_in_time) {
   EXPECT_EQ(calls.waiting(), 0u);
 }
 
+TEST_F(lease_calls_test, sick_member_ends_its_calls_but_renews_during_a_disk_stall) {
+  const auto refused = std::string{": "} + to_string(errc::not_serving);
+  hear(raft_role::follower, {2});
+  open(1);
+  renew(1, 5);
+  time_to_live(2, 5);
+  for (const auto cause : {health_cause::apply_stalled, health_cause::log_stalled})
+    calls.on(member_health{.cause = cause, .serving = false}, out);
+  EXPECT_THAT(answers(), ElementsAre("2" + refused));
+  calls.on(member_health{.cause = health_cause::replication_stalled, .serving = false}, out);
+  EXPECT_THAT(answers(), ElementsAre("1" + refused));
+  EXPECT_EQ(calls.waiting(), 0u);
+}
+
 } // namespace
 } // namespace troupe::lease

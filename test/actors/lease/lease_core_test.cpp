@@ -336,7 +336,8 @@ TEST_F(lease_core_test, leader_counts_from_when_it_has_applied_the_entry_that_op
   EXPECT_FALSE(core.leads()) << "entries of earlier terms may not be applied yet";
   now += 1h;
   EXPECT_TRUE(apply({}).promoted);
-  EXPECT_THAT(pass(11s - 1ns).to_propose, IsEmpty()) << "the TTL and an election timeout";
+  apply_checkpoint(pass(6s).to_propose.at(0));
+  EXPECT_THAT(pass(5s - 1ns).to_propose, IsEmpty()) << "the TTL and an election timeout";
   EXPECT_THAT(expired_in(pass(1ns).to_propose.at(0)), ElementsAre(5));
 }
 

@@ -3,6 +3,7 @@
 // any moment. Each member runs the real applier on the real store. No lease may end before its TTL
 // counted from its last acknowledged renewal, none later than the bound. A failure names its seed.
 
+#include "actors/apply/lease_scanner.hpp"
 #include "actors/lease/load_leases.hpp"
 #include "messages/command.hpp"
 #include "messages/proto/record.pb.h"
@@ -129,6 +130,7 @@ private:
     std::unique_ptr<mvcc::store> store;
     std::unique_ptr<test::inline_applier> applier;
     std::unique_ptr<lease_core> core;
+    apply::lease_scanner scanner;
     /// On the way to the log; in order.
     std::deque<sent> outbox;
     std::deque<told> status;
@@ -157,6 +159,7 @@ private:
 
   void start(member& m) {
     m.boot = m.boot + 1;
+    m.scanner = {};
     m.clock_offset = 1ms * pick(10'000'000);
     m.engine = std::make_unique<storage::memory_engine>(*m.disk, "state");
     m.store = std::make_unique<mvcc::store>(*m.engine);
@@ -248,6 +251,10 @@ private:
   void apply(member& m, std::size_t most) {
     auto from = m.store->applied().index.value;
     auto upto = from + std::min(most, log_.size() - from);
+    const auto unscanned = std::span{log_}.subspan(m.core->backlog().committed().index.value);
+    step(m, [&](lease_output& decided) {
+      m.core->on(m.scanner.scan(unscanned, *m.applier), local(m), decided);
+    });
     // One at a time, to know which entry did what.
     for (auto index = from; index < upto; ++index) {
       apply::apply_output out;
