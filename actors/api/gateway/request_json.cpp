@@ -196,9 +196,11 @@ bool reader::number(const std::string& text) {
 
 // In the quotes is a number as JSON has it, and no blank.
 bool reader::quoted_integer(const std::string& text) {
+  // Checked first, because the parser would build arrays and objects of any depth.
+  if (text.find_first_not_of("0123456789+-.eE") != text.npos)
+    return refuse_value();
   auto value = json::parse(text, nullptr, false);
-  bool blank = text.find_first_of(" \t\r\n") != text.npos;
-  if (blank || !value.is_number())
+  if (!value.is_number())
     return refuse_value();
   return value.is_number_float() ? number_float(value.get<double>(), text) : number(text);
 }
