@@ -178,6 +178,8 @@ std::string to_string(errc code) {
     return "gateway common name";
   case errc::invalid_page_token:
     return "invalid page token";
+  case errc::not_serving:
+    return "not serving";
   }
   return "error " + std::to_string(static_cast<unsigned>(code));
 }

@@ -108,6 +108,9 @@ enum class errc : std::uint8_t {
 
   // The page token of a listing does not belong to its prefix.
   invalid_page_token,
+
+  // This member is stalled or cut off. Nothing was executed, and another member may serve the call.
+  not_serving,
 };
 
 /// The name of the code in lower case with blanks, for logs.

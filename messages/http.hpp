@@ -37,6 +37,8 @@ struct http_request {
   bool body_goes_on = false;
   /// As `call_metadata::common_name`.
   std::string common_name;
+  /// Counts the request against its edge's limit; see `request_account`. May be null.
+  std::shared_ptr<const void> charge = {};
 };
 
 /// A response body of known size that is generated as the socket drains, on the edge's thread.

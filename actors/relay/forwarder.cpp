@@ -288,7 +288,13 @@ void forwarder::on_end(call_id id, const clients::call_status& status) {
   auto& call = calls_.at(id);
   if (call.stream)
     call.stream->release_responses(answers_);
-  answers_.push_back(status.ok() ? rpc_answer{.call = id, .ends = true} : answer_for(id, status));
+  const bool invites_second_write =
+    (status.code == grpc_code::canceled || status.code == grpc_code::deadline_exceeded)
+    && !status.not_executed && is_at_most_once(call.start.method);
+  if (!invites_second_write)
+    answers_.push_back(status.ok() ? rpc_answer{.call = id, .ends = true} : answer_for(id, status));
+  else if (upstream_.loop().now() < call.start.deadline) // after that, the edge ends the call
+    answers_.push_back(refuse_with(id, errc::timeout));
   // Otherwise the waiting calls would each wait for a connection in turn.
   if (call.window != nullptr && status.code == grpc_code::unavailable
       && !status.connection_problem.empty())

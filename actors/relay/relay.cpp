@@ -2,6 +2,7 @@
 #include "actors/relay/feed/prefix_set.hpp"
 #include "actors/relay/relay_parts.hpp"
 #include "actors/relay/relay_settings.hpp"
+#include "actors/runtime/log/log.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 
@@ -94,7 +95,11 @@ std::unique_ptr<relay> relay::launch(relay_config config) try {
 
 relay::relay(std::unique_ptr<parts> parts) : parts_(std::move(parts)) {}
 
-relay::~relay() = default;
+relay::~relay() {
+  parts_.reset();
+  // The program may now destroy what its log callback uses.
+  log::flush();
+}
 
 void relay::shutdown(std::chrono::milliseconds drain) {
   parts_->stop(drain);

@@ -1,12 +1,9 @@
 #include "actors/relay/relay_core.hpp"
 
-#include "actors/api/edge/health.hpp"
 #include "actors/relay/relay_path.hpp"
-#include "messages/proto/health.pb.h"
 #include "messages/proto/rpc.pb.h"
 
 #include <algorithm>
-#include <iterator>
 #include <memory>
 #include <utility>
 
@@ -56,7 +53,7 @@ void relay_core::on(call_event event, relay_output& out) {
     event.method == rpc_method::health_watch
     || (event.method == rpc_method::health_check && begins && event.metadata->relay_path.empty());
   if (is_own_health)
-    on_health_call(event, out);
+    health_.on(event, out.answers);
   else if (event.method != rpc_method::watch_watch)
     out.forwarded.push_back(std::move(event));
   else if (begins && event.metadata->require_leader && !problem_.empty())
@@ -70,30 +67,9 @@ void relay_core::on(call_event event, relay_output& out) {
 void relay_core::set_state(std::string problem, bool has_watch_service, relay_output& out) {
   if (problem.empty() && !has_watch_service)
     problem = "not connected to the upstream yet";
-  const bool changed = problem.empty() != problem_.empty();
   problem_ = std::move(problem);
   has_watch_service_ = has_watch_service;
-  if (changed)
-    for (const auto& call : health_watchers_)
-      out.answers.push_back(health_update(call));
-}
-
-void relay_core::on_health_call(const call_event& event, relay_output& out) {
-  if (event.kind == call_event::what::cancel)
-    health_watchers_.erase(event.call);
-  if (event.kind != call_event::what::request)
-    return;
-  if (grpc::health::v1::HealthCheckRequest request;
-      !parse_body(event, request) || !request.service().empty()) {
-    std::vector<call_event> calls{event};
-    std::ranges::move(answer_health_calls(calls), std::back_inserter(out.answers));
-    return;
-  }
-  out.answers.push_back(health_update(event.call));
-  if (event.method == rpc_method::health_check)
-    out.answers.back().ends = true;
-  else
-    health_watchers_.insert(event.call);
+  health_.set_serving(problem_.empty(), out.answers);
 }
 
 // A serializable probe asks whether the process is alive, which does not depend on the upstream.
@@ -105,17 +81,6 @@ rpc_answer relay_core::answer_page_probe(const call_event& probe) const {
 
 rpc_answer relay_core::unhealthy(call_id call) const {
   return refuse_with(call, errc::unhealthy, std::string{relay_error_prefix} + problem_);
-}
-
-rpc_answer relay_core::health_update(call_id call) const {
-  using grpc::health::v1::HealthCheckResponse;
-  HealthCheckResponse response;
-  response.set_status(problem_.empty() ? HealthCheckResponse::SERVING
-                                       : HealthCheckResponse::NOT_SERVING);
-  return {.call = call,
-          .has_message = true,
-          .wants_writable = false,
-          .message = blob{response.SerializeAsString()}};
 }
 
 } // namespace troupe::relays

@@ -1,9 +1,9 @@
 #pragma once
 
+#include "actors/api/service/grpc_health.hpp"
 #include "messages/rpc.hpp"
 
 #include <cstdint>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -32,17 +32,14 @@ public:
   void set_state(std::string problem, bool has_watch_service, relay_output& out);
 
 private:
-  void on_health_call(const call_event& event, relay_output& out);
   rpc_answer answer_page_probe(const call_event& probe) const;
   rpc_answer unhealthy(call_id call) const;
-  rpc_answer health_update(call_id call) const;
 
   std::string relay_id_;
   std::uint32_t probe_edge_;
   std::string problem_ = "starting";
   bool has_watch_service_ = false;
-  /// Open health Watch calls. Bounded by the edges' limits on streams.
-  std::set<call_id> health_watchers_;
+  service::grpc_health health_{false};
 };
 
 } // namespace troupe::relays

@@ -98,7 +98,6 @@ relay_config relay_parts::start() {
                .supervisor = supervisor_,
                .output = output_,
                .introduce = [this](const auto& edge) { introduce(edge); },
-               .takes_health_calls = true,
                .max_request_bytes_held = request_bytes_of(config_),
                .v2_refusal =
                  "a relay does not serve the v2 API; connect to a member that runs with "
@@ -205,7 +204,7 @@ void relay_parts::spawn_actors() {
   for (const auto& actor : vital)
     actors_.push_back(actor.handle);
   supervisor_ = system_->spawn<caf::hidden>(supervisor_behavior, vital, config_.on_fatal,
-                                            std::function<void(const std::string&)>{});
+                                            std::function<void(const node_failed&)>{});
   actors_.push_back(pointer_to(supervisor_));
 }
 

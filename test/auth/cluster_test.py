@@ -20,7 +20,7 @@ from auth_client import (
 )
 from server_process import wait_until
 
-TOO_MANY = "UNKNOWN etcdserver: too many requests"
+TOO_MANY = "UNAVAILABLE login failed, try again: etcdserver: too many requests"
 SNAPSHOTS_RECEIVED = "etcd_network_snapshot_receive_success"
 # Requests for a key.
 LINEARIZABLE = [("KV/Put", lambda key: {"key": key}), ("KV/Range", lambda key: {"key": key})]

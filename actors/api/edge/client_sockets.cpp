@@ -325,6 +325,20 @@ void client_sockets::cut_all() {
   clients_.for_each([this](client& c) { cut(c); });
 }
 
+std::size_t client_sockets::cut_idle(std::size_t count, time_point since) {
+  std::vector<client*> idle;
+  clients_.for_each([&](client& c) {
+    const bool is_cut = c.closing && c.closing_due == time_point::max();
+    if (!is_cut && c.link.open_calls() == 0 && c.last_progress <= since)
+      idle.push_back(&c);
+  });
+  std::ranges::sort(idle, {}, &client::last_progress);
+  idle.resize(std::min(count, idle.size()));
+  for (auto* c : idle)
+    cut(*c, "the connection is idle and the connection limit is reached");
+  return idle.size();
+}
+
 // What is not read would not show that its client has gone, and may wait for an answer for ever.
 void client_sockets::cut_hung_up(time_point now) {
   next_hang_up_check_ = now + config_.hang_up_interval;

@@ -86,6 +86,10 @@ public:
 
   void cut_all();
 
+  /// Cuts up to `count` connections that have no open call and were sent nothing after `since`,
+  /// oldest first. Returns their number.
+  std::size_t cut_idle(std::size_t count, time_point since);
+
 private:
   void receive(client& c, std::string_view bytes, time_point now, heard& out);
   void decrypt(client& c, std::string_view bytes, time_point now, heard& out);

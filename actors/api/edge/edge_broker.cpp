@@ -4,7 +4,6 @@
 #include "actors/api/edge/descriptor_limit.hpp"
 #include "actors/api/edge/edge_rounds.hpp"
 #include "actors/api/edge/entrance.hpp"
-#include "actors/api/edge/health.hpp"
 #include "actors/api/edge/heard.hpp"
 #include "actors/api/edge/reflection.hpp"
 #include "actors/api/edge/tls_worker.hpp"
@@ -82,6 +81,7 @@ private:
   void schedule_tick(time_point now, time_point due);
   void note_activity();
   void note_lag(time_point now);
+  bool is_resuming(time_point now);
   void hand_on();
   void hand_on(http_request&& request);
   void grant_accepts();
@@ -100,6 +100,7 @@ private:
   /// Empty outside of `hand_on`.
   http_batch v2_input_;
   time_point next_tick_;
+  std::optional<time_point> resuming_until_;
   std::uint64_t tick_number_ = 0;
   /// Something has happened since the last tick.
   bool active_ = false;
@@ -164,6 +165,11 @@ void edge_host::grant_accepts() {
   if (sockets_.is_draining() || !entrance_.is_open())
     return;
   auto room = config_.max_connections - std::min(config_.max_connections, sockets_.size());
+  if (room == 0 && config_.closes_idle_connections) {
+    // A new connection gets time for its first request.
+    room = sockets_.cut_idle(config_.max_connections / 4, parts_.clock->now() - 2 * config_.tick);
+    active_ = true;
+  }
   if (room == 0)
     parts_.counters->accept_pauses.add(1);
   const bool was_at_limit = std::exchange(at_connection_limit_, room == 0);
@@ -260,10 +266,6 @@ void edge_host::hand_on() {
   write_logs();
   for (auto& step : sockets_.take_handshake_steps())
     self_->send(tls_worker_, std::move(step));
-  // Health calls are seldom: their answers go round by the mailbox like all others.
-  if (parts_.answers_health)
-    if (auto healthy = answer_health_calls(heard_.calls); !healthy.empty())
-      self_->send(self_, rpc_answers{std::move(healthy)});
   if (auto described = answer_reflection_calls(heard_.calls); !described.empty())
     self_->send(self_, rpc_answers{std::move(described)});
   if (!heard_.calls.empty()) {
@@ -318,14 +320,26 @@ void edge_host::note_lag(time_point now) {
   parts_.counters->max_loop_lag_microseconds.raise_to(static_cast<std::uint64_t>(micros));
 }
 
+/// After a pause of this process, no timeout is checked until clients have had time to respond.
+bool edge_host::is_resuming(time_point now) {
+  constexpr std::chrono::milliseconds grace{1000};
+  if (resuming_until_ && now >= *resuming_until_)
+    resuming_until_.reset();
+  else if (!resuming_until_ && sockets_.are_real() && now - next_tick_ > grace / 2)
+    resuming_until_ = now + grace;
+  return resuming_until_.has_value();
+}
+
 void edge_host::tick(edge_tick timer) {
   if (timer.number != tick_number_)
     return;
   const auto now = parts_.clock->now();
   note_lag(now);
-  parts_.counters->request_bytes_held.set(sockets_.shared().requests + sockets_.shared().under_way);
+  parts_.counters->request_bytes_held.set(sockets_.shared().requests
+                                          + *sockets_.shared().under_way);
   grant_accepts();
-  sockets_.tick(now, heard_);
+  if (!is_resuming(now))
+    sockets_.tick(now, heard_);
   hand_on();
   if (tls_worker_ && now >= next_certificate_check_) {
     next_certificate_check_ = now + std::chrono::seconds{1};

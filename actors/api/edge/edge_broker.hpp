@@ -36,8 +36,6 @@ struct edge_parts {
   std::shared_ptr<metrics::rpc_counters> rpcs;
   /// Null: its paths are the pages' too.
   gateway_sink gateway;
-  /// If false, gRPC health calls go to `calls` like all others.
-  bool answers_health = true;
   /// Takes the requests of the v2 API. Null: it is not served.
   http_batch_sink v2 = {};
   /// Without `v2`, the JSON body of the 404 for those requests. Empty: they go to `pages`.

@@ -30,8 +30,11 @@ struct edge_config {
   /// no more until one closes: newcomers wait in the kernel's queue. With several listeners it may
   /// exceed the limit by one for each but the first.
   std::size_t max_connections = 65'536;
+
+  /// At that limit, closes the connections that have been idle longest, to accept new ones.
+  bool closes_idle_connections = false;
   /// Bytes of unfinished requests and open streams over all connections, and as many of requests
-  /// that wait for their answers; see `edge_shared`.
+  /// that are being executed; see `edge_shared`.
   std::size_t max_request_bytes_held = 268'435'456;
   /// Limits unsent responses; shared by all edges and watches of the node.
   std::shared_ptr<output_budget> output = std::make_shared<output_budget>();

@@ -2,6 +2,7 @@
 
 #include "actors/api/edge/client_log.hpp"
 #include "actors/api/edge/http_rules.hpp"
+#include "actors/api/edge/request_account.hpp"
 #include "actors/runtime/counters/rpc_counters.hpp"
 #include "actors/runtime/port/output_budget.hpp"
 
@@ -33,8 +34,8 @@ struct edge_shared {
   /// more than its fair share of them loses the request with which it grows: "too many requests".
   std::size_t requests = 0;
   std::size_t max_requests = 268'435'456;
-  /// Requests that are complete and have no answer yet; beyond `max_requests`, likewise.
-  std::size_t under_way = 0;
+  /// Dispatched requests that are still in memory; beyond `max_requests`, likewise.
+  request_account::total_ptr under_way = std::make_shared<std::atomic<std::size_t>>();
   /// Unsent responses of the whole node. Never null.
   std::shared_ptr<output_budget> output = std::make_shared<output_budget>();
   /// Oldest first; at most one per open stream.
@@ -51,6 +52,14 @@ struct edge_shared {
   /// A stream's producer may go on once this many bytes or fewer are unsent.
   std::size_t low_water(std::size_t usual_bytes) const {
     return output->is_under_pressure() ? 0 : usual_bytes;
+  }
+
+  /// Whether a connection must not dispatch a further request of this size. Most of the room
+  /// beyond `max_requests` is kept for small requests.
+  bool refuses_request(const request_account& account, std::size_t bytes) const {
+    const auto total = *under_way + bytes;
+    return refuses(total, max_requests, account.bytes() + bytes)
+           || (bytes > 65'536 && total > max_requests + max_requests / 8);
   }
 
   /// Whether a connection that holds `held` of a `total` shall take no more: beyond `max`, if it

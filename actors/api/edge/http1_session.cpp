@@ -31,8 +31,8 @@ bool waits_for_others(std::string_view gateway_path) {
 
 http1_session::http1_session(const connection_limits& limits, edge_shared& shared, call_id origin,
                              std::string remote, std::string common_name, time_point now)
-    : limits_(limits), shared_(shared), partial_(shared.requests), origin_(origin),
-      remote_(std::move(remote)), common_name_(std::move(common_name)),
+    : limits_(limits), shared_(shared), partial_(shared.requests), under_way_(shared.under_way),
+      origin_(origin), remote_(std::move(remote)), common_name_(std::move(common_name)),
       parser_(std::make_unique<http1_parser>(limits)), due_(now + limits.header_timeout) {}
 
 http1_session::~http1_session() = default;
@@ -85,7 +85,8 @@ void http1_session::parse(time_point now, heard& out) {
     hand_on_body(out);
   } else if (complete || streams_body()) {
     const auto& budget = *shared_.output;
-    if ((edge_shared::refuses(budget.used(), budget.limit(), 0) || budget.is_overflow_full())
+    if ((edge_shared::refuses(budget.used(), budget.limit(), 0) || budget.is_overflow_full()
+         || shared_.refuses_request(under_way_, partial_.bytes()))
         && shared_.http.is_gateway_path(parser_->target().path))
       return refuse(503);
     hand_on(out);
@@ -150,6 +151,7 @@ void http1_session::hand_on(heard& out) {
   unread_ = message.body().size();
   request.body = blob{std::exchange(message.body(), {})};
   request.body_goes_on = receiving_;
+  request.charge = under_way_.charge(partial_.bytes() - input_.size());
   out.requests.push_back(std::move(request));
   if (receiving_)
     parser_->body_limit(boost::none);
@@ -166,7 +168,7 @@ void http1_session::hand_on_body(heard& out) {
   if (receiving_ && bytes.empty())
     return;
   emit(http_event::what::body, out);
-  out.http_events.back().body = blob{std::move(bytes)};
+  out.http_events.back().body = under_way_.hold(std::move(bytes));
   out.http_events.back().last = !receiving_;
   if (!receiving_)
     expect_request();

@@ -137,6 +137,7 @@ private:
   edge_shared& shared_;
   /// What was received behind the last request that was handed on.
   byte_share partial_;
+  request_account under_way_;
   /// For `output_`.
   output_charge charge_;
   call_id origin_;

@@ -26,6 +26,16 @@ void cut_status_text(std::string& text) {
   text.resize(size);
 }
 
+// clientv3 logs in whenever it reopens a watch stream. It strips the code from every error text
+// that it knows, and then takes the error as final. A caller with `hasleader` wants just that.
+void make_login_retryable(grpc_refusal& status, bool require_leader) {
+  if (require_leader && status.text == status_of(errc::no_leader).text)
+    return;
+  if (status.text == status_of(errc::too_many_requests).text
+      || (status.code == grpc_code::unavailable && status.text.starts_with("etcdserver: ")))
+    status = {grpc_code::unavailable, "login failed, try again: " + status.text};
+}
+
 std::string_view number_of(grpc_code code) {
   constexpr std::array<std::string_view, 17> names{
     "0", "1", "2", "3", "4", "5", "6", "7", "8", "9", "10", "11", "12", "13", "14", "15", "16"};
@@ -57,6 +67,9 @@ void http2_session::end(http2_stream& s, grpc_refusal status, std::string_view h
   s.ended = true;
   s.discarding = true;
   s.status = std::move(status);
+  if (const auto* shape = s.header.shape();
+      shape != nullptr && shape->method == rpc_method::auth_authenticate)
+    make_login_retryable(s.status, s.metadata && s.metadata->require_leader);
   cut_status_text(s.status.text);
   count_end(s, s.status.code);
   s.reservation = {};
@@ -71,6 +84,14 @@ void http2_session::end(http2_stream& s, grpc_refusal status, std::string_view h
 void http2_session::abort(http2_stream& s, grpc_refusal status) {
   cancel(s);
   end(s, std::move(status));
+}
+
+// clientv3 logs in before each stream, and both calls advance its round robin. With two endpoints
+// it would always log in at the other and return here. grpc-go retries this reset without a login.
+void http2_session::refuse_stream(http2_stream& s) {
+  s.responded = true;
+  end(s, {grpc_code::unavailable, ""});
+  nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id, NGHTTP2_REFUSED_STREAM);
 }
 
 void http2_session::refuse_as_too_many(http2_stream& s, std::string_view cause) {

@@ -137,18 +137,17 @@ void http2_session::on_http_half_close(http2_stream& s) {
 
 void http2_session::dispatch_http(http2_stream& s) {
   auto& http = *s.http;
-  s.under_way = http.body.size();
-  under_way_.add(s.under_way);
+  const auto bytes = http.body.size() + s.header_bytes;
   // Health probes and metrics are also served under overload.
   if (shared_.http.is_gateway_path(http.request.path)
-      && (holds_too_many_answers()
-          || edge_shared::refuses(shared_.under_way, shared_.max_requests, under_way_.bytes())))
+      && (holds_too_many_answers() || shared_.refuses_request(under_way_, bytes)))
     return refuse_http(s, 503);
   s.dispatched = true;
   if (draining_ == draining::final_notice)
     due(now_);
   partial_.remove(http.body.size());
   http.request.body = blob{std::exchange(http.body, {})};
+  http.request.charge = under_way_.charge(bytes);
   out_->requests.push_back(std::move(http.request));
 }
 
@@ -167,7 +166,7 @@ void http2_session::dispatch_pages() {
 void http2_session::dispatch_body(http2_stream& s, bool last) {
   partial_.remove(s.http->body.size());
   emit_http(s, http_event::what::body);
-  out_->http_events.back().body = blob{std::exchange(s.http->body, {})};
+  out_->http_events.back().body = under_way_.hold(std::exchange(s.http->body, {}));
   out_->http_events.back().last = last;
 }
 
@@ -235,7 +234,6 @@ void http2_session::respond_http(http2_stream& s, http_response response,
     header.push_back(copied_field(name, value));
   s.responded = true;
   s.owes_writable = response.body_goes_on;
-  under_way_.remove(std::exchange(s.under_way, 0));
   push_http(s, std::move(response.body), std::move(response.generator));
   if (!response.body_goes_on)
     end_http(s);

@@ -15,12 +15,16 @@ namespace {
 
 constexpr std::size_t max_spare_streams = 128;
 
+/// The metadata of a call with a larger header counts as a request while it is in memory.
+constexpr std::size_t max_uncounted_header_bytes = 2048;
+
 /// What a message of a client counts for at least until it is answered: those who wait for answers
 /// hold more than its bytes.
 constexpr std::size_t least_message_cost = 64;
 
 constexpr std::string_view too_many_partial_requests =
   "too many open streams or incomplete requests";
+constexpr std::string_view too_many_request_bytes = "too many bytes of requests in flight";
 
 std::string_view why_no_grpc(const edge_shared& shared, const transport_info& transport) {
   if (!shared.http.takes_calls)
@@ -46,7 +50,8 @@ http2_session::http2_session(const connection_limits& limits, edge_shared& share
   nghttp2_option_set_no_closed_streams(option, 1);
   // field_rules says why.
   nghttp2_option_set_no_http_messaging(option, 1);
-  nghttp2_option_set_stream_reset_rate_limit(option, limits.reset_burst, limits.resets_per_second);
+  // `on_reset` limits them instead: nghttp2 would queue its GOAWAY without notice.
+  nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
   auto created = nghttp2_session_server_new2(&session_, http2_callbacks::table(), this, option);
   nghttp2_option_del(option);
   ensure(created == 0, "nghttp2 can allocate memory");
@@ -120,7 +125,6 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
   }
   s->request = {};
   s->unread = 0;
-  under_way_.remove(std::exchange(s->under_way, 0));
   if (shared_.calls && answer.has_message)
     shared_.calls->sent(s->header.shape()->method, std::max(answer.bundled, 1U));
   const auto method = s->header.shape()->method;
@@ -130,6 +134,9 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
       {client_warning::what::reset_stream, remote_, cause, s->header.shape()});
     abort(*s, {is_resumable(method) ? grpc_code::unavailable : grpc_code::resource_exhausted,
                "etcdserver: " + cause});
+  } else if (answer.error == errc::not_serving && is_resumable(method) && !s->responded
+             && !s->metadata->token.empty()) {
+    refuse_stream(*s);
   } else if (answer.ends) {
     end(*s, status_of(answer, method));
   } else if (answer.has_message) {
@@ -229,7 +236,6 @@ void http2_session::close_stream(http2_stream& s) {
   set_read_bytes(s, 0);
   partial_.remove(s.assembler.buffered() + s.charged);
   s.assembler.reset(limits_.max_message_bytes); // a spare stream must not keep the buffer
-  under_way_.remove(s.under_way);
   release_reservation(s);
   streams_[s.position] = streams_.back();
   streams_[s.position]->position = s.position;
@@ -260,6 +266,10 @@ void http2_session::on_closed(std::int32_t id) {
 // -- what the client sends
 
 void http2_session::on_header_block(const nghttp2_frame& frame) {
+  // nghttp2 accepts streams until a queued GOAWAY is written, but that frame declares them
+  // unprocessed, and the client sends them again.
+  if (closing_ || draining_ == draining::final_notice)
+    return;
   header_due_ = later(now_, limits_.header_timeout);
   due(header_due_);
   if (frame.headers.cat == NGHTTP2_HCAT_REQUEST)
@@ -329,10 +339,16 @@ void http2_session::on_call_header(http2_stream& s) {
     return refuse_as_too_many(s, "too many unsent responses; see --memory-budget-bytes");
   if (over_budget())
     return refuse_as_too_many(s, too_many_partial_requests);
+  const bool has_large_header = s.header_bytes > max_uncounted_header_bytes;
+  if (has_large_header && shared_.refuses_request(under_way_, s.header_bytes))
+    return refuse_as_too_many(s, too_many_request_bytes);
   s.deadline = later(now_, s.header.timeout());
   due(s.deadline);
   last_metadata_ = s.header.metadata(std::move(last_metadata_), remote_, transport_.common_name);
   s.metadata = last_metadata_;
+  if (has_large_header)
+    s.metadata = {keep_both(last_metadata_, under_way_.charge(s.header_bytes)),
+                  last_metadata_.get()};
   s.assembler.reset(limits_.max_message_bytes, s.header.gzip());
   s.header.forget_fields();
   if (s.header.shape()->client_stream) {
@@ -380,15 +396,17 @@ void http2_session::on_message(http2_stream& s) {
     // More than the window lets through: it came packed.
     if (s.unread > limits_.max_unread_bytes + 2 * limits_.max_message_bytes)
       refuse_as_too_many(s, "too many unanswered messages on this stream");
+    else if (body.size() > least_message_cost // lease renewals pass
+             && shared_.refuses_request(under_way_, body.size()))
+      refuse_as_too_many(s, too_many_request_bytes);
     else
       emit(s, call_event::what::message, std::move(body));
   } else {
     // grpc-go starts the method with the first message and never looks at what follows it.
     s.discarding = true;
-    s.under_way = s.request_bytes = body.size();
-    under_way_.add(s.under_way);
-    if (edge_shared::refuses(shared_.under_way, shared_.max_requests, under_way_.bytes()))
-      refuse_as_too_many(s, "too many bytes of requests in flight");
+    s.request_bytes = body.size();
+    if (shared_.refuses_request(under_way_, body.size()))
+      refuse_as_too_many(s, too_many_request_bytes);
     else
       emit(s, call_event::what::request, std::move(body));
   }
@@ -433,6 +451,8 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
       header_due_ = time_point::max();
     }
     return;
+  case NGHTTP2_RST_STREAM:
+    return on_reset();
   case NGHTTP2_PING:
     if ((frame.hd.flags & NGHTTP2_FLAG_ACK) == 0)
       on_ping();
@@ -460,7 +480,7 @@ void http2_session::emit(http2_stream& s, call_event::what kind, std::string bod
       due(now_);
   }
   count_heard(s, kind);
-  out_->calls.push_back(event_of(s, kind, body.empty() ? blob{} : blob{std::move(body)}));
+  out_->calls.push_back(event_of(s, kind, under_way_.hold(std::move(body))));
   if (kind == call_event::what::request)
     s.request = out_->calls.back().body;
 }

@@ -107,6 +107,7 @@ private:
   void on_message(http2_stream& s);
   void on_half_close(http2_stream& s);
   void on_ping();
+  void on_reset();
   void on_frame(const nghttp2_frame& frame);
   void on_frame_sent(const nghttp2_frame& frame);
   void on_frame_not_sent(const nghttp2_frame& frame);
@@ -116,6 +117,7 @@ private:
   void emit(http2_stream& s, call_event::what kind, std::string body = {});
   void end(http2_stream& s, grpc_refusal status, std::string_view http_status = "200");
   void abort(http2_stream& s, grpc_refusal status);
+  void refuse_stream(http2_stream& s);
   void cancel(http2_stream& s);
   void count_heard(const http2_stream& s, call_event::what kind);
   /// Once per call.
@@ -211,7 +213,7 @@ private:
   /// Size of the read responses of open streams, unsent or reserved.
   std::size_t read_bytes_ = 0;
   byte_share partial_;
-  byte_share under_way_;
+  request_account under_way_;
   std::size_t reserved_ = 0;
   /// Streams whose message does not fit `max_assembly_bytes` yet.
   std::set<std::int32_t> waiting_for_assembly_;
@@ -246,6 +248,9 @@ private:
   bool client_pinged_ = false;
   bool sent_since_ping_ = false;
   unsigned ping_strikes_ = 0;
+  /// A leaky bucket of the client's stream resets, as of `last_reset_`.
+  double recent_resets_ = 0;
+  time_point last_reset_;
   enum class draining : std::uint8_t { no, announced, final_notice } draining_ = draining::no;
   bool closing_ = false;
   bool broken_ = false;

@@ -44,6 +44,8 @@ struct http2_stream_fields {
   std::shared_ptr<const call_metadata> metadata;
   message_assembler assembler;
   time_point deadline = time_point::max();
+  /// The client's deadline has passed, and `deadline` has been extended once.
+  bool overdue = false;
   /// When the message that is under way must be complete.
   time_point message_due = time_point::max();
   /// `open` or `request` was handed on.
@@ -59,8 +61,6 @@ struct http2_stream_fields {
   std::size_t withheld = 0;
   /// Bytes of messages handed on since the last answer, small ones as more than they are.
   std::size_t unread = 0;
-  /// Bytes of a request handed on, until it is answered.
-  std::size_t under_way = 0;
   /// The single request of the call, kept until its response is accepted: a read may be repeated.
   blob request;
   std::size_t request_bytes = 0;

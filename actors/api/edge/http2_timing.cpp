@@ -14,6 +14,9 @@ namespace {
 constexpr unsigned max_ping_strikes = 2;
 constexpr auto ping_interval_without_calls = std::chrono::hours{2};
 
+// A client resets a call at its own deadline. One that has not done so this much later still waits.
+constexpr std::chrono::seconds write_deadline_grace{1};
+
 } // namespace
 
 time_point http2_session::later(time_point now, std::chrono::nanoseconds wait) {
@@ -67,6 +70,14 @@ void http2_session::on_ping() {
     close_now(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
 }
 
+void http2_session::on_reset() {
+  const std::chrono::duration<double> passed = now_ - std::exchange(last_reset_, now_);
+  const auto leaked = passed.count() * static_cast<double>(limits_.resets_per_second);
+  recent_resets_ = std::max(recent_resets_ - leaked, 0.0) + 1;
+  if (recent_resets_ > static_cast<double>(limits_.reset_burst) && !closing_)
+    close_now(NGHTTP2_INTERNAL_ERROR, "too many stream resets");
+}
+
 // As in etcd, a stalled watch or election observer has no timeout. It can still be evicted.
 bool http2_session::may_stall(const http2_stream& s) {
   if (s.http)
@@ -95,13 +106,20 @@ void http2_session::check_call(http2_stream& s) {
     abort(s, {row.code, std::string{row.text}});
   }
   if (s.deadline <= now_) {
-    const auto& row = status_of(errc::deadline_exceeded);
+    const bool may_be_applied = s.dispatched && is_at_most_once(s.header.shape()->method);
+    if (may_be_applied && !std::exchange(s.overdue, true)) {
+      s.deadline = later(now_, write_deadline_grace);
+      return;
+    }
+    const auto& row = status_of(may_be_applied ? errc::timeout : errc::deadline_exceeded);
     abort(s, {row.code, std::string{row.text}});
   } else if (s.message_due <= now_) {
     if (s.withheld > 0) {
       s.message_due = later(now_, limits_.body_timeout);
     } else {
-      abort(s, {grpc_code::deadline_exceeded, "message took too long to arrive"});
+      abort(s, {is_resumable(s.header.shape()->method) ? grpc_code::unavailable
+                                                       : grpc_code::deadline_exceeded,
+                "message took too long to arrive"});
     }
   }
 }
@@ -122,7 +140,7 @@ void http2_session::check_stream(http2_stream& s, time_point& next) {
 }
 
 // A status cannot follow a partly sent message. gRPC clients report INTERNAL_ERROR as INTERNAL, on
-// which clientv3 resumes its watches. REFUSED_STREAM would claim that nothing was executed.
+// which clientv3 resumes its watches. After CANCEL or REFUSED_STREAM it would repeat a write.
 void http2_session::give_up(http2_stream& s, std::string cause) {
   const auto* shape = s.http ? nullptr : s.header.shape();
   shared_.warnings.push_back(
@@ -131,11 +149,9 @@ void http2_session::give_up(http2_stream& s, std::string cause) {
     cancel(s);
     end_http(s);
   } else {
-    abort(s, {grpc_code::canceled, ""});
+    abort(s, {grpc_code::internal, ""});
   }
-  nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id,
-                            shape != nullptr && is_resumable(shape->method) ? NGHTTP2_INTERNAL_ERROR
-                                                                            : NGHTTP2_CANCEL);
+  nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id, NGHTTP2_INTERNAL_ERROR);
   // The socket may be blocked too, so the memory cannot wait for the reset to be sent.
   s.dropped = true;
   unsent_bytes_ -= s.unsent.bytes();

@@ -121,8 +121,12 @@ std::optional<http_response> http_rules::answer_at_once(const http_request& requ
     return plain_refusal(request.call, 421, misdirected(name_of(request.host)));
   // Browsers send a form POST to any origin without a preflight; CORS only hides the response.
   const auto origin = header_value(request, "origin");
-  if (request.method == "POST" && is_gateway_path(request.path) && !origin.empty()
-      && allowed_origin(origin).empty() && !origin.ends_with("://" + request.host))
+  const bool forbidden = tls && verifies_clients
+                           ? !contains(origins, origin) && origin != "https://" + request.host
+                           : request.method == "POST" && is_gateway_path(request.path)
+                               && allowed_origin(origin).empty()
+                               && !origin.ends_with("://" + request.host);
+  if (!origin.empty() && forbidden)
     return plain_refusal(request.call, 403, "the Origin of this request is not listed in --cors\n");
   if (request.method == "OPTIONS")
     return http_response{.call = request.call, .headers = {}, .body = {}};

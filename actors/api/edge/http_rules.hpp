@@ -34,6 +34,9 @@ struct http_rules {
   std::vector<std::string> streamed_paths;
   /// Names under which the console may be addressed, besides IP addresses and "localhost".
   std::vector<std::string> console_hosts = {};
+  /// TLS clients need a certificate. Browsers present it for the pages of any site, so over TLS
+  /// every request of a foreign origin is refused unless `origins` names it; "*" does not.
+  bool verifies_clients = false;
 
   /// The value of Access-Control-Allow-Origin for a request whose `Origin` is this (empty: absent);
   /// empty: no such header.

@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 
+#include <algorithm>
 #include <array>
 
 namespace troupe {
@@ -121,6 +122,9 @@ constexpr auto rows = std::to_array<status_row>({
    "CommonName of client sending a request against gateway will be ignored and not used as "
    "expected"},
   {errc::invalid_page_token, invalid_argument, "page_token is not from a listing of this prefix"},
+  // clientv3 sends a write to its next endpoint only on this text, so a write that may have been
+  // proposed must never get it.
+  {errc::not_serving, unavailable, "there is no connection available"},
 });
 
 constexpr bool in_order() {
@@ -131,7 +135,7 @@ constexpr bool in_order() {
 }
 
 static_assert(in_order());
-static_assert(rows.size() == static_cast<std::size_t>(errc::invalid_page_token) + 1);
+static_assert(rows.size() == static_cast<std::size_t>(errc::not_serving) + 1);
 
 } // namespace
 
@@ -144,6 +148,30 @@ const status_row& status_of(errc error) {
 bool is_resumable(rpc_method method) {
   return method == rpc_method::watch_watch || method == rpc_method::lease_keep_alive
          || method == rpc_method::election_observe;
+}
+
+bool is_at_most_once(rpc_method method) {
+  using enum rpc_method;
+  constexpr std::array repeatable{kv_range,
+                                  keys_list,
+                                  lease_time_to_live,
+                                  lease_leases,
+                                  cluster_member_list,
+                                  maintenance_status,
+                                  maintenance_defragment,
+                                  maintenance_hash,
+                                  maintenance_hash_kv,
+                                  auth_authenticate,
+                                  auth_auth_status,
+                                  auth_user_get,
+                                  auth_user_list,
+                                  auth_role_get,
+                                  auth_role_list,
+                                  lock_lock,
+                                  election_campaign,
+                                  election_leader,
+                                  health_check};
+  return !shape_of(method).server_stream && std::ranges::count(repeatable, method) == 0;
 }
 
 status_row status_of(errc error, rpc_method method) {

@@ -43,6 +43,10 @@ const status_row& status_of(errc error);
 /// Whether clients reopen a stream of this method and continue where it ended.
 bool is_resumable(rpc_method method);
 
+/// Whether a second execution of such a call could change data again. clientv3 repeats any unary
+/// call after CANCELED and DEADLINE_EXCEEDED, so once it has started it must not end with either.
+bool is_at_most_once(rpc_method method);
+
 /// The row of an error in a call of `method`. Overload is UNAVAILABLE on resumable streams:
 /// clientv3 ends a watch for good on any code but UNAVAILABLE and INTERNAL.
 status_row status_of(errc error, rpc_method method);

@@ -3,6 +3,7 @@
 #include "actors/api/edge/answer_status.hpp"
 #include "actors/api/edge/call_header.hpp"
 #include "actors/api/edge/http_message.hpp"
+#include "actors/api/edge/request_account.hpp"
 #include "actors/api/gateway/routes.hpp"
 #include "messages/answer_bundle.hpp"
 
@@ -67,8 +68,7 @@ caller caller_of(const http_request& request, time_point now) {
 
 /// A text that a header field may hold.
 std::string printable(std::string text) {
-  std::ranges::replace_if(
-    text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
+  std::ranges::replace_if(text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
   return text;
 }
 
@@ -88,6 +88,13 @@ http_response success(call_id call) {
           .content_type = std::string{json_type},
           .headers = {{"Grpc-Metadata-Content-Type", "application/grpc"}},
           .body = {}};
+}
+
+/// Makes the stream messages of one step keep the charge of the JSON that they came from.
+void charge_messages(gateway_output& out, const std::shared_ptr<const void>& charge) {
+  for (auto& event : out.calls)
+    if (event.kind == call_event::what::message)
+      event.body = with_charge(event.body, charge);
 }
 
 std::string error_line(const grpc_refusal& why) {
@@ -134,12 +141,13 @@ void gateway_core::on(const http_request& request, time_point now, gateway_outpu
   if (c.shape->client_stream)
     take_text(c, request.body.view(), !request.body_goes_on, out);
   else
-    start_single(c, request.body.view(), out);
+    start_single(c, request, out);
+  charge_messages(out, request.charge);
 }
 
 // As in etcd, what follows the first object is not looked at.
-void gateway_core::start_single(call& c, std::string_view body, gateway_output& out) {
-  c.text.add(body);
+void gateway_core::start_single(call& c, const http_request& http, gateway_output& out) {
+  c.text.add(http.body.view());
   auto json = c.text.next();
   if (!json && (c.text.malformed() || c.text.unfinished())) {
     bool malformed = c.text.malformed();
@@ -155,7 +163,8 @@ void gateway_core::start_single(call& c, std::string_view body, gateway_output& 
     return fail(c, too_large(request.message.size()), out);
   c.request_bytes = request.message.size();
   emit(c, call_event::what::request, std::move(request.message), out);
-  c.request = out.calls.back().body;
+  c.request = with_charge(out.calls.back().body, http.charge);
+  out.calls.back().body = c.request;
 }
 
 void gateway_core::take_text(call& c, std::string_view bytes, bool last, gateway_output& out) {
@@ -256,6 +265,7 @@ void gateway_core::on(const http_event& event, time_point now, gateway_output& o
   switch (event.kind) {
   case http_event::what::body:
     take_text(c, event.body.view(), event.last, out);
+    charge_messages(out, std::make_shared<blob>(event.body));
     break;
   case http_event::what::writable:
     if (c.opened)

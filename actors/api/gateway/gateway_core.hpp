@@ -122,7 +122,7 @@ private:
   };
 
   // Some of these end the call: it is not to be used after them.
-  void start_single(call& c, std::string_view body, gateway_output& out);
+  void start_single(call& c, const http_request& http, gateway_output& out);
   void take_text(call& c, std::string_view bytes, bool last, gateway_output& out);
   void hand_on(call& c, gateway_output& out);
   void look_at_rest(call& c, gateway_output& out);

@@ -118,8 +118,8 @@ void observe_call::on_writable(step s) {
 
 void observe_call::failed(const failure& why, step s) {
   bool wants_leader = frame().metadata && frame().metadata->require_leader;
-  if (why.error == errc::no_leader && wants_leader)
-    refuse(errc::no_leader, s);
+  if ((why.error == errc::no_leader && wants_leader) || why.error == errc::not_serving)
+    refuse(why.error, s);
   else if (why.passes())
     try_again(s);
   else if (auth::is_denial(why.error))

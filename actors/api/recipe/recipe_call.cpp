@@ -176,6 +176,8 @@ void recipe_call::refuse(errc error, step s) {
 }
 
 void recipe_call::refuse(const failure& why, step s) {
+  if (why.error == errc::not_serving)
+    return refuse(why.error, s);
   if (!gone_)
     s.out.answers.push_back(refuse_with(frame_.client, errc::recipe_failed, why.text));
   finish(s);

@@ -29,6 +29,8 @@ enum class rpc_path : std::uint8_t {
   lease,
   /// Handed to the lock and election services, which are clients of this one.
   recipe,
+  /// Answered at once, from the member's health.
+  health,
   /// Answered by the edge itself.
   edge,
   /// A login, or a change of users or roles: through bcrypt if need be, then appended to the log.

@@ -181,6 +181,18 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
         self->send(host.peers.watches, auth_update{update.state, {}});
       host.core.on(update, host.time->now());
     },
+    [=](const member_health& health) {
+      step([&](service_core& core, service_output& out) { core.on(health, out); });
+      const auto& host = *self->state.host;
+      self->send(host.peers.watches, health);
+      self->send(host.peers.leases, health);
+      for (const auto& listener : host.health_listeners)
+        caf::anon_send(listener, health);
+    },
+    [=](const follow_health& request) {
+      self->state.host->health_listeners.push_back(request.listener);
+      caf::anon_send(request.listener, self->state.host->core.health());
+    },
     [=](const identify_token& request) {
       return self->state.host->core.identify(request.token, self->state.host->time->now());
     },

@@ -18,6 +18,13 @@ namespace troupe::service {
 /// Asks whether this member is ready for its clients: `service_core::is_ready`.
 struct get_readiness {};
 
+using health_listener = caf::typed_actor<caf::reacts_to<member_health>>;
+
+/// Subscribes to the member's health: the current value, and then every change.
+struct follow_health {
+  health_listener listener;
+};
+
 /// Where every call of a client arrives, whatever edge it came through; simulated clients enter
 /// here too.
 using service_actor = caf::typed_actor<
@@ -35,6 +42,8 @@ using service_actor = caf::typed_actor<
   caf::reacts_to<members_applied>, caf::reacts_to<feature_status>,
   // From the applier: users, roles or tokens changed.
   caf::reacts_to<auth_update>,
+  // From the health monitor, and from actors that end their watches by it.
+  caf::reacts_to<member_health>, caf::reacts_to<follow_health>,
   // From the subscription port.
   caf::replies_to<identify_token>::with<caller>,
   // Looks after deadlines.
@@ -55,8 +64,11 @@ using await_sink = caf::typed_actor<caf::reacts_to<await_applied>, caf::reacts_t
 /// the edges itself.
 using delegate_sink = caf::typed_actor<caf::reacts_to<call_batch>>;
 
+/// The same, which ends its open calls when the member stops serving.
+using stream_sink = delegate_sink::extend<caf::reacts_to<member_health>>;
+
 /// The same, which also gets each change of the leader and of the auth state.
-using watch_sink = delegate_sink::extend<caf::reacts_to<raft_status>, caf::reacts_to<auth_update>>;
+using watch_sink = stream_sink::extend<caf::reacts_to<raft_status>, caf::reacts_to<auth_update>>;
 
 /// What it needs of a reader.
 using read_sink = caf::typed_actor<caf::reacts_to<read_batch>, caf::reacts_to<read_stream_event>>;
@@ -73,7 +85,7 @@ struct service_peers {
   read_sink list_reader;
   /// Take the calls that `rpc_table` gives them.
   watch_sink watches;
-  delegate_sink leases;
+  stream_sink leases;
   delegate_sink recipes;
   keeper_sink keeper;
   /// The idle ones; at first `service_limits::password_workers` of them.
@@ -96,6 +108,7 @@ struct service_host {
   service_peers peers;
   std::shared_ptr<const clock> time;
   answer_router edges;
+  std::vector<health_listener> health_listeners;
   std::size_t next_reader = 0;
   metrics::meter meter;
 };
@@ -113,4 +126,5 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
 
 } // namespace troupe::service
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::service::follow_health)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::service::get_readiness)

@@ -63,9 +63,17 @@ errc service_core::check_guard(rpc_guard guard, const caller& sender) const {
 bool service_core::needs_current_state(const call_event& call) const {
   if (call.method == rpc_method::auth_authenticate)
     return true;
-  if (own_.is_announced() || (call.metadata && call.metadata->trusted))
+  if (call.metadata && call.metadata->trusted)
     return false;
   const auto& rule = rule_of(call.method);
+  // These change the cluster, and nothing checks their callers later. A stalled leader cannot
+  // confirm its state, and must remain movable.
+  if (rule.path == rpc_path::membership)
+    return true;
+  if (rule.path == rpc_path::transfer && auth_->enabled && raft_.role == raft_role::leader)
+    return health_.writable;
+  if (own_.is_announced())
+    return false;
   if (limits_.joined && !own_.was_ever_announced())
     return rule.path != rpc_path::local_read;
   if (rule.path == rpc_path::defragment)
@@ -78,7 +86,8 @@ bool service_core::needs_current_state(const call_event& call) const {
 
 bool service_core::await_current_state(const call_event& call, time_point now) {
   const bool required = needs_current_state(call);
-  if ((!required && raft_.leader == member_id{}) || reads_.waiting() >= limits_.max_waiting_reads
+  if (!health_.serving || (!required && raft_.leader == member_id{})
+      || reads_.waiting() >= limits_.max_waiting_reads
       || !auth_checks_.add(call, time_point::max()))
     return false;
   reads_.add_linearizable(
@@ -110,8 +119,10 @@ bool service_core::admit(const admission& attempt, errc verdict, time_point now,
     return false;
   if (verdict == errc::none)
     return true;
-  auth::audit_denial(shape_of(call.method).name, audited_caller(call, sender), verdict);
-  out.answers.push_back(refuse_with(call.call, verdict));
+  if (health_.serving)
+    auth::audit_denial(shape_of(call.method).name, audited_caller(call, sender), verdict);
+  // A member that is up to date may know the token or the grant.
+  out.answers.push_back(refuse_with(call.call, health_.serving ? verdict : errc::not_serving));
   return false;
 }
 

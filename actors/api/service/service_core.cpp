@@ -72,6 +72,10 @@ void service_core::on(const call_event& event, time_point now, service_output& o
       out.answers.push_back(refuse_with(event.call, errc::unhealthy, limits_.out_of_service));
     return;
   }
+  if (rule_of(event.method).path == rpc_path::health) {
+    grpc_health_.on(event, out.answers);
+    return;
+  }
   if (begins ? is_below_level(event) : level_waits_.contains(event.call)) {
     if (!level_waits_.add(event, now + limits_.leader_wait))
       refuse_below_level(event.call, out);
@@ -91,6 +95,10 @@ void service_core::on(const call_event& event, time_point now, service_output& o
 void service_core::dispatch(const call_event& event, bool confirmed, time_point now,
                             service_output& out) {
   const bool begins = begins_call(event);
+  if (const auto refusal = begins ? check_health(event) : errc::none; refusal != errc::none) {
+    out.answers.push_back(refuse_with(event.call, refusal));
+    return;
+  }
   if (begins ? !confirmed && needs_current_state(event) : auth_checks_.contains(event.call)) {
     if (!(begins ? await_current_state(event, now) : auth_checks_.add(event, time_point::max())))
       out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
@@ -146,7 +154,8 @@ void service_core::hold(const call_event& event, time_point now, service_output&
 
 void service_core::check_role(const call_event& event, bool begins, time_point now,
                               service_output& out) {
-  const bool can_ask = raft_.leader != member_id{} && reads_.waiting() < limits_.max_waiting_reads;
+  const bool can_ask =
+    health_.serving && raft_.leader != member_id{} && reads_.waiting() < limits_.max_waiting_reads;
   if ((begins && !can_ask) || !role_checks_.add(event, time_point::max()))
     out.answers.push_back(refuse_with(event.call, errc::not_supported_for_learner));
   else if (begins)
@@ -159,6 +168,8 @@ void service_core::fail_read(call_id call, errc reason, service_output& out) {
   if (const auto events = auth_checks_.take(call); !events.empty()) {
     if (!needs_current_state(events.front()))
       resume(events, out);
+    else if (!health_.serving || is_patient(events.front())) // "no leader" ends clientv3's watches
+      out.answers.push_back(refuse_with(call, errc::not_serving));
     else
       out.answers.push_back(
         refuse_with(call, raft_.leader == member_id{} ? errc::no_leader : reason));

@@ -2,6 +2,7 @@
 
 #include "actors/api/service/cluster_calls.hpp"
 #include "actors/api/service/early_calls.hpp"
+#include "actors/api/service/grpc_health.hpp"
 #include "actors/api/service/own_member.hpp"
 #include "actors/api/service/parked_writes.hpp"
 #include "actors/api/service/read_gate.hpp"
@@ -11,6 +12,7 @@
 #include "actors/auth/password_queue.hpp"
 #include "messages/feature_commands.hpp"
 #include "messages/features.hpp"
+#include "messages/health.hpp"
 #include "messages/service.hpp"
 #include "storage/requests/catch_up.hpp"
 
@@ -121,6 +123,8 @@ public:
   void on(const raft_status& status, time_point now, service_output& out);
   void on(const transfer_reply& reply, service_output& out);
   void on(const members_applied& news);
+  /// Refuses the waiting calls that a member with this health cannot serve.
+  void on(const member_health& health, service_output& out);
   void on(const feature_status& status) {
     features_ = status;
   }
@@ -142,6 +146,10 @@ public:
 
   const raft_status& raft() const {
     return raft_;
+  }
+
+  const member_health& health() const {
+    return health_;
   }
 
   const service_limits& limits() const {
@@ -219,6 +227,11 @@ private:
   /// A command for which no client waits.
   void submit(blob command, service_output& out);
 
+  // In service_health.cpp.
+  /// Returns why this member cannot serve a new call of this method, or errc::none. Reads and
+  /// commands are checked later, when their requests have been parsed.
+  errc check_health(const call_event& call) const;
+
   // In service_auth.cpp.
   errc check_guard(rpc_guard guard, const caller& sender) const;
   /// Returns whether the call must wait for a read index before its caller is checked.
@@ -242,6 +255,8 @@ private:
 
   service_limits limits_;
   raft_status raft_;
+  member_health health_;
+  grpc_health grpc_health_{true};
   /// As of the last applied entry: what they forbid is not proposed.
   raised_alarms alarms_;
   catch_up replay_;

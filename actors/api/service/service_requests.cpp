@@ -104,6 +104,7 @@ void service_core::start(const admission& attempt, time_point now, service_outpu
   case rpc_path::watch:
   case rpc_path::lease:
   case rpc_path::recipe:
+  case rpc_path::health:
   case rpc_path::edge:
     fail_invariant("the RPC is one that the service handles itself",
                    std::source_location::current());
@@ -131,6 +132,8 @@ void service_core::start_judged(const admission& attempt, time_point now, servic
 errc service_core::start_read(const admission& attempt, const judged_request& request,
                               time_point now) {
   const auto& call = attempt.call;
+  if (!health_.serving && !(request.serializable && replay_.done()))
+    return errc::not_serving;
   if (reads_.waiting() >= limits_.max_waiting_reads
       || reads_.waiting_bytes() + call.body.size() > limits_.max_waiting_bytes)
     return errc::too_many_requests;
@@ -186,6 +189,10 @@ bool service_core::may_park(std::size_t bytes) const {
 
 void service_core::submit(call_id call, entry_kind kind, blob payload, time_point now,
                           service_output& out, blob response_tail) {
+  if (!health_.writable) {
+    out.answers.push_back(refuse_with(call, errc::not_serving));
+    return;
+  }
   ++counter_;
   awaited_call caller{counter_, call, now + limits_.request_timeout, std::move(response_tail)};
   proposal write{counter_, kind, std::move(payload)};

@@ -105,6 +105,9 @@ handler_actor::behavior_type handler_behavior(handler_actor::stateful_pointer<ha
     },
     [=](const members_applied& members) { self->state.host->core.on(members); },
     [=](const auth_update&) { step(only_advance); },
+    [=](const member_health& health) {
+      step([&](handler_core& core, handler_output& out) { core.on(health, out); });
+    },
     [=](waiter_done done) {
       step([&](handler_core& core, handler_output& out) { core.on_waiter_done(done.number, out); });
     },

@@ -34,6 +34,8 @@ using handler_actor = caf::typed_actor<
   caf::reacts_to<members_applied>,
   // From the applier: users or roles changed, which may end waits.
   caf::reacts_to<auth_update>,
+  // From the service: ends the waits if the member is not serving.
+  caf::reacts_to<member_health>,
   // From a waiter.
   caf::reacts_to<waiter_done>,
   // Notes a change of the leader, for /v2/stats/self.

@@ -1,6 +1,7 @@
 #include "actors/api/v2/handler_core.hpp"
 
 #include "actors/api/edge/http_message.hpp"
+#include "actors/api/edge/request_account.hpp"
 #include "actors/api/edge/status_table.hpp"
 #include "actors/api/v2/responses.hpp"
 #include "actors/auth/audit_log.hpp"
@@ -70,6 +71,7 @@ void handler_core::on(const http_request& request, handler_output& out) {
   opened.number = number;
   opened.http = request.call;
   opened.call = std::get<routed_call>(std::move(routed));
+  opened.call.body = with_charge(opened.call.body, request.charge);
   opened.remote = request.remote;
   opened.common_name = request.common_name;
   opened.credentials = parse_basic_credentials(header_value(request, "authorization"));
@@ -77,7 +79,7 @@ void handler_core::on(const http_request& request, handler_output& out) {
   const bool waits = opened.call.kind == route::wait;
   if (open_.size() > config_.max_open_requests) {
     fail(opened, errc::too_many_requests, {}, out);
-  } else if (waits && ending_) {
+  } else if (waits && (ending_ || !serving_)) {
     refuse_wait(opened, out);
   } else {
     if (waits) {
@@ -324,6 +326,16 @@ void handler_core::on_waiter_done(std::uint64_t number, handler_output& out) {
 
 void handler_core::end_waits(wait_ending reason, handler_output& out) {
   ending_ = reason;
+  refuse_waits(out);
+}
+
+void handler_core::on(const member_health& health, handler_output& out) {
+  serving_ = health.serving;
+  if (!serving_)
+    refuse_waits(out);
+}
+
+void handler_core::refuse_waits(handler_output& out) {
   for (auto next = open_.begin(); next != open_.end();)
     if (auto& request = (next++)->second; request.call.kind == route::wait)
       refuse_wait(request, out);
@@ -332,8 +344,8 @@ void handler_core::end_waits(wait_ending reason, handler_output& out) {
 // For a recovery, a response that has begun gets the error but no end: the edge cuts the connection
 // next, so that no client takes the error for an event.
 void handler_core::refuse_wait(open_request& request, handler_output& out) {
-  if (ending_ == wait_ending::shutdown) {
-    fail(request, errc::stopped, {}, out);
+  if (ending_ != wait_ending::recovery) {
+    fail(request, ending_ ? errc::stopped : errc::not_serving, {}, out);
   } else if (!request.responded) {
     finish(request, watcher_cleared(), out);
   } else {

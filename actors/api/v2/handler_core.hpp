@@ -5,6 +5,7 @@
 #include "actors/api/v2/token_cache.hpp"
 #include "actors/api/v2/wait_table.hpp"
 #include "actors/api/v2/waiter_core.hpp"
+#include "messages/health.hpp"
 #include "messages/http.hpp"
 #include "messages/rpc.hpp"
 #include "storage/auth/shared_auth_state.hpp"
@@ -83,6 +84,9 @@ public:
     pages_.on(members);
   }
 
+  /// Ends and refuses waits while the member is not serving.
+  void on(const member_health& health, handler_output& out);
+
   /// A waiter has sent the end of its response.
   void on_waiter_done(std::uint64_t number, handler_output& out);
 
@@ -133,6 +137,7 @@ private:
   void on_history(open_request& request, const v2::Result& result, handler_output& out);
   bool has_access(const open_request& request) const;
   void fail(open_request& request, errc error, const std::string& detail, handler_output& out);
+  void refuse_waits(handler_output& out);
   void refuse_wait(open_request& request, handler_output& out);
   /// Sends `response`, or ends the response that has begun, and forgets the request.
   void finish(open_request& request, http_response response, handler_output& out);
@@ -154,6 +159,7 @@ private:
   std::set<std::pair<std::string, std::uint64_t>> logins_;
   std::uint64_t last_number_ = 0;
   std::optional<wait_ending> ending_;
+  bool serving_ = true;
 };
 
 } // namespace troupe::v2_http

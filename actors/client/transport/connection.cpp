@@ -68,7 +68,10 @@ private:
 
   void on_failure(call_status status) {
     attempt_.reset();
-    const bool unsent = status.not_executed;
+    // A member that is not serving counts as unreachable.
+    const bool unsent = status.not_executed
+                        || (status.code == grpc_code::unavailable
+                            && status.message == status_of(errc::not_serving).text);
     const bool read_only = is_read_only(headers().method, request_.view());
     status.not_executed = unsent || read_only || is_refusal(headers().method, status);
     if (status.is_transient())

@@ -135,6 +135,7 @@ constexpr auto refusals = std::to_array<errc>({
   errc::permission_not_given,
   errc::permission_not_granted,
   errc::gateway_common_name,
+  errc::not_serving,
 });
 
 } // namespace

@@ -1,7 +1,5 @@
 #include "actors/node/embedded/edge.hpp"
 
-#include "actors/api/edge/health.hpp"
-
 #include <utility>
 
 namespace troupe::embedded {
@@ -121,8 +119,6 @@ std::uint64_t edge::sequence_of(const call_id& call) {
 }
 
 bool edge::send(std::vector<call_event>&& events) {
-  if (auto health = answer_health_calls(events); !health.empty())
-    deliver(std::move(health));
   const std::scoped_lock lock{service_mutex_};
   if (!to_service_)
     return false;

@@ -43,7 +43,9 @@ edge_config edge_config_of(const node_config& config, std::uint32_t number) {
                  .hosts = config.host_whitelist,
                  .gateway_prefixes = {prefixes.begin(), prefixes.end()},
                  .streamed_paths = gateway::streamed_paths(),
-                 .console_hosts = advertised_hosts(config)};
+                 .console_hosts = advertised_hosts(config),
+                 .verifies_clients = config.client_tls && config.client_tls->client_certificates
+                                     && !config.client_tls->ca.empty()};
   // So that the gateway's rules for foreign origins and for overload apply.
   if (config.enable_v2)
     result.http.gateway_prefixes.emplace_back(v2_prefix);
@@ -58,6 +60,7 @@ edge_config metrics_edge_of(const node_config& config, std::uint32_t number) {
   result.http.gateway_prefixes.clear();
   // Beside those of the clients: from the descriptors that are kept for everything else.
   result.max_connections = 100;
+  result.closes_idle_connections = true;
   // As in etcd, where only the peer and metrics listeners check this.
   result.checks_client_address = true;
   return result;
@@ -183,7 +186,6 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
                   .counters = counters,
                   .rpcs = metrics.add_edge(settings.number, counters),
                   .gateway = serves_api ? actors.gateway : gateway::gateway_actor{},
-                  .answers_health = !actors.takes_health_calls,
                   .v2 = serves_api ? actors.v2 : v2_http::handler_actor{},
                   .v2_refusal = serves_api ? R"({"message":")" + actors.v2_refusal + "\"}\n" : ""},
                  std::move(listeners));

@@ -41,8 +41,6 @@ struct client_port_backend {
   std::function<void(const service::edge_joined&)> introduce;
   /// The port refuses gRPC connections.
   bool quarantined = false;
-  /// gRPC health calls go to `calls`. Otherwise they always report SERVING.
-  bool takes_health_calls = false;
   /// If set, replaces `edge_config::max_request_bytes_held`.
   std::optional<std::size_t> max_request_bytes_held = {};
   /// Null: the v2 API is not served.

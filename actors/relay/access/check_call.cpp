@@ -75,7 +75,7 @@ errc auth_error_of(const clients::call_status& status) {
        {errc::permission_denied, errc::user_empty, errc::invalid_auth_token,
         errc::auth_old_revision, errc::auth_not_enabled, errc::auth_failed, errc::no_password_user,
         errc::too_many_requests, errc::too_many_ops, errc::no_space, errc::future_revision})
-    if (status.message == status_of(error).text)
+    if (status.message.ends_with(status_of(error).text))
       return error;
   return errc::unhealthy;
 }

@@ -107,6 +107,7 @@ authenticator_actor::behavior_type authenticator_behavior(authenticator_pointer 
       for (const auto& answer : batch.answers)
         on_response(self, answer);
     },
+    [=](const member_health& health) { caf::anon_send(self->state.listener, health); },
     [=](const auth_update& update) {
       if (std::exchange(self->state.latest, update.state) != update.state)
         caf::anon_send(self->state.listener, recheck_subscriptions{});

@@ -2,6 +2,7 @@
 
 #include "messages/auth.hpp"
 #include "messages/errc.hpp"
+#include "messages/health.hpp"
 #include "messages/rpc.hpp"
 #include "messages/subscription.hpp"
 #include "messages/type_ids.hpp"
@@ -32,7 +33,8 @@ struct recheck_subscriptions {};
 
 /// What the authenticator needs of the subscription server.
 using identity_listener =
-  caf::typed_actor<caf::reacts_to<subscriber_identified>, caf::reacts_to<recheck_subscriptions>>;
+  caf::typed_actor<caf::reacts_to<subscriber_identified>, caf::reacts_to<recheck_subscriptions>,
+                   caf::reacts_to<member_health>>;
 
 /// What it needs of the service.
 using login_service =
@@ -46,6 +48,8 @@ using authenticator_actor = caf::typed_actor<
   caf::reacts_to<identify_subscriber>,
   // Responses to its calls.
   caf::reacts_to<rpc_answers>,
+  // From the service; passed on to the listener.
+  caf::reacts_to<member_health>,
   // From the applier.
   caf::reacts_to<auth_update>>;
 

@@ -138,6 +138,8 @@ std::optional<std::uint64_t> admit(face_pointer self, const subscribe_v1& wanted
     end_with(self, *number, loss::malformed);
   } else if (!well_formed(wanted) || credential_bytes > max_credential_bytes) {
     refuse(subscriber, loss::malformed);
+  } else if (!state.serving) {
+    refuse(subscriber, loss::disconnected);
   } else if (state.subscriptions.size() >= state.config.context->max_subscriptions) {
     refuse(subscriber, loss::too_many);
   } else {
@@ -185,6 +187,8 @@ loss loss_of_login(errc error) {
   case errc::leader_changed:
   case errc::not_supported_for_learner:
   case errc::unhealthy:
+  case errc::not_serving:
+  case errc::deadline_exceeded:
   case errc::timeout:
   case errc::timeout_leader_failure:
   case errc::timeout_connection_lost:
@@ -302,6 +306,11 @@ face_actor::behavior_type face_behavior(face_pointer self, const face_config& co
     [=](const remote_parcel& parcel) { on_parcel(self, parcel); },
     [=](const subscriber_identified& result) { on_identified(self, result); },
     [=](recheck_subscriptions) { check_all_permissions(self); },
+    [=](const member_health& health) {
+      self->state.serving = health.serving;
+      while (!health.serving && !self->state.subscriptions.empty())
+        end_with(self, self->state.subscriptions.begin()->first, loss::disconnected);
+    },
     [=](const authenticate_with& introduction) {
       self->state.authenticator = introduction.authenticator;
     },

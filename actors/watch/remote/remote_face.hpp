@@ -36,6 +36,7 @@ using face_actor = subscription_face::extend<
   caf::reacts_to<remote_parcel>,
   // From the authenticator.
   caf::reacts_to<subscriber_identified>, caf::reacts_to<recheck_subscriptions>,
+  caf::reacts_to<member_health>,
   // From the node.
   caf::reacts_to<authenticate_with>, caf::reacts_to<end_subscriptions>>;
 
@@ -67,6 +68,7 @@ struct face_state {
 
   face_config config;
   authenticator_actor authenticator;
+  bool serving = true;
   std::uint64_t last_number = 0;
   std::map<std::uint64_t, entry> subscriptions;
   /// The subscription of a subscriber, and that of a watcher.

@@ -2,6 +2,7 @@
 
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
+#include "actors/watch/health_refusal.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
@@ -179,15 +180,14 @@ void on_status(watch_service_host& host, const raft_status& status) {
     host.leaderless_since = host.time->now();
 }
 
-/// Their clients look for a member that has a leader; the other streams go on when there is one.
-void end_streams_without_leader(service_pointer self) {
+/// Ends each stream for which `error_of(require_leader)` is an error.
+template <class ErrorOf>
+void end_streams(service_pointer self, ErrorOf error_of) {
   auto& host = *self->state.host;
-  if (!host.leaderless_since || host.time->now() - *host.leaderless_since < host.config.leader_loss)
-    return;
   std::vector<rpc_answer> ends;
   for (const auto& [call, stream] : host.streams)
-    if (stream.require_leader)
-      ends.push_back(refuse_with(call, errc::no_leader));
+    if (const errc error = error_of(stream.require_leader); error != errc::none)
+      ends.push_back(refuse_with(call, error));
   for (const auto& end : ends) {
     call_event cancel{
       .kind = call_event::what::cancel, .call = end.call, .method = rpc_method::watch_watch};
@@ -195,6 +195,14 @@ void end_streams_without_leader(service_pointer self) {
     forget(host, end.call);
     outgoing_to(self, end.call.edge).message.answers.push_back(end);
   }
+}
+
+/// Their clients look for a member that has a leader; the other streams go on when there is one.
+void end_streams_without_leader(service_pointer self) {
+  const auto& host = *self->state.host;
+  if (host.leaderless_since && host.time->now() - *host.leaderless_since >= host.config.leader_loss)
+    end_streams(self,
+                [](bool require_leader) { return require_leader ? errc::no_leader : errc::none; });
 }
 
 void notify_progress(watch_service_host& host) {
@@ -251,6 +259,9 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
     [=](const service::edge_joined& edge) { self->state.host->edges[edge.edge] = edge.handle; },
     [=](const raft_status& status) { on_status(*self->state.host, status); },
     [=](const auth_update& update) { on_auth_update(*self->state.host, update.state); },
+    [=](const member_health& health) {
+      end_streams(self, [&](bool require_leader) { return refusal_for(health, require_leader); });
+    },
     [=](const tick&) {
       notify_progress(*self->state.host);
       end_streams_without_leader(self);

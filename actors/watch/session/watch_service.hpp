@@ -33,6 +33,8 @@ using watch_service_actor = caf::typed_actor<
   caf::reacts_to<raft_status>,
   // From the service: wakes the sessions whose permissions have changed.
   caf::reacts_to<auth_update>,
+  // From the service: ends all streams if the member is not serving.
+  caf::reacts_to<member_health>,
   // From its sessions.
   caf::reacts_to<session_answers>, caf::reacts_to<watch_failed>,
   // From a relay whose upstream has another history.

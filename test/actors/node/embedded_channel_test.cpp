@@ -190,12 +190,6 @@ TEST_F(embedded_channel, reports_errors_with_the_codes_and_texts_of_etcd) {
   EXPECT_EQ(watch.end->code, grpc_code::unavailable);
 }
 
-TEST_F(embedded_channel, answers_health_checks_itself) {
-  auto& check = call({.method = rpc_method::health_check}, "");
-  EXPECT_THAT(kinds(), IsEmpty());
-  EXPECT_THAT(check.messages, ElementsAre("\x08\x01"));
-}
-
 TEST_F(embedded_channel, deadline_cancels_the_call_and_leaves_its_outcome_unknown) {
   auto& late = call({.method = rpc_method::kv_put, .deadline = loop->now() + 2s});
   loop->advance(1999ms);

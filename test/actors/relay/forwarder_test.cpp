@@ -83,6 +83,17 @@ TEST_F(forwarder_test, write_of_unknown_outcome_is_not_repeated_and_keeps_its_st
   EXPECT_EQ(answers[0].detail, clients::fake::broken_connection().message);
 }
 
+TEST_F(forwarder_test, passes_on_no_status_that_makes_clientv3_repeat_a_sent_write) {
+  for (const auto code : {grpc_code::canceled, grpc_code::deadline_exceeded}) {
+    answers.clear();
+    request(rpc_method::kv_put, 1);
+    upstream.calls().back()->end({.code = code});
+    upstream.loop->run();
+    EXPECT_EQ(answers.at(0).error, errc::timeout);
+    EXPECT_EQ(answers.at(0).grpc_status, 0);
+  }
+}
+
 TEST_F(forwarder_test, reports_the_revision_and_the_compaction_of_a_response) {
   etcdserverpb::CompactionRequest compact;
   compact.set_revision(7);

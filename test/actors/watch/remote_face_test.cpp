@@ -391,5 +391,17 @@ TEST_F(remote_face_test, messages_cross_processes_whole) {
   same(unsubscribe_v1{});
 }
 
+TEST_F(remote_face_test, disconnects_subscribers_while_the_member_is_not_serving) {
+  auto& program = new_subscriber();
+  subscribed(program, key(), 10);
+  send(face, member_health{.serving = false});
+  run();
+  EXPECT_EQ(program.take<lost_v1>().value().reason, loss::disconnected);
+  say(program, key());
+  EXPECT_EQ(program.take<lost_v1>().value().reason, loss::disconnected);
+  send(face, member_health{});
+  EXPECT_TRUE(subscribed(program, key(), 10));
+}
+
 } // namespace
 } // namespace troupe::watch

@@ -167,6 +167,19 @@ TEST_F(watch_service_test, a_stream_that_asks_for_a_leader_ends_when_there_is_no
   EXPECT_EQ(answers().size(), 1u) << "the other goes on";
 }
 
+TEST_F(watch_service_test, ends_all_streams_when_the_member_stops_serving) {
+  open(1, true);
+  open(2);
+  send(service, member_health{.writable = false});
+  run();
+  EXPECT_FALSE(edge.take<rpc_answers>());
+  send(service, member_health{health_cause::replication_stalled, false, false});
+  run();
+  const auto ended = edge.take<rpc_answers>().value().answers;
+  EXPECT_EQ(ended.at(0).error, errc::no_leader);
+  EXPECT_EQ(ended.at(1).error, errc::not_serving);
+}
+
 TEST_F(watch_service_test, a_leader_lost_for_a_moment_ends_nothing) {
   open(1, true);
   for (int i = 0; i < 10; ++i) {

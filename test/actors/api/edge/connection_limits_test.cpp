@@ -141,7 +141,7 @@ TEST(limits, a_stream_whose_answers_nobody_takes_is_given_up_before_its_end) {
   EXPECT_FALSE(c.peer.of(stuck).closed) << "it took one byte meanwhile";
   EXPECT_TRUE(c.take().empty());
   c.pass(20s);
-  EXPECT_EQ(c.peer.of(stuck).error, std::uint32_t{NGHTTP2_CANCEL});
+  EXPECT_EQ(c.peer.of(stuck).error, std::uint32_t{NGHTTP2_INTERNAL_ERROR});
   EXPECT_FALSE(c.peer.of(served).closed);
   auto events = c.take();
   ASSERT_EQ(events.size(), 1u);
@@ -289,7 +289,8 @@ TEST(limits, requests_that_wait_for_their_answers_are_bounded) {
   EXPECT_EQ(count(requests, what::request), 5u);
   EXPECT_EQ(c.peer.of(ids.back()).status(), "2 etcdserver: too many requests");
   c.answer_all(requests);
-  EXPECT_EQ(c.shared.under_way, 0u);
+  requests.clear();
+  EXPECT_EQ(*c.shared.under_way, 0u);
   c.peer.call(put, framed(std::string(100'000, 'r')));
   c.run();
   EXPECT_EQ(count(c.take(), what::request), 1u);

@@ -60,7 +60,7 @@ TEST(limits, a_message_that_trickles_in_is_given_up) {
   EXPECT_FALSE(c.peer.of(id).closed);
   c.pass(2s);
   EXPECT_EQ(c.peer.of(id).status(), "4 message took too long to arrive");
-  EXPECT_EQ(c.peer.of(stream).status(), "4 message took too long to arrive");
+  EXPECT_EQ(c.peer.of(stream).status(), "14 message took too long to arrive");
   EXPECT_EQ(count(c.take(), what::cancel), 1u) << "only the stream was known";
 }
 

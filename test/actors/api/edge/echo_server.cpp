@@ -10,6 +10,7 @@
 // "refused", else never answered.
 
 #include "actors/api/edge/edge_broker.hpp"
+#include "actors/api/service/grpc_health.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -62,6 +63,7 @@ struct echo_state {
   blob part;
   // Snapshot calls: parts of 64 KiB that are still to be sent.
   std::map<call_id, std::size_t> downloads;
+  service::grpc_health health{true};
 
   void on(call_event& event, std::vector<rpc_answer>& out);
   void send_part(call_id call, std::vector<rpc_answer>& out);
@@ -80,6 +82,8 @@ void echo_state::send_part(call_id call, std::vector<rpc_answer>& out) {
 }
 
 void echo_state::on(call_event& event, std::vector<rpc_answer>& out) {
+  if (event.method == rpc_method::health_check || event.method == rpc_method::health_watch)
+    return health.on(event, out);
   switch (event.kind) {
   case call_event::what::request:
     if (event.method == rpc_method::maintenance_snapshot) {

@@ -120,7 +120,7 @@ TEST_F(edge_broker_test, deadlines_are_kept_by_the_tick) {
   start();
   auto a = connect(10);
   grpc_peer peer;
-  auto id = peer.call(put, framed("x"), true, {{"grpc-timeout", "1S"}});
+  auto id = peer.call("/etcdserverpb.KV/Range", framed("x"), true, {{"grpc-timeout", "1S"}});
   exchange(peer, a);
   take_events();
   pass(900ms);
@@ -142,7 +142,7 @@ TEST_F(edge_broker_test, idle_edge_skips_ticks_and_keeps_a_deadline_that_is_set_
   pass(3 * config.tick);
   ASSERT_FALSE(sched.clock().schedule().empty());
   EXPECT_GT(sched.clock().schedule().begin()->first - sched.clock().now(), 1s);
-  auto id = peer.call(put, framed("x"), true, {{"grpc-timeout", "300m"}});
+  auto id = peer.call("/etcdserverpb.KV/Range", framed("x"), true, {{"grpc-timeout", "300m"}});
   exchange(peer, a);
   pass(250ms);
   exchange(peer, a);

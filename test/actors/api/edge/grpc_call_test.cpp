@@ -344,7 +344,7 @@ TEST(grpc_call, an_error_has_its_code_and_text_in_the_trailers) {
 
 TEST(grpc_call, the_deadline_ends_a_call_on_both_sides) {
   conversation c;
-  auto id = c.peer.call(put, framed("a"), true, {{"grpc-timeout", "1500m"}});
+  auto id = c.peer.call("/etcdserverpb.KV/Range", framed("a"), true, {{"grpc-timeout", "1500m"}});
   c.run();
   auto events = c.take();
   ASSERT_EQ(events.size(), 1u);

@@ -45,7 +45,7 @@ TEST(http2_plain_http, dispatches_a_request_and_sends_its_response) {
   EXPECT_EQ(reply.error, 0U);
   EXPECT_THAT(c.out.http_events, IsEmpty());
   EXPECT_FALSE(c.link.is_grpc());
-  EXPECT_EQ(c.link.buffered_bytes() + c.shared.under_way + c.shared.output->used(), 0U);
+  EXPECT_EQ(c.link.buffered_bytes() + c.shared.output->used(), 0U);
 }
 
 TEST(http2_plain_http, mixes_concurrent_requests_and_grpc_calls) {
@@ -252,7 +252,8 @@ TEST(http2_plain_http, refuses_requests_over_the_request_budget) {
   c.shared.max_requests = 25'000;
   EXPECT_EQ(c.status(c.request("POST", "/v3/kv/put", std::string(15'000, 'x'))), "");
   EXPECT_EQ(c.status(c.request("POST", "/v3/kv/put", std::string(15'000, 'x'))), "503");
-  EXPECT_EQ(c.shared.under_way, 15'000U);
+  c.out.requests.clear();
+  EXPECT_EQ(*c.shared.under_way, 0U);
 }
 
 TEST(http2_plain_http, a_streamed_body_waits_for_responses) {
@@ -264,7 +265,7 @@ TEST(http2_plain_http, a_streamed_body_waits_for_responses) {
   EXPECT_GT(c.take_body().size(), 100'000U);
   c.pass(60s);
   EXPECT_THAT(c.take_events(gone), SizeIs(1));
-  EXPECT_EQ(c.peer.of(id).error, std::uint32_t{NGHTTP2_CANCEL});
+  EXPECT_EQ(c.peer.of(id).error, std::uint32_t{NGHTTP2_INTERNAL_ERROR});
 }
 
 TEST(http2_plain_http, a_closed_window_resets_a_response_but_not_a_watch) {
@@ -277,7 +278,7 @@ TEST(http2_plain_http, a_closed_window_resets_a_response_but_not_a_watch) {
   c.pass(59s);
   EXPECT_FALSE(c.peer.of(range).closed);
   c.pass(1s);
-  EXPECT_EQ(c.peer.of(range).error, std::uint32_t{NGHTTP2_CANCEL});
+  EXPECT_EQ(c.peer.of(range).error, std::uint32_t{NGHTTP2_INTERNAL_ERROR});
   EXPECT_FALSE(c.peer.of(watch).closed);
 }
 
@@ -287,7 +288,7 @@ TEST(http2_plain_http, resets_a_stream_with_too_much_unsent) {
   c.respond(id, std::string(2'000, 'x'), true);
   c.part(id, "more");
   EXPECT_THAT(c.take_events(gone), SizeIs(1));
-  EXPECT_EQ(c.peer.of(id).error, std::uint32_t{NGHTTP2_CANCEL});
+  EXPECT_EQ(c.peer.of(id).error, std::uint32_t{NGHTTP2_INTERNAL_ERROR});
   EXPECT_EQ(c.shared.output->used(), 0U);
 }
 

@@ -349,5 +349,15 @@ TEST_F(gateway_core_test, an_answer_that_cannot_be_written_is_an_internal_error)
   EXPECT_EQ(core.open_calls(), 0u);
 }
 
+TEST_F(gateway_core_test, an_abandoned_request_keeps_its_charge_until_the_service_frees_it) {
+  const auto charge = std::make_shared<int>();
+  auto out =
+    on(http_request{.call = client, .method = "POST", .path = "/v3/kv/put", .charge = charge});
+  on(http_event{.kind = http_event::what::gone, .call = client});
+  EXPECT_EQ(charge.use_count(), 2);
+  out.calls.clear();
+  EXPECT_EQ(charge.use_count(), 1);
+}
+
 } // namespace
 } // namespace troupe::gateway

@@ -295,6 +295,13 @@ TEST_F(election_test, an_observer_that_wants_a_leader_ends_without_one) {
   EXPECT_FALSE(ended(patient));
 }
 
+TEST_F(election_test, an_observer_ends_when_the_member_stops_serving) {
+  const auto call = observe("el");
+  run();
+  deliver(service.lose_watches(errc::not_serving));
+  EXPECT_EQ(told(call), "error: there is no connection available");
+}
+
 TEST_F(election_test, each_watch_message_is_said_to_be_read) {
   observe("el");
   while (!service.waiting.empty())

@@ -229,6 +229,25 @@ TEST_F(lock_test, a_leave_that_fails_for_a_while_is_repeated) {
   EXPECT_EQ(core.calls(), 0u);
 }
 
+TEST_F(lock_test, a_waiter_gets_an_unknown_outcome_when_the_member_stops_serving) {
+  lock("lk", 1);
+  const auto waiter = lock("lk", 2);
+  run();
+  deliver(service.lose_watches(errc::not_serving));
+  EXPECT_EQ(told(waiter), "error: etcdserver: request timed out");
+}
+
+// By then its client may hold the lock through another member.
+TEST_F(lock_test, does_not_delete_a_canceled_waiters_key_after_a_stall) {
+  lock("lk", 1);
+  const auto waiter = lock("lk", 2);
+  run();
+  service.failures = {errc::not_serving};
+  cancel(waiter);
+  run();
+  EXPECT_EQ(core.calls(), 0U);
+}
+
 TEST_F(lock_test, a_leave_is_not_repeated_for_ever) {
   lock("lk", 1);
   auto second = lock("lk", 2);

@@ -150,7 +150,8 @@ private:
     if (answer.error != errc::none) {
       const auto& row = status_of(answer.error);
       EXPECT_TRUE(answer.ends);
-      EXPECT_EQ(row.code, grpc_code::unknown);
+      const bool stalled = row.error == errc::not_serving || row.error == errc::timeout;
+      EXPECT_EQ(row.code, stalled ? grpc_code::unavailable : grpc_code::unknown);
       return "error: " + (answer.detail.empty() ? std::string{row.text} : answer.detail);
     }
     return std::string{answer.ends ? "end " : ""} + std::to_string(answer.message.size())

@@ -27,13 +27,6 @@ struct service_auth_test : service_fixture, test::memory_auth {
     core.on(users.take_update().value(), start);
   }
 
-  /// Answers the read index request of an earlier step.
-  service_output confirm(const service_output& earlier) {
-    service_output out;
-    core.on(read_index_reply{earlier.to_confirm.value().round, errc::none, {5}}, start, out);
-    return out;
-  }
-
   service_output log_in(const std::string& user, const std::string& password) {
     etcdserverpb::AuthenticateRequest request;
     request.set_name(user);
@@ -158,6 +151,34 @@ TEST_F(service_auth_test, refuses_a_password_or_hash_that_it_cannot_store) {
                 .answers.at(0)
                 .error,
               errc::invalid_password);
+}
+
+TEST_F(service_auth_test, a_former_root_cannot_change_the_cluster_through_a_lagging_member) {
+  using enum rpc_method;
+  for (const auto method : {cluster_member_add, cluster_member_remove, cluster_member_update,
+                            cluster_member_promote, maintenance_move_leader}) {
+    apply("user_grant_role { user: 'alice' role: 'root' }");
+    publish();
+    const auto held = call(method, "", alice);
+    apply("user_revoke_role { name: 'alice' role: 'root' }");
+    publish();
+    EXPECT_EQ(confirm(held).answers.at(0).error, errc::permission_denied);
+  }
+}
+
+TEST_F(service_auth_test, root_can_move_a_stalled_leader) {
+  set_health({.serving = false});
+  const auto request = test::parse<etcdserverpb::MoveLeaderRequest>("targetID: 8");
+  EXPECT_EQ(
+    call(rpc_method::maintenance_move_leader, request, {.common_name = "root"}).to_transfer.size(),
+    1U);
+  EXPECT_TRUE(call(rpc_method::maintenance_move_leader, request, alice).to_transfer.empty());
+}
+
+TEST_F(service_auth_test, a_stalled_member_leaves_an_unknown_token_to_another_member) {
+  set_health({.serving = false});
+  EXPECT_EQ(call(rpc_method::kv_put, put("b"), {.token = "new"}).answers.at(0).error,
+            errc::not_serving);
 }
 
 /// A member that has just started, on a state from before AuthEnable.

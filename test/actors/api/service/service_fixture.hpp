@@ -40,6 +40,19 @@ struct service_fixture : testing::Test {
     return out;
   }
 
+  /// Answers the read index request of an earlier step.
+  service_output confirm(const service_output& earlier) {
+    service_output out;
+    core.on(read_index_reply{earlier.to_confirm.value().round, errc::none, {5}}, start, out);
+    return out;
+  }
+
+  service_output set_health(const member_health& health) {
+    service_output out;
+    core.on(health, out);
+    return out;
+  }
+
   service_core core{{}, {{{2}, {5}}, {{2}, {5}}}};
   std::int32_t stream = 0;
 };

@@ -22,27 +22,27 @@ TEST_F(service_members_test, calls_of_cluster_become_changes_of_the_configuratio
   etcdserverpb::MemberAddRequest add;
   add.add_peerurls(" http://b:1 ");
   add.add_peerurls("http://a:1");
-  auto step = proposed_step(call(rpc_method::cluster_member_add, add));
+  auto step = proposed_step(confirm(call(rpc_method::cluster_member_add, add)));
   EXPECT_EQ(step.kind, what::add_coming_voter);
   EXPECT_NE(step.id, member_id{});
   EXPECT_EQ(step.peer_urls, (std::vector<std::string>{"http://a:1", "http://b:1"}));
   add.set_islearner(true);
-  auto other = proposed_step(call(rpc_method::cluster_member_add, add));
+  auto other = proposed_step(confirm(call(rpc_method::cluster_member_add, add)));
   EXPECT_EQ(other.kind, what::add_learner);
   EXPECT_NE(other.id, step.id);
 
   etcdserverpb::MemberUpdateRequest update;
   update.set_id(9);
   update.add_peerurls("https://[::1]:2380");
-  EXPECT_EQ(proposed_step(call(rpc_method::cluster_member_update, update)),
+  EXPECT_EQ(proposed_step(confirm(call(rpc_method::cluster_member_update, update))),
             (configuration_step{what::update_urls, {9}, {"https://[::1]:2380"}, {}}));
   etcdserverpb::MemberRemoveRequest remove;
   remove.set_id(9);
-  EXPECT_EQ(proposed_step(call(rpc_method::cluster_member_remove, remove)),
+  EXPECT_EQ(proposed_step(confirm(call(rpc_method::cluster_member_remove, remove))),
             (configuration_step{what::remove, {9}, {}, {}}));
   etcdserverpb::MemberPromoteRequest promote;
   promote.set_id(9);
-  EXPECT_EQ(proposed_step(call(rpc_method::cluster_member_promote, promote)),
+  EXPECT_EQ(proposed_step(confirm(call(rpc_method::cluster_member_promote, promote))),
             (configuration_step{what::promote, {9}, {}, {}}));
 }
 
@@ -52,7 +52,7 @@ TEST_F(service_members_test, a_change_says_which_members_have_run) {
   etcdserverpb::MemberRemoveRequest remove;
   remove.set_id(9);
   const auto change = decode_configuration_change(
-    call(rpc_method::cluster_member_remove, remove).to_propose.at(0).payload);
+    confirm(call(rpc_method::cluster_member_remove, remove)).to_propose.at(0).payload);
   ASSERT_TRUE(change);
   EXPECT_EQ(change->started, (std::vector<member_id>{{7}, {8}}));
 }
@@ -66,18 +66,21 @@ TEST_F(service_members_test, peer_urls_that_nobody_could_use_are_refused) {
                           "http://10.0.0.1:2380", "unix://a:1", "unixs:///run/peer"})
     EXPECT_TRUE(is_peer_url(url)) << url;
   etcdserverpb::MemberAddRequest add;
-  EXPECT_EQ(call(rpc_method::cluster_member_add, add).answers.at(0).error, errc::member_bad_urls);
+  EXPECT_EQ(confirm(call(rpc_method::cluster_member_add, add)).answers.at(0).error,
+            errc::member_bad_urls);
   add.add_peerurls("nonsense");
-  EXPECT_EQ(call(rpc_method::cluster_member_add, add).answers.at(0).error, errc::member_bad_urls);
+  EXPECT_EQ(confirm(call(rpc_method::cluster_member_add, add)).answers.at(0).error,
+            errc::member_bad_urls);
 }
 
 TEST_F(service_members_test, a_change_waits_for_a_leader_like_a_write) {
   hear({.role = raft_role::follower});
   etcdserverpb::MemberRemoveRequest remove;
   remove.set_id(9);
-  EXPECT_TRUE(call(rpc_method::cluster_member_remove, remove).to_propose.empty());
-  auto out = hear({.role = raft_role::follower, .term = {3}, .leader = {8}});
-  EXPECT_EQ(out.to_propose.at(0).kind, entry_kind::configuration);
+  const auto held = call(rpc_method::cluster_member_remove, remove);
+  EXPECT_TRUE(held.to_propose.empty());
+  hear({.role = raft_role::follower, .term = {3}, .leader = {8}});
+  EXPECT_EQ(confirm(held).to_propose.at(0).kind, entry_kind::configuration);
 }
 
 /// A leader that is asked to move to member 8.

@@ -186,6 +186,14 @@ TEST_F(v2_read_throttle, limits_postponed_reads) {
   EXPECT_EQ(call(rpc_method::v2_read, large), verdict::refuse);
 }
 
+TEST_F(v2_handler, ends_and_refuses_waits_while_the_member_is_not_serving) {
+  get("wait=true");
+  EXPECT_EQ(on(member_health{.serving = false}).responses.at(0).status, 500U);
+  EXPECT_EQ(get("wait=true").responses.at(0).status, 500U);
+  on(member_health{});
+  EXPECT_EQ(get("wait=true").new_waiters.size(), 1U);
+}
+
 } // namespace
 
 } // namespace troupe::v2_http

@@ -96,6 +96,15 @@ TEST(connection, tries_a_read_once_per_endpoint_unless_it_rides_out_outages) {
   }
 }
 
+TEST(connection, moves_a_write_from_a_member_that_is_not_serving) {
+  test_cluster c{2};
+  auto& put = c.start();
+  c.fail(0, errc::not_serving);
+  ASSERT_EQ(c.calls(1).size(), 1U);
+  c.respond(1, pb::PutResponse{});
+  EXPECT_TRUE(put.status.value().ok());
+}
+
 TEST(connection, waits_for_a_leader_until_the_deadline) {
   test_cluster c{2};
   refuse_without_leader(c);
