@@ -335,6 +335,7 @@ struct applied {
   entry_id flushed;
   /// As of `upto`.
   raised_alarms alarms;
+  std::uint32_t feature_level = 0;
 };
 
 /// To member: append these, in this order. The leader appends all or refuses all; only a

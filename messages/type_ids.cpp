@@ -1,5 +1,6 @@
 #include "messages/type_ids.hpp"
 
+#include "messages/rejoin.hpp"
 #include "messages/subscription.hpp"
 
 #include <caf/actor_system_config.hpp>

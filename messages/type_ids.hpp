@@ -2,6 +2,7 @@
 
 #include "messages/errc.hpp"
 #include "messages/features.hpp"
+#include "messages/health.hpp"
 #include "messages/lease.hpp"
 #include "messages/member_status.hpp"
 #include "messages/membership.hpp"
@@ -25,6 +26,10 @@ struct retire {};
 
 /// Asks member for its present `raft_status`.
 struct get_raft_status {};
+
+// messages/rejoin.hpp
+struct rejoin_request_v1;
+struct rejoin_status_v1;
 
 // messages/subscription.hpp
 struct subscribe_v1;
@@ -70,6 +75,9 @@ CAF_ADD_TYPE_ID(troupe, (troupe::lead_promise))
 CAF_ADD_TYPE_ID(troupe, (troupe::features_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::status_request_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::status_report_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::lag_report_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::rejoin_request_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::rejoin_status_v1))
 // Between a node and the programs that watch it as remote actors.
 CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::started_v1))
@@ -115,6 +123,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::members_applied)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer_features)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::feature_status)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::raft_status)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::member_health)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::get_raft_status)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::call_batch)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::rpc_answers)

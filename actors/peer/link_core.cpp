@@ -22,8 +22,8 @@ link_core::step link_core::on_tick(time_point now, bool progressed) {
 }
 
 link_core::step link_core::watch(time_point now, bool progressed) {
-  if (progressed)
-    heard_ = now;
+  const auto due = std::min(next_ping(), heard_ + timing_.silence);
+  heard_ = progressed ? now : excluding_pause(heard_, due, now);
   if (now - heard_ >= timing_.silence)
     return failed(now);
   if (now < next_ping())

@@ -2,6 +2,7 @@
 
 #include "messages/clock.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -31,6 +32,12 @@ struct link_timing {
 inline std::chrono::nanoseconds until_next_multiple(time_point now,
                                                     std::chrono::nanoseconds period) {
   return period - now.time_since_epoch() % period;
+}
+
+/// Moves the start of a peer's silence forward by the time that a timer, set for `due`, is late.
+/// This process did not run then, and may not have read what the peer sent.
+inline time_point excluding_pause(time_point silent_since, time_point due, time_point now) {
+  return std::min(now, silent_since + (now - std::min(due, now)));
 }
 
 /// When a link does what. Pure.

@@ -1,9 +1,11 @@
 #pragma once
 
+#include "actors/raft/core/health_monitor.hpp"
 #include "messages/clock.hpp"
 #include "messages/type_ids.hpp"
 
 #include <caf/typed_actor.hpp>
+#include <functional>
 #include <map>
 #include <memory>
 
@@ -62,7 +64,7 @@ using peer_handle = caf::typed_actor<
   caf::reacts_to<forward_read_reply>, caf::reacts_to<snapshot_offer>,
   caf::reacts_to<snapshot_request>, caf::reacts_to<snapshot_chunk>, caf::reacts_to<snapshot_end>,
   caf::reacts_to<forward_lease>, caf::reacts_to<forward_lease_reply>, caf::reacts_to<state_mark_v1>,
-  caf::reacts_to<state_wanted_v1>>;
+  caf::reacts_to<state_wanted_v1>, caf::reacts_to<lag_report_v1>>;
 
 /// The ways to the other members; who is missing is not reached.
 struct peer_table {
@@ -113,6 +115,9 @@ struct handles {
   std::shared_ptr<const clock> time;
   /// Each role logs through a copy of it. Null: the roles log nothing.
   std::shared_ptr<const reporter> report;
+  caf::typed_actor<caf::reacts_to<member_health>> health;
+  /// Called at each tick; must not block. Null: the member does not judge its health.
+  std::function<store_sample()> sample_store;
 };
 
 } // namespace troupe::raft

@@ -62,6 +62,13 @@ void reporter::on_step(const output& step) {
       report_vote(letter.to, *reply);
   for (const auto& rejected : step.rejected_changes)
     report_rejection(rejected);
+  if (step.health)
+    report_health(*step.health);
+  if (step.handover) {
+    meter_->health.handovers.add();
+    log::warn("transferring leadership because this member is degraded",
+              {{"local-member-id", hex(self_)}, {"transferee-member-id", hex(*step.handover)}});
+  }
   if (step.configured)
     last_append_.reset();
   const auto sent = std::ranges::find_if(step.to_send_now, [](const envelope& letter) {
@@ -96,6 +103,16 @@ void reporter::report_rejection(const rejected_change& rejected) const {
              {"requested-member-id", hex(rejected.step.id)},
              {"peer-urls", rejected.step.peer_urls},
              {"error", to_string(rejected.reason)}});
+}
+
+void reporter::report_health(const member_health& health) const {
+  meter_->health.note(health);
+  if (health.cause == health_cause::none)
+    return log::info("member is healthy again");
+  log::warn("member is degraded", {{"cause", label_of(health.cause)},
+                                   {"reason", explanation_of(health.cause)},
+                                   {"serves-reads", health.serving},
+                                   {"serves-writes", health.writable}});
 }
 
 void reporter::check_heartbeat(member_id to) {

@@ -17,7 +17,7 @@ public:
   /// The role has taken its first step.
   void on_start(const raft_status& status, std::string_view reason);
 
-  /// Reports a new term, votes, rejected membership changes and late heartbeats.
+  /// Reports a new term, votes, rejected membership changes, late heartbeats and health.
   void on_step(const output& step);
 
   void on_vote_received(const request_vote_reply& reply) const;
@@ -26,6 +26,7 @@ private:
   void report_role(std::string_view reason) const;
   void report_vote(member_id candidate, const request_vote_reply& reply) const;
   void report_rejection(const rejected_change& rejected) const;
+  void report_health(const member_health& health) const;
   void check_heartbeat(member_id to);
 
   member_id self_;

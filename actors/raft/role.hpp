@@ -24,6 +24,8 @@ using role_actor = caf::typed_actor<
   // What followers send on, and the answers to it.
   caf::reacts_to<forward_propose>, caf::reacts_to<forward_refused>, caf::reacts_to<forward_read>,
   caf::reacts_to<forward_read_reply>,
+  // From a member that lags, or in response to this one.
+  caf::reacts_to<lag_report_v1>,
   // Everything up to this batch is on disk.
   caf::reacts_to<persisted>,
   // The state machine has come this far.

@@ -80,6 +80,11 @@ void role_effects::show(const raft_status& status) {
   self_->send(out_.listener, status);
 }
 
+void role_effects::show(const member_health& health) {
+  if (out_.health)
+    self_->send(out_.health, health);
+}
+
 namespace {
 
 using role_pointer = role_actor::stateful_pointer<role_state>;
@@ -114,6 +119,8 @@ void update_time(role_state& state) {
 void execute(role_state& state, output step) {
   if (state.report)
     state.report->on_step(step);
+  if (step.health)
+    state.world->show(*step.health);
   state.ended = step.next_role.has_value();
   state.out.carry_out(std::move(step), *state.world);
   if (!state.ended)
@@ -133,6 +140,13 @@ void step(role_pointer self, const Message& message) {
   }
   if (hand_back)
     forward_current(self, state.world->member());
+}
+
+template <class Link>
+void step_link(role_pointer self, const Link& link, bool up) {
+  if (!self->state.ended)
+    std::visit([&](role_core& core) { core.note_link(link.peer, up); }, *self->state.core);
+  step(self, link);
 }
 
 } // namespace
@@ -167,18 +181,22 @@ role_actor::behavior_type role_behavior(role_pointer self,
     [=](const forward_refused& refused) { step(self, refused); },
     [=](const forward_read& request) { step(self, request); },
     [=](const forward_read_reply& reply) { step(self, reply); },
+    [=](const lag_report_v1& report) { step(self, report); },
     [=](const persisted& done) { step(self, done); },
     [=](const applied& done) { step(self, done); },
     // One that comes after the end is of a time that the next role has not seen.
     [=](const tick& passed) {
-      if (!self->state.ended)
-        step(self, passed);
+      if (self->state.ended)
+        return;
+      if (const auto& sample = self->state.world->store_sampler())
+        step(self, sample());
+      step(self, passed);
     },
     [=](const propose& request) { step(self, request); },
     [=](const read_index_request& request) { step(self, request); },
     [=](const transfer_leadership& request) { step(self, request); },
-    [=](const link_lost& link) { step(self, link); },
-    [=](const link_found& link) { step(self, link); },
+    [=](const link_lost& link) { step_link(self, link, false); },
+    [=](const link_found& link) { step_link(self, link, true); },
     [=](const snapshot_result& result) { step(self, result); },
     [=](const log_read& found) { step(self, found); },
     // Member has it already, for the roles to come.

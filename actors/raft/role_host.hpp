@@ -50,6 +50,12 @@ public:
   /// Tells the listener, if there is news.
   void show(const raft_status& status);
 
+  void show(const member_health& health);
+
+  const std::function<store_sample()>& store_sampler() const {
+    return out_.sample_store;
+  }
+
   const member_actor& member() const {
     return member_;
   }

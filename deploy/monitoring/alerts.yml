@@ -41,6 +41,28 @@ groups:
             Find the corrupt member in the logs. Replace it if a healthy member exists, otherwise restore a backup. Then
             run "troupectl alarm disarm".
 
+  - name: troupe-health
+    rules:
+      - alert: TroupeMemberDegraded
+        expr: troupe_member_degraded == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A Troupe member has been degraded for 5 minutes.
+          description: The member {{ $labels.instance }} reports {{ $labels.cause }}, and avoids leadership.
+          action: Its log says what to check, under "member is degraded".
+
+      - alert: TroupeMemberRefusing
+        expr: troupe_member_refusing == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: A degraded Troupe member has refused requests for 2 minutes.
+          description: A disk of {{ $labels.instance }} hangs, or it cannot reach its leader.
+          action: Its log says what to check, under "member is degraded". It recovers without a restart.
+
   - name: troupe-write-stalls
     rules:
       - alert: TroupeWritesStopped

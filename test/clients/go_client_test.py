@@ -34,9 +34,9 @@ WRITES_BETWEEN_KILLS = 20
 ELECTION_TIMEOUT = "--election-timeout=5000"
 
 
-def build(directory):
-    program = directory / "leader_kills"
-    source = (HERE / "leader_kills.go").read_text()
+def build(directory, path=HERE / "leader_kills.go"):
+    program = directory / path.stem
+    source = path.read_text()
     if pathlib.Path(GO_SOURCES, "src", CLIENT_SINCE_3_5).is_dir():
         source = source.replace(CLIENT_OF_3_4, CLIENT_SINCE_3_5)
     program.with_suffix(".go").write_text(source)
@@ -54,10 +54,10 @@ def build(directory):
 class GoClient:
     """The running program and the numbers of the writes that it was told are done."""
 
-    def __init__(self, program, members):
+    def __init__(self, program, members, *arguments):
         endpoints = ",".join(member.address for member in members)
         self._process = subprocess.Popen(
-            [*DIE_WITH_PARENT, str(program), endpoints],
+            [*DIE_WITH_PARENT, str(program), endpoints, *arguments],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,

@@ -23,6 +23,14 @@ troupe_python_test(faults_long SCRIPT faults_test.py ARGUMENTS ${troupe} ${prelo
 troupe_python_test(faults_lease_reads SCRIPT faults_test.py
   ARGUMENTS ${troupe} --server-flag=--leader-lease-reads --long LABELS long TIMEOUT 1800)
 
+troupe_python_test(faults_peer_links SCRIPT peer_links_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+if(NOT TROUPE_SANITIZE)
+  troupe_python_test(faults_partial SCRIPT partial_faults_test.py
+    ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:unsynced> $<TARGET_FILE:check_history>
+      hung_log hung_store slow_log slow_store no_egress no_ingress pause lost_volume
+    LABELS long TIMEOUT 1800)
+endif()
+
 # They check that the history stays linearizable; the failover times are only printed.
 troupe_python_test(leader_kill_default SCRIPT leader_kill ARGUMENTS ${troupe} LABELS long TIMEOUT 1800)
 troupe_python_test(leader_kill_fast SCRIPT leader_kill

@@ -33,6 +33,7 @@ class Network:
         self.address = {name: f"{PREFIX}{i}" for i, name in enumerate(self.names, 1)}
         self._relays = {}
         self._cuts = set()
+        self._blocks = []
         try:
             self._build(relayed)
         except BaseException:
@@ -75,7 +76,17 @@ class Network:
                 self.cut(name, other)
                 self.cut(other, name)
 
+    def block(self, name, field, port):
+        """Drops the member's packets with this "dport" or "sport", as a firewall would for the
+        connections that it dials or accepts.
+        """
+        self._blocks.append((name, field, str(port)))
+        _ip("-n", name, "rule", "add", field, str(port), "blackhole")
+
     def heal(self):
+        for name, *rule in self._blocks:
+            _ip("-n", name, "rule", "del", *rule, "blackhole")
+        self._blocks.clear()
         for source, target in sorted(self._cuts):
             self._neighbour("del", source, target)
         self._cuts.clear()

@@ -61,6 +61,16 @@ CASES = {
         {"troupe_state_quarantined": 0},
         {"troupe_state_quarantined": JUST_NOW},
     ],
+    "TroupeMemberDegraded": [
+        Firing({'troupe_member_degraded{cause="log_slow"}': 1}, labels={"cause": "log_slow"}),
+        {'troupe_member_degraded{cause="log_slow"}': 0},
+        {'troupe_member_degraded{cause="log_slow"}': JUST_NOW},
+    ],
+    "TroupeMemberRefusing": [
+        Firing({"troupe_member_refusing": 1}),
+        {"troupe_member_refusing": 0},
+        {"troupe_member_refusing": JUST_NOW},
+    ],
     "TroupeCorruptionDetected": [
         Firing({"troupe_state_quarantines_total": "0x5 1x14"}),
         {"troupe_state_quarantines_total": 1},

@@ -39,6 +39,7 @@ static bool active;
 static char root[PATH_MAX];
 static const char* report_path;
 static const char* hold_path;
+static const char* delay_path;
 static int keep_percent = -1;
 static bool ignore_sync;
 static bool ordered;
@@ -144,7 +145,8 @@ enum action arrive_sync(enum kind kind, long* microseconds) {
   ++arrivals[kind];
   if (kind == KIND_FSYNC || kind == KIND_FDATASYNC)
     ++arrivals[KIND_SYNC];
-  for (int i = 0; i < delay_count; ++i)
+  const bool delayed = delay_path == NULL || access(delay_path, F_OK) == 0;
+  for (int i = 0; delayed && i < delay_count; ++i)
     if (matches(delays[i].kind, kind))
       *microseconds += delays[i].min + (long)draw((uint64_t)(delays[i].max - delays[i].min) + 1);
   for (int i = 0; i < fault_count && action == GO_ON; ++i) {
@@ -276,6 +278,7 @@ static void start(void) {
   find_root(text);
   report_path = getenv("UNSYNCED_REPORT");
   hold_path = getenv("UNSYNCED_HOLD");
+  delay_path = getenv("UNSYNCED_DELAY_IF");
   random_state = (uint64_t)number_from("UNSYNCED_SEED", 1);
   keep_percent = (int)number_from("UNSYNCED_KEEP", -1);
   ordered = number_from("UNSYNCED_ORDERED", 0) != 0;

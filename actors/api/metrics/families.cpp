@@ -246,6 +246,19 @@ void write_maintenance(const maintenance_counters& from, family_writer& to) {
            number(from.quarantined));
 }
 
+void write_degradation(const health_counters& from, family_writer& to) {
+  to.begin("troupe_member_degraded", "1 for the cause by which this member is degraded, else 0.",
+           prometheus::MetricType::Gauge);
+  const auto current = from.cause.value();
+  for (std::uint8_t cause = 1; cause < health_cause_count; ++cause)
+    to.sample({{"cause", label_of(static_cast<health_cause>(cause))}}, cause == current ? 1 : 0);
+  to.gauge("troupe_member_refusing", "1 while this member refuses requests because it is degraded.",
+           number(from.refusing));
+  to.counter("troupe_degraded_leader_transfers_total",
+             "The number of leadership transfers that this member began because it was degraded.",
+             from.handovers.value());
+}
+
 void write_process(const process_stats& from, family_writer& to) {
   to.begin("process_cpu_seconds_total", "Total user and system CPU time spent in seconds.",
            prometheus::MetricType::Counter);

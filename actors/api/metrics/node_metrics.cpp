@@ -3,6 +3,7 @@
 #include "actors/api/metrics/families.hpp"
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/process_stats.hpp"
+#include "actors/runtime/log/line_queue.hpp"
 #include "messages/peer.hpp"
 
 #include <algorithm>
@@ -100,6 +101,7 @@ std::vector<prometheus::MetricFamily> node_metrics::parts::collect() const {
     write_leases(counters->leases, to);
     write_operations(*counters, to);
     write_alarms(counters->alarms, to);
+    write_degradation(counters->health, to);
     write_maintenance(counters->maintenance, to);
   }
   {
@@ -113,6 +115,9 @@ std::vector<prometheus::MetricFamily> node_metrics::parts::collect() const {
     for (const auto& write : more)
       write(to);
   }
+  to.counter("troupe_log_dropped_lines_total",
+             "Log lines that were lost because an output was blocked or failed.",
+             log::dropped_lines());
   if (auto process = read_process_stats())
     write_process(*process, to);
   auto families = to.take();

@@ -16,12 +16,14 @@ namespace troupe::service {
 namespace {
 
 page_view view_of(const metrics::node_counters& counters) {
+  const auto cause = static_cast<health_cause>(counters.health.cause.value());
   return {.has_leader = counters.raft.leader.value() != 0,
           .is_learner = counters.raft.learner.value() != 0,
           .no_space = counters.alarms.no_space.value() != 0,
           .corrupt = counters.alarms.corrupt.value() != 0,
           .other_alarm = counters.alarms.other.value() != 0,
-          .waits_for_state = counters.maintenance.quarantined.value() != 0};
+          .waits_for_state = counters.maintenance.quarantined.value() != 0,
+          .degradation = counters.health.refusing.value() != 0 ? explanation_of(cause) : ""};
 }
 
 /// Logs the outcome of a /health request in etcd's wording.

@@ -169,6 +169,10 @@ void page_core::start(page opened, const page_view& view, time_point now, page_o
     check.done = !is_probe(check.name) || full;
     if (!is_probe(check.name)) {
       check.failure = judge(check.name, view);
+    } else if (check.name == linearizable_read && !view.degradation.empty()) {
+      // A read alone can succeed on a member that cannot write.
+      check.done = true;
+      check.failure = view.degradation;
     } else if (full) {
       check.failure = status_of(errc::too_many_requests).text;
     } else {

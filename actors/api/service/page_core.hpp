@@ -25,6 +25,8 @@ struct page_view {
   bool other_alarm = false;
   /// The member serves nothing until it has got another state.
   bool waits_for_state = false;
+  /// Why the member refuses writes; empty if it does not.
+  std::string_view degradation = {};
 };
 
 struct page_config {

@@ -3,6 +3,7 @@
 #include "actors/lease/load_leases.hpp"
 #include "actors/node/data/bootstrap_id_file.hpp"
 #include "actors/node/wiring/core_settings.hpp"
+#include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/installation.hpp"
 #include "actors/node/config/output_settings.hpp"
 #include "actors/node/data/quarantine.hpp"
@@ -202,11 +203,14 @@ compare::comparer_actor spawn_comparer(caf::actor_system& system, const node_con
                       .meter = std::move(meter)});
 }
 
-std::function<void(const std::string&)> disowner(storage::file_system& disk,
+std::function<void(const node_failed&)> disowner(storage::file_system& disk,
                                                  const std::string& directory) {
-  return [&disk, directory](const std::string& why) {
+  return [&disk, directory](const node_failed& what) {
     try {
-      data_directory{disk, directory}.disown(why);
+      if (what.error == errc::data_foreign)
+        mark_diverged(disk, directory);
+      else
+        data_directory{disk, directory}.disown(what.reason);
     } catch (const storage::storage_error& failure) {
       log::error("failed to mark the data directory as outdated", {{"error", failure.what()}});
     }
@@ -295,7 +299,9 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
       spawn_reader(system, threads.detach_list_readers, config, data, meter, core, time));
   caf::anon_send(core.readers.back(), read::leave_long_reads{*(core.readers.end() - 2)});
 
-  core.member = raft::spawn_member(system, member_config_of(config, data));
+  auto member = member_config_of(config, data);
+  member.core.unapplied_bytes = seams.unapplied_bytes.value_or(member.core.unapplied_bytes);
+  core.member = raft::spawn_member(system, std::move(member));
   core.log_keeper = storage::spawn_log_keeper(system, threads.detach_storage);
   core.storage = storage::spawn_storage(system, {.log = data.log,
                                                  .member = core.member,
@@ -389,7 +395,14 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     .comparer = core.comparer,
     .time = config.leader_lease_reads ? time : nullptr,
     .report = std::make_shared<raft::reporter>(
-      data.identity.member, std::chrono::milliseconds{config.heartbeat_interval_ms}, meter)};
+      data.identity.member, std::chrono::milliseconds{config.heartbeat_interval_ms}, meter),
+    .health = core.service};
+  meter->health.note({});
+  known.sample_store = [meter, flush_events = data.flush_events] {
+    const auto events = flush_events->load();
+    return raft::store_sample{static_cast<std::uint32_t>(meter->apply.feature_level.value()),
+                              (events + 1) / 2, events / 2};
+  };
   // What this member has to tell of its state is nothing.
   if (data.quarantine) {
     known.snapshots = raft::snapshot_sender_handle{};

@@ -93,6 +93,8 @@ struct core_seams {
   std::function<void(const core_actors&, service::service_peers&)> around_service;
   /// Whom the lease manager is told of; member and applier run by then.
   std::function<void(const core_actors&, lease::manager_peers&)> around_leases;
+  /// Replaces the limit in `raft::core_config`.
+  std::optional<std::size_t> unapplied_bytes;
 };
 
 /// How whole states come from other members, and go to them.

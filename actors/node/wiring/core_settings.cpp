@@ -79,6 +79,7 @@ raft::member_config member_config_of(const node_config& config, opened_data& dat
   raft::member_config result;
   result.core.id = data.identity.member;
   result.core.election_timeout_ticks = pace.election_ticks;
+  result.core.tick_length = pace.tick;
   result.core.heartbeat_ticks = pace.heartbeat_ticks;
   result.core.log_tail_bytes = config.log_tail_bytes;
   result.core.pre_vote = config.pre_vote;

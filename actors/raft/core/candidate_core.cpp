@@ -69,7 +69,7 @@ output candidate_core::on(const persisted& done) {
 
 output candidate_core::on(const tick&) {
   // An only voter waits for nothing but its own disk, and a new term would not make that faster.
-  if (state_.is_only_voter() || ++waited_ < election_timeout_)
+  if (state_.is_only_voter() || ++waited_ < election_timeout_ + state_.campaign_delay())
     return finish({});
   transfer_ = false;
   if (!state_.config().pre_vote)

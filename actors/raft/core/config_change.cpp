@@ -90,7 +90,7 @@ head_count count(const std::set<member_id>& voters, const std::set<member_id>& b
   head_count result{.voters = voters.size()};
   for (auto id : voters) {
     const auto found = conditions.health.find(id);
-    const auto health = found == conditions.health.end() ? member_health{} : found->second;
+    const auto health = found == conditions.health.end() ? member_activity{} : found->second;
     // A learner that is promoted runs: it holds most of the log.
     const bool promoted = !before.contains(id) && health.match > log_index{};
     result.started += health.started || promoted;

@@ -10,7 +10,7 @@
 namespace troupe::raft {
 
 /// What a leader knows of one member that matters to a change.
-struct member_health {
+struct member_activity {
   /// It has run since it was added, as far as the leader can tell.
   bool started = false;
   /// It answered within the last election timeout.
@@ -22,7 +22,7 @@ struct member_health {
 /// By what a change is judged beside the configuration itself.
 struct change_conditions {
   /// Of every member, the leader included.
-  std::map<member_id, member_health> health;
+  std::map<member_id, member_activity> health;
   /// The end of the leader's log.
   log_index last;
   std::size_t max_learners = 1;

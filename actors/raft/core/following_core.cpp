@@ -8,6 +8,18 @@
 
 namespace troupe::raft {
 
+namespace {
+
+/// Returns whether an entry of the leader's log rules out one that is committed here.
+bool conflicts_with_committed(const replica& state, entry_id theirs) {
+  if (theirs.index > state.commit_index())
+    return false;
+  const auto ours = state.log().term_at(theirs.index);
+  return ours ? *ours != theirs.term : theirs.term > state.log().before_first().term;
+}
+
+} // namespace
+
 following_core::following_core(replica state, raft_role role)
     : role_core(std::move(state)), role_(role), election_timeout_(state_.draw_election_timeout()) {}
 
@@ -60,6 +72,11 @@ output following_core::on(const append& rpc) {
   promise(rpc, step);
 
   const auto& log = state_.log();
+  if (conflicts_with_committed(state_, rpc.prev)
+      || std::ranges::any_of(rpc.entries, [&](const entry& each) {
+           return conflicts_with_committed(state_, each.id);
+         }))
+    throw diverged_error{};
   if (log.last().index < rpc.confirmed)
     throw outdated_error{
       "the Raft log lacks entries that this member has acknowledged to the leader"};
@@ -80,6 +97,8 @@ output following_core::on(const append& rpc) {
     reply.success = true;
     reply.match = state_.is_overrun() ? std::min(last, state_.applied_index()) : last;
   }
+  state_.health().on_append(rpc.leader, rpc.confirmed,
+                            !reply.success || rpc.confirmed < reply.match);
   // The leader needs no response to an append that only raised the commit index. Two appends in a
   // row never go without one, so heartbeats keep confirming the quorum.
   const bool only_commits = state_.commit_index() > commit_before && rpc.entries.empty()

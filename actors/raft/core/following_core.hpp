@@ -25,6 +25,7 @@ public:
   output on(const request_vote& rpc);
   output on(const request_vote_reply& reply);
   /// @throws outdated_error if the log lacks what it once had.
+  /// @throws diverged_error if the leader's log conflicts with a committed entry.
   output on(const append& rpc);
   output on(const append_reply& reply);
   output on(const persisted& done);

@@ -3,6 +3,7 @@
 #include "actors/raft/core/invariants.hpp"
 #include "actors/raft/core/term_rules.hpp"
 #include "messages/ensure.hpp"
+#include "messages/lease.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -96,15 +97,16 @@ output leader_core::on(const tick&) {
   ++now_;
   state_.on_tick();
   if (!state_.is_only_voter()) {
-    if (!hears_quorum())
+    if (!hears_quorum() && !quorum_waits_for_logs())
       return end(role_core::finish({}), false, false, "stepped down since quorum is not active");
-    if (disk_hangs())
+    if (disk_hangs() && !quorum_waits_for_logs())
       return make_way({}, "stepped down since an fsync of the Raft log took two election timeouts");
   }
   if (transfer_ && now_ - transfer_->since >= state_.config().election_timeout_ticks)
     step.transfers.push_back({std::exchange(transfer_, std::nullopt)->request, errc::timeout});
   if (state_.config().lacks_state && !transfer_)
     choose_successor();
+  hand_over_if_degraded(step);
   drop_who_left();
   begin_waiting_change(step);
   promote_who_caught_up(step);
@@ -137,6 +139,16 @@ bool leader_core::hears_quorum() const {
     const auto found = followers_.find(id);
     return found != followers_.end() && was_heard(found->second);
   });
+}
+
+bool leader_core::quorum_waits_for_logs() const {
+  const auto waits = [&](member_id id) { return state_.health().waits_for_log(id); };
+  const auto follows = [&](member_id id) {
+    const auto found = followers_.find(id);
+    return id == self_ || waits(id) || (found != followers_.end() && was_heard(found->second));
+  };
+  return std::ranges::any_of(state_.voters().incoming, waits) && is_quorum(state_.voters(), follows)
+         && !is_quorum(state_.voters(), [&](member_id id) { return id != self_ && !waits(id); });
 }
 
 bool leader_core::disk_hangs() {
@@ -242,7 +254,7 @@ output leader_core::on(const forward_propose& request) {
 
 void leader_core::take(const std::vector<proposal>& proposals, member_id from, boot_count boot,
                        output& step) {
-  auto refusal = refusal_of(proposals);
+  auto refusal = refusal_of(proposals, from);
   // Who was removed has nothing to say any more.
   if (from != state_.id() && !state_.membership().what.contains(from))
     refusal = errc::not_leader;
@@ -268,15 +280,21 @@ void leader_core::turn_down(const entry_origin& origin, std::vector<std::uint64_
       {origin.member, forward_refused{origin.boot, std::move(counters), why}});
 }
 
-errc leader_core::refusal_of(const std::vector<proposal>& proposals) const {
+errc leader_core::refusal_of(const std::vector<proposal>& proposals, member_id from) const {
   if (transfer_)
     return errc::leader_changed;
-  return overloaded(proposals) ? errc::too_many_requests : errc::none;
+  return overloaded(proposals, from) ? errc::too_many_requests : errc::none;
 }
 
-bool leader_core::overloaded(const std::vector<proposal>& proposals) const {
+bool leader_core::overloaded(const std::vector<proposal>& proposals, member_id from) const {
+  // Renewals can wait for the lease manager's entries, which it bounds itself.
+  if (from == self_ && !proposals.empty() && proposals.front().counter >= first_lease_counter)
+    return false;
   const auto& limits = state_.config();
-  if (state_.commit_index() - state_.applied_index() > limits.unapplied_entries
+  // A busy store slows all writers down. A blocked one stops only this member's, as long as the
+  // entries fit in memory.
+  const bool exempt = from != self_ && state_.health().is_apply_blocked();
+  if ((!exempt && state_.commit_index() - state_.applied_index() > limits.unapplied_entries)
       || state_.is_overrun())
     return true;
   // A request larger than the limit still passes when nothing else is on its way.

@@ -17,7 +17,7 @@ namespace troupe::raft {
 
 /// The rules of a member that leads (paper 5.3, 5.4, 6, 8). It gives up when it has not heard of a
 /// quorum for an election timeout, when its disk has not answered for two, and when a configuration
-/// without it is committed.
+/// without it is committed. It transfers leadership when its `health_monitor` says so.
 class leader_core final : public role_core {
 public:
   explicit leader_core(replica state);
@@ -84,11 +84,11 @@ private:
 
   // Proposals.
   void take(const std::vector<proposal>& proposals, member_id from, boot_count boot, output& step);
-  errc refusal_of(const std::vector<proposal>& proposals) const;
+  errc refusal_of(const std::vector<proposal>& proposals, member_id from) const;
   void turn_down(const entry_origin& origin, std::vector<std::uint64_t> counters, errc why,
                  output& step) const;
   void append_to_log(entry_kind kind, const entry_origin& origin, blob payload);
-  bool overloaded(const std::vector<proposal>& proposals) const;
+  bool overloaded(const std::vector<proposal>& proposals, member_id from) const;
 
   // Commit.
   /// Commits what a quorum has on disk, if it is of our term (paper 5.4.2).
@@ -121,6 +121,9 @@ private:
   // Time.
   bool was_heard(const progress& follower) const;
   bool hears_quorum() const;
+  /// Whether a quorum still follows, and so many of its members wait for their fsyncs that no other
+  /// leader could commit sooner. A follower responds to appends only after its fsync.
+  bool quorum_waits_for_logs() const;
   bool disk_hangs();
   void drop_who_left();
 
@@ -138,9 +141,11 @@ private:
 
   // Transfer.
   void hand_over_if_ready(output& step);
+  void hand_over_if_degraded(output& step);
   /// Begins to hand over, if there is somebody.
   void choose_successor();
-  /// The other voter that has most of the log and was heard of late; 0 if there is none.
+  /// The other voter that has most of the log and has responded recently, a healthy one if
+  /// possible; 0 if there is none.
   member_id heir() const;
 
   // Replication.

@@ -210,6 +210,15 @@ void leader_core::hand_over_if_ready(output& step) {
   step.to_send_now.push_back({transfer_->to, timeout_now{state_.term(), self_}});
 }
 
+void leader_core::hand_over_if_degraded(output& step) {
+  const auto to = transfer_ ? member_id{} : state_.health().take_handover();
+  if (to == member_id{})
+    return;
+  transfer_ = {.request = 0, .to = to, .since = now_, .asked = false};
+  step.handover = to;
+  hand_over_if_ready(step);
+}
+
 // Among those that lack nothing another one each time: one of them may have no state either.
 void leader_core::choose_successor() {
   std::vector<member_id> ready;
@@ -223,10 +232,13 @@ void leader_core::choose_successor() {
 }
 
 member_id leader_core::heir() const {
+  const auto rank = [&](const auto& follower) {
+    return std::pair{!state_.health().is_degraded(follower.first), follower.second.match_index};
+  };
   const std::pair<const member_id, progress>* best = nullptr;
   for (const auto& each : followers_)
     if (std::ranges::binary_search(state_.voters().incoming, each.first) && was_heard(each.second)
-        && (best == nullptr || each.second.match_index > best->second.match_index))
+        && (best == nullptr || rank(each) > rank(*best)))
       best = &each;
   return best == nullptr ? member_id{} : best->first;
 }

@@ -15,7 +15,7 @@ namespace troupe::raft {
 
 using peer_message =
   std::variant<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-               forward_propose, forward_refused, forward_read, forward_read_reply>;
+               forward_propose, forward_refused, forward_read, forward_read_reply, lag_report_v1>;
 
 /// One message for another member. May be lost on its way; Raft repeats.
 struct envelope {
@@ -60,6 +60,10 @@ struct output {
   std::vector<propose_refused> refused;
   /// For the log and the metrics.
   std::vector<rejected_change> rejected_changes;
+  /// To the service and the log, if it has changed.
+  std::optional<member_health> health;
+  /// For the log and the metrics: this degraded leader begins a transfer to that member.
+  std::optional<member_id> handover;
   /// To the reader.
   std::vector<read_index_reply> reads;
   /// To who asked for a transfer.

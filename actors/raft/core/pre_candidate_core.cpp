@@ -61,7 +61,7 @@ output pre_candidate_core::on(const persisted& done) {
 }
 
 output pre_candidate_core::on(const tick&) {
-  return ++waited_ < election_timeout_ ? finish({}) : ask();
+  return ++waited_ < election_timeout_ + state_.campaign_delay() ? finish({}) : ask();
 }
 
 output pre_candidate_core::on(const link_found& link) {

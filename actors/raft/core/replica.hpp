@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/raft/core/health_monitor.hpp"
 #include "actors/raft/core/log_view.hpp"
 #include "actors/raft/core/quorum.hpp"
 #include "messages/features.hpp"
@@ -58,6 +59,7 @@ struct core_config {
   bool lacks_state = false;
   /// Becomes the cluster's bootstrap id if this member leads while the cluster has none.
   bootstrap_id drawn_bootstrap_id;
+  std::chrono::milliseconds tick_length{100};
 };
 
 /// What a member finds on its disk when it starts.
@@ -175,6 +177,14 @@ public:
     return leader_;
   }
 
+  health_monitor& health() {
+    return health_;
+  }
+
+  const health_monitor& health() const {
+    return health_;
+  }
+
   /// Ticks until this member may elect somebody: it has promised so, or may have before it started.
   unsigned bound_ticks() const {
     return bound_ticks_;
@@ -236,6 +246,11 @@ public:
   /// follows nobody: it has nobody to wait for.
   unsigned draw_election_timeout();
 
+  /// The ticks that this member waits beyond its election timeout, so that healthy ones go first.
+  unsigned campaign_delay() const {
+    return health_.defers_campaign() && !is_only_voter() ? 4 * config_.election_timeout_ticks : 0;
+  }
+
   /// The pause before a follower campaigns whose link to its leader broke: from 1 to a third of
   /// election_timeout_ticks. Long enough for the others to notice as well, much shorter than
   /// waiting for a leader that may be gone.
@@ -259,6 +274,7 @@ private:
   void announce(output& step);
 
   core_config config_;
+  health_monitor health_{config_.id, config_.tick_length, config_.election_timeout_ticks};
   hard_state hard_;
   log_view log_;
   /// Ascending, never empty: the newest committed configuration and those of the log behind it.

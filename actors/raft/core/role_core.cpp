@@ -83,6 +83,34 @@ output role_core::on(const log_read&) {
   return finish({});
 }
 
+output role_core::on(const store_sample& store) {
+  output step;
+  auto& health = state_.health();
+  const auto before = health.verdict();
+  const auto report = health.on_tick({.leader = state_.leader(),
+                                      .voters = state_.voters(),
+                                      .batch = state_.batch(),
+                                      .durable_batch = state_.durable_batch(),
+                                      .commit = state_.commit_index(),
+                                      .delivered = state_.delivered_index(),
+                                      .applied = state_.applied_index(),
+                                      .quarantined = state_.config().lacks_state,
+                                      .store = store});
+  for (const auto voter : state_.voters().incoming)
+    if (report && voter != state_.id())
+      step.to_send_now.push_back({voter, *report});
+  if (health.verdict() != before)
+    step.health = health.verdict();
+  return finish(std::move(step));
+}
+
+output role_core::on(const lag_report_v1& report) {
+  output step;
+  if (const auto response = state_.health().on(report))
+    step.to_send_now.push_back({report.from, *response});
+  return finish(std::move(step));
+}
+
 output role_core::finish(output step) {
   state_.finish(step);
   return step;

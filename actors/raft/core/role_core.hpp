@@ -35,6 +35,15 @@ public:
   output on(const snapshot_result& result);
   output on(const log_read& found);
 
+  /// Precedes each tick.
+  output on(const store_sample& store);
+  output on(const lag_report_v1& report);
+
+  /// Precedes each `link_lost` and `link_found`.
+  void note_link(member_id peer, bool up) {
+    state_.health().on_link(peer, up);
+  }
+
   const replica& state() const {
     return state_;
   }

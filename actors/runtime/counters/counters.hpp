@@ -5,6 +5,7 @@
 #include "messages/alarms.hpp"
 #include "messages/clock.hpp"
 #include "messages/errc.hpp"
+#include "messages/health.hpp"
 #include "messages/raft.hpp"
 
 #include <array>
@@ -297,6 +298,20 @@ struct maintenance_counters {
   disk_histogram flush_duration;
 };
 
+/// The verdict of the health monitor.
+struct health_counters {
+  /// A `health_cause`.
+  gauge cause;
+  gauge refusing;
+  /// Leadership transfers that this member began because it was degraded.
+  counter handovers;
+
+  void note(const member_health& health) {
+    cause.set(static_cast<std::int64_t>(health.cause));
+    refusing.set(health.writable ? 0 : 1);
+  }
+};
+
 /// Everything that actors count while they work. One per node, shared by those who count and those
 /// who show it.
 struct node_counters {
@@ -308,6 +323,7 @@ struct node_counters {
   watch_counters watches;
   alarm_gauges alarms;
   maintenance_counters maintenance;
+  health_counters health;
 };
 
 } // namespace troupe::metrics

@@ -77,6 +77,10 @@ std::string text(const append_reply& reply) {
   return result;
 }
 
+std::string text(const lag_report_v1&) {
+  return "lag_report";
+}
+
 std::string text(const lead_promise& promise) {
   return "lead_promise term=" + std::to_string(promise.term.value)
          + " round=" + std::to_string(promise.round);

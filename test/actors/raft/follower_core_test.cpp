@@ -1,5 +1,6 @@
 #include "actors/raft/core/follower_core.hpp"
 #include "messages/ensure.hpp"
+#include "messages/outdated.hpp"
 #include "test/actors/raft/following.hpp"
 
 #include <gmock/gmock.h>
@@ -219,7 +220,8 @@ TEST(follower_core, an_old_append_does_not_cut_newer_entries) {
 
 TEST(follower_core, a_committed_entry_is_never_overwritten_5_4_3) {
   follower_core core{make_replica({.term = 2, .log = {1, 1}, .commit_hint = 2})};
-  EXPECT_THROW(core.on(append_of(2, at(1, 1), {entry_at(2, 2)})), invariant_error);
+  EXPECT_THROW(core.on(append_of(2, at(1, 1), {entry_at(2, 2)})), diverged_error);
+  EXPECT_THROW(core.on(append_of(2, at(2, 2), {})), diverged_error);
 }
 
 TEST(follower_core, two_leaders_in_one_term_are_a_broken_invariant_5_2) {

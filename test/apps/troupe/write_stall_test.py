@@ -1,7 +1,4 @@
-"""Writes while the preload library blocks all file operations of RocksDB.
-
-A blocked defragmentation stops no write. Full memtables do: writes time out, Raft keeps running, and the leader
-recovers.
+"""Members whose disk hangs: the preload library blocks all file operations of RocksDB or of the Raft log.
 
 Usage: write_stall_test.py TROUPE LIBUNSYNCED
 """
@@ -9,6 +6,8 @@ Usage: write_stall_test.py TROUPE LIBUNSYNCED
 import os
 import sys
 import unittest
+import urllib.error
+import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from running_cluster import API, Running, etcdctl, until
@@ -21,10 +20,23 @@ VALUE_BYTES = 512 << 10
 MAX_PUTS = 400
 # Far above the server's request timeout.
 CLIENT_TIMEOUT = 30.0
+REFUSED = "there is no connection available"
 
 
 def stall_metrics(member):
     return {state: member.metric(f"troupe_rocksdb_writes_{state}") for state in ("delayed", "stopped")}
+
+
+def probes(member):
+    """Returns the statuses of /livez, /readyz and /health."""
+    statuses = []
+    for path in ("livez", "readyz", "health"):
+        try:
+            with urllib.request.urlopen(f"{member.url}/{path}", timeout=CLIENT_TIMEOUT) as page:
+                statuses.append(page.status)
+        except urllib.error.HTTPError as error:
+            statuses.append(error.code)
+    return statuses
 
 
 class WriteStall(Running):
@@ -41,13 +53,13 @@ class WriteStall(Running):
     def terms(self, members):
         return {(status["leader"], status["raftTerm"]) for status in self.statuses(members).values()}
 
-    def found(self, count, arguments=()):
+    def found(self, count, arguments=(), disk="state"):
         members = founding(count, self.program, self.directory, arguments)
         for member in members:
             member.data_dir.mkdir(mode=0o700)
             member.environment = {
                 "LD_PRELOAD": self.preload,
-                "UNSYNCED_ROOT": member.data_dir / "state",
+                "UNSYNCED_ROOT": member.data_dir / disk,
                 "UNSYNCED_HOLD": member.directory / "hold",
             }
         return self.start(members)
@@ -69,12 +81,34 @@ class WriteStall(Running):
             self.assertTrue(defragmentation.result(60).ok)
             etcdctl([member], "defrag")  # leaves nothing to flush for the next round
 
-    def test_writes_time_out_during_a_stall_and_the_leader_recovers(self):
+    def test_a_hung_fsync_is_logged_once_and_fails_the_probes_until_it_returns(self):
+        (member,) = self.found(1, disk="log")
+        client, hold = self.connect(member), member.directory / "hold"
+        hold.touch()
+        self.assertEqual(self.put(client, b"unknown").text, "etcdserver: request timed out")
+        until(lambda: probes(member) == [200, 503, 503], member.log_tail)
+        self.assertEqual(self.put(client, b"refused").text, REFUSED)
+        hold.unlink()
+        until(lambda: probes(member) == [200, 200, 200], member.log_tail)
+        self.assertEqual(etcdctl([member], "get", "", "--prefix", "--keys-only").split(), ["unknown"])
+        self.assertEqual(member.log_path.read_text().count("log_stalled"), 1)
+
+    def test_a_hung_flush_is_logged_while_the_member_still_serves(self):
+        (member,) = self.found(1, ["--memory-budget-bytes=64M"])
+        client, hold = self.connect(member), member.directory / "hold"
+        hold.touch()
+        for number in range(30):
+            self.assertTrue(self.put(client, b"%d" % number, os.urandom(VALUE_BYTES)).ok)
+        until(lambda: "flush_stalled" in member.log_tail(), member.log_tail)
+        self.assertEqual(probes(member), [200, 200, 200])
+        hold.unlink()
+        until(lambda: not member.metric("troupe_member_degraded"), member.log_tail)
+
+    def test_a_leader_in_a_write_stall_hands_over_and_recovers(self):
         members = self.found(3, ["--memory-budget-bytes=64M", "--election-timeout=2000"])
         etcdctl(members, "put", "before", "v")
         leader = self.leader(members)
         client = self.connect(leader)
-        terms = self.terms(members)
 
         self.assertEqual(stall_metrics(leader), {"delayed": 0, "stopped": 0})
         self.assertEqual(leader.metric("troupe_rocksdb_write_stall_seconds_total"), 0)
@@ -87,12 +121,16 @@ class WriteStall(Running):
             answer = self.put(client, key.encode(), os.urandom(VALUE_BYTES))
             if not answer.ok:
                 break
-        self.assertEqual((answer.code, answer.text), ("UNAVAILABLE", "etcdserver: request timed out"))
+        self.assertEqual(answer.code, "UNAVAILABLE")
+        self.assertRegex(answer.text, "^etcdserver: request timed out")
 
-        # The stall has now lasted several election timeouts. The leader still commits for the others.
-        follower = next(member for member in members if member is not leader)
-        self.assertTrue(self.put(self.connect(follower), b"during").ok)
-        self.assertEqual(self.terms(members), terms)
+        successor = self.leader([member for member in members if member is not leader])
+        self.assertTrue(self.put(self.connect(successor), b"during").ok)
+        terms = self.terms(members)
+        self.assertEqual(self.put(client, b"refused").text, REFUSED)
+        self.assertEqual((probes(leader), probes(successor)), ([200, 503, 503], [200, 200, 200]))
+        self.assertEqual(leader.metric('troupe_member_degraded{cause="apply_stalled"}'), 1)
+        self.assertEqual(leader.metric("troupe_degraded_leader_transfers_total"), 1)
         self.assertEqual(etcdctl([leader], "get", "before", "--consistency=s"), "before\nv\n")
         self.assertEqual(etcdctl([leader], "get", key, "--consistency=s"), "", "the write is still blocked")
         self.assertEqual(stall_metrics(leader), {"delayed": 0, "stopped": 1})

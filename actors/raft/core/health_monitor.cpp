@@ -1,0 +1,212 @@
+#include "actors/raft/core/health_monitor.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace troupe::raft {
+
+namespace {
+
+/// Two lags count as equal unless they differ by this factor.
+constexpr int lag_ratio = 4;
+
+// In multiples of `health_monitor::unit_`.
+constexpr double stalled_after = 1.5;
+constexpr int slow_after = 3;
+constexpr int far_behind_after = 5;
+constexpr int replication_stalled_after = 2;
+constexpr int unwritable_after = 4;
+/// A flush or a large request can take several seconds on a healthy member.
+constexpr int long_work_stalled_after = 15;
+constexpr double recovered_after = 0.5;
+constexpr int stalled_handover_interval = 5;
+constexpr int slow_handover_interval = 30;
+
+auto severity_of(const member_health& health) {
+  return std::tuple{!health.serving, !health.writable, health.cause};
+}
+
+/// Bounds a peer's figure, so that arithmetic on it cannot overflow.
+lag_tracker::duration reported_duration(std::uint64_t ms) {
+  return lag_tracker::duration{std::min(ms, std::uint64_t{1} << 40)};
+}
+
+} // namespace
+
+health_monitor::health_monitor(member_id self, duration tick, unsigned election_timeout_ticks)
+    : self_(self), tick_(tick), election_timeout_(tick * election_timeout_ticks),
+      unit_(std::max<duration>(election_timeout_, std::chrono::seconds{1})),
+      notable_lag_(std::max(2 * tick, std::min(unit_ / 10, election_timeout_ / 3))),
+      log_(std::max(2 * tick, unit_ / 10)), apply_(unit_), flush_(unit_) {}
+
+std::optional<lag_report_v1> health_monitor::on_tick(health_sample sample) {
+  now_ += tick_;
+  sample_ = std::move(sample);
+  log_.sample(now_, sample_.batch, sample_.durable_batch);
+  apply_.sample(now_, sample_.delivered.value, sample_.applied.value);
+  flush_.sample(now_, sample_.store.flushes_begun, sample_.store.flushes_done);
+  std::erase_if(peers_, [&](const auto& each) { return !sample_.voters.contains(each.first); });
+  if (now_ - last_append_ >= election_timeout_)
+    replicated_at_ = now_;
+
+  const auto next = judge();
+  const bool improves = severity_of(next) < severity_of(verdict_);
+  if (!improves || verdict_persists())
+    verdict_confirmed_at_ = now_;
+  if (!improves || now_ - verdict_confirmed_at_ >= recovered_after * unit_)
+    verdict_ = next;
+
+  if (lag() < notable_lag_ || now_ < next_report_ || sample_.store.feature_level < lag_report_level)
+    return std::nullopt;
+  next_report_ = now_ + election_timeout_ / 4;
+  faster_peer_applied_ = std::min(sample_.applied + 1, sample_.commit);
+  auto report = report_over(window());
+  report.window_ms = static_cast<std::uint64_t>(window().count());
+  return report;
+}
+
+std::optional<lag_report_v1> health_monitor::on(const lag_report_v1& report) {
+  auto& peer = peers_[report.from];
+  const auto until = [&](bool holds) { return holds ? now_ + election_timeout_ : duration{0}; };
+  const auto log_lag = reported_duration(report.log_lag_ms);
+  if (report.window_ms != 0)
+    peer.lagged_at = now_;
+  // A response has the peer's past peak; only its own requests show that it still lags.
+  peer.waits_for_log_until = until(report.leader == self_ && log_lag >= notable_lag_
+                                   && lag_ratio * log_lag > log_.stalled_for()
+                                   && now_ - peer.lagged_at < unwritable_after * unit_);
+  peer.degraded_until = until(!report.healthy);
+  if (report.window_ms != 0)
+    return report_over(reported_duration(report.window_ms));
+  peer.lag = std::max(log_lag, reported_duration(report.apply_lag_ms));
+  peer.faster_until =
+    until(report.healthy && report.applied >= faster_peer_applied_
+          && lag_ratio * peer.lag <= std::max(log_.peak(window()), apply_.peak(window())));
+  return std::nullopt;
+}
+
+void health_monitor::on_link(member_id peer, bool up) {
+  if (up)
+    links_down_.erase(peer);
+  else
+    links_down_.insert(peer);
+}
+
+void health_monitor::on_append(member_id leader, log_index confirmed, bool unconfirmed) {
+  last_append_ = now_;
+  const bool progressed = std::exchange(confirmed_, confirmed) != confirmed;
+  // Responses that wait for this member's own fsync say nothing about the link.
+  const bool blocked = (unconfirmed && log_.lag() < notable_lag_) || links_down_.contains(leader);
+  if (progressed || !blocked)
+    replicated_at_ = now_;
+}
+
+bool health_monitor::defers_campaign() const {
+  return verdict_.cause != health_cause::none || log_.stalled_for() >= election_timeout_;
+}
+
+bool health_monitor::is_apply_blocked() const {
+  return std::max(log_.stalled_for(), apply_.stalled_for()) >= notable_lag_;
+}
+
+bool health_monitor::waits_for_log(member_id peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && now_ < found->second.waits_for_log_until;
+}
+
+bool health_monitor::is_degraded(member_id peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && now_ < found->second.degraded_until;
+}
+
+member_id health_monitor::successor() const {
+  member_id best;
+  for (const auto id : sample_.voters.incoming)
+    if (is_faster(id) && (best == member_id{} || peers_.at(id).lag < peers_.at(best).lag))
+      best = id;
+  return best;
+}
+
+member_id health_monitor::take_handover() {
+  const auto now = judge();
+  // Members flush at different times, so a stalled flush does not show that another does better.
+  const bool helps =
+    !now.serving || now.cause == health_cause::log_slow || now.cause == health_cause::apply_slow;
+  const auto interval = (now.serving ? slow_handover_interval : stalled_handover_interval) * unit_;
+  if (!helps || lag() < notable_lag_ || (last_handover_ && now_ - *last_handover_ < interval))
+    return {};
+  last_handover_ = now_;
+  return successor();
+}
+
+health_monitor::duration health_monitor::lag() const {
+  return std::max(log_.lag(), apply_.lag());
+}
+
+health_monitor::duration health_monitor::window() const {
+  // The backlog behind a large request belongs to that request. The cap lets a member notice that
+  // only the others have recovered from a long stall.
+  return std::min(lag() + apply_.slow_for() + unit_, long_work_stalled_after * unit_);
+}
+
+lag_report_v1 health_monitor::report_over(duration window) const {
+  return {.from = self_,
+          .leader = sample_.leader,
+          .log_lag_ms = static_cast<std::uint64_t>(log_.peak(window).count()),
+          .apply_lag_ms = static_cast<std::uint64_t>(apply_.peak(window).count()),
+          .applied = sample_.applied,
+          .healthy = verdict_.cause == health_cause::none && !sample_.quarantined};
+}
+
+bool health_monitor::is_faster(member_id peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && now_ < found->second.faster_until;
+}
+
+bool health_monitor::has_faster_quorum() const {
+  return is_quorum(sample_.voters, [&](member_id id) { return is_faster(id); });
+}
+
+member_health health_monitor::judge() const {
+  using enum health_cause;
+  const bool has_faster_peer = successor() != member_id{};
+  if (log_.stalled_for() >= stalled_after * unit_ && has_faster_quorum())
+    return {.cause = log_stalled, .serving = false, .writable = false};
+  if ((apply_.stalled_for() >= stalled_after * unit_ || apply_.lag() >= far_behind_after * unit_)
+      && has_faster_peer)
+    return {.cause = apply_stalled, .serving = false, .writable = false};
+  if (last_append_ - replicated_at_ >= replication_stalled_after * unit_)
+    return {.cause = replication_stalled, .serving = false, .writable = false};
+
+  if (log_.stalled_for() >= unwritable_after * unit_)
+    return {.cause = log_stalled, .writable = false};
+  if (apply_.stalled_for() >= long_work_stalled_after * unit_
+      || std::min(apply_.stalled_for(), flush_.stalled_for()) >= unwritable_after * unit_)
+    return {.cause = apply_stalled, .writable = false};
+
+  if (log_.slow_for() >= slow_after * unit_ && has_faster_quorum())
+    return {.cause = log_slow};
+  if (apply_.slow_for() >= slow_after * unit_ && has_faster_peer)
+    return {.cause = apply_slow};
+  return {.cause = flush_.stalled_for() >= long_work_stalled_after * unit_ ? flush_stalled : none};
+}
+
+bool health_monitor::verdict_persists() const {
+  if (!verdict_.writable && successor() == member_id{})
+    return false;
+  switch (verdict_.cause) {
+  case health_cause::log_stalled:
+    return log_.lag() >= unit_;
+  case health_cause::apply_stalled:
+    return apply_.lag() >= unit_;
+  case health_cause::log_slow:
+    return log_.slow_for() > duration{0};
+  case health_cause::apply_slow:
+    return apply_.slow_for() > duration{0};
+  default:
+    return false;
+  }
+}
+
+} // namespace troupe::raft

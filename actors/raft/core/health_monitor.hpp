@@ -1,0 +1,132 @@
+#pragma once
+
+#include "actors/raft/core/lag_tracker.hpp"
+#include "actors/raft/core/quorum.hpp"
+#include "messages/health.hpp"
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+
+namespace troupe::raft {
+
+/// What the health monitor needs from outside Raft, at each tick.
+struct store_sample {
+  std::uint32_t feature_level = 0;
+  /// The store's flushes so far.
+  std::uint64_t flushes_begun = 0;
+  std::uint64_t flushes_done = 0;
+};
+
+/// A member's progress at one tick.
+struct health_sample {
+  member_id leader;
+  electorate voters;
+  /// Writes of the Raft log.
+  std::uint64_t batch = 0;
+  std::uint64_t durable_batch = 0;
+  log_index commit;
+  /// Passed to the applier.
+  log_index delivered;
+  log_index applied;
+  bool quarantined = false;
+  store_sample store;
+};
+
+/// Judges a member from its fsyncs, flushes, apply lag and link to the leader. A member that lags
+/// asks the voters how long they waited during the same time, so slowness that they share moves
+/// neither leader nor clients. A healthy cluster exchanges no reports.
+///
+/// Pure. Time is counted in ticks, so a pause of the process is not lag.
+class health_monitor {
+public:
+  using duration = lag_tracker::duration;
+
+  health_monitor(member_id self, duration tick, unsigned election_timeout_ticks);
+
+  /// Returns a report for the other voters, if one is due.
+  std::optional<lag_report_v1> on_tick(health_sample sample);
+
+  /// Returns the response, if the report requests one.
+  std::optional<lag_report_v1> on(const lag_report_v1& report);
+
+  void on_link(member_id peer, bool up);
+
+  /// @param confirmed how much of this member's log the leader knows to match.
+  /// @param unconfirmed the leader would know more if it had this member's responses.
+  void on_append(member_id leader, log_index confirmed, bool unconfirmed);
+
+  const member_health& verdict() const {
+    return verdict_;
+  }
+
+  /// Whether the other members should get the first chance in an election.
+  bool defers_campaign() const;
+
+  /// Whether the log or the store has briefly made no progress, which may be the start of a stall.
+  bool is_apply_blocked() const;
+
+  /// Whether `peer` follows this member, and waits for its log about as long or longer.
+  bool waits_for_log(member_id peer) const;
+
+  /// Whether `peer` has just reported that it is not healthy.
+  bool is_degraded(member_id peer) const;
+
+  /// For a leader. Returns a voter if a transfer is due, and starts the rate limit; else 0.
+  member_id take_handover();
+
+private:
+  struct peer_lag {
+    /// Until when its last response shows that it does not share this member's lag.
+    duration faster_until{0};
+    duration lag{0};
+    duration lagged_at{0};
+    duration waits_for_log_until{0};
+    duration degraded_until{0};
+  };
+
+  duration lag() const;
+  /// The recent past over which lags are compared.
+  duration window() const;
+  lag_report_v1 report_over(duration window) const;
+  bool is_faster(member_id peer) const;
+  /// Returns the fastest healthy voter that does not share this member's lag; 0 if there is none.
+  member_id successor() const;
+  /// Whether the faster voters can commit without this member's log.
+  bool has_faster_quorum() const;
+  member_health judge() const;
+  /// Whether the verdict stays, although `judge` may not reach it again.
+  bool verdict_persists() const;
+
+  member_id self_;
+  duration tick_;
+  duration election_timeout_;
+  /// The unit of all thresholds: the election timeout, but at least a second.
+  duration unit_;
+  /// The lag from which this member compares itself with the voters.
+  duration notable_lag_;
+  duration now_{0};
+  health_sample sample_;
+  lag_tracker log_;
+  lag_tracker apply_;
+  lag_tracker flush_;
+
+  /// Voters only.
+  std::map<member_id, peer_lag> peers_;
+  duration next_report_{0};
+  /// A peer that has applied less is idle or behind, not faster.
+  log_index faster_peer_applied_;
+
+  std::set<member_id> links_down_;
+  log_index confirmed_;
+  duration last_append_{0};
+  /// When replication last made progress, or had none to make.
+  duration replicated_at_{0};
+
+  member_health verdict_;
+  duration verdict_confirmed_at_{0};
+  std::optional<duration> last_handover_;
+};
+
+} // namespace troupe::raft

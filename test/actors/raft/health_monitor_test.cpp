@@ -1,0 +1,203 @@
+#include "actors/raft/core/health_monitor.hpp"
+
+#include <algorithm>
+#include <functional>
+#include <gtest/gtest.h>
+#include <vector>
+
+namespace troupe::raft {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// The monitors of three connected voters. The first leads, and commits an entry at every tick.
+class health_monitors : public ::testing::Test {
+protected:
+  static constexpr auto tick_length = 50ms;
+  static constexpr auto hung = 24h;
+
+  /// A stage that takes the waiting work in batches.
+  struct stage {
+    std::chrono::milliseconds takes{0};
+    std::chrono::milliseconds busy_for{0};
+    std::uint64_t taken = 0;
+    std::uint64_t done = 0;
+    std::uint64_t batch_limit = 10'000;
+
+    std::uint64_t advance(std::uint64_t submitted) {
+      if (taken == done) {
+        taken = std::min(submitted, done + batch_limit);
+        busy_for = 0ms;
+      }
+      if (busy_for >= takes)
+        done = taken;
+      busy_for += tick_length;
+      return done;
+    }
+  };
+
+  struct monitored {
+    health_monitor monitor;
+    stage log;
+    stage apply;
+    store_sample store{.feature_level = lag_report_level};
+  };
+
+  void run_for(std::chrono::milliseconds span, const std::function<void()>& each_tick = {}) {
+    for (; span > 0ms; span -= tick_length) {
+      ++commit;
+      if (each_tick)
+        each_tick();
+      for (auto* each : {&third, &second, &leader})
+        advance(*each);
+      if (const auto to = leader.monitor.take_handover(); to != member_id{})
+        handovers.push_back(to.value);
+    }
+  }
+
+  void advance(monitored& one) {
+    const auto durable = one.log.advance(commit);
+    const auto report = one.monitor.on_tick({.leader = {1},
+                                             .voters = {.incoming = {{1}, {2}, {3}}},
+                                             .batch = commit,
+                                             .durable_batch = durable,
+                                             .commit = {commit},
+                                             .delivered = {durable},
+                                             .applied = {one.apply.advance(durable)},
+                                             .store = one.store});
+    reports += report ? 1 : 0;
+    for (auto* other : {&leader, &second, &third})
+      if (report && other != &one)
+        one.monitor.on(other->monitor.on(*report).value());
+  }
+
+  monitored leader{{{1}, tick_length, 20}};
+  monitored second{{{2}, tick_length, 20}};
+  monitored third{{{3}, tick_length, 20}};
+  std::uint64_t commit = 0;
+  int reports = 0;
+  std::vector<std::uint64_t> handovers;
+};
+
+TEST_F(health_monitors, healthy_members_exchange_no_reports) {
+  run_for(60s);
+  EXPECT_EQ(reports, 0);
+  EXPECT_EQ(leader.monitor.verdict(), member_health{});
+}
+
+TEST_F(health_monitors, a_leader_with_a_hung_store_hands_over_to_a_healthy_voter_and_recovers) {
+  leader.apply.takes = second.apply.takes = hung;
+  run_for(2s);
+  EXPECT_EQ(leader.monitor.verdict(), (member_health{health_cause::apply_stalled, false, false}));
+  EXPECT_EQ(handovers, std::vector<std::uint64_t>{3});
+  EXPECT_TRUE(leader.monitor.defers_campaign());
+  leader.apply.takes = 0ms;
+  run_for(1s);
+  EXPECT_EQ(leader.monitor.verdict(), member_health{});
+  EXPECT_FALSE(leader.monitor.defers_campaign());
+}
+
+TEST_F(health_monitors, a_slow_log_keeps_serving_and_its_handovers_are_rate_limited) {
+  leader.log.takes = 200ms;
+  run_for(30s);
+  EXPECT_EQ(leader.monitor.verdict(), member_health{health_cause::log_slow});
+  EXPECT_EQ(handovers.size(), 1U);
+  run_for(5s);
+  EXPECT_EQ(handovers.size(), 2U);
+  leader.log.takes = 0ms;
+  run_for(1s);
+  EXPECT_EQ(leader.monitor.verdict(), member_health{});
+}
+
+TEST_F(health_monitors, a_slow_log_stays_if_no_quorum_is_faster) {
+  leader.log.takes = second.log.takes = 2s;
+  run_for(30s);
+  EXPECT_TRUE(handovers.empty());
+  EXPECT_TRUE(leader.monitor.waits_for_log({2}));
+  EXPECT_FALSE(leader.monitor.waits_for_log({3}));
+}
+
+TEST_F(health_monitors, a_large_request_that_the_followers_finish_first_moves_nothing) {
+  leader.apply.takes = second.apply.takes = third.apply.takes = hung;
+  run_for(4s);
+  second.apply.takes = third.apply.takes = 0ms;
+  run_for(6s);
+  leader.apply.takes = 0ms;
+  leader.apply.batch_limit = 5;
+  run_for(4s);
+  EXPECT_EQ(leader.monitor.verdict(), member_health{});
+  EXPECT_TRUE(handovers.empty());
+}
+
+TEST_F(health_monitors, a_peers_earlier_stall_does_not_delay_a_handover) {
+  second.apply.takes = third.apply.takes = hung;
+  run_for(20s);
+  second.apply.takes = third.apply.takes = 0ms;
+  run_for(2s);
+  leader.apply.takes = hung;
+  run_for(2s);
+  EXPECT_EQ(handovers.size(), 1U);
+}
+
+TEST_F(health_monitors, a_leader_that_alone_stays_hung_after_a_shared_stall_hands_over) {
+  leader.log.takes = second.log.takes = third.log.takes = hung;
+  run_for(60s);
+  EXPECT_TRUE(leader.monitor.is_degraded({2}));
+  second.log.takes = third.log.takes = 0ms;
+  run_for(5s);
+  EXPECT_FALSE(leader.monitor.waits_for_log({2}));
+  run_for(11s);
+  EXPECT_EQ(handovers.size(), 1U);
+}
+
+TEST_F(health_monitors, a_member_serves_again_when_the_others_are_as_slow) {
+  second.log.takes = hung;
+  run_for(2s);
+  EXPECT_FALSE(second.monitor.verdict().serving);
+  leader.log.takes = second.log.takes = third.log.takes = 900ms;
+  run_for(5s);
+  EXPECT_EQ(second.monitor.verdict(), member_health{});
+}
+
+TEST_F(health_monitors, members_whose_logs_all_hang_refuse_only_writes) {
+  leader.log.takes = second.log.takes = third.log.takes = hung;
+  run_for(5s);
+  EXPECT_EQ(leader.monitor.verdict(), (member_health{health_cause::log_stalled, true, false}));
+  EXPECT_TRUE(handovers.empty());
+}
+
+TEST_F(health_monitors, a_hung_flush_is_reported_while_it_lasts) {
+  leader.store.flushes_begun = 1;
+  run_for(16s);
+  EXPECT_EQ(leader.monitor.verdict(), member_health{health_cause::flush_stalled});
+  leader.store.flushes_done = 1;
+  run_for(1s);
+  EXPECT_EQ(leader.monitor.verdict(), member_health{});
+}
+
+TEST_F(health_monitors, reports_wait_for_the_feature_level) {
+  leader.store.feature_level = lag_report_level - 1;
+  leader.apply.takes = hung;
+  run_for(16s);
+  EXPECT_EQ(reports, 0);
+  EXPECT_FALSE(leader.monitor.verdict().writable);
+}
+
+TEST_F(health_monitors, a_follower_whose_responses_are_lost_stops_serving) {
+  run_for(3s, [&] { second.monitor.on_append({1}, {5}, true); });
+  EXPECT_EQ(second.monitor.verdict(),
+            (member_health{health_cause::replication_stalled, false, false}));
+  run_for(1s, [&] { second.monitor.on_append({1}, {commit}, true); });
+  EXPECT_EQ(second.monitor.verdict(), member_health{});
+}
+
+TEST_F(health_monitors, a_lost_link_counts_only_while_the_leader_still_sends) {
+  second.monitor.on_link({1}, false);
+  run_for(3s, [&] { second.monitor.on_append({1}, {5}, false); });
+  EXPECT_FALSE(second.monitor.verdict().serving);
+  run_for(2s);
+  EXPECT_EQ(second.monitor.verdict(), member_health{});
+}
+
+} // namespace
+} // namespace troupe::raft
