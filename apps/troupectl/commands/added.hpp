@@ -25,6 +25,7 @@ extern const std::vector<flag> export_flags;
 extern const std::vector<flag> import_flags;
 
 // migrate.cpp; its flags are in restoring.cpp
+int member_replace(context&);
 int migrate(context&);
 extern const std::vector<flag> migrate_flags;
 

@@ -59,6 +59,15 @@ std::span<const command> added_commands() {
      "A failed import prints the line to resume from; importing a line twice is harmless.\n"
      "Leases are ignored without --with-leases.\n"
      "--base64 reads the output of: etcdctl get --prefix '' -w json | jq -c '.kvs[]'"},
+    {"member replace",
+     "<name>",
+     "Replaces a member that has lost its data with a new one at the same peer URLs",
+     member_replace,
+     {},
+     "member replace n2",
+     "Removes the member and adds it again under a new ID. Then start it with an empty data\n"
+     "directory. It votes once it has caught up; a learner stays a learner. The command needs a\n"
+     "quorum, and refuses while the member answers at its client URLs or at --endpoints."},
     {"migrate", "[options] [etcd-data-dir]",
      "Makes a Troupe data directory from a running etcd cluster or a stopped member", migrate,
      migrate_flags,

@@ -1,11 +1,16 @@
 #include "apps/troupe/value.hpp"
+#include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/ids.hpp"
 #include "apps/troupectl/commands/kv_requests.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 
+#include <algorithm>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <ostream>
+#include <set>
 
 namespace troupe::ctl {
 
@@ -77,6 +82,43 @@ void print_start_settings(const std::string& name, const std::string& urls,
       << "\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n";
 }
 
+pb::Member member_named(context& it, const std::string& name) {
+  pb::MemberListRequest request;
+  request.set_linearizable(true);
+  const auto list = it.client().call(request);
+  const auto has_name = [&](const pb::Member& one) { return one.name() == name; };
+  if (const auto count = std::ranges::count_if(list.members(), has_name); count != 1)
+    throw command_failed(exit_error,
+                         fmt::format("{} member has the name {}; see 'member list'",
+                                     count == 0 ? "no" : "more than one", go::quote(name)));
+  return *std::ranges::find_if(list.members(), has_name);
+}
+
+bool answers_at(context& it, const std::string& endpoint, std::uint64_t id) try {
+  // Shares the command's login, and waits no longer than a connection may take.
+  auto options = it.client().options();
+  options.endpoints = {endpoint};
+  if (options.dial_timeout.count() > 0)
+    options.command_timeout = options.dial_timeout;
+  return client{options}.call(pb::StatusRequest{}).header().member_id() == id;
+} catch (const call_failed& failure) {
+  // Any other error comes from a server that runs, and that may be this member.
+  if (!failure.tls_problem.empty()
+      || (failure.status != status_unavailable && failure.status != status_deadline_exceeded))
+    throw;
+  return false;
+}
+
+void refuse_if_running(context& it, const pb::Member& member) {
+  std::set<std::string> endpoints{member.clienturls().begin(), member.clienturls().end()};
+  endpoints.insert(it.connection().endpoints.begin(), it.connection().endpoints.end());
+  for (const auto& endpoint : endpoints)
+    if (answers_at(it, endpoint, member.id()))
+      throw command_failed(
+        exit_error,
+        fmt::format("member {:x} still answers at {}; stop it first", member.id(), endpoint));
+}
+
 } // namespace
 
 int member_add(context& it) {
@@ -99,6 +141,40 @@ int member_remove(context& it) {
   pb::MemberRemoveRequest request;
   request.set_id(id);
   it.display().member_remove(id, it.client().call(request));
+  return exit_success;
+}
+
+int member_replace(context& it) {
+  if (it.arguments.size() != 1 || it.arguments[0].empty())
+    refuse("member replace needs the name of one member");
+  const auto& name = it.arguments[0];
+  it.try_display([](printer& to) {
+    to.member_remove(0, {});
+    to.member_add({});
+  });
+  const auto old = member_named(it, name);
+  refuse_if_running(it, old);
+  const auto urls = fmt::format("{}", fmt::join(old.peerurls(), ","));
+  pb::MemberRemoveRequest removal;
+  removal.set_id(old.id());
+  pb::MemberAddRequest addition;
+  *addition.mutable_peerurls() = old.peerurls();
+  addition.set_islearner(old.islearner());
+  try {
+    const auto removed = it.client().call(removal);
+    if (it.simple())
+      it.display().member_remove(old.id(), removed);
+    const auto added = it.client().call(addition);
+    it.display().member_add(added);
+    if (it.simple())
+      print_start_settings(name, urls, added, it.out);
+  } catch (const call_failed& failure) {
+    throw command_failed(exit_error,
+                         fmt::format("{}; if 'member list' no longer shows the member's peer URLs, "
+                                     "finish with 'member add {} --peer-urls={}{}'",
+                                     it.with_cause(failure), name, urls,
+                                     old.islearner() ? " --learner" : ""));
+  }
   return exit_success;
 }
 
