@@ -191,7 +191,7 @@ struct node_config {
   bool json_gateway = true;
 
   /// Origins whose pages may read what the client port answers over HTTP, as browsers send them
-  /// ("http://host:port"); "*" or none: every one.
+  /// ("http://host:port"); "*" or none: every one, except where a client certificate is required.
   std::vector<std::string> cors = {"*"};
 
   /// Names under which plaintext HTTP requests may address this member, without port; a request for
@@ -307,6 +307,11 @@ struct node_config {
 
   /// Uses RocksDB's own memtable, a skip list, instead of Troupe's. The files are the same.
   bool skiplist_memtable = false;
+
+  /// A member whose data is lost, corrupt or outdated replaces itself under a new id, and lets the
+  /// others do so. `node::launch` then blocks until a quorum admits it or, for a new cluster, until
+  /// all of `initial_cluster` are being launched: give each its own thread.
+  bool auto_rejoin = false;
 };
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 #include "actors/raft/handles.hpp"
 #include "messages/membership.hpp"
 #include "messages/peer.hpp"
+#include "messages/rejoin.hpp"
 #include "messages/type_ids.hpp"
 
 #include <caf/message.hpp>
@@ -68,6 +69,13 @@ struct hello_judged {
   features_v1 features;
 };
 
+/// From a session to the manager.
+struct rejoin_query {
+  rejoin_request_v1 request;
+  /// False if it came in plaintext to a member that has peer TLS.
+  bool trusted = false;
+};
+
 /// Subscribes the applier to the announcements of the connected peers.
 struct follow_peer_features {
   caf::typed_actor<caf::reacts_to<peer_features>> listener;
@@ -87,12 +95,14 @@ using peer_manager_actor =
                    // From a session: its peer's announcement has changed.
                    caf::reacts_to<features_v1>, caf::replies_to<describe_v1>::with<description_v1>,
                    caf::replies_to<judge_hello>::with<hello_judged>,
+                   caf::replies_to<rejoin_query>::with<rejoin_status_v1>,
                    // Start links that are missing: from itself, and
                    // once when there is all that a link needs.
                    caf::reacts_to<tick>, caf::reacts_to<end_peers>>;
 
 } // namespace troupe::peer
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer::rejoin_query)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer::end_session)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer::say_back)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer::judge_hello)

@@ -51,7 +51,7 @@ hello_refusal hello_rules::refusal_of(const hello_v1& said, member_id expected,
     return hello_refusal::other_protocol;
   if (said.cluster != own_.cluster)
     return hello_refusal::other_cluster;
-  if (said.receiver != own_.member)
+  if (said.receiver != own_.member || own_.member == member_id{})
     return hello_refusal::other_receiver;
   if (said.member == own_.member || said.member == member_id{})
     return hello_refusal::bad_id;
@@ -97,6 +97,10 @@ member_id sender_of(const append& what) {
 
 member_id sender_of(const append_reply& what) {
   return what.follower;
+}
+
+member_id sender_of(const lag_report_v1& what) {
+  return what.from;
 }
 
 member_id sender_of(const lead_promise& what) {

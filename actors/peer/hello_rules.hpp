@@ -1,5 +1,6 @@
 #pragma once
 
+#include "messages/health.hpp"
 #include "messages/features.hpp"
 #include "messages/ids.hpp"
 #include "messages/lease.hpp"
@@ -59,6 +60,12 @@ public:
     return configured_.contains(id);
   }
 
+  /// Returns the highest known boot count of a member; 0 if there is none.
+  boot_count boot_of(member_id id) const {
+    const auto found = seen_.find(id);
+    return found == seen_.end() ? boot_count{} : found->second.boot;
+  }
+
 private:
   hello_refusal refusal_of(const hello_v1& said, member_id expected,
                            const features_v1& theirs) const;
@@ -75,6 +82,7 @@ member_id sender_of(const request_vote_reply& what);
 member_id sender_of(const append& what);
 member_id sender_of(const append_reply& what);
 member_id sender_of(const lead_promise& what);
+member_id sender_of(const lag_report_v1& what);
 member_id sender_of(const timeout_now& what);
 member_id sender_of(const forward_propose& what);
 member_id sender_of(const forward_refused& what);

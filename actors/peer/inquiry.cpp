@@ -9,6 +9,7 @@
 #include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <caf/actor_cast.hpp>
+#include <caf/after.hpp>
 #include <caf/io/middleman.hpp>
 #include <caf/io/scribe.hpp>
 #include <caf/logger.hpp>
@@ -23,30 +24,35 @@ namespace troupe::peer {
 
 namespace {
 
-using described = caf::typed_actor<caf::replies_to<describe_v1>::with<description_v1>>;
+using described = caf::typed_actor<caf::replies_to<describe_v1>::with<description_v1>,
+                                   caf::replies_to<rejoin_request_v1>::with<rejoin_status_v1>>;
 
 /// What the other end may announce at once: far more than a list of members takes.
 constexpr std::size_t max_answer_bytes = std::size_t{4} << 20;
 
-std::optional<description_v1> describe(caf::actor_system& system, connection opened,
-                                       std::chrono::milliseconds patience, std::string& why) {
+void describe(caf::actor_system& system, connection opened, std::chrono::milliseconds patience,
+              const rejoin_request_v1& request, inquiry_result& result) {
   auto line = std::make_shared<wire>(opened.socket.get(), max_answer_bytes);
   const auto port = opened.other_end.port;
   auto scribe = make_peer_scribe(multiplexer_of(system), std::move(opened), line);
   auto broker = system.middleman().named_broker<peer_broker>(caf::atom("BASPout"));
   caf::scoped_actor self{system};
-  std::optional<description_v1> result;
   caf::strong_actor_ptr remote;
-  auto failed = [&](const caf::error& error) { why = system.render(error); };
+  auto failed = [&](const caf::error& error) { result.error = system.render(error); };
   self->request(broker, patience, caf::connect_atom_v, std::move(scribe), port)
     .receive([&](const caf::node_id&, const caf::strong_actor_ptr& other,
                  const std::set<std::string>&) { remote = other; },
              failed);
-  if (remote)
-    self->request(caf::actor_cast<described>(remote), patience, describe_v1{})
-      .receive([&](const description_v1& answer) { result = answer; }, failed);
+  if (remote) {
+    // An older release drops the first request. Responses keep their order, so it costs no wait.
+    const auto session = caf::actor_cast<described>(remote);
+    self->send(session, request);
+    self->request(session, patience, describe_v1{})
+      .receive([&](const description_v1& answer) { result.description = answer; }, failed);
+    self->receive([&](const rejoin_status_v1& status) { result.status = status; },
+                  caf::after(std::chrono::seconds{0}) >> [] {});
+  }
   line->hang_up();
-  return result;
 }
 
 /// Sends a request that fits into the socket's empty buffer.
@@ -89,10 +95,10 @@ inquiry::inquiry(std::string url, std::shared_ptr<tls::tls_context> tls,
       std::move(tls));
 }
 
-inquiry_result inquiry::ask() {
+inquiry_result inquiry::ask(const rejoin_request_v1& request, bool detect_etcd) {
   // OpenSSL writes to the socket on the thread that launches the node.
   const sigpipe_guard guard;
-  inquiry_result result;
+  inquiry_result result{.url = url_};
   if (!dialer_) {
     result.error = url_ + " is not a valid peer URL";
     return result;
@@ -108,14 +114,15 @@ inquiry_result inquiry::ask() {
     peer_system_config config;
     caf::actor_system system{config};
     system.middleman().run_later(block_sigpipe);
-    result.description = describe(system, std::move(*opened), timeout_, result.error);
+    describe(system, std::move(*opened), timeout_, request, result);
     // The system's destructor waits until no thread logs for it.
     caf::logger::set_current_actor_system(nullptr);
   }
   if (result.description)
     return result;
+  result.unverified = uses_tls_;
   result.verifying = uses_tls_ && time_->now() - started >= timeout_ / 2;
-  result.is_etcd = answers_as_etcd();
+  result.is_etcd = detect_etcd && answers_as_etcd();
   result.error = url_ + ": " + (result.is_etcd ? "this peer is etcd" : result.error);
   // In TLS 1.3 the server checks the client's certificate last, and then just closes.
   if (uses_tls_ && !result.is_etcd)

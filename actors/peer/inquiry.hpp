@@ -4,6 +4,7 @@
 #include "actors/runtime/tls/tls_context.hpp"
 #include "messages/clock.hpp"
 #include "messages/peer.hpp"
+#include "messages/rejoin.hpp"
 
 #include <chrono>
 #include <memory>
@@ -24,6 +25,21 @@ struct inquiry_result {
   /// A TLS peer accepted the connection but did not reply in time. It may be resolving the names in
   /// this member's certificate.
   bool verifying = false;
+  /// A TLS peer completed the handshake and then gave no reply, in time or at all.
+  bool unverified = false;
+  std::string url;
+  rejoin_status_v1 status;
+
+  /// Returns whether a member answered, rather than a process that waits to found or rejoin.
+  bool is_running() const {
+    return description && description->member != member_id{};
+  }
+
+  /// An unknown bootstrap id, on either side, matches any.
+  bool belongs_to(cluster_id cluster, bootstrap_id bootstrap) const {
+    return is_running() && description->cluster == cluster
+           && (!bootstrap || !status.bootstrap || bootstrap == status.bootstrap);
+  }
 };
 
 /// Asks the member at one peer URL for its cluster's membership, before this member's peer network
@@ -35,7 +51,8 @@ public:
           std::chrono::milliseconds timeout);
 
   /// Makes one blocking attempt. May be called again.
-  inquiry_result ask();
+  /// @param detect_etcd after a failure, connects once more to set `is_etcd`.
+  inquiry_result ask(const rejoin_request_v1& request = {}, bool detect_etcd = true);
 
 private:
   bool answers_as_etcd();

@@ -4,6 +4,7 @@
 #include "actors/runtime/counters/counter.hpp"
 #include "messages/ids.hpp"
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -29,6 +30,9 @@ struct peer_figures {
   metrics::counter disconnects;
   /// 1 while the link to it is up.
   metrics::gauge active;
+  /// See `observed_member`. Only the link writes these two.
+  std::atomic<term_t> acknowledged_in;
+  std::atomic<log_index> acknowledged;
   round_trip_histogram round_trip;
   // States that this member sends to it, and takes in from it. 1 while one is under way.
   metrics::gauge snapshot_sends;

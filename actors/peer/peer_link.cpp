@@ -6,6 +6,7 @@
 #include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 
+#include <algorithm>
 #include <caf/actor_cast.hpp>
 #include <caf/io/scribe.hpp>
 #include <caf/mailbox_element.hpp>
@@ -288,6 +289,16 @@ void pass_on(link_pointer self, const Message& what) {
   carry_out(self, *step);
 }
 
+/// Keeps the evidence against an old copy of the peer's directory beyond this member's leadership.
+/// Only committed entries count: a later leader may truncate the others.
+void note_acknowledged(link_pointer self, const append& rpc) {
+  if (rpc.confirmed == log_index{} || from_other_end(self))
+    return;
+  auto& known = *self->state.figures;
+  known.acknowledged = std::max(known.acknowledged.load(), std::min(rpc.confirmed, rpc.commit));
+  known.acknowledged_in = rpc.term;
+}
+
 void end(link_pointer self) {
   if (self->state.core->up()) {
     self->state.figures->active.set(0);
@@ -336,9 +347,13 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
   return {
     [=](const request_vote& what) { pass_on(self, what); },
     [=](const request_vote_reply& what) { pass_on(self, what); },
-    [=](const append& what) { pass_on(self, what); },
+    [=](const append& what) {
+      note_acknowledged(self, what);
+      pass_on(self, what);
+    },
     [=](const append_reply& what) { pass_on(self, what); },
     [=](const lead_promise& what) { pass_on(self, what); },
+    [=](const lag_report_v1& what) { pass_on(self, what); },
     [=](const timeout_now& what) { pass_on(self, what); },
     [=](const forward_propose& what) { pass_on(self, what); },
     [=](const forward_refused& what) { pass_on(self, what); },

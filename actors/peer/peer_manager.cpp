@@ -1,10 +1,12 @@
 #include "actors/peer/peer_manager.hpp"
 
+#include "actors/peer/replacement.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <caf/exit_reason.hpp>
 #include <caf/mailbox_element.hpp>
+#include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <chrono>
 #include <set>
@@ -83,7 +85,7 @@ using any_message =
   std::variant<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
                forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-               state_mark_v1, state_wanted_v1>;
+               state_mark_v1, state_wanted_v1, lag_report_v1>;
 
 raft::peer_handle::behavior_type way_back(raft::peer_handle::pointer self,
                                           const session_handle& session,
@@ -231,7 +233,38 @@ hello_judged on_hello(manager_pointer self, const judge_hello& asked) {
   return result;
 }
 
+rejoin_status_v1 on_rejoin(manager_pointer self, const rejoin_query& query) {
+  const auto& state = self->state;
+  auto status = state.rejoin_status();
+  status.accepts_rejoin = status.accepts_rejoin && query.trusted;
+  if (const auto change = replacement_for(query.request, state.description, status)) {
+    log::info("proposing to replace a member that lost its data",
+              {{"name", query.request.name},
+               {"old-member-id", hex(query.request.old_id)},
+               {"new-member-id", hex(query.request.new_id)}});
+    caf::anon_send(state.host->proposer,
+                   propose{{{0, entry_kind::configuration, encode(*change)}}});
+  }
+  return status;
+}
+
 } // namespace
+
+rejoin_status_v1 manager_state::rejoin_status() const {
+  auto status = host->status;
+  status.bootstrap = rules->features().bootstrap;
+  status.has_data = status.has_data || status.bootstrap || !description.started.empty();
+  for (const auto& [id, member] : others) {
+    const auto figures = host->counters->of(id);
+    status.members.push_back({.id = id,
+                              .boot = rules->boot_of(id),
+                              .acknowledged = figures->acknowledged.load(),
+                              .is_voter = !member.is_learner,
+                              .connected = sessions.contains(id) || figures->active.value() != 0,
+                              .term = figures->acknowledged_in.load()});
+  }
+  return status;
+}
 
 peer_manager_actor::behavior_type
 manager_behavior(manager_pointer self, const std::shared_ptr<const manager_host>& host) {
@@ -257,6 +290,7 @@ manager_behavior(manager_pointer self, const std::shared_ptr<const manager_host>
     [=](const features_v1& theirs) { on_announcement(self, theirs); },
     [=](const describe_v1&) { return self->state.description; },
     [=](const judge_hello& asked) { return on_hello(self, asked); },
+    [=](const rejoin_query& query) { return on_rejoin(self, query); },
     [=](const tick&) {
       if (start_missing_links(self)) {
         mend_ways_back(self);

@@ -26,12 +26,18 @@ struct manager_host {
   std::function<peer_link_actor(const peer_manager_actor& manager, member_id peer, hello_v1 hello,
                                 const std::vector<std::string>& urls)>
     start_link;
+  /// As of the start. The manager adds what it observes.
+  rejoin_status_v1 status;
+  /// Takes the proposals to replace a member.
+  caf::typed_actor<caf::reacts_to<propose>> proposer;
 };
 
 struct manager_state {
   manager_state() = default;
 
   static inline const char* name = "peer.manager";
+
+  rejoin_status_v1 rejoin_status() const;
 
   struct entry {
     std::vector<std::string> urls;

@@ -97,6 +97,8 @@ void peer_network::parts::begin(raft::peer_handle to, network_listener listener)
   host->runs = config.known_runs;
   host->introduced = config.introduced;
   host->listener = listener;
+  host->status = config.status;
+  host->proposer = caf::actor_cast<decltype(host->proposer)>(member);
   host->counters = config.counters;
   host->start_link = [this](const peer_manager_actor& judge, member_id peer, hello_v1 hello,
                             const std::vector<std::string>& urls) {
@@ -146,7 +148,8 @@ void peer_network::parts::arrived(arrival guest) {
   auto host = std::make_shared<session_host>();
   host->config = {.other_end = guest.from.other_end,
                   .greeting = config.timing.greeting,
-                  .silence = config.timing.silence * 3};
+                  .silence = config.timing.silence * 3,
+                  .trusted = !tls || guest.from.tls.has_value()};
   host->network = network;
   host->member = member;
   host->seat = std::move(guest.seat);

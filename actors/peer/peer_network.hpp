@@ -64,6 +64,8 @@ struct peer_config {
   std::shared_ptr<link_filter> filter = {};
   /// See `thread_config::inline_actors`.
   bool inline_actors = true;
+  /// See `manager_host::status`.
+  rejoin_status_v1 status = {};
 };
 
 /// The peer port of one member and its links to all others: an actor system of its own, with one

@@ -69,7 +69,10 @@ void on_hello(session_pointer self, const hello_v1& said) {
               judge_hello{said, {}, peer_session_actor{self}, state.features})
     .then(
       [=](const hello_judged& judged) {
-        if (judged.refusal == hello_refusal::none)
+        // A process that waits to found or rejoin is no member yet; the peer just dials again.
+        if (judged.answer.member == member_id{})
+          self->quit();
+        else if (judged.refusal == hello_refusal::none)
           accept(self, said, judged);
         else
           refuse(self, said, judged.refusal);
@@ -114,8 +117,11 @@ void on_tick(session_pointer self) {
   auto received = state.host->wire->received();
   auto since = received - std::exchange(state.received, received);
   bool known = state.peer != member_id{};
-  self->delayed_send(
-    self, until_next_multiple(now(self), known ? config.serving_tick : config.tick), tick{});
+  const auto time = now(self);
+  state.heard = excluding_pause(state.heard, state.tick_due, time);
+  const auto delay = until_next_multiple(time, known ? config.serving_tick : config.tick);
+  state.tick_due = time + delay;
+  self->delayed_send(self, delay, tick{});
   if (known) {
     state.figures->received_bytes.add(since);
     if (since > 0)
@@ -159,6 +165,7 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
     [=](const append& what) { pass_on(self, sender_of(what)); },
     [=](const append_reply& what) { pass_on(self, sender_of(what)); },
     [=](const lead_promise& what) { pass_on(self, sender_of(what)); },
+    [=](const lag_report_v1& what) { pass_on(self, sender_of(what)); },
     [=](const timeout_now& what) { pass_on(self, sender_of(what)); },
     [=](const forward_propose& what) { pass_on(self, sender_of(what)); },
     [=](const forward_refused& what) { pass_on(self, sender_of(what)); },
@@ -176,6 +183,10 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
     [=](const hello_v1& said) { on_hello(self, said); },
     [=](const describe_v1& question) {
       return self->delegate(self->state.host->network.manager, question);
+    },
+    [=](const rejoin_request_v1& request) {
+      const auto& own = *self->state.host;
+      return self->delegate(own.network.manager, rejoin_query{request, own.config.trusted});
     },
     [=](const ping_v1& ping) {
       if (from_other_end(self) && self->state.peer != member_id{})

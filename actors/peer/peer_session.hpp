@@ -23,7 +23,8 @@ namespace troupe::peer {
 ///        +--too late, lost--> ended
 using peer_session_actor =
   session_face::extend<caf::reacts_to<tick>, caf::reacts_to<end_session>, caf::reacts_to<say_back>,
-                       caf::reacts_to<status_request_v1>>;
+                       caf::reacts_to<status_request_v1>,
+                       caf::replies_to<rejoin_request_v1>::with<rejoin_status_v1>>;
 
 struct session_config {
   host_and_port other_end;
@@ -35,6 +36,8 @@ struct session_config {
   /// Replaces `tick` once the hello was accepted. Equal to the links' ping interval, so that the
   /// timers of all connections expire together.
   std::chrono::milliseconds serving_tick = link_timing{}.ping_interval;
+  /// See `rejoin_query`.
+  bool trusted = true;
 };
 
 struct session_host {
@@ -63,6 +66,7 @@ struct session_state {
   std::shared_ptr<peer_figures> figures;
   /// When the last byte was noticed; first, when the session began.
   time_point heard{};
+  time_point tick_due{};
   std::uint64_t received = 0;
 };
 

@@ -9,6 +9,7 @@
 #include "apps/troupe/srv_discovery.hpp"
 #include "apps/troupe/v3_discovery.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/storage_error.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -17,21 +18,32 @@ namespace troupe {
 
 namespace {
 
+void discover(const options::discovery_options& wanted, node_config& config) {
+  if (wanted.srv)
+    discover_by_srv(*wanted.srv, config);
+  else
+    discover_by_service(*wanted.service, config);
+}
+
 /// Returns whether the member began to join, and stopped before it applied its own addition.
-bool is_still_joining(const std::string& data_dir) {
+bool is_still_joining(const std::string& data_dir) try {
   storage::posix_file_system disk;
   const auto identity = data_directory{disk, data_dir}.identity();
   if (!identity || !identity->joined)
     return false;
   const auto known = noted_members(disk, data_dir);
   return !known || !known->now.contains(identity->member);
+} catch (const storage::storage_error&) {
+  // The node reports that, or rejoins.
+  return false;
 }
 
-/// Such a member asks the others for the member list again, unless its log has that already.
-void resume_joining(const dial::srv_domain& where, node_config& config) try {
-  discover_by_srv(where, config);
+/// A joining member asks the others for the member list again, unless its log has that already.
+void resume_joining(const options::discovery_options& wanted, node_config& config) try {
+  discover(wanted, config);
 } catch (const std::runtime_error& error) {
-  log::warn("failed to resolve during SRV discovery", {{"error", error.what()}});
+  log::warn(wanted.srv ? "failed to resolve during SRV discovery" : "discovery failed",
+            {{"error", error.what()}});
 }
 
 void check_discovered_schemes(const node_config& config) {
@@ -56,18 +68,15 @@ void discover_cluster(const options::discovery_options& wanted, node_config& con
   if (wanted.srv && config.peer_tls && config.peer_tls->ca.empty())
     config.peer_tls->server_name = wanted.srv->server_name();
   if (std::filesystem::exists(config.data_dir / data_directory::identity_name)) {
-    if (wanted.srv && is_still_joining(config.data_dir))
-      resume_joining(*wanted.srv, config);
+    if ((wanted.srv || config.auto_rejoin) && is_still_joining(config.data_dir))
+      resume_joining(wanted, config);
     else
       log::info("discovery is ignored since cluster already initialized",
                 {{"data-dir", config.data_dir}});
     return;
   }
   refuse_etcd_data(config.data_dir);
-  if (wanted.srv)
-    discover_by_srv(*wanted.srv, config);
-  else
-    discover_by_service(*wanted.service, config);
+  discover(wanted, config);
   check_discovered_schemes(config);
 }
 

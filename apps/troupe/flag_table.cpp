@@ -192,7 +192,7 @@ constexpr flag security[] = {
    "Maximum TLS version on both ports: TLS1.2 or TLS1.3. If empty, TLS1.3."},
   {"cors", list, "*", honoured,
    "Comma-separated origins allowed to make cross-origin (CORS) requests, each as "
-   "http://host:port. '*' allows any origin."},
+   "http://host:port. '*' allows any origin, except where a client certificate is required."},
   {"host-whitelist", list, "*", honoured,
    "Comma-separated host names accepted in the Host header of plaintext HTTP requests. '*' accepts "
    "any "
@@ -279,6 +279,9 @@ constexpr flag unsafe[] = {
 };
 
 constexpr flag own[] = {
+  {"auto-rejoin", boolean, "false", honoured,
+   "If this member's data is lost, corrupt or outdated, replace it in the cluster under a new ID. "
+   "Set it on every member. A new cluster then forms only once all initial members have started."},
   {"leader-lease-reads", boolean, "false", honoured,
    "Let the leader serve linearizable reads under a lease, without a ReadIndex round trip. Set it "
    "on every member. Reads can be stale if a member's clock runs more than 10% fast or slow."},

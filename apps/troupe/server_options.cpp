@@ -176,6 +176,7 @@ node_config node_of(const settings& given) {
   node.cors = given.list("cors");
   node.host_whitelist = given.list("host-whitelist");
   node.extensive_metrics = given.text("metrics") == "extensive";
+  node.auto_rejoin = given.boolean("auto-rejoin");
   node.leader_lease_reads = given.boolean("leader-lease-reads");
   node.memory_budget_bytes = given.bytes("memory-budget-bytes");
   node.threads.edge_systems = static_cast<unsigned>(given.count("client-io-threads"));

@@ -1,7 +1,9 @@
 #include "actors/node/data/opened_data.hpp"
 
 #include "actors/node/data/bootstrap_id_file.hpp"
+#include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/identity.hpp"
+#include "actors/node/data/initial_cluster_check.hpp"
 #include "actors/node/data/installation.hpp"
 #include "actors/node/data/log_directory.hpp"
 #include "actors/node/data/seed.hpp"
@@ -365,6 +367,8 @@ opened_data open_data(const node_config& config, storage::file_system& files,
                       std::function<void(const storage::storage_error&)> on_store_failure) {
   auto root = absolute_path(config.data_dir);
   data_directory directory{files, root.string()};
+  if (!config.force_new_cluster)
+    refuse_diverged(files, root.string());
   opened_data data;
   data.directory = root.string();
   if (auto known = directory.identity()) {
@@ -388,7 +392,12 @@ opened_data open_data(const node_config& config, storage::file_system& files,
     open_log(data, files, directory.log_path(), config, {});
     open_nothing(data, std::move(*known), config);
   } else {
-    auto open = [&] { return open_engine(directory.state_path(), listener_of(on_store_failure)); };
+    auto listener = listener_of(on_store_failure);
+    listener.on_flush = [events = data.flush_events](bool begun) {
+      if (auto seen = events->load(); (seen % 2 == 0) == begun)
+        events->compare_exchange_strong(seen, seen + 1);
+    };
+    auto open = [&] { return open_engine(directory.state_path(), listener); };
     // Held for a moment only: whether another node runs here this says better than the state, which
     // is opened first.
     files.make_directory(directory.log_path());
@@ -414,7 +423,10 @@ opened_data open_data(const node_config& config, storage::file_system& files,
   read_entries(data);
   find_runs(data);
   check_not_removed(data);
+  check_initial_cluster(data, config);
   start_boot(data, config);
+  if (config.force_new_cluster)
+    clear_diverged(files, data.directory);
   data.incarnation = draw(config, data.identity.member, data.hard.boot);
   return data;
 }

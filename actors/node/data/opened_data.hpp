@@ -13,6 +13,7 @@
 #include "storage/raft_log/raft_log.hpp"
 #include "storage/storage_error.hpp"
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -43,6 +44,9 @@ struct opened_data {
   /// Set if the state on the disk is not to be used: then the store is an empty one in memory,
   /// which nobody reads or writes, and this record tells what the state would.
   std::optional<quarantine_record> quarantine;
+  /// Counts the starts and completions of the engine's flushes: odd while one is running.
+  std::shared_ptr<std::atomic<std::uint64_t>> flush_events =
+    std::make_shared<std::atomic<std::uint64_t>>(0);
   std::unique_ptr<storage::engine> engine;
   std::unique_ptr<mvcc::store> store;
 

@@ -53,23 +53,12 @@ bool is_own(const node_config& config, const founding_member& listed) {
 std::vector<peer::inquiry> inquiries_of(const node_config& config,
                                         const std::shared_ptr<tls::tls_context>& tls,
                                         const std::shared_ptr<const clock>& time) {
-  const bool allows_plaintext = !std::ranges::all_of(config.listen_peer, &listen_address::tls);
-  const auto tls_for = [&](const std::string& url) {
-    const auto to = peer::parse_endpoint(url);
-    return allows_plaintext && to && !to->tls ? nullptr : tls;
-  };
   std::vector<peer::inquiry> result;
   for (const auto& listed : config.initial_cluster)
     if (!is_own(config, listed))
       for (const auto& url : listed.peer_urls)
-        result.emplace_back(url, tls_for(url), time, inquiry_timeout);
+        result.push_back(inquiry_to(url, config, tls, time));
   return result;
-}
-
-[[noreturn]] void refuse_etcd_peer(const char* action, const peer::inquiry_result& reply) {
-  throw launch_error{
-    fmt::format("cannot {}: {}; Troupe and etcd members cannot be in one cluster. {}", action,
-                reply.error, etcd_migration_advice)};
 }
 
 judged_answer refused(std::string why, bool final) {
@@ -108,6 +97,36 @@ void refuse_if_bootstrapped(const node_config& config, member_id own, const desc
 
 } // namespace
 
+member_id member_with_own_urls(const node_config& config, const configuration& now,
+                               const url_equality& same) {
+  const auto id = member_at(now, listed_peer_urls(config), same);
+  return id != member_id{} ? id : member_at(now, config.advertise_peer_urls, same);
+}
+
+peer::inquiry inquiry_to(const std::string& url, const node_config& config,
+                         const std::shared_ptr<tls::tls_context>& tls,
+                         const std::shared_ptr<const clock>& time) {
+  const bool allows_plaintext = !std::ranges::all_of(config.listen_peer, &listen_address::tls);
+  const auto to = peer::parse_endpoint(url);
+  return {url, allows_plaintext && to && !to->tls ? nullptr : tls, time, inquiry_timeout};
+}
+
+void refuse_etcd_peer(const char* action, const peer::inquiry_result& reply) {
+  throw launch_error{
+    fmt::format("cannot {}: {}; Troupe and etcd members cannot be in one cluster. {}", action,
+                reply.error, etcd_migration_advice)};
+}
+
+std::string describe_mismatch(const std::string& subject, cluster_id cluster,
+                              const peer::inquiry_result& other) {
+  const auto theirs = other.description->cluster;
+  return fmt::format(
+    "{}: {} belongs to cluster {:x}, and {} to cluster {:x}. No data was changed. Check "
+    "--initial-cluster, and that the right volumes are mounted",
+    to_string(theirs == cluster ? hello_refusal::other_bootstrap : hello_refusal::other_cluster),
+    subject, cluster.value, other.url, theirs.value);
+}
+
 judged_answer judge_answer(const node_config& config, const description_v1& said,
                            const std::optional<data_identity>& known, const url_equality& same) {
   const auto now = decode_configuration(said.configuration);
@@ -123,9 +142,7 @@ judged_answer judge_answer(const node_config& config, const description_v1& said
                     ? "was permanently removed"
                     : "is not the cluster that --initial-cluster points to"),
       true);
-  auto id = member_at(*now, listed_peer_urls(config), same);
-  if (id == member_id{})
-    id = member_at(*now, config.advertise_peer_urls, same);
+  const auto id = member_with_own_urls(config, *now, same);
   if (id == member_id{})
     return refused(
       fmt::format("no member of {0} has the peer URLs {1}: add this member first "
@@ -183,6 +200,10 @@ invitation ask_to_join(const node_config& config, const std::optional<data_ident
         waits_for_dns = waits_for_dns || reply.resolving || reply.verifying;
         continue;
       }
+      if (!reply.is_running()) {
+        why += (why.empty() ? "" : "; ") + reply.url + " waits to found or rejoin a cluster";
+        continue;
+      }
       auto judged = judge_answer(config, *reply.description, known, same);
       if (judged.invited)
         return std::move(*judged.invited);
@@ -202,9 +223,9 @@ invitation ask_to_join(const node_config& config, const std::optional<data_ident
   }
 }
 
-void refuse_second_founding(const node_config& config, const data_identity& own,
-                            const std::shared_ptr<tls::tls_context>& tls,
-                            const std::shared_ptr<const clock>& time) {
+std::optional<invitation> check_founding(const node_config& config, const data_identity& own,
+                                         const std::shared_ptr<tls::tls_context>& tls,
+                                         const std::shared_ptr<const clock>& time) {
   auto peers = inquiries_of(config, tls, time);
   const auto deadline = time->now() + dns_timeout;
   bool answered = false;
@@ -215,6 +236,9 @@ void refuse_second_founding(const node_config& config, const data_identity& own,
       if (reply.is_etcd)
         refuse_etcd_peer("bootstrap", reply);
       if (reply.description && reply.description->cluster == own.cluster) {
+        if (auto invited = judge_answer(config, *reply.description, std::nullopt).invited;
+            invited && invited->identity.member != own.member)
+          return invited;
         refuse_if_bootstrapped(config, own.member, *reply.description);
         answered = true;
       }
@@ -223,6 +247,7 @@ void refuse_second_founding(const node_config& config, const data_identity& own,
     }
     peers = std::move(unresolved);
   }
+  return std::nullopt;
 }
 
 } // namespace troupe

@@ -2,6 +2,7 @@
 
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/node_config.hpp"
+#include "actors/peer/inquiry.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
 #include "messages/clock.hpp"
 #include "messages/membership.hpp"
@@ -35,6 +36,23 @@ struct judged_answer {
 /// Returns whether two peer URLs name the same listener.
 using url_equality = std::function<bool(const std::string&, const std::string&)>;
 
+/// Returns the member that has the peer URLs of `config`; 0 if there is none.
+member_id member_with_own_urls(const node_config& config, const configuration& now,
+                               const url_equality& same = std::equal_to<>{});
+
+/// Uses `tls` unless both the URL and one of this member's listeners are plaintext.
+peer::inquiry inquiry_to(const std::string& url, const node_config& config,
+                         const std::shared_ptr<tls::tls_context>& tls,
+                         const std::shared_ptr<const clock>& time);
+
+/// @throws launch_error that begins with "cannot `action`".
+[[noreturn]] void refuse_etcd_peer(const char* action, const peer::inquiry_result& reply);
+
+/// Explains that `subject`, a directory or URL of `cluster`, and the running peer `other` belong to
+/// different clusters.
+std::string describe_mismatch(const std::string& subject, cluster_id cluster,
+                              const peer::inquiry_result& other);
+
 /// Whether the cluster that `said` describes has a place for the member of `config`: one that was
 /// added with its peer URLs, that has not run before, and whose name no other member has; and
 /// whether whom it names beside itself belongs to that cluster.
@@ -54,10 +72,11 @@ invitation ask_to_join(const node_config& config, const std::optional<data_ident
 /// Before a member founds a cluster together with others: asks them once whether that has happened
 /// already, and with this member. Who does not answer has not begun either.
 /// Waits up to `dns_timeout` for their host names.
-/// @throws launch_error if it has, because this member's log and votes are then lost, or if a peer
-/// is etcd.
-void refuse_second_founding(const node_config& config, const data_identity& own,
-                            const std::shared_ptr<tls::tls_context>& tls,
-                            const std::shared_ptr<const clock>& time);
+/// @returns an invitation if an operator has replaced this founder with a member yet to start.
+/// @throws launch_error otherwise if it has, because this member's log and votes are then lost, or
+/// if a peer is etcd.
+std::optional<invitation> check_founding(const node_config& config, const data_identity& own,
+                                         const std::shared_ptr<tls::tls_context>& tls,
+                                         const std::shared_ptr<const clock>& time);
 
 } // namespace troupe

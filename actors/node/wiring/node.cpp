@@ -37,7 +37,8 @@ namespace {
 void check_for_etcd(const std::filesystem::path& data_dir) {
   if (std::filesystem::exists(data_dir / data_directory::identity_name)) {
     if (holds_etcd_data(data_dir))
-      log::warn("the data directory also holds etcd data (member/), which Troupe does not serve",
+      log::warn("the data directory also holds etcd data (member/), which Troupe does not serve; "
+                "etcd can start here until its files are moved away",
                 {{"data-dir", data_dir}, {"advice", etcd_migration_advice}});
     return;
   }
@@ -134,7 +135,7 @@ std::unique_ptr<node> node_internals::launch(node_config config, node_attachment
     // A restart may be asked for at once.
     const std::scoped_lock lock{parts->mutex};
     const visit short_one;
-    parts->start();
+    parts->launch();
   }
   return std::unique_ptr<node>{new node{std::move(parts)}};
 } catch (const storage::storage_error& failure) {
@@ -151,7 +152,11 @@ std::unique_ptr<node> node_internals::launch(node_config config, node_attachment
 
 node::node(std::unique_ptr<parts> parts) : parts_(std::move(parts)) {}
 
-node::~node() = default;
+node::~node() {
+  parts_.reset();
+  // The program may now destroy what its log callback uses.
+  log::flush();
+}
 
 void node::shutdown(std::chrono::milliseconds drain) {
   parts_->hand_over();
@@ -159,11 +164,11 @@ void node::shutdown(std::chrono::milliseconds drain) {
 }
 
 member_id node::id() const {
-  return parts_->identity.member;
+  return parts_->own_id;
 }
 
 cluster_id node::cluster() const {
-  return parts_->identity.cluster;
+  return parts_->own_cluster;
 }
 
 std::vector<listen_address> node::client_addresses() const {

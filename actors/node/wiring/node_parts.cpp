@@ -134,18 +134,22 @@ node::parts::~parts() {
 
 void node::parts::start() {
   clients.listen(config);
-  if (config.peer_tls && !peer_certificates)
-    peer_certificates = std::make_shared<tls::tls_context>(*config.peer_tls);
   // Only at launch, not when the node restarts within the process.
-  if (identity == data_identity{})
+  const bool is_launch = !std::exchange(prepared, true);
+  if (is_launch)
     prepare_directory();
   data = open_data(config, *files, rocksdb_opener(config), *states,
                    [relay = failures](const storage::storage_error& failure) {
                      relay->report(failure.what(), failure.code());
                    });
+  // Before this member can vote, or a leader can fill the gap in an old copy's log.
+  if (is_launch && !config.force_new_cluster && data.hard.boot > boot_count{1})
+    check_with_peers();
   // Once: should the node start anew, it has others again.
   config.force_new_cluster = false;
-  identity = data.identity;
+  const auto identity = data.identity;
+  own_id = identity.member;
+  own_cluster = identity.cluster;
   metrics = metrics_of(config, data, counters);
   if (data.quarantine)
     ++quarantines;
@@ -159,11 +163,15 @@ void node::parts::start() {
   }
   // It began to join, and its log does not reach so far yet.
   if (identity.joined && introduced.empty() && !in_force(data).contains(identity.member))
-    introduced = ask_to_join(config, identity, peer_certificates, time).others;
+    introduced =
+      config.auto_rejoin
+        ? await_admission({.new_id = identity.member, .has_data = true, .stored = identity})
+            .invited.others
+        : ask_to_join(config, identity, peer_certificates, time).others;
   // A member that is out for good keeps away from the others.
   if (!data.quarantine || !data.quarantine->is_for_good())
     network = open_peer_network(config, data, peer_certificates, time, peer_counters, introduced,
-                                failures, attachments.link_filter);
+                                failures, attachments.link_filter, founded_with);
   core_surroundings around{
     .time = time,
     .metrics = metrics,
@@ -232,13 +240,16 @@ void node::parts::prepare_directory() {
 }
 
 data_identity node::parts::new_identity() {
+  std::optional<invitation> replacement;
   if (!config.join_existing) {
     verify_advertised_urls(listed_peer_urls(config), config.advertise_peer_urls);
     const auto own = founding_identity(config);
-    refuse_second_founding(config, own, peer_certificates, time);
-    return own;
+    replacement = check_founding(config, own, peer_certificates, time);
+    if (!replacement)
+      return own;
   }
-  auto invited = ask_to_join(config, std::nullopt, peer_certificates, time);
+  auto invited =
+    replacement ? *replacement : ask_to_join(config, std::nullopt, peer_certificates, time);
   log::info("joining a cluster",
             {{"cluster-id", fmt::format("{:x}", invited.identity.cluster.value)},
              {"local-member-id", fmt::format("{:x}", invited.identity.member.value)}});
@@ -261,6 +272,7 @@ void node::parts::take_subscriptions() {
     *core, std::move(context), watch::authenticator_config{actors.service, subscription_edge});
   actors.introduce({subscription_edge, subscriptions->authenticator()});
   caf::anon_send(actors.applier, apply::follow_auth{subscriptions->authenticator()});
+  caf::anon_send(actors.service, service::follow_health{subscriptions->authenticator()});
   for (auto& address : addresses)
     address.port = subscriptions->listen(address.host, address.port);
 }
@@ -298,10 +310,14 @@ void node::parts::hand_over() {
 }
 
 void node::parts::restart() {
-  const std::scoped_lock lock{mutex};
+  std::unique_lock lock{mutex};
   const visit short_one;
   log::info("restarting the member to replace or quarantine its state");
   attachments.embedded_port->refuse(embedded::outage::restarting);
+  // The history of an outdated directory may not be the cluster's, so its watches end.
+  const bool rejoins = rejoining;
+  if (rejoins)
+    subscribers.clear();
   // They live by the hub that is about to end.
   std::vector<caf::strong_actor_ptr> watching;
   for (const auto& weak : subscribers)
@@ -312,13 +328,22 @@ void node::parts::restart() {
   // What the old state has failed with at its end concerns nobody.
   failures = std::make_shared<failure_relay>();
   try {
+    if (rejoins) {
+      // The wait has no bound, so it must not block the node's callers.
+      lock.unlock();
+      rejoin();
+      lock.lock();
+      rejoining = false;
+    }
     start();
   } catch (const std::exception& failure) {
+    if (!lock)
+      lock.lock();
     const std::string reason = failure.what();
     watching.clear();
     attachments.embedded_port->refuse(embedded::outage::stopped);
     end_core(std::chrono::milliseconds{0}, {});
-    if (config.on_fatal)
+    if (config.on_fatal && !stopping)
       config.on_fatal("failed to restart the member: " + reason);
     return;
   }
@@ -331,6 +356,7 @@ void node::parts::restart() {
 }
 
 void node::parts::end(std::chrono::milliseconds drain) {
+  stopping = true;
   restarts.stop();
   const std::scoped_lock lock{mutex};
   attachments.embedded_port->refuse(embedded::outage::stopped);

@@ -4,6 +4,7 @@
 #include "actors/node/wiring/client_port.hpp"
 #include "actors/node/wiring/core_actors.hpp"
 #include "actors/node/data/data_directory.hpp"
+#include "actors/node/joining/rejoin_rules.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_config.hpp"
 #include "actors/node/wiring/node_internals.hpp"
@@ -20,6 +21,7 @@
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/fs/file_system.hpp"
 
+#include <atomic>
 #include <caf/actor_control_block.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -48,6 +50,22 @@ struct visit {
 /// What a node consists of, and how it starts, starts anew, and ends.
 struct node::parts {
   ~parts();
+
+  /// The first `start`. With `auto_rejoin`, it rejoins if the data directory is empty or unusable.
+  void launch();
+
+  /// Returns whether rejoining is the remedy for a start that failed with this storage error.
+  bool can_rejoin_after(errc failure);
+
+  /// Asks the peers whether the opened directory may be used. @throws storage_error if not.
+  void check_with_peers();
+
+  /// Waits for admission, sets any old files aside and stores the new identity. No actor runs.
+  void rejoin();
+
+  /// Follows `decide_rejoin` until it says to join or found, however long that takes.
+  /// @throws launch_error after a lasting refusal, or once `stopping` is set.
+  rejoin_decision await_admission(rejoin_attempt attempt);
 
   /// Everything from the data directory to the client port. @throws as `launch`, and then what has
   /// begun is to be ended.
@@ -88,7 +106,16 @@ struct node::parts {
   std::shared_ptr<peer::peer_counters> peer_counters = std::make_shared<peer::peer_counters>();
   /// The number of times that this process has quarantined the member's state.
   std::uint64_t quarantines = 0;
-  data_identity identity;
+  /// Atomic, because a rejoin changes the id while other threads may read it.
+  std::atomic<member_id> own_id;
+  std::atomic<cluster_id> own_cluster;
+  /// `prepare_directory` has run for the stored identity.
+  bool prepared = false;
+  /// The directory turned out to be outdated while the member ran: `restart` rejoins.
+  std::atomic<bool> rejoining = false;
+  std::atomic<bool> stopping = false;
+  /// See `rejoin_status_v1`.
+  std::vector<std::uint64_t> founded_with;
   std::shared_ptr<failure_relay> failures = std::make_shared<failure_relay>();
   opened_data data;
   std::shared_ptr<metrics::node_metrics> metrics;

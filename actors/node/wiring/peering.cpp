@@ -1,6 +1,7 @@
 #include "actors/node/wiring/peering.hpp"
 
 #include "actors/node/data/seed.hpp"
+#include "actors/node/joining/rejoin_rules.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>
@@ -56,6 +57,25 @@ private:
   std::set<std::pair<member_id, hello_refusal>> told_;
 };
 
+peer::peer_config peer_port_of(const node_config& config,
+                               std::shared_ptr<tls::tls_context> certificates,
+                               std::shared_ptr<const clock> time) {
+  peer::peer_config result;
+  for (const auto& address : config.listen_peer)
+    result.listen.push_back({{address.host, address.port}, address.tls, address.unix_path});
+  result.tls = std::move(certificates);
+  // A leader that is silent for less than an election timeout is not lost yet: who loses its link
+  // to the leader does not wait for that timeout.
+  const std::chrono::milliseconds timeout{config.election_timeout_ms};
+  result.timing.silence = std::max(result.timing.silence, timeout);
+  for (auto* span : {&result.timing.greeting, &result.dial_patience})
+    *span = std::max(*span, timeout / 2);
+  result.inline_actors = config.threads.inline_actors;
+  result.seed = draw_seed();
+  result.time = std::move(time);
+  return result;
+}
+
 } // namespace
 
 bool ends_member(hello_refusal reason) {
@@ -105,25 +125,17 @@ open_peer_network(const node_config& config, const opened_data& data,
                   std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
                   std::shared_ptr<peer::peer_counters> counters,
                   std::map<member_id, configured_member> introduced,
-                  std::shared_ptr<failure_relay> ends, std::shared_ptr<peer::link_filter> filter) {
-  peer::peer_config result;
+                  std::shared_ptr<failure_relay> ends, std::shared_ptr<peer::link_filter> filter,
+                  std::vector<std::uint64_t> founded_with) {
+  auto result = peer_port_of(config, std::move(certificates), std::move(time));
   result.own = {data.identity.cluster, data.identity.member, data.hard.boot, data.incarnation,
                 data.features};
   result.introduced = std::move(introduced);
   result.known_runs = data.runs;
-  for (const auto& address : config.listen_peer)
-    result.listen.push_back({{address.host, address.port}, address.tls, address.unix_path});
-  result.tls = std::move(certificates);
-  // A leader that is silent for less than an election timeout is not lost yet: who loses its link
-  // to the leader does not wait for that timeout.
-  const std::chrono::milliseconds timeout{config.election_timeout_ms};
-  result.timing.silence = std::max(result.timing.silence, timeout);
-  for (auto* span : {&result.timing.greeting, &result.dial_patience})
-    *span = std::max(*span, timeout / 2);
+  result.status = configured_status(config);
+  result.status.has_data = data.identity.joined || data.log->last().index > log_index{1};
+  result.status.founded_with = std::move(founded_with);
   result.filter = std::move(filter);
-  result.inline_actors = config.threads.inline_actors;
-  result.seed = draw_seed();
-  result.time = std::move(time);
   result.counters = std::move(counters);
   auto heard =
     std::make_shared<refusals>(config.data_dir.string(), std::move(ends), result.counters);
@@ -131,6 +143,17 @@ open_peer_network(const node_config& config, const opened_data& data,
     heard->hear(peer, reason, by_peer);
   };
   return std::make_unique<peer::peer_network>(std::move(result));
+}
+
+std::unique_ptr<peer::peer_network>
+open_waiting_port(const node_config& config, rejoin_status_v1 status,
+                  std::shared_ptr<tls::tls_context> certificates,
+                  std::shared_ptr<const clock> time) {
+  auto settings = peer_port_of(config, std::move(certificates), std::move(time));
+  settings.status = std::move(status);
+  auto result = std::make_unique<peer::peer_network>(std::move(settings));
+  result->start({}, {});
+  return result;
 }
 
 } // namespace troupe

@@ -30,6 +30,14 @@ open_peer_network(const node_config& config, const opened_data& data,
                   std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
                   std::shared_ptr<peer::peer_counters> counters,
                   std::map<member_id, configured_member> introduced,
-                  std::shared_ptr<failure_relay> ends, std::shared_ptr<peer::link_filter> filter);
+                  std::shared_ptr<failure_relay> ends, std::shared_ptr<peer::link_filter> filter,
+                  std::vector<std::uint64_t> founded_with);
+
+/// Serves `status` on the peer port for a process that is no member yet. It accepts no hello.
+/// @throws std::system_error
+std::unique_ptr<peer::peer_network>
+open_waiting_port(const node_config& config, rejoin_status_v1 status,
+                  std::shared_ptr<tls::tls_context> certificates,
+                  std::shared_ptr<const clock> time);
 
 } // namespace troupe

@@ -17,8 +17,8 @@ void supervisor_state::fail(const node_failed& what) {
   told = true;
   for (const auto& actor : vital)
     caf::anon_send_exit(caf::actor_cast<caf::actor_addr>(actor.handle), caf::exit_reason::kill);
-  if (what.error == errc::data_outdated && disown)
-    disown(what.reason);
+  if ((what.error == errc::data_outdated || what.error == errc::data_foreign) && disown)
+    disown(what);
   if (on_fatal)
     on_fatal(what.reason);
 }
@@ -57,7 +57,7 @@ supervisor_actor::behavior_type
 supervisor_behavior(supervisor_actor::stateful_pointer<supervisor_state> self,
                     const std::vector<vital_actor>& vital,
                     const std::function<void(const std::string&)>& on_fatal,
-                    const std::function<void(const std::string&)>& disown) {
+                    const std::function<void(const node_failed&)>& disown) {
   self->state.vital = vital;
   self->state.on_fatal = on_fatal;
   self->state.disown = disown;
@@ -73,8 +73,9 @@ supervisor_behavior(supervisor_actor::stateful_pointer<supervisor_state> self,
         if (actor.uses_state && down.reason == errc::data_damaged)
           error = errc::data_damaged;
       }
-    if (down.reason == errc::data_outdated)
-      error = errc::data_outdated;
+    for (const auto lasting : {errc::data_outdated, errc::data_foreign})
+      if (down.reason == lasting)
+        error = lasting;
     self->state.fail({culprit + " terminated: " + self->system().render(down.reason), error});
   });
   return {

@@ -22,7 +22,8 @@ struct stand_down {};
 struct node_failed {
   std::string reason;
   /// `data_damaged`: what is in the store is damaged, and another member's state may take its
-  /// place. `data_outdated`: the data directory is not to be used any more.
+  /// place. `data_outdated`: the data directory is not to be used any more. `data_foreign`: nor is
+  /// it, because its committed entries conflict with the leader's.
   errc error = errc::internal;
 };
 
@@ -75,7 +76,7 @@ struct supervisor_state {
 
   std::vector<vital_actor> vital;
   std::function<void(const std::string&)> on_fatal;
-  std::function<void(const std::string&)> disown;
+  std::function<void(const node_failed&)> disown;
   removal_watch removal;
   damage_judge damage;
   bool told = false;
@@ -87,7 +88,7 @@ supervisor_actor::behavior_type
 supervisor_behavior(supervisor_actor::stateful_pointer<supervisor_state> self,
                     const std::vector<vital_actor>& vital,
                     const std::function<void(const std::string&)>& on_fatal,
-                    const std::function<void(const std::string&)>& disown);
+                    const std::function<void(const node_failed&)>& disown);
 
 /// Passes failures on to a supervisor that may not exist yet. Callable from every thread.
 class failure_relay {

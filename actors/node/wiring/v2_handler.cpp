@@ -29,6 +29,7 @@ v2_http::handler_actor spawn_v2_handler(caf::actor_system& system, const node_co
   caf::anon_send(core.applier, apply::follow_v2{handler});
   caf::anon_send(core.applier, apply::follow_members{handler});
   caf::anon_send(core.applier, apply::follow_auth{handler});
+  caf::anon_send(core.service, service::follow_health{handler});
   return handler;
 }
 

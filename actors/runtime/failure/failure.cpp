@@ -15,6 +15,8 @@ caf::error failure_of(std::exception_ptr& thrown) {
     return caf::make_error(what.code(), std::string{what.what()});
   } catch (const outdated_error& what) {
     return caf::make_error(errc::data_outdated, std::string{what.what()});
+  } catch (const diverged_error& what) {
+    return caf::make_error(errc::data_foreign, std::string{what.what()});
   } catch (const std::exception& what) {
     return caf::make_error(errc::internal, std::string{what.what()});
   }

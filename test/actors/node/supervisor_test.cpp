@@ -24,9 +24,9 @@ struct supervisor_test : testing::Test {
                                {"applier", caf::actor_cast<caf::strong_actor_ptr>(applier)}},
       std::function<void(const std::string&)>{
         [this](const std::string& reason) { told.push_back(reason); }},
-      std::function<void(const std::string&)>{[this](const std::string& why) {
+      std::function<void(const node_failed&)>{[this](const node_failed& what) {
         EXPECT_TRUE(told.empty());
-        disowned.push_back(why);
+        disowned.push_back(what.reason);
       }}));
     stage.run();
   }

@@ -35,12 +35,12 @@ using member_recorder =
   test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
                  forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                  snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1>;
+                 state_mark_v1, state_wanted_v1, lag_report_v1>;
 using link_stand_in =
   test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
                  forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                  snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1, tick, hello_v1, hello_refused_v1, pong_v1,
+                 state_mark_v1, state_wanted_v1, lag_report_v1, tick, hello_v1, hello_refused_v1, pong_v1,
                  features_v1, end_peers, status_request_v1, status_report_v1>;
 using remote_link = test::recorder<hello_v1, hello_refused_v1, pong_v1, features_v1>;
 
@@ -124,9 +124,14 @@ protected:
   }
 
   void pass(const peer_session_actor& session, std::chrono::milliseconds time_passed) {
-    time->at += time_passed;
-    send(session, tick{});
-    run();
+    // A late tick would count as a pause of this process.
+    for (; time_passed > 0ms; --time_passed) {
+      time->at += 1ms;
+      if (time_passed == 1ms || time->at.time_since_epoch() % 50ms == 0ms) {
+        send(session, tick{});
+        run();
+      }
+    }
   }
 
   static hello_v1 hello_of(std::uint64_t id, std::uint64_t boot = 1) {
@@ -345,6 +350,13 @@ TEST_F(peer_actors, a_release_without_feature_levels_is_refused_once_the_level_h
   say(after, accept(), hello_of(2));
   EXPECT_EQ(after.take<hello_refused_v1>(), hello_refused_v1{hello_refusal::other_protocol});
   EXPECT_EQ(refusals, (decltype(refusals){{{2}, hello_refusal::older_release}}));
+}
+
+TEST_F(peer_actors, a_pause_of_this_process_does_not_end_a_session) {
+  auto session = accept();
+  time->at += 10s;
+  pass(session, 1ms);
+  EXPECT_FALSE(wires.back()->hung_up());
 }
 
 TEST_F(peer_actors, who_says_no_hello_or_nothing_any_more_is_hung_up_on) {

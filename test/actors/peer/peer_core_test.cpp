@@ -126,6 +126,16 @@ protected:
     return core.on_tick(now, progressed);
   }
 
+  /// Also ticks at each deadline before the end, as a process does that is not paused.
+  link_core::step run_for(std::chrono::milliseconds span) {
+    const auto end = now + span;
+    while (core.up() && now + core.until_next_deadline(now) < end) {
+      now += core.until_next_deadline(now);
+      EXPECT_FALSE(core.on_tick(now, false).hang_up);
+    }
+    return core.on_tick(now = end, false);
+  }
+
   void bring_up() {
     ASSERT_TRUE(tick(10s).dial);
     core.connected(now);
@@ -179,7 +189,7 @@ TEST_F(link_core_test, a_greeting_that_takes_too_long_is_given_up) {
 TEST_F(link_core_test, silence_ends_the_connection) {
   bring_up();
   EXPECT_TRUE(tick(timing.ping_interval).ping);
-  EXPECT_FALSE(tick(timing.silence - timing.ping_interval - 1ms).hang_up);
+  EXPECT_FALSE(run_for(timing.silence - timing.ping_interval - 1ms).hang_up);
   auto step = tick(1ms);
   EXPECT_TRUE(step.hang_up);
   EXPECT_EQ(step.reachable, false);
@@ -192,7 +202,7 @@ TEST_F(link_core_test, a_pong_is_a_sign_of_life_and_tells_the_round_trip) {
   now += 7ms;
   EXPECT_EQ(core.pong(now, *ping), 7ms);
   EXPECT_FALSE(core.pong(now, *ping)) << "an answer counts once";
-  EXPECT_FALSE(tick(timing.silence - 1ms).hang_up);
+  EXPECT_FALSE(run_for(timing.silence - 1ms).hang_up);
 }
 
 TEST_F(link_core_test, next_deadline_is_the_next_multiple_of_the_ping_interval_or_the_timeout) {
@@ -202,17 +212,23 @@ TEST_F(link_core_test, next_deadline_is_the_next_multiple_of_the_ping_interval_o
   EXPECT_FALSE(tick(149ms).ping);
   EXPECT_TRUE(tick(4ms).ping);
   EXPECT_EQ(core.until_next_deadline(now), 247ms) << "a late tick does not shift the next one";
-  EXPECT_TRUE(tick(747ms).ping);
-  EXPECT_EQ(core.until_next_deadline(now), 100ms) << "no pong came";
+  EXPECT_TRUE(run_for(747ms).ping);
+  EXPECT_EQ(core.until_next_deadline(now), 103ms) << "no pong came, and one tick was 3 ms late";
   EXPECT_EQ(core.until_next_deadline(now + 1s), 0ms);
-  EXPECT_TRUE(tick(100ms).hang_up);
+  EXPECT_TRUE(tick(103ms).hang_up);
 }
 
 TEST_F(link_core_test, a_large_message_on_its_way_is_a_sign_of_life) {
   bring_up();
   for (int i = 0; i < 20; ++i)
     EXPECT_FALSE(tick(timing.silence / 2, true).hang_up);
-  EXPECT_TRUE(tick(timing.silence).hang_up);
+  EXPECT_TRUE(run_for(timing.silence).hang_up);
+}
+
+TEST_F(link_core_test, a_pause_of_this_process_is_not_the_peers_silence) {
+  bring_up();
+  EXPECT_FALSE(tick(10s).hang_up);
+  EXPECT_TRUE(run_for(timing.silence - timing.ping_interval).hang_up);
 }
 
 TEST_F(link_core_test, passes_on_what_the_other_end_confirms_and_drops_the_rest) {
