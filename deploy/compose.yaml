@@ -14,6 +14,7 @@ x-settings: &settings
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
   ETCD_INITIAL_CLUSTER: n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
+  ETCD_AUTO_REJOIN: "true"
   ETCD_AUTO_COMPACTION_RETENTION: 1h
 
 services:

@@ -108,13 +108,12 @@ class Plain(ImageCase):
         self.wait_for_lookups(self.schedule("troupe-2"), self.dns_name("troupe-0"))
         self.dns.failing = False
         self.wait_for_lookups(self.schedule("troupe-0"), self.dns_name("troupe-2"))
-        self.wait_for("startupProbe", *self.pods)
-        self.assertFalse(self.passes("troupe-0", "readinessProbe"))
         self.publish(*self.pods)
-        self.write_through_each("two")
+        first = self.pods["troupe-0"]
+        first.wait_until(lambda: "waiting for troupe-1;" in first.log(), "founding waits for the third pod")
+        self.assertFalse(self.passes("troupe-0", "readinessProbe"))
 
         self.schedule("troupe-1")
-        self.wait_for("startupProbe", "troupe-1")
         self.wait_for_lookups(self.pods["troupe-1"], self.dns_name("troupe-1"))
         self.publish("troupe-1")
         self.write_through_each("three")
@@ -165,16 +164,10 @@ class Plain(ImageCase):
         shutil.rmtree(self.kubelet.claim("data-troupe-1"))
         self.write_through_each("without it")
         self.kubelet.config_maps["troupe-bootstrap"] = {"state": "existing"}
-        refused = self.schedule("troupe-1")
+        self.schedule("troupe-1")
         self.publish("troupe-1")
-        self.assertEqual(refused.wait(), 1)
-        self.assertIn("cannot join", refused.log())
-
-        survivor = self.pods["troupe-0"]
-        for command in (["remove", f"{member_id:x}"], ["add", "troupe-1", f"--peer-urls={self.peer_url('troupe-1')}"]):
-            survivor.wait_until(lambda c=command: survivor.exec("troupectl", "member", *c).returncode == 0, command)
-        refused.start()
         self.write_through_each("replaced")
+        self.assertNotEqual(self.status("troupe-1")["header"]["member_id"], member_id)
 
     def test_backup_job_keeps_the_newest_backups_which_restore_the_cluster(self):
         self.start_all()

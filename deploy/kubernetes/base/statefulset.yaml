@@ -65,6 +65,8 @@ spec:
             # In a ConfigMap, so that setting it to `existing` does not restart the healthy members.
             - name: ETCD_INITIAL_CLUSTER_STATE
               valueFrom: {configMapKeyRef: {name: troupe-bootstrap, key: state, optional: true}}
+            - name: ETCD_AUTO_REJOIN
+              value: "true"
             - name: ETCD_AUTO_COMPACTION_RETENTION
               value: 1h
           ports:
