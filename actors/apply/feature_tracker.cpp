@@ -50,11 +50,16 @@ void feature_tracker::update() {
 std::optional<blob> feature_tracker::proposal(const raft_status& raft, time_point now) {
   // With an entry of its own term applied, the leader knows the committed members and level.
   if (status_.level >= supported_feature_level || raft.role != raft_role::leader
-      || applied_term_ != raft.term || members_.empty() || status_.waiting_for != member_id{}
-      || now < next_proposal_)
+      || applied_term_ != raft.term || members_.empty() || now < next_proposal_)
+    return std::nullopt;
+  auto common = supported_feature_level;
+  for (const auto id : members_)
+    if (id != self_)
+      common = std::min(common, announced_.by_member[id].supported_level);
+  if (common <= status_.level)
     return std::nullopt;
   next_proposal_ = now + std::chrono::seconds{1};
-  return encode_raise_feature_level(supported_feature_level);
+  return encode_raise_feature_level(common);
 }
 
 } // namespace troupe::apply

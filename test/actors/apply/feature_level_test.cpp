@@ -42,6 +42,14 @@ TEST_F(feature_tracker_test, waits_for_every_member_including_learners) {
   EXPECT_EQ(tracker.proposal(leading, {}), encode_raise_feature_level(supported_feature_level));
 }
 
+TEST_F(feature_tracker_test, a_mixed_cluster_reaches_the_highest_common_level) {
+  tracker.on_applied({{2}, {2}}, 0);
+  announce({3}, upgraded);
+  EXPECT_EQ(tracker.proposal(leading, {}), encode_raise_feature_level(3));
+  tracker.on_applied({{2}, {3}}, 3);
+  EXPECT_FALSE(tracker.proposal(leading, time_point{1h}));
+}
+
 TEST_F(feature_tracker_test, only_a_current_leader_proposes_and_retries_until_applied) {
   announce(upgraded, upgraded);
   tracker.on_applied({{1}, {1}}, 0);
