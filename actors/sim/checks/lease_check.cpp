@@ -141,6 +141,7 @@ public:
     no_life_after_the_end();
     remaining_time();
     not_for_ever();
+    prompt_renewals();
   }
 
 private:
@@ -199,10 +200,18 @@ private:
         is_renewed = true;
         last = std::max(last, x->ttl_seconds ? x->returned : x->invoked + bounds_.open_renewal);
       }
-      auto end = last + nanoseconds(life_.ttl_seconds, 1 + bounds_.early) + *bounds_.late;
+      auto end = last + nanoseconds(life_.ttl_seconds, 1 + bounds_.early + bounds_.late_ttls)
+                 + *bounds_.late;
       if (is_renewed && alive.invoked > end)
         return violated("lives long after its TTL was over", alive.text());
     }
+  }
+
+  void prompt_renewals() {
+    for (const auto* x : life_.renewals)
+      if (bounds_.renewal_latency && x->kind == type::keep_alive
+          && (!x->ttl_seconds || x->returned - x->invoked > *bounds_.renewal_latency))
+        return violated("was not renewed in time", "\n  " + describe(*x));
   }
 
   void violated(const std::string& what, const std::string& who) {

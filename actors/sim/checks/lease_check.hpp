@@ -18,6 +18,10 @@ struct lease_bounds {
   /// A renewal without an answer is taken to have had its effect no later than this after its
   /// invocation; only what is `late` rests on it.
   history_time open_renewal = 10'000'000'000;
+  /// Further TTLs by which any number of leader changes may extend a lease, on top of `late`.
+  double late_ttls = 0;
+  /// The longest that a keep-alive may wait for its response; absent: not judged.
+  std::optional<history_time> renewal_latency = {};
 };
 
 /// Judges the lives of leases (checklist 60-63). `renewal`: a grant, or a keep-alive that was
@@ -34,6 +38,7 @@ struct lease_bounds {
 ///    answer's arrival of the renewals that were answered before the question.
 /// 4. Not for ever, if `late` says so: who sees life was invoked no later than the TTL and `late`
 ///    after the last renewal, answered or not, that was invoked before the answer.
+/// 5. Every keep-alive is answered within `renewal_latency`, if that is set.
 ///
 /// Only leases whose id was granted once are judged. @returns one text for each broken promise.
 std::vector<std::string> check_leases(const history& history, const lease_bounds& bounds = {});

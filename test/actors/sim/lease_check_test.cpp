@@ -49,6 +49,20 @@ TEST(LeaseCheckTest, ALeaseMayEndAfterItsTtl) {
   EXPECT_THAT(check({grant({0, 1}), renewed({5, 6}), left({14, 15}, -1)}), IsEmpty());
 }
 
+TEST(LeaseCheckTest, LeaderChangesAddALimitedNumberOfTtls) {
+  const lease_bounds bounds{.late = second, .late_ttls = 1.5};
+  EXPECT_THAT(check({grant({0, 1}), left({27, 28}, 1)}, bounds), IsEmpty());
+  EXPECT_THAT(check({grant({0, 1}), left({28, 29}, 1)}, bounds),
+              ElementsAre(HasSubstr("long after")));
+}
+
+TEST(LeaseCheckTest, ReportsSlowAndUnansweredRenewals) {
+  const lease_bounds bounds{.renewal_latency = second};
+  EXPECT_THAT(check({grant({0, 2}), renewed({3, 4})}, bounds), IsEmpty());
+  for (const auto& slow : {renewed({3, 5}), lease(type::keep_alive, {3, 3}, {})})
+    EXPECT_THAT(check({grant({0, 2}), slow}, bounds), ElementsAre(HasSubstr("not renewed")));
+}
+
 TEST(LeaseCheckTest, NeverBeforeItsTtlFromTheInvocationOfTheGrant) {
   EXPECT_THAT(check({grant({0, 1}), refused({8, 9})}),
               ElementsAre(HasSubstr("lease 7 ended before its TTL")));
