@@ -29,6 +29,15 @@ def frame(kind, flags, stream, payload=b""):
     return len(payload).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + payload
 
 
+def headers_frame(stream, method):
+    fields = {":method": "POST", ":scheme": "http", ":path": f"/etcdserverpb.{method}", ":authority": "test",
+              "content-type": "application/grpc", "te": "trailers"}
+    # HPACK literals without indexing.
+    block = b"".join(b"\0" + bytes([len(name)]) + name.encode() + bytes([len(value)]) + value.encode()
+                     for name, value in fields.items())
+    return frame(HEADERS, END_HEADERS, stream, block)
+
+
 class RawCall:
     """One call of "Service/Method" with one short request message, on a connection of its own."""
 
@@ -37,13 +46,11 @@ class RawCall:
         self._socket = socket.create_connection((host, int(port)), 60)
         self._input = self._socket.makefile("rb")
         self._data = bytearray()
-        fields = {":method": "POST", ":scheme": "http", ":path": f"/etcdserverpb.{method}", ":authority": "test",
-                  "content-type": "application/grpc", "te": "trailers"}
-        # HPACK literals without indexing.
-        block = b"".join(b"\0" + bytes([len(name)]) + name.encode() + bytes([len(value)]) + value.encode()
-                         for name, value in fields.items())
-        self._socket.sendall(PREFACE + frame(SETTINGS, 0, 0) + frame(HEADERS, END_HEADERS, 1, block)
+        self._socket.sendall(PREFACE + frame(SETTINGS, 0, 0) + headers_frame(1, method)
                              + frame(DATA, 0, 1, struct.pack(">BI", 0, len(request)) + request))
+
+    def half_close(self):
+        self._socket.sendall(frame(DATA, END_STREAM, 1))
 
     def read_on(self, size=1 << 30):
         """Opens the flow-control windows for `size` more bytes."""

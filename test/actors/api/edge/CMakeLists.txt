@@ -10,3 +10,4 @@ troupe_python_test(edge_http2 SCRIPT http2_test.py ARGUMENTS $<TARGET_FILE:troup
 foreach(topic bad_clients listeners reflection tls_advisories tls_certificates tls_clients typed_http)
   troupe_python_test(edge_${topic} SCRIPT ${topic}_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 endforeach()
+troupe_python_test(edge_request_safety SCRIPT request_safety_test.py ARGUMENTS $<TARGET_FILE:troupe> LABELS long)

@@ -1,10 +1,8 @@
 """Leaked connections, foreign web pages, costly JSON and paused hosts. Usage: bad_clients_test.py TROUPE"""
 
-import re
 import signal
 import time
 import unittest
-from pathlib import Path
 
 from tls_case import TlsCase, free_address
 
@@ -17,9 +15,6 @@ class BadClients(TlsCase):
     def status(self, path, *arguments):
         return self.curl(*self.alice.ctl_flags(), "-o", "/dev/null", "-w", "%{http_code}", *arguments,
                          self.server.url + path).stdout
-
-    def peak_kib(self):
-        return int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{self.server.pid}/status").read_text())[1])
 
     def test_idle_connections_do_not_lock_out_probes(self):
         probes = free_address()

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import socket
 import ssl
@@ -88,6 +89,9 @@ class TlsCase(unittest.TestCase):
 
     def curl(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         return self.run_program("curl", "--silent", "--show-error", "--noproxy", "*", *arguments)
+
+    def peak_kib(self) -> int:
+        return int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{self.server.pid}/status").read_text())[1])
 
     def log_lines(self, *texts: str) -> list[dict[str, Any]]:
         """The complete log lines that contain all of `texts`."""
