@@ -20,11 +20,26 @@ namespace {
 
 using namespace std::chrono_literals;
 
+/// Returns the kinds of faults that expose a rare bug within few seeds.
+std::set<fault_kind> faults_for(planted_bug bug) {
+  switch (bug) {
+  case planted_bug::ignore_health:
+    return {fault_kind::stall_apply};
+  default:
+    return all_fault_kinds();
+  }
+}
+
 /// Runs with the bug until one fails. @returns its seed; 0: none of these did.
 std::uint64_t first_found(const bug_entry& bug, std::uint64_t first, std::uint64_t last,
                           std::string& failure) {
   for (auto seed = first; seed <= last; ++seed) {
-    failure = simulate({.nodes = bug.nodes, .seed = seed, .span = 5s, .bug = bug.bug}).failure;
+    failure = simulate({.nodes = bug.nodes,
+                        .seed = seed,
+                        .span = bug.bug == planted_bug::ignore_health ? 10s : 5s,
+                        .kinds = faults_for(bug.bug),
+                        .bug = bug.bug})
+                .failure;
     if (!failure.empty())
       return seed;
   }

@@ -129,11 +129,7 @@ TEST_P(many_seeds, keep_every_promise) {
 
 std::vector<range_of_seeds> ranges() {
   constexpr std::uint64_t each = 250;
-#ifdef __SANITIZE_ADDRESS__ // which takes ten times as long
-  constexpr std::uint64_t all = each;
-#else
   constexpr std::uint64_t all = 4 * each;
-#endif
   std::vector<range_of_seeds> result;
   for (unsigned nodes : {3, 5})
     for (std::uint64_t first = 1; first <= all; first += each)
@@ -186,6 +182,13 @@ TEST_F(members, one_whose_log_has_rotted_refuses_to_start_and_is_replaced) {
   change("1500 bit_rot node=1 lasts=100 amount=7\n2500 bit_rot node=2 amount=4711\n");
   EXPECT_GE(refused_logs, 15u);
   EXPECT_GE(departures + configurations, 15u * 3) << "removed, and added anew";
+  EXPECT_EQ(beyond_help, 0u);
+}
+
+TEST_F(members, those_that_lose_their_volumes_rejoin_without_an_operator) {
+  change("1200 lost_volume node=1 lasts=100 amount=2\n1350 power_cut node=2 lasts=200\n"
+         "3000 lost_volume node=3 lasts=50\n");
+  EXPECT_GE(configurations, 15u * 4) << "replaced and promoted";
   EXPECT_EQ(beyond_help, 0u);
 }
 

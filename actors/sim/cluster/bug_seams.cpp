@@ -303,6 +303,9 @@ core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t se
       known.applier = system.spawn(eager_applier, core, eager);
     };
     break;
+  case planted_bug::ignore_health:
+    seams.around_member = [](const core_actors&, raft::handles& known) { known.sample_store = {}; };
+    break;
   case planted_bug::skip_apply:
     seams.around_member = [=, &system](const core_actors& core, raft::handles& known) {
       known.applier = system.spawn(lazy_applier, core, seed);

@@ -188,14 +188,19 @@ std::string cluster::join(node_number number) {
   const auto judged = ask(node, std::nullopt);
   if (!judged.invited)
     return judged.why;
+  start_as(number, judged.invited->identity);
+  return {};
+}
+
+void cluster::start_as(node_number number, const data_identity& identity) {
+  auto& node = this->node(number);
   left_with_.erase(number);
-  node.found(judged.invited->identity);
+  node.found(identity);
   node.in_service = true;
-  node.rotten = false;
+  node.rotten = node.rejoins = false;
   node.returns = 0;
   recorder_.note(number, "joins the cluster");
   start(number);
-  return {};
 }
 
 void cluster::lose_data(node_number number) {

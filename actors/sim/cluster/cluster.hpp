@@ -161,6 +161,12 @@ public:
   /// Asks whoever leads for a change of the membership, as nobody's client. May come to nothing.
   void propose(const configuration_change& change);
 
+  /// Whether a member runs there, with its state and without a fault.
+  bool is_healthy(node_number number);
+
+  /// Whether the links between two machines neither lose nor delay messages.
+  bool is_healthy(node_number a, node_number b);
+
   /// Whether those whose logs are sound can still decide, by the configuration in force on each of
   /// them. @param lost another one whose log is taken for lost.
   bool can_decide(member_id lost = {});
@@ -241,6 +247,14 @@ private:
   void flap(const fault& what, sim_time until);
   void tick_later(node_number number, std::size_t plan);
   sim_node::doors doors_of(node_number number);
+
+  void lose_volume(const fault& what);
+  /// Returns the replies of the members that this machine reaches.
+  std::vector<peer::inquiry_result> survey(node_number by);
+  /// Runs one round of --auto-rejoin and schedules the next.
+  void rejoin(node_number number, member_id new_id, std::int64_t crashes);
+  /// Empties the machine and starts a member that was added.
+  void start_as(node_number number, const data_identity& identity);
 
   // Letters.
   void note_reread(const sim_node& by, const std::vector<entry>& entries);

@@ -14,6 +14,11 @@ sim_time cluster::delay_of_write(node_number number, caf::scheduled_actor& actor
     return sim_time{0};
   auto& core = node(number).core();
   auto ready = sim_time{0};
+  const auto slowed = [this](const sim_node::slowness& slow) {
+    if (now() >= slow.until)
+      return now();
+    return std::min(now() + slow.each * static_cast<int>(80 + random_() % 41) / 100, slow.until);
+  };
   if (actor.id() == core.storage.id()) {
     auto* next = actor.mailbox().peek();
     bool writes = next && next->content().match_elements<storage::write_collected>();
@@ -23,11 +28,11 @@ sim_time cluster::delay_of_write(node_number number, caf::scheduled_actor& actor
     auto longest = random_() % 20 == 0 ? 20'000U : 400U;
     const sim_time drawn = std::chrono::microseconds{50 + random_() % longest};
     ready = now() + config_.sync.value_or(drawn);
-    ready = std::max(ready, node(number).disk_ready);
+    ready = std::max({ready, node(number).disk_ready, slowed(node(number).slow_log)});
   } else if (actor.id() == core.applier.id()) {
     ready = node(number).applier_ready;
   } else if (actor.id() == core.store.id()) {
-    ready = node(number).store_ready;
+    ready = std::max(node(number).store_ready, slowed(node(number).slow_store));
   }
   return std::max(ready - now(), sim_time{0});
 }
@@ -88,6 +93,20 @@ void cluster::compare_states(sim_node& node, entry_id applied) {
                                 first->second.second, node.number(), show(applied))};
 }
 
+bool cluster::is_healthy(node_number number) {
+  const auto& node = this->node(number);
+  return node.is_up() && !stage_.is_paused(number) && !node.data().quarantine
+         && now() >= std::max({node.disk_ready, node.applier_ready, node.store_ready,
+                               node.slow_log.until, node.slow_store.until});
+}
+
+bool cluster::is_healthy(node_number a, node_number b) {
+  const auto works = [](const link_weather& link) {
+    return !link.cut && link.drop_percent == 0 && link.jitter <= link_weather{}.jitter;
+  };
+  return works(network_.link(a, b)) && works(network_.link(b, a));
+}
+
 bool cluster::can_decide(member_id lost) {
   std::set<member_id> gone{lost};
   for (const auto& node : nodes_)
@@ -141,6 +160,10 @@ bool cluster::has_leases() const {
 
 void cluster::judge_settled() {
   guard([&] { oracle_.settled(); });
+  for (const auto& node : nodes_)
+    if (const auto* state = node->is_up() ? node->role().state : nullptr;
+        state && !state->health().verdict().writable)
+      report(fmt::format("n{} still refuses requests after the faults have ended", node->number()));
   for (auto id : departed_)
     if (!is_removed(id))
       report(fmt::format("member {:x} ended as one that was removed, and was not", id.value));

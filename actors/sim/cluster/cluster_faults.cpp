@@ -124,6 +124,11 @@ void cluster::announce(const fault& what) {
 }
 
 void cluster::inflict(const fault& what) {
+  if (what.node == 0 && can_affect_all_machines(what.kind)) {
+    for (auto each = what; ++each.node <= size();)
+      inflict(each);
+    return;
+  }
   announce(what);
   if (what.node > size() || what.peer > size())
     return;
@@ -150,6 +155,8 @@ void cluster::inflict(const fault& what) {
     return node.disk.fail_after(static_cast<std::uint64_t>(what.amount),
                                 what.kind == fault_kind::disk_full ? disk_fault::disk_full
                                                                    : disk_fault::io_error);
+  case fault_kind::lost_volume:
+    return lose_volume(what);
   case fault_kind::bit_rot:
     return rot(what);
   case fault_kind::pause:
@@ -161,6 +168,12 @@ void cluster::inflict(const fault& what) {
   case fault_kind::stall_apply: {
     auto& ready = random_() % 2 == 0 ? node.applier_ready : node.store_ready;
     ready = std::max(ready, now() + what.lasts);
+    return;
+  }
+  case fault_kind::slow_disk:
+  case fault_kind::slow_apply: {
+    auto& slow = what.kind == fault_kind::slow_disk ? node.slow_log : node.slow_store;
+    slow = {std::chrono::milliseconds{what.amount}, std::max(slow.until, now() + what.lasts)};
     return;
   }
   case fault_kind::transfer:
@@ -192,6 +205,7 @@ void cluster::heal() {
   for (auto& node : nodes_) {
     node->clock.set_rate(node_clock::true_rate);
     node->disk_ready = node->applier_ready = node->store_ready = now();
+    node->slow_log = node->slow_store = {};
     node->disk.fail_after(std::nullopt);
     resume(node->number());
     // Whose log has rotted is to notice.

@@ -24,6 +24,8 @@ constexpr std::array names{
   kind_name{fault_kind::disk_error, "disk_error"},
   kind_name{fault_kind::disk_full, "disk_full"},
   kind_name{fault_kind::stall_apply, "stall_apply"},
+  kind_name{fault_kind::slow_disk, "slow_disk"},
+  kind_name{fault_kind::slow_apply, "slow_apply"},
   kind_name{fault_kind::cut, "cut"},
   kind_name{fault_kind::drop, "drop"},
   kind_name{fault_kind::duplicate, "duplicate"},
@@ -36,6 +38,7 @@ constexpr std::array names{
   kind_name{fault_kind::strand, "strand"},
   kind_name{fault_kind::spoil, "spoil"},
   kind_name{fault_kind::bit_rot, "bit_rot"},
+  kind_name{fault_kind::lost_volume, "lost_volume"},
   kind_name{fault_kind::add_learner, "add_learner"},
   kind_name{fault_kind::add_voter, "add_voter"},
   kind_name{fault_kind::promote, "promote"},
@@ -51,16 +54,21 @@ public:
     std::vector<fault_kind> weather;
     std::vector<fault_kind> changes;
     for (auto kind : plan_.kinds)
-      if (kind != fault_kind::bit_rot && kind != fault_kind::spoil)
+      if (kind != fault_kind::bit_rot && kind != fault_kind::spoil
+          && kind != fault_kind::lost_volume)
         (changes_members(kind) ? changes : weather).push_back(kind);
     auto script = draw(weather);
     if (!changes.empty() && (below(3) == 0 || script.empty()))
       change_members(changes, script);
     if (plan_.kinds.contains(fault_kind::bit_rot) && (below(8) == 0 || script.empty()))
       script.push_back(one(fault_kind::bit_rot));
+    if (plan_.kinds.contains(fault_kind::lost_volume) && (below(6) == 0 || script.empty()))
+      script.push_back(one(fault_kind::lost_volume));
     if (plan_.kinds.contains(fault_kind::spoil) && may_spoil(script)
         && (below(4) == 0 || script.empty()))
       script.push_back(one(fault_kind::spoil));
+    if (below(4) == 0)
+      add_lasting_fault(script);
     std::ranges::stable_sort(script, {}, &fault::at);
     return script;
   }
@@ -72,8 +80,20 @@ private:
   /// Two have no majority to tell who is right: the others must be there, and stay.
   bool may_spoil(const fault_script& script) const {
     return plan_.nodes > 2 && std::ranges::none_of(script, [](const fault& x) {
-             return changes_members(x.kind) || x.kind == fault_kind::bit_rot;
+             return changes_members(x.kind) || x.kind == fault_kind::bit_rot
+                    || x.kind == fault_kind::lost_volume;
            });
+  }
+
+  /// Adds a partial failure that the other members cannot wait out.
+  void add_lasting_fault(fault_script& script) {
+    using enum fault_kind;
+    constexpr std::array kinds{stall_disk, stall_apply, slow_disk, slow_apply, cut, pause};
+    auto lasting = one(kinds[below(kinds.size())]);
+    lasting.at = plan_.begin + (lasting.at - plan_.begin) / 8;
+    lasting.lasts = plan_.end - plan_.begin;
+    if (plan_.kinds.contains(lasting.kind))
+      script.push_back(lasting);
   }
 
   fault_script draw(const std::vector<fault_kind>& all) {
@@ -187,6 +207,9 @@ private:
       f.lasts = std::chrono::milliseconds{between(600, 3000)};
       f.amount = between(50, 600);
       break;
+    case fault_kind::lost_volume:
+      f.amount = between(0, 2);
+      break;
     case fault_kind::bit_rot:
       f.amount = between(0, 1 << 16);
       f.lasts = below(2) == 0 ? f.lasts : std::chrono::milliseconds{0};
@@ -207,8 +230,14 @@ private:
       f.peer = below(4) == 0 ? 0 : node();
       f.lasts = {};
       break;
-    case fault_kind::kill:
+    case fault_kind::slow_disk:
+    case fault_kind::slow_apply:
+      f.amount = between(20, kind == fault_kind::slow_disk ? 500 : 1500);
+      [[fallthrough]];
     case fault_kind::pause:
+      f.node = below(5) == 0 ? 0 : f.node;
+      break;
+    case fault_kind::kill:
     case fault_kind::stall_disk:
     case fault_kind::stall_apply:
       break;
@@ -298,6 +327,12 @@ std::set<fault_kind> all_fault_kinds() {
 
 bool changes_members(fault_kind kind) {
   return kind >= fault_kind::add_learner;
+}
+
+bool can_affect_all_machines(fault_kind kind) {
+  using enum fault_kind;
+  return kind == pause || kind == stall_disk || kind == stall_apply || kind == slow_disk
+         || kind == slow_apply;
 }
 
 node_number last_added(const fault_script& script) {

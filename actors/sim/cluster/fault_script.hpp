@@ -31,6 +31,10 @@ enum class fault_kind : std::uint8_t {
   disk_full,
   /// Its applier or its store actor, chosen at random, does not run for a while.
   stall_apply,
+  /// Each write of the log, or each batch of the store, takes about `amount` milliseconds. These,
+  /// the stalls and `pause` affect every machine if `node` is 0.
+  slow_disk,
+  slow_apply,
   /// Directed: what `node` sends to `peer` is lost for a while; 0: everyone.
   cut,
   /// Of `amount` in 100 messages.
@@ -59,6 +63,9 @@ enum class fault_kind : std::uint8_t {
   /// the power fails at once, and the node starts again on that disk. Never of so many members at a
   /// time that those left could not decide.
   bit_rot,
+  /// A voter loses its data, under the same condition. After `lasts` it starts with --auto-rejoin,
+  /// and crashes up to `amount` times before it has stored its new id.
+  lost_volume,
 
   // No faults either: what operators do to the membership, at a time when things go wrong. Machines
   // behind those that found the cluster are empty until somebody is added there.
@@ -109,6 +116,9 @@ std::set<fault_kind> all_fault_kinds();
 
 /// Whether this is about who belongs to the cluster.
 bool changes_members(fault_kind kind);
+
+/// Whether `fault::node` may be 0, for every machine.
+bool can_affect_all_machines(fault_kind kind);
 
 /// The highest number of a machine on which a script adds a member; 0 if there is none.
 node_number last_added(const fault_script& script);

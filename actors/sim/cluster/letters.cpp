@@ -37,6 +37,10 @@ std::string text_of(const raft::peer_message& message) {
       [](const lead_promise& x) {
         return fmt::format("lead_promise term={} round={}", x.term.value, x.round);
       },
+      [](const lag_report_v1& x) {
+        return fmt::format("lag_report window={} log={} apply={} healthy={}", x.window_ms,
+                           x.log_lag_ms, x.apply_lag_ms, x.healthy);
+      },
       [](const timeout_now& x) { return fmt::format("timeout_now term={}", x.term.value); },
       [](const forward_propose& x) {
         return fmt::format("forward_propose boot={} proposals={}", x.boot.value,

@@ -29,6 +29,8 @@ constexpr std::array bugs{
             "a follower accepts entries from leaders of older terms"},
   bug_entry{planted_bug::cut_by_old_append, "cut_by_old_append", 'A',
             "a late or duplicate append truncates the log after its last entry"},
+  bug_entry{planted_bug::ignore_health, "ignore_health", 'A',
+            "a leader whose store hangs keeps leading"},
   bug_entry{planted_bug::read_without_round, "read_without_round", 'B',
             "a leader serves reads without confirming its leadership"},
   bug_entry{planted_bug::stretch_lease, "stretch_lease", 'B',

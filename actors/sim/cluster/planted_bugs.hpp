@@ -62,6 +62,7 @@ enum class planted_bug : std::uint8_t {
   half_txn,
   skip_apply_check,
   skip_read_check,
+  ignore_health,
 };
 
 struct bug_entry {

@@ -137,6 +137,10 @@ void sim_node::spawn(const doors& open, std::map<member_id, configured_member> i
   auto& system = stage_.system();
   auto metrics = std::make_shared<metrics::node_metrics>(
     metrics::metrics_identity{id_, "3.6", "3.6", 0}, metrics::metrics_detail::basic);
+  counters_ = metrics->counters();
+  auto seams = seams_of(bug_, system, seed_of_boot(config_.random_seed, id_, {life_}));
+  // The product's ratio. With a short tail, a stalled store reaches this limit within a run.
+  seams.unapplied_bytes = 4 * config_.log_tail_bytes;
   letters_ = open.letters;
   edge_ = spawn_edge(system, open.answers);
   core_ =
@@ -149,7 +153,7 @@ void sim_node::spawn(const doors& open, std::map<member_id, configured_member> i
                       spawn_peers(system, data_, std::move(introduced), member, open.letters);
                     return caf::actor_cast<raft::peer_manager_handle>(peers_);
                   },
-                .seams = seams_of(bug_, system, seed_of_boot(config_.random_seed, id_, {life_})),
+                .seams = std::move(seams),
                 .transfer = state_transfer{disk, states_, std::make_shared<peer::peer_counters>(),
                                            [this] { wants_restart_ = true; }}});
   caf::anon_send(core_->applier, apply::follow_members{peers_});

@@ -115,6 +115,11 @@ public:
     return state_of(peers_);
   }
 
+  /// As applied here. @pre it is up.
+  std::int64_t feature_level() const {
+    return counters_->apply.feature_level.value();
+  }
+
   /// What its last start found.
   const raft::recovered_state& found() const {
     return found_;
@@ -153,12 +158,21 @@ public:
   sim_time applier_ready{0};
   /// Its store actor does not run before this time.
   sim_time store_ready{0};
+  /// Until `until`, each operation takes about `each`.
+  struct slowness {
+    sim_time each{0};
+    sim_time until{0};
+  };
+  slowness slow_log;
+  slowness slow_store;
   /// A fault was planned by which the core may end by itself.
   bool may_fail = false;
   /// A member lives here that is to start again whenever it has ended.
   bool in_service = false;
   /// Its log on disk is not what was written.
   bool rotten = false;
+  /// It has lost its volume, counts as `rotten`, and replaces itself without the administrator.
+  bool rejoins = false;
   /// How often it has come back after it was removed.
   unsigned returns = 0;
 
@@ -182,6 +196,7 @@ private:
   raft::recovered_state found_;
   crashable_engine* engine_ = nullptr;
   std::optional<core_actors> core_;
+  std::shared_ptr<const metrics::node_counters> counters_;
   letter_sink letters_;
   service::edge_face edge_;
   peer::peer_manager_actor peers_;

@@ -92,7 +92,7 @@ void administrator::go_on() {
 void administrator::look_after(node_number number) {
   const auto& node = cluster_.node(number);
   const auto member = cluster_.member_at(number);
-  if (node.in_service)
+  if (node.in_service || node.rejoins)
     return;
   // Who cannot go on with what is left of its log makes room for another one.
   if (node.rotten && member == node.id())

@@ -7,6 +7,7 @@
 #include "actors/sim/core/drop_unneeded.hpp"
 #include "actors/sim/checks/lease_check.hpp"
 #include "actors/sim/checks/linearizability.hpp"
+#include "actors/sim/scenario/liveness_check.hpp"
 #include "actors/sim/scenario/run_timeline.hpp"
 #include "actors/sim/scenario/watch_clients.hpp"
 
@@ -101,6 +102,7 @@ private:
     flush_sometimes();
     watchers_.begin();
     clients_.begin();
+    liveness_.run_until(plan_.span);
     return cluster_.run_until(plan_.span);
   }
 
@@ -145,7 +147,7 @@ private:
   }
 
   void write_last() {
-    if (auto leader = cluster_.leader(); leader != 0 && !writing_) {
+    if (auto leader = cluster_.leader(); leader != 0 && !writing_ && !liveness_.is_writing()) {
       writing_ = true;
       clients_.put_once(leader, [this](bool success) {
         written_ = success;
@@ -262,6 +264,7 @@ private:
   auth_administrator auth_administrator_;
   clients clients_;
   watch_clients watchers_;
+  liveness_check liveness_{cluster_, clients_};
   std::mt19937_64 random_;
   bool writing_ = false;
   bool written_ = false;

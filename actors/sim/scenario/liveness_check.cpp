@@ -1,0 +1,67 @@
+#include "actors/sim/scenario/liveness_check.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <utility>
+
+namespace troupe::sim {
+
+void liveness_check::run_until(sim_time end) {
+  const auto now = cluster_.now();
+  if (now >= end)
+    return;
+  const auto before = std::exchange(progress_, {});
+  for (const auto& members : healthy_majorities()) {
+    progress next{.at = now};
+    for (const auto number : members)
+      next.revision = std::max(next.revision, cluster_.node(number).data().store->revision());
+    if (const auto found = before.find(members);
+        found != before.end() && found->second.revision == next.revision)
+      next = found->second;
+    progress_[members] = next;
+    check(members, now - next.at);
+  }
+  cluster_.stage().after(std::chrono::milliseconds{50}, [this, end] { run_until(end); });
+}
+
+std::vector<liveness_check::majority> liveness_check::healthy_majorities() {
+  // Below this level a leader cannot compare itself with its followers.
+  if (const auto leader = cluster_.leader();
+      leader != 0 && cluster_.node(leader).feature_level() < lag_report_level)
+    return {};
+  std::vector<majority> groups{{}};
+  for (node_number number = 1; number <= cluster_.size(); ++number) {
+    if (!cluster_.is_healthy(number))
+      continue;
+    for (auto group : std::vector{groups})
+      if (std::ranges::all_of(group,
+                              [&](auto peer) { return cluster_.is_healthy(number, peer); })) {
+        group.push_back(number);
+        groups.push_back(std::move(group));
+      }
+  }
+  std::erase_if(groups, [&](const majority& group) {
+    const auto takes_part = [&](member_id id) {
+      return std::ranges::any_of(group, [&](auto each) { return cluster_.node(each).id() == id; });
+    };
+    // During a membership change the members' configurations differ.
+    return !raft::is_quorum(raft::electorate_of(cluster_.oracle().members()), takes_part)
+           || std::ranges::any_of(group, [&](auto each) {
+                const auto* state = cluster_.node(each).role().state;
+                return state != nullptr && !raft::is_quorum(state->voters(), takes_part);
+              });
+  });
+  return groups;
+}
+
+void liveness_check::check(const majority& members, sim_time stalled_for) {
+  constexpr std::chrono::seconds bound{5};
+  if (stalled_for > bound)
+    return cluster_.report(fmt::format("the healthy majority n{} applies no write for {} s",
+                                       fmt::join(members, ", n"), bound.count()));
+  // All other clients may be waiting for a faulty member.
+  if (stalled_for > std::chrono::seconds{1} && !std::exchange(writing_, true))
+    clients_.put_once(members[writes_++ % members.size()], [this](bool) { writing_ = false; });
+}
+
+} // namespace troupe::sim

@@ -1,0 +1,46 @@
+#pragma once
+
+#include "actors/sim/cluster/cluster.hpp"
+#include "actors/sim/scenario/clients.hpp"
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+namespace troupe::sim {
+
+/// Checks that a connected majority of healthy voters applies a new write within a bound, whatever
+/// is wrong with the other members meanwhile. Reports a violation to the cluster.
+class liveness_check {
+public:
+  /// Both outlive the check.
+  liveness_check(cluster& members, clients& writers) : cluster_(members), clients_(writers) {}
+
+  /// Checks now, and periodically before `end`.
+  void run_until(sim_time end);
+
+  /// Whether a call of `clients::put_once` is in flight.
+  bool is_writing() const {
+    return writing_;
+  }
+
+private:
+  using majority = std::vector<node_number>;
+
+  struct progress {
+    std::int64_t revision = 0;
+    sim_time at{0};
+  };
+
+  std::vector<majority> healthy_majorities();
+  void check(const majority& members, sim_time stalled_for);
+
+  cluster& cluster_;
+  clients& clients_;
+  /// Of the majorities that have been healthy since `progress::at`.
+  std::map<majority, progress> progress_;
+  bool writing_ = false;
+  std::size_t writes_ = 0;
+};
+
+} // namespace troupe::sim

@@ -1,0 +1,45 @@
+#include "actors/runtime/log/log.hpp"
+#include "actors/sim/scenario/simulation.hpp"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+namespace troupe::sim {
+namespace {
+
+simulation_report run_script(const std::string& script, std::uint64_t seed, unsigned nodes = 3) {
+  log::configure({.least = log::level::fatal});
+  // With a short log tail, a stalled store soon reaches its memory limit.
+  return simulate(
+    {.nodes = nodes, .seed = seed, .faults = parse_faults(script), .log_tail_bytes = 6000});
+}
+
+TEST(partial_faults, a_healthy_majority_commits_while_any_one_member_is_faulty) {
+  for (const auto* fault : {"stall_disk node", "stall_apply node", "slow_disk amount=200 node",
+                            "slow_apply amount=1200 node", "cut node", "cut peer", "pause node"}) {
+    std::uint64_t elections = 0;
+    for (const auto node : {1, 2, 3}) {
+      const auto script = fmt::format("1500 {}={} lasts=8500", fault, node);
+      const auto report = run_script(script, 1);
+      EXPECT_EQ(report.failure, "") << script;
+      elections += report.elections;
+    }
+    EXPECT_EQ(elections, 3U + 1) << fault << ": only the faulty leader is replaced, and only once";
+  }
+}
+
+TEST(partial_faults, equal_slowness_moves_no_leader) {
+  std::uint64_t seed = 0;
+  for (const auto* fault :
+       {"slow_disk amount=60", "slow_disk amount=200", "slow_disk amount=700",
+        "slow_disk amount=2500", "stall_disk", "slow_apply amount=300", "slow_apply amount=1200",
+        "slow_apply amount=4000", "stall_apply", "pause"})
+    for (const auto nodes : {3U, 5U}) {
+      const auto report = run_script(fmt::format("2000 {} lasts=7000", fault), ++seed, nodes);
+      EXPECT_EQ(report.failure, "") << fault << ", seed " << seed;
+      EXPECT_EQ(report.elections, 1U) << fault << ", seed " << seed;
+    }
+}
+
+} // namespace
+} // namespace troupe::sim
