@@ -39,7 +39,6 @@ function(troupe_find_dependencies out)
   troupe_find_package(prometheus-cpp::core prometheus-cpp CONFIG COMPONENTS core)
   troupe_find_package(protobuf::libprotobuf Protobuf)
   troupe_find_package(RocksDB::rocksdb-shared RocksDB CONFIG)
-  troupe_find_package(spdlog::spdlog spdlog CONFIG)
 
   # Optional: of the libraries, only troupe::lab needs it.
   if(NOT TARGET Boost::program_options)

@@ -15,6 +15,10 @@ troupe_python_test(troupe_cluster_maintenance SCRIPT cluster_maintenance_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 15)
 troupe_python_test(troupe_snapshot SCRIPT snapshot_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 35)
 troupe_python_test(troupe_peers SCRIPT peers_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 25)
+troupe_python_test(troupe_rejoin SCRIPT rejoin_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Basic WAITS COST 15)
+troupe_python_test(troupe_rejoin_long SCRIPT rejoin_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Long LABELS long TIMEOUT 600)
 troupe_python_test(troupe_tls_cluster SCRIPT tls_cluster_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
 troupe_python_test(troupe_v3_discovery SCRIPT v3_discovery_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
 troupe_python_test(troupe_srv_discovery SCRIPT srv_discovery_test.py
@@ -44,6 +48,6 @@ if(NOT TROUPE_SANITIZE)
   troupe_python_test(troupe_dns SCRIPT dns_test.py
     ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:fake_dns> WAITS COST 20)
   troupe_python_test(troupe_write_stall SCRIPT write_stall_test.py
-    ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:unsynced> WAITS COST 15)
+    ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:unsynced> WAITS COST 45)
 endif()
 troupe_python_test(troupe_field_faults SCRIPT field_faults_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 15)
