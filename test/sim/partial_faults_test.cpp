@@ -11,7 +11,7 @@ simulation_report run_script(const std::string& script, std::uint64_t seed, unsi
   log::configure({.least = log::level::fatal});
   // With a short log tail, a stalled store soon reaches its memory limit.
   return simulate(
-    {.nodes = nodes, .seed = seed, .faults = parse_faults(script), .log_tail_bytes = 6000});
+    {.nodes = nodes, .seed = seed, .faults = parse_faults(script), .log_tail_bytes = 600});
 }
 
 TEST(partial_faults, a_healthy_majority_commits_while_any_one_member_is_faulty) {

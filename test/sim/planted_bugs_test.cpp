@@ -22,9 +22,29 @@ using namespace std::chrono_literals;
 
 /// Returns the kinds of faults that expose a rare bug within few seeds.
 std::set<fault_kind> faults_for(planted_bug bug) {
+  using enum fault_kind;
   switch (bug) {
   case planted_bug::ignore_health:
-    return {fault_kind::stall_apply};
+    return {stall_apply};
+  case planted_bug::obey_old_leader:
+    return {delay, reorder, transfer};
+  case planted_bug::cut_by_old_append:
+    return {duplicate, reorder};
+  case planted_bug::reuse_read_id:
+    return {delay, duplicate, reorder};
+  case planted_bug::read_without_round:
+  case planted_bug::lease_without_round:
+    return {strand};
+  case planted_bug::count_removed:
+    return {remove, add_voter, delay};
+  case planted_bug::half_of_joint:
+    return {regroup, add_learner, slow_disk};
+  case planted_bug::late_configuration:
+    return {remove, slow_disk, cut};
+  case planted_bug::old_snapshot:
+    return {kill, cut};
+  case planted_bug::swallow_sync_error:
+    return {disk_error, torn_write, power_cut};
   default:
     return all_fault_kinds();
   }
@@ -48,34 +68,6 @@ std::uint64_t first_found(const bug_entry& bug, std::uint64_t first, std::uint64
 
 constexpr std::uint64_t most_seeds = 2'000;
 
-/// What a search from seed 1 found late; there it is found at once.
-std::uint64_t known_seed(planted_bug bug) {
-  switch (bug) {
-  case planted_bug::obey_old_leader:
-    return 122;
-  case planted_bug::cut_by_old_append:
-    return 59;
-  case planted_bug::read_without_round:
-    return 65;
-  case planted_bug::lease_without_round:
-    return 1329;
-  case planted_bug::reuse_read_id:
-    return 389;
-  case planted_bug::count_removed:
-    return 595;
-  case planted_bug::half_of_joint:
-    return 247;
-  case planted_bug::late_configuration:
-    return 83;
-  case planted_bug::old_snapshot:
-    return 84;
-  case planted_bug::swallow_sync_error:
-    return 45;
-  default:
-    return 1;
-  }
-}
-
 class planted : public ::testing::TestWithParam<bug_entry> {
 protected:
   planted() {
@@ -87,7 +79,7 @@ protected:
 /// The checkers bite: whoever changes them so that a bug passes hears of it here.
 TEST_P(planted, is_found) {
   std::string failure;
-  auto seed = first_found(GetParam(), known_seed(GetParam().bug), most_seeds, failure);
+  auto seed = first_found(GetParam(), 1, most_seeds, failure);
   std::cout << "figure: planted bug " << GetParam().section << " " << GetParam().name
             << " is found by seed " << seed << "\n"
             << failure << "\n";

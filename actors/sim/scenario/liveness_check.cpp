@@ -60,7 +60,7 @@ void liveness_check::check(const majority& members, sim_time stalled_for) {
     return cluster_.report(fmt::format("the healthy majority n{} applies no write for {} s",
                                        fmt::join(members, ", n"), bound.count()));
   // All other clients may be waiting for a faulty member.
-  if (stalled_for > std::chrono::seconds{1} && !std::exchange(writing_, true))
+  if (stalled_for > sim_time{0} && !std::exchange(writing_, true))
     clients_.put_once(members[writes_++ % members.size()], [this](bool) { writing_ = false; });
 }
 

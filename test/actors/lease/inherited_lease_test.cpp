@@ -21,7 +21,7 @@ struct inherited_lease_test : testing::Test, lease_member {
       if (lived % period == 0ms)
         change();
     }
-    return lived / 1.0s;
+    return std::chrono::duration<double>{lived}.count();
   }
 };
 
