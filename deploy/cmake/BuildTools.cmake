@@ -1,4 +1,4 @@
-# ccache and lld where they are installed, warnings as errors, sanitizers by TROUPE_SANITIZE, and the one way to declare
+# ccache where it is installed, warnings as errors, sanitizers by TROUPE_SANITIZE, and the one way to declare
 # a library of this project.
 
 # A parent project chooses its own tools.
@@ -12,12 +12,8 @@ if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
   endif()
 
-  # Not mold: some programs that mold 1.10 links do not start, depending on their size alone (rui314/mold,
-  # issue 1151).
-  find_program(LLD_PROGRAM ld.lld)
-  if(LLD_PROGRAM)
-    add_link_options(-fuse-ld=lld)
-  endif()
+  # The linker is GNU ld. Some programs that mold 1.10 links do not start (rui314/mold, issue 1151). With lld 14, the
+  # unwind entry of an empty cold function of g++ hides that of the next function, where an exception then aborts.
 endif()
 
 # The time limits of tests are for builds without sanitizers; with them a test may take so many times as long.
