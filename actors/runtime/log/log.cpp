@@ -112,7 +112,10 @@ struct outputs {
   }
 
   void write(level at, std::string_view message, const std::vector<field>& with, const place& from,
-             bool is_audit = false) const {
+             bool is_audit = false) {
+    // The reason for an exit stays the last line while the outputs are flushed.
+    if (at == level::fatal)
+      least = at;
     const auto time = time_stamp();
     for (const auto& [layout, queue] : queues) {
       auto next = make_line(layout, time, at, message, with, from);
