@@ -24,8 +24,6 @@ using namespace std::chrono_literals;
 std::set<fault_kind> faults_for(planted_bug bug) {
   using enum fault_kind;
   switch (bug) {
-  case planted_bug::ignore_health:
-    return {stall_apply};
   case planted_bug::obey_old_leader:
     return {delay, reorder, transfer};
   case planted_bug::cut_by_old_append:
@@ -54,12 +52,15 @@ std::set<fault_kind> faults_for(planted_bug bug) {
 std::uint64_t first_found(const bug_entry& bug, std::uint64_t first, std::uint64_t last,
                           std::string& failure) {
   for (auto seed = first; seed <= last; ++seed) {
-    failure = simulate({.nodes = bug.nodes,
-                        .seed = seed,
-                        .span = bug.bug == planted_bug::ignore_health ? 10s : 5s,
-                        .kinds = faults_for(bug.bug),
-                        .bug = bug.bug})
-                .failure;
+    simulation_plan plan{
+      .nodes = bug.nodes, .seed = seed, .span = 5s, .kinds = faults_for(bug.bug), .bug = bug.bug};
+    if (bug.bug == planted_bug::ignore_health) {
+      // The leader's backlog must reach its memory limit, and stay there for the liveness bound.
+      plan.span = 12s;
+      plan.faults = parse_faults("1500 stall_apply node=1 lasts=10500");
+      plan.log_tail_bytes = 600;
+    }
+    failure = simulate(plan).failure;
     if (!failure.empty())
       return seed;
   }

@@ -307,9 +307,10 @@ TEST(Added, IsUnknownToEtcdctl) {
   for (const auto& one : added_commands()) {
     auto path = std::string{one.path};
     EXPECT_THAT(call("etcdctl", {path}).err, HasSubstr("unknown command \"" + path + "\"")) << path;
-    EXPECT_THAT(completion_script("fish", "etcdctl"), Not(HasSubstr("-a " + path + " ")));
+    const auto name = path.substr(path.rfind(' ') + 1);
+    EXPECT_THAT(completion_script("fish", "etcdctl"), Not(HasSubstr("-a " + name + " ")));
     for (const auto* shell : {"bash", "zsh", "fish"})
-      EXPECT_THAT(completion_script(shell, "troupectl"), HasSubstr(path)) << shell;
+      EXPECT_THAT(completion_script(shell, "troupectl"), HasSubstr(name)) << shell;
   }
   for (const auto* flag : {"--dry-run", "--yes", "-y", "-o=json", "--output=json", "--base64"})
     EXPECT_THAT(call("etcdctl", {"del", flag, "a"}).err, HasSubstr("unknown")) << flag;

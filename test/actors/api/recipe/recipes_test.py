@@ -272,7 +272,8 @@ def waiters_that_leave(server):
     server.await_keys(b"leave/", 2)
     third = server.lock(b"leave", 32)
     server.await_keys(b"leave/", 3)
-    server.say(server.said(server.lock(b"leave", 33, timeout=0.5).result()))
+    # Only the code: the text depends on whether the client or the server notices the deadline first.
+    server.say(server.said(server.lock(b"leave", 33, timeout=0.5).result()).partition(":")[0])
     server.await_keys(b"leave/", 3)
     second.cancel()
     server.await_keys(b"leave/", 2)

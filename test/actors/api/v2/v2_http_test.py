@@ -199,6 +199,11 @@ class Waits(V2Case):
 
     def test_a_snapshot_install_clears_waits(self):
         *others, behind = self.start_cluster(f"--quota-backend-bytes={512 << 20}")
+        # A member that waits two election timeouts for its snapshot ends the waits earlier, as degraded.
+        behind.kill()
+        behind.arguments.append("--election-timeout=30000")
+        behind.start()
+        behind.wait_ready()
         index = self.put("/k", "old", server=behind)
         target = f"/v2/keys/k?wait=true&waitIndex={index + 1}"
         wait = self.send("GET", target, server=behind)
