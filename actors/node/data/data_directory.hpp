@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace troupe {
 
@@ -34,6 +35,7 @@ bool is_data_name(const std::string& name);
 ///   replaced-state/  the last corrupt state that was replaced, kept for inspection
 ///   fixtures/  self-signed certificates; see self_signed.hpp
 ///   member/snap  a file that keeps etcd from starting here; see etcd_files.hpp
+///   member-stamp  shows whether `member/` was removed or replaced; see member_directory.hpp
 ///   restoring  empty: what is here is half of a restored backup
 ///   disowned   why the directory is not used any more, for people
 ///   diverged   committed entries conflict with the leader's; see divergence_marker.hpp
@@ -47,6 +49,11 @@ public:
 
   /// Makes the directory, 0700 and durably in its parent, if it is missing. The parent must exist.
   data_directory(storage::file_system& files, std::string path);
+
+  /// Opens a directory that exists, without changing its mode.
+  static data_directory existing(storage::file_system& files, std::string path) {
+    return data_directory{std::move(path), files};
+  }
 
   /// Empty for a directory that was never founded. @throws storage_error data_damaged if the file
   /// is not readable as an identity, or while a restore goes on or has not been finished;
@@ -78,6 +85,9 @@ public:
   }
 
 private:
+  data_directory(std::string path, storage::file_system& files)
+      : files_(files), path_(std::move(path)) {}
+
   std::string identity_path() const {
     return path_ + "/" + identity_name;
   }

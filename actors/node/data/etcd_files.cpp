@@ -3,9 +3,7 @@
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
-#include <span>
 #include <string>
-#include <string_view>
 #include <system_error>
 
 namespace troupe {
@@ -53,22 +51,6 @@ void refuse_etcd_wal(const fs::path& wal_dir) {
                                    + " holds etcd's WAL, which Troupe cannot use; nothing in it "
                                      "was changed. Use another --wal-dir. "
                                    + etcd_migration_advice};
-}
-
-void write_etcd_guard(storage::file_system& files, const fs::path& data_dir) {
-  constexpr std::string_view text =
-    "This is a Troupe data directory. This file keeps etcd from starting here with an empty "
-    "store.\n"
-    "To move the data to etcd, see 'troupectl snapshot convert --help'.\n";
-  const auto guard = data_dir / etcd_guard_path;
-  if (fs::is_directory(guard) && fs::is_empty(guard))
-    fs::remove(guard);
-  if (fs::exists(guard))
-    return;
-  files.make_directory(guard.parent_path().string());
-  files.open(guard.string(), storage::open_mode::create)
-    ->write_durable(0, std::as_bytes(std::span{text}));
-  files.sync_directory(guard.parent_path().string());
 }
 
 } // namespace troupe

@@ -1,7 +1,5 @@
 #pragma once
 
-#include "storage/fs/file_system.hpp"
-
 #include <filesystem>
 
 /// Recognizes etcd's files, which a Troupe member cannot use and must not hide or overwrite, and
@@ -20,11 +18,6 @@ void refuse_etcd_wal(const std::filesystem::path& wal_dir);
 /// The guard is a regular file where etcd needs a directory, so that etcd exits instead of serving
 /// an empty store. The path is relative to the data directory.
 inline constexpr const char* etcd_guard_path = "member/snap";
-
-/// Durably creates the guard, unless it exists or etcd's files are in its place.
-/// @pre the identity and the log exist: earlier releases refuse a new directory with a guard, and a
-/// new log in `member/` needs that empty. @throws storage_error, std::filesystem::filesystem_error
-void write_etcd_guard(storage::file_system& files, const std::filesystem::path& data_dir);
 
 /// How to move data from etcd to Troupe; the end of an error message.
 inline constexpr const char* etcd_migration_advice =

@@ -63,4 +63,15 @@ std::optional<known_members> noted_members(storage::file_system& files,
   return decode(stored);
 }
 
+void check_not_removed(const configuration& known, member_id own, const std::string& directory) {
+  // Start scripts match etcd's text.
+  if (known.removed.contains(own))
+    throw storage::storage_error{
+      errc::data_foreign,
+      directory
+        + ": the member has been permanently removed from the cluster: delete the directory, add "
+          "the member again (etcdctl member add), and start it with --initial-cluster-state "
+          "existing"};
+}
+
 } // namespace troupe

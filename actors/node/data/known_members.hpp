@@ -40,4 +40,7 @@ void note_members(storage::file_system& files, const std::string& directory,
 std::optional<known_members> noted_members(storage::file_system& files,
                                            const std::string& directory);
 
+/// @throws storage_error `data_foreign` if `own`, the member of `directory`, was removed.
+void check_not_removed(const configuration& known, member_id own, const std::string& directory);
+
 } // namespace troupe

@@ -2,6 +2,7 @@
 
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/storage_error.hpp"
@@ -77,20 +78,24 @@ void check_new_wal_dir(const fs::path& wal_dir, const fs::path& data_dir) {
                               "--data-dir is correct and mounted, or use an empty --wal-dir"};
 }
 
+fs::path find_log(storage::file_system& files, const fs::path& data_dir, const fs::path& wal_dir) {
+  const auto inside = data_dir / "log";
+  const fs::path recorded = data_directory::existing(files, data_dir.string()).log_path();
+  auto place = holds_log(files, inside) ? inside : wal_dir.empty() ? recorded : wal_dir;
+  refuse_etcd_wal(place);
+  if (holds_log(files, place))
+    return place;
+  if (recorded != inside || has_started(data_dir))
+    refuse_missing_log(place, recorded);
+  return fs::exists(inside) ? inside : place;
+}
+
 void place_log(storage::file_system& files, const fs::path& data_dir, const fs::path& wal_dir,
                const storage::raft_log_options& options) {
   data_directory directory{files, data_dir.string()};
-  const auto inside = data_dir / "log";
   const fs::path recorded = directory.log_path();
-  auto place = holds_log(files, inside) ? inside : wal_dir.empty() ? recorded : wal_dir;
-  refuse_etcd_wal(place);
+  const auto place = find_log(files, data_dir, wal_dir);
   const bool is_new = !holds_log(files, place);
-  if (is_new) {
-    if (recorded != inside || has_started(data_dir))
-      refuse_missing_log(place, recorded);
-    if (fs::exists(inside))
-      place = inside;
-  }
   if (const auto wanted = wal_dir.empty() ? recorded : wal_dir; !is_same(wanted, place))
     log::warn("ignoring --wal-dir because the data directory already has a log directory",
               {{"wal-dir", wanted}, {"log-dir", place}});
@@ -99,8 +104,9 @@ void place_log(storage::file_system& files, const fs::path& data_dir, const fs::
     // Creates the log, or verifies that it is this member's, before its place is recorded.
     storage::raft_log::open(files, place.string(), options);
   }
+  const auto lock = files.lock_directory(place.string());
   try {
-    write_etcd_guard(files, data_dir);
+    stamp_member_directory(files, data_dir);
   } catch (const std::runtime_error& failure) {
     log::warn("failed to create the file that keeps etcd from starting on this data directory",
               {{"path", data_dir / etcd_guard_path}, {"error", failure.what()}});

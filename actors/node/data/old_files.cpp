@@ -3,6 +3,7 @@
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/known_members.hpp"
 #include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/fs/whole_file.hpp"
@@ -111,6 +112,7 @@ void old_files::move_all() {
         move_into(draft_ / "log", log_ / name);
   for (const auto& name : segments)
     move_into(draft_ / "log", log_ / name);
+  fs::remove(root_ / member_stamp_name);
   // A new log needs an empty directory. The next start creates the guard again.
   if (const auto guard = root_ / etcd_guard_path; guard.parent_path() == log_)
     fs::remove(guard);

@@ -104,19 +104,6 @@ void start_boot(opened_data& data, const node_config& config) {
   data.entries.insert(data.entries.end(), added.begin(), added.end());
 }
 
-/// A removed member has nothing to come back to.
-void check_not_removed(const opened_data& data) {
-  const auto known = data.members();
-  if (known.removed.contains(data.identity.member))
-    throw storage::storage_error{
-      errc::data_foreign,
-      data.directory
-        + " belongs to a member that has been permanently removed from the cluster: delete the "
-          "directory, add the member again (etcdctl member add), and start it with "
-          "--initial-cluster-state "
-          "existing"};
-}
-
 storage::engine_listener
 listener_of(std::function<void(const storage::storage_error&)> on_failure) {
   return {
@@ -130,10 +117,7 @@ listener_of(std::function<void(const storage::storage_error&)> on_failure) {
                    {"column-family", stall.column_family},
                    {"writes", stall == storage::write_stall::stopped ? "stopped" : "delayed"}});
       },
-    .on_warning =
-      [](std::string_view line) {
-        log::warn("RocksDB warning", {{"detail", line}});
-      }};
+    .on_warning = [](std::string_view line) { log::warn("RocksDB warning", {{"detail", line}}); }};
 }
 
 /// The log is the only write-ahead log: a state it does not lead to comes from elsewhere.
@@ -422,7 +406,7 @@ opened_data open_data(const node_config& config, storage::file_system& files,
   data.staging = states.prepare_staging(directory.state_path());
   read_entries(data);
   find_runs(data);
-  check_not_removed(data);
+  check_not_removed(data.members(), data.identity.member, data.directory);
   check_initial_cluster(data, config);
   start_boot(data, config);
   if (config.force_new_cluster)

@@ -3,6 +3,7 @@
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "actors/node/data/seed.hpp"
 #include "messages/membership.hpp"
 #include "messages/raft.hpp"
@@ -51,12 +52,13 @@ struct target {
   }
 
   /// The names in `root` that neither are nor lead to one of the volumes. Self-signed certificates,
-  /// which a failed first start leaves behind, and the guard against etcd do not count.
+  /// which a failed first start leaves behind, and the guard with its stamp do not count.
   std::vector<std::string> other_names() const {
     auto names = names_in(root);
     std::erase_if(names, [&](const std::string& name) {
       return name == "state" || name == "log" || name == data_directory::fixtures_name
-             || is_within(log, root / name) || holds_only_guard(root / name);
+             || name.starts_with(member_stamp_name) || is_within(log, root / name)
+             || holds_only_guard(root / name);
     });
     return names;
   }
@@ -64,7 +66,10 @@ struct target {
   bool holds_only_guard(const fs::path& directory) const {
     const auto guard = root / etcd_guard_path;
     return directory == guard.parent_path() && fs::is_directory(directory)
-           && names_in(directory).size() == (fs::is_regular_file(guard) ? 1 : 0);
+           && std::ranges::all_of(names_in(directory), [&](const std::string& name) {
+                return (name == "snap" || name == "snap.new")
+                       && fs::is_regular_file(directory / name);
+              });
   }
 };
 
@@ -78,6 +83,7 @@ void remove_content(const target& where, storage::file_system& files) {
     fs::remove(volume / lock_name);
     files.sync_directory(volume.string());
   }
+  fs::remove(where.root / member_stamp_name);
   if (const auto guard = where.root / etcd_guard_path; fs::is_regular_file(guard))
     fs::remove(guard);
   for (const auto& name : identity_names)
@@ -216,7 +222,7 @@ restored_directory make_directory(const restore_order& order, storage::file_syst
   try {
     directory.begin_restore();
     auto result = fill(directory, load, order, where.log, files);
-    write_etcd_guard(files, root);
+    stamp_member_directory(files, root);
     directory.end_restore();
     finish();
     return result;

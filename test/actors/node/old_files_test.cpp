@@ -1,10 +1,12 @@
 #include "actors/node/data/known_members.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "actors/node/data/old_files.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
 #include <cstdlib>
+#include <fstream>
 #include <gtest/gtest.h>
 #include <unistd.h>
 #include <utility>
@@ -139,6 +141,43 @@ TEST_F(old_files_test, leaves_a_running_member_and_an_incomplete_restore_alone) 
   EXPECT_TRUE(data_directory(disk, root).identity());
   data_directory{disk, root}.begin_restore();
   EXPECT_FALSE(files().can_set_aside());
+}
+
+using member_directory_test = old_files_test;
+
+TEST_F(member_directory_test, a_crash_during_the_first_or_a_later_stamp_leaves_it_valid) {
+  bool crashed = true;
+  for (int calls = 0; std::exchange(crashed, false); ++calls) {
+    fill();
+    disk.calls_left = calls;
+    try {
+      stamp_member_directory(disk, root);
+      stamp_member_directory(disk, root);
+    } catch (const interrupted_disk::crash&) {
+      crashed = true;
+    }
+    disk.calls_left = -1;
+    EXPECT_NO_THROW(check_member_directory(root)) << calls;
+    stamp_member_directory(disk, root);
+    EXPECT_NO_THROW(check_member_directory(root)) << calls;
+    remove_all(root / "member");
+    EXPECT_THROW(check_member_directory(root), storage::storage_error) << calls;
+  }
+}
+
+TEST_F(member_directory_test, reads_stamps_of_format_1) {
+  fill();
+  create_directory(root / "member");
+  const auto check = [&](const char* guard) {
+    std::ofstream{root / "member/snap"} << guard;
+    check_member_directory(root);
+  };
+  EXPECT_NO_THROW(check("a guard without a stamp"));
+  std::ofstream{root / "member-stamp"} << "troupe-member-stamp-1 18446744073709551615 10\n";
+  EXPECT_NO_THROW(check("troupe-member-stamp-1 18446744073709551615 10\nnote"));
+  for (const auto* other :
+       {"troupe-member-stamp-1 18446744073709551615 9\n", "troupe-member-stamp-1 1 10\n", ""})
+    EXPECT_THROW(check(other), storage::storage_error) << other;
 }
 
 } // namespace

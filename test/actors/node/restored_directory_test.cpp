@@ -90,11 +90,12 @@ TEST_F(restored_directory_test, is_that_of_a_founding_member) {
   EXPECT_EQ(made.state.revision, 51);
   EXPECT_EQ(made.from.applied, (entry_id{{4}, {50}}));
   EXPECT_EQ(identity_of("data"), made.identity);
-  struct stat status {};
+  struct stat status{};
   ::stat(wanted.data_dir.c_str(), &status);
   EXPECT_EQ(status.st_mode & 0777, 0700u);
   std::vector<std::string> names = files.list(wanted.data_dir);
-  EXPECT_EQ(names, (std::vector<std::string>{"identity", "log", "member", "state"}));
+  EXPECT_EQ(names,
+            (std::vector<std::string>{"identity", "log", "member", "member-stamp", "state"}));
 
   const auto log =
     storage::raft_log::open(files, wanted.data_dir + "/log",

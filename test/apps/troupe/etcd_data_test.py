@@ -82,6 +82,7 @@ class Etcd(Running):
         self.assert_etcd_refuses(member)
 
         shutil.rmtree(member.data_dir / "member")  # as an earlier release leaves the directory
+        (member.data_dir / "member-stamp").unlink()
         self.start([member]).kill()
         self.assert_etcd_refuses(member)
 
@@ -91,12 +92,14 @@ class Etcd(Running):
             ctl(TROUPECTL, [member], "snapshot", "restore", str(backup), f"--data-dir={member.data_dir}", *flags)
             self.assert_etcd_refuses(member)
 
-    def test_a_directory_with_the_data_of_both_starts_with_a_warning(self):
+    def test_a_directory_with_the_data_of_both_starts_only_without_a_stamp_and_warns(self):
         (member,) = self.found(1)
         etcdctl([member], "put", "ours", "1")
         member.kill()
         shutil.rmtree(member.data_dir / "member")
         shutil.move(self.etcd_data() / "member", member.data_dir)
+        self.assertRegex(self.refusal(member), "replaced with etcd's files.*troupectl migrate")
+        (member.data_dir / "member-stamp").unlink()
         self.start([member])
         self.assertIn("also holds etcd data", member.log_path.read_text())
         self.assertEqual(etcdctl([member], "get", "ours"), "ours\n1\n")

@@ -115,6 +115,18 @@ class Basic(Case):
 
 
 class Long(Case):
+    def test_a_member_rejoins_after_member_was_removed_but_not_after_it_was_replaced(self):
+        leader, victim, _ = self.cluster(FLAG)
+        victim.kill()
+        shutil.copytree(leader.data_dir / "member", victim.data_dir / "member", dirs_exist_ok=True)
+        self.assert_stops(victim, "member was replaced")
+        shutil.rmtree(victim.data_dir / "member")
+        victim.start()
+        self.assert_replaced(victim)
+        victim.kill()
+        self.start([victim])
+        self.assertEqual(self.id_of(victim), self.ids[victim])
+
     def test_conflicting_committed_entries_stop_the_member_and_stay_readable(self):
         leader, victim, third = self.cluster(FLAG)
         third.kill()

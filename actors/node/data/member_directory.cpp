@@ -1,0 +1,112 @@
+#include "actors/node/data/member_directory.hpp"
+
+#include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/seed.hpp"
+#include "storage/etcd/input_file.hpp"
+#include "storage/fs/whole_file.hpp"
+#include "storage/storage_error.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <fmt/format.h>
+#include <optional>
+#include <span>
+#include <sstream>
+#include <string>
+#include <string_view>
+
+namespace troupe {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view stamp_format = "troupe-member-stamp-1";
+
+struct member_stamp {
+  /// Random, so that two restores of one backup differ.
+  std::uint64_t id = 0;
+  /// Rises with each start, so that an old copy of `member/` differs.
+  std::uint64_t count = 0;
+};
+
+/// Returns nothing if the file is missing or has no stamp.
+std::optional<member_stamp> read_stamp(const fs::path& path) {
+  if (!fs::is_regular_file(path))
+    return std::nullopt;
+  const etcd::input_file file{path.string()};
+  std::string text;
+  file.append(0, std::min<std::size_t>(file.size(), 100), text);
+  std::istringstream words{text};
+  words.imbue(std::locale::classic());
+  member_stamp stamp;
+  if (words >> text >> stamp.id >> stamp.count && text == stamp_format)
+    return stamp;
+  return std::nullopt;
+}
+
+void write_stamp(storage::file_system& files, const fs::path& path, const member_stamp& stamp,
+                 std::string_view note) {
+  const auto text = fmt::format("{} {} {}\n{}", stamp_format, stamp.id, stamp.count, note);
+  storage::write_whole_file(files, path.parent_path().string(), path.filename().string(),
+                            std::as_bytes(std::span{text}));
+}
+
+} // namespace
+
+void stamp_member_directory(storage::file_system& files, const fs::path& data_dir) {
+  const auto guard = data_dir / etcd_guard_path;
+  if (fs::is_directory(guard)) {
+    if (!fs::is_empty(guard))
+      return;
+    fs::remove(guard);
+  }
+  auto stamp = read_stamp(data_dir / member_stamp_name).value_or(member_stamp{draw_seed()});
+  ++stamp.count;
+  files.make_directory(guard.parent_path().string());
+  write_stamp(files, guard, stamp,
+              "Troupe keeps its data beside member/, not in it. Copy, move or delete the whole "
+              "data directory.\n"
+              "This file keeps etcd from starting here with an empty store.\n"
+              "To move the data to etcd, see 'troupectl snapshot convert --help'.\n");
+  write_stamp(files, data_dir / member_stamp_name, stamp, "");
+}
+
+void check_member_directory(const fs::path& data_dir) {
+  // `data_directory::identity` refuses these with a better reason.
+  if (fs::exists(data_dir / data_directory::restoring_name)
+      || fs::exists(data_dir / data_directory::disowned_name))
+    return;
+  const auto copy = data_dir / member_stamp_name;
+  const auto guard = data_dir / etcd_guard_path;
+  const bool has_member = fs::exists(data_dir / data_directory::identity_name);
+  const auto expected = read_stamp(copy);
+  if (has_member ? !expected : !fs::is_regular_file(guard))
+    return;
+  // The guard is ahead after a crash between the two writes.
+  if (const auto found = read_stamp(guard);
+      expected && found && found->id == expected->id && found->count >= expected->count)
+    return;
+
+  const auto refusal = [&](errc code, std::string_view event, std::string_view advice) {
+    auto text = fmt::format("{} was {}, but Troupe keeps its data beside member/, not in it. {}",
+                            guard.parent_path().string(), event, advice);
+    if (has_member)
+      text += ". To keep serving the data that is here, delete " + copy.string();
+    return storage::storage_error{code, text};
+  };
+  constexpr std::string_view move_all =
+    "To use a restore or a copy, put its whole data directory in place of this one";
+  if (!has_member)
+    throw refusal(errc::data_foreign, "found without the rest of its data directory",
+                  fmt::format("{}. To start empty, delete member/", move_all));
+  if (holds_etcd_data(data_dir))
+    throw refusal(errc::data_foreign, "replaced with etcd's files", etcd_migration_advice);
+  if (fs::exists(guard))
+    throw refusal(errc::data_foreign, "replaced", move_all);
+  throw refusal(errc::data_damaged, "removed or emptied",
+                "To reset the member, empty the whole data directory and any --wal-dir");
+}
+
+} // namespace troupe

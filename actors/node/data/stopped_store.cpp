@@ -1,0 +1,49 @@
+#include "actors/node/data/stopped_store.hpp"
+
+#include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/installation.hpp"
+#include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/quarantine.hpp"
+#include "storage/engine/rocksdb_engine.hpp"
+#include "storage/storage_error.hpp"
+
+#include <sys/stat.h>
+#include <tuple>
+#include <unistd.h>
+
+namespace troupe {
+
+stopped_store::stopped_store(const std::filesystem::path& data_dir) {
+  const auto root = absolute_path(data_dir);
+  const auto directory = data_directory::existing(files_, root.string());
+  if (!std::filesystem::exists(root / "state/CURRENT") || !directory.identity()) {
+    refuse_etcd_data(root);
+    throw storage::storage_error{errc::data_foreign, root.string() + " holds no member's data"};
+  }
+  // A separate --wal-dir may not be mounted here. RocksDB has a lock of its own.
+  if (const auto log = directory.log_path(); std::filesystem::exists(log + "/LOCK"))
+    lock_ = files_.lock_directory(log);
+  const auto record = quarantine{files_, root.string()}.read();
+  if ((record && record->active) || installation{files_, root.string()}.decided())
+    throw storage::storage_error{errc::data_outdated,
+                                 root.string()
+                                   + ": the store is due to be replaced with the leader's; start "
+                                     "the member first"};
+  owner_.directory = directory.state_path();
+  engine_ = std::make_unique<storage::rocksdb_engine>(owner_.directory, storage::rocksdb_options{});
+  store_ = std::make_unique<mvcc::store>(*engine_, mvcc::store_options{});
+}
+
+stopped_store::owner_keeper::~owner_keeper() {
+  struct stat owner{};
+  if (::geteuid() != 0 || ::stat(directory.c_str(), &owner) != 0 || owner.st_uid == 0)
+    return;
+  std::error_code error;
+  for (std::filesystem::directory_iterator file{directory, error}; file != end(file);
+       file.increment(error))
+    if (file->is_regular_file(error))
+      std::ignore = ::lchown(file->path().c_str(), owner.st_uid, owner.st_gid);
+}
+
+} // namespace troupe
