@@ -20,9 +20,16 @@ rpc_answer read_core::start_backup(const read_call& call, const clock& time) {
                                {identity_.cluster, identity_.member, time.unix_seconds()}};
   log::info("sending database snapshot to client",
             {{"revision", writer.about().revision}, {"estimated-bytes", sizes.in_use()}});
+  const auto now = time.now();
+  if (convert_) {
+    const auto source = std::make_shared<backup::backup_writer>(std::move(writer));
+    backups_.emplace(call.call, open_backup{std::nullopt, now, now, 0, source});
+    convert_(call.call, {source});
+    left_ = true;
+    return {};
+  }
   backup_stream stream{std::move(writer), sizes.live + sizes.unflushed, stream_part_bytes,
                        std::string{etcd_cluster_version}};
-  const auto now = time.now();
   open_backup backup{std::move(stream), now, now};
   auto first = next_part(call.call, backup);
   if (!first.ends)
@@ -30,22 +37,45 @@ rpc_answer read_core::start_backup(const read_call& call, const clock& time) {
   return first;
 }
 
+std::vector<rpc_answer> read_core::on_converted(call_id call, const converted_snapshot& result,
+                                                time_point now) {
+  const auto backup = backups_.find(call);
+  if (backup == backups_.end())
+    return {};
+  if (!result.failure) {
+    backup->second.stream.emplace(result.file, stream_part_bytes,
+                                  std::string{etcd_cluster_version});
+    return go_on(backup, false, now);
+  }
+  backups_.erase(backup);
+  if (result.store_is_damaged)
+    return {refuse_damaged_backup(call, *result.failure)};
+  const auto text =
+    std::string{"cannot build a snapshot in etcd's format: "} + result.failure->what();
+  log::warn("failed to send database snapshot to client", {{"error", text}});
+  return {refuse_with(call, errc::internal, text)};
+}
+
+rpc_answer read_core::refuse_damaged_backup(call_id call, const storage::storage_error& failure) {
+  log::error("data corruption detected while sending database snapshot to client",
+             {{"error", failure.what()}});
+  meter_->maintenance.damage_found.add();
+  backup_found_damage_ = true;
+  return refuse_with(call, errc::corrupt);
+}
+
 rpc_answer read_core::next_part(call_id call, open_backup& backup) {
   etcdserverpb::SnapshotResponse response;
   try {
-    backup.stream.next(response);
+    backup.stream->next(response);
   } catch (const storage::storage_error& failure) {
     if (failure.code() != errc::data_damaged)
       throw;
-    log::error("data corruption detected while sending database snapshot to client",
-               {{"error", failure.what()}});
-    meter_->maintenance.damage_found.add();
-    backup_found_damage_ = true;
-    return refuse_with(call, errc::corrupt);
+    return refuse_damaged_backup(call, failure);
   }
   backup.sent_bytes += response.blob().size();
   auto part = reply_with(call, blob{response.SerializeAsString()});
-  part.ends = backup.stream.done();
+  part.ends = backup.stream->done();
   if (part.ends) {
     const auto took = backup.last_taken - backup.begun;
     meter_->maintenance.backup_duration.observe(took);
@@ -58,6 +88,8 @@ rpc_answer read_core::next_part(call_id call, open_backup& backup) {
 std::vector<rpc_answer> read_core::go_on(open_backups::iterator backup, bool cancelled,
                                          time_point now) {
   std::vector<rpc_answer> answers;
+  if (!cancelled && !backup->second.stream)
+    return answers;
   if (!cancelled) {
     backup->second.last_taken = now;
     answers.push_back(next_part(backup->first, backup->second));
@@ -73,7 +105,7 @@ std::vector<rpc_answer> read_core::go_on(open_backups::iterator backup, bool can
 std::vector<rpc_answer> read_core::on_tick(time_point now) {
   std::vector<rpc_answer> given_up;
   std::erase_if(backups_, [&](const auto& open) {
-    if (now - open.second.last_taken < backup_patience)
+    if (!open.second.stream || now - open.second.last_taken < backup_patience)
       return false;
     log::warn("failed to send database snapshot to client",
               {{"error", "the client stopped reading"}});

@@ -13,6 +13,7 @@
 #include "storage/requests/range_encoder.hpp"
 #include "storage/requests/range_stream.hpp"
 #include "storage/requests/request_limits.hpp"
+#include "storage/storage_error.hpp"
 
 #include <chrono>
 #include <functional>
@@ -33,6 +34,21 @@ struct read_identity {
   std::string version;
   /// Size at which NOSPACE is raised; negative: no limit.
   std::int64_t quota_bytes = 0;
+};
+
+/// Asks for a backup in etcd's format; see snapshot_converter.hpp.
+struct convert_snapshot {
+  /// The converter moves the writer out. The sender cancels by dropping its own pointer.
+  std::weak_ptr<backup::backup_writer> source;
+};
+
+/// Has either the file or a failure.
+struct converted_snapshot {
+  /// The file has no name any more, so closing it frees its space.
+  std::shared_ptr<const etcd::input_file> file = {};
+  std::optional<storage::storage_error> failure = {};
+  /// The failure is corruption in the member's store.
+  bool store_is_damaged = false;
 };
 
 /// Answers reads, all of one batch from one snapshot. Holds the snapshots of streamed answers
@@ -80,6 +96,16 @@ public:
     return std::exchange(long_, {});
   }
 
+  using converter = std::function<void(call_id, convert_snapshot)>;
+
+  /// From now on, hands each backup to `start`, and answers its call after `on_converted`.
+  void convert_backups(converter start) {
+    convert_ = std::move(start);
+  }
+
+  std::vector<rpc_answer> on_converted(call_id call, const converted_snapshot& result,
+                                       time_point now);
+
   using sender = std::function<void(std::vector<rpc_answer>&&)>;
 
   /// Sends the answers in portions of about `portion_bytes`, so that many large ones are never held
@@ -117,10 +143,13 @@ public:
 
 private:
   struct open_backup {
-    backup_stream stream;
+    /// Empty during a conversion.
+    std::optional<backup_stream> stream;
     time_point last_taken;
     time_point begun;
     std::uint64_t sent_bytes = 0;
+    /// Keeps the conversion going. Only the converter uses the writer.
+    std::shared_ptr<backup::backup_writer> converting = {};
   };
 
   using open_backups = std::map<call_id, open_backup>;
@@ -171,6 +200,7 @@ private:
   rpc_answer start_backup(const read_call& call, const clock& time);
   std::vector<rpc_answer> go_on(open_backups::iterator backup, bool cancelled, time_point now);
   rpc_answer next_part(call_id call, open_backup& backup);
+  rpc_answer refuse_damaged_backup(call_id call, const storage::storage_error& failure);
   void fill(etcdserverpb::ResponseHeader& header) const;
 
   const mvcc::store& store_;
@@ -184,6 +214,7 @@ private:
   log_index applied_;
   std::map<call_id, range_stream> streams_;
   open_backups backups_;
+  converter convert_;
   bool backup_found_damage_ = false;
   hash_queue hashes_;
   metrics::meter meter_;
@@ -191,7 +222,7 @@ private:
   request_limits limits_;
   brevity longest_;
   std::vector<read_call> long_;
-  /// The call that was just looked at is one of them.
+  /// The call that was just looked at is one of them, or waits for a conversion.
   bool left_ = false;
 
   // Parsed into and answered from again and again, so that their buffers stay.

@@ -1,5 +1,6 @@
 #include "actors/read/reader.hpp"
 
+#include "actors/read/snapshot_converter.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 
@@ -52,6 +53,20 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
     [=](const leave_long_reads& introduction) {
       self->state.host->long_reads = introduction;
       self->state.host->core.leave_long_reads(introduction.longest);
+    },
+    [=](const use_etcd_snapshots& wanted) {
+      const auto converter =
+        self->spawn<caf::detached + caf::linked>(snapshot_converter_behavior, wanted.data_dir);
+      self->state.host->core.convert_backups([=](call_id call, convert_snapshot request) {
+        self->request(converter, caf::infinite, std::move(request))
+          .then(
+            [=](const converted_snapshot& result) {
+              auto& host = *self->state.host;
+              host.edges.send(host.core.on_converted(call, result, host.time->now()));
+              report_damage();
+            },
+            [=](const caf::error& failure) { self->quit(failure); });
+      });
     },
     [=](check_store) {
       auto& host = *self->state.host;

@@ -28,6 +28,11 @@ struct leave_long_reads {
 /// Read all keys and compare them with what was written; see `hash_queue`.
 struct check_store {};
 
+/// Makes the reader send backups in etcd's format, which it builds in this directory.
+struct use_etcd_snapshots {
+  std::string data_dir;
+};
+
 /// Answers reads from snapshots; there may be several beside each other. Reads block on the disk:
 /// outside of simulation a reader has a thread of its own.
 using reader_actor = caf::typed_actor<
@@ -41,7 +46,8 @@ using reader_actor = caf::typed_actor<
   caf::reacts_to<tick>,
   // Introduces an edge.
   caf::reacts_to<service::edge_joined>, caf::reacts_to<hash_slice>, caf::reacts_to<tell_damage>,
-  caf::reacts_to<check_store>, caf::reacts_to<leave_long_reads>>;
+  caf::reacts_to<check_store>, caf::reacts_to<leave_long_reads>,
+  caf::reacts_to<use_etcd_snapshots>>;
 
 struct reader_host {
   reader_host(read_core core, std::shared_ptr<const clock> time)
@@ -69,6 +75,7 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
 
 } // namespace troupe::read
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::use_etcd_snapshots)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::hash_slice)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::tell_damage)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::check_store)

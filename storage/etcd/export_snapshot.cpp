@@ -5,7 +5,6 @@
 #include "storage/etcd/file_hashes.hpp"
 #include "storage/etcd/import.hpp"
 #include "storage/etcd/record_index.hpp"
-#include "storage/etcd/staged_file.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/storage_error.hpp"
 
@@ -48,14 +47,42 @@ void verify_state(const database& file, const export_report& expected,
     backup::refuse_damaged(backup_path, "its keys do not match the state hash in the header");
 }
 
+void report_step(const export_options& options, std::string_view step, std::uint64_t done,
+                 std::uint64_t total) {
+  if (options.on_progress)
+    options.on_progress(step, done, total);
+}
+
+progress_callback pass_reporter(const export_options& options) {
+  return [&options](phase pass, std::uint64_t done, std::uint64_t total) {
+    report_step(options, pass == phase::checksum ? "hashed" : "verified", done, total);
+  };
+}
+
 } // namespace
+
+export_report write_snapshot(backup::backup_reader& reader, const staged_file& output,
+                             const export_options& options) {
+  const auto& path = output.staging_path();
+  bbolt_writer writer{output.descriptor(), path, bucket::all};
+  export_report report{.source = reader.about()};
+  report.content =
+    convert_backup(reader, writer,
+                   {.sort_directory = output.scratch_path(),
+                    .sort_buffer_bytes = options.sort_buffer_bytes,
+                    .on_sorted = std::bind_front(report_step, std::cref(options), "sorted")});
+  const auto on_pass = pass_reporter(options);
+  report.bytes = writer.finish(on_pass);
+
+  const database written{path};
+  written.check_trailer(on_pass);
+  verify_records(written, writer, on_pass);
+  verify_state(written, report, reader.file(), on_pass);
+  return report;
+}
 
 export_report export_snapshot(const std::string& backup_path, const std::string& snapshot_path,
                               const export_options& options) {
-  const auto report_progress = [&](std::string_view step, std::uint64_t done, std::uint64_t total) {
-    if (options.on_progress)
-      options.on_progress(step, done, total);
-  };
   const auto input = backup::open_file(backup_path);
   if (is_etcd_file(backup_path))
     throw storage::storage_error{errc::data_foreign,
@@ -64,28 +91,13 @@ export_report export_snapshot(const std::string& backup_path, const std::string&
   backup::backup_reader reader{backup_path, [&](std::span<std::byte> out) {
                                  const auto got = input.from(out);
                                  bytes_read += got;
-                                 report_progress("read", bytes_read, input.bytes);
+                                 report_step(options, "read", bytes_read, input.bytes);
                                  return got;
                                }};
 
   staged_file output{snapshot_path};
-  const auto& path = output.staging_path();
-  bbolt_writer writer{output.descriptor(), path, bucket::all};
-  export_report report{.source = reader.about()};
-  report.content = convert_backup(reader, writer,
-                                  {.sort_directory = output.scratch_path(),
-                                   .sort_buffer_bytes = options.sort_buffer_bytes,
-                                   .on_sorted = std::bind_front(report_progress, "sorted")});
-  const progress_callback on_pass = [&](phase pass, std::uint64_t done, std::uint64_t total) {
-    report_progress(pass == phase::checksum ? "hashed" : "verified", done, total);
-  };
-  report.bytes = writer.finish(on_pass);
-
-  const database written{path};
-  written.check_trailer(on_pass);
-  verify_records(written, writer, on_pass);
-  verify_state(written, report, backup_path, on_pass);
-  report.kv_hash = hash_kv(path, std::nullopt, on_pass).hash;
+  auto report = write_snapshot(reader, output, options);
+  report.kv_hash = hash_kv(output.staging_path(), std::nullopt, pass_reporter(options)).hash;
   output.commit();
   return report;
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "storage/etcd/backup_converter.hpp"
+#include "storage/etcd/staged_file.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -25,6 +26,11 @@ struct export_report {
   /// What HashKV at the backup's revision returns on an etcd that is restored from the snapshot.
   std::uint32_t kv_hash = 0;
 };
+
+/// Writes and verifies the snapshot as `export_snapshot` does, but does not commit `output`, report
+/// the step "read" or set `kv_hash`.
+export_report write_snapshot(backup::backup_reader& reader, const staged_file& output,
+                             const export_options& options);
 
 /// Converts a Troupe backup into a snapshot that etcd 3.4 and later can restore. The snapshot is
 /// read back and verified before it gets its name; its mode is 0600.

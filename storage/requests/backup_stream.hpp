@@ -2,9 +2,12 @@
 
 #include "messages/proto/rpc.pb.h"
 #include "storage/backup/backup_writer.hpp"
+#include "storage/etcd/input_file.hpp"
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 
 namespace troupe::read {
@@ -17,6 +20,10 @@ public:
   /// @param part_bytes about the size of a part.
   /// @param version `SnapshotResponse.version`.
   backup_stream(backup::backup_writer writer, std::uint64_t expected_bytes, std::size_t part_bytes,
+                std::string version);
+
+  /// Sends a finished file that ends with its SHA-256. `remaining_bytes` is then exact.
+  backup_stream(std::shared_ptr<const etcd::input_file> file, std::size_t part_bytes,
                 std::string version);
 
   /// Produces the next message into `response`, which is empty. @pre !done().
@@ -32,10 +39,12 @@ public:
   }
 
 private:
-  backup::backup_writer writer_;
+  /// One of the two is set.
+  std::optional<backup::backup_writer> writer_;
+  std::shared_ptr<const etcd::input_file> file_;
   const std::size_t part_bytes_;
   const std::string version_;
-  std::uint64_t expected_;
+  std::uint64_t expected_ = 0;
   std::uint64_t remaining_;
   bool done_ = false;
 };
