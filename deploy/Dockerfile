@@ -22,19 +22,18 @@ RUN --mount=type=cache,target=/var/cache/ccache \
     && install -m 644 -D /usr/share/doc/libjs-chart.js/copyright /out/licenses/libjs-chart.js.copyright \
     && install -m 644 -D /usr/share/doc/node-diff/copyright /out/licenses/node-diff.copyright \
     && ln -s troupe /out/bin/etcd \
-    && ln -s troupectl /out/bin/etcdctl
+    && ln -s troupectl /out/bin/etcdctl \
+    && ln -s troupectl /out/bin/etcdutl
 # Lists the packages of the shared libraries that the programs load.
 RUN ldd /out/bin/troupe /out/bin/troupectl | awk '/=>/ {print "*/" $1}' | xargs dpkg-query --search >/out/owners \
     && cut -d: -f1 /out/owners | sort -u >/out/packages.txt
 
 FROM ${BASE_IMAGE}
 COPY --from=build /out/packages.txt /usr/local/share/troupe/
-# An upgrade would store a library of the base image twice. The programs load none of the excluded files.
+# An upgrade would store a library of the base image twice.
 RUN apt-get update -q \
     && DEBIAN_FRONTEND=noninteractive xargs -a /usr/local/share/troupe/packages.txt \
-        apt-get install -y -q --no-install-recommends --no-upgrade \
-        -o 'Dpkg::Options::=--path-exclude=/usr/lib/*/libgrpc*_unsecure.so*' \
-        -o 'Dpkg::Options::=--path-exclude=/usr/lib/*/libprotoc.so*' ca-certificates \
+        apt-get install -y -q --no-install-recommends --no-upgrade ca-certificates \
     && apt-get clean \
     && rm -r /var/lib/apt/lists/* \
     && groupadd --gid 10001 troupe \

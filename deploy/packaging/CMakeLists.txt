@@ -103,17 +103,20 @@ debian_package(troupe-etcd
   CONFLICTS "etcd-client, etcd-server"
   REPLACES "etcd-client, etcd-server"
   SUMMARY "distributed key-value store compatible with etcd - etcd's command names"
-  DESCRIPTION "This package makes the commands etcd and etcdctl run troupe and troupectl.
+  DESCRIPTION "This package makes etcd run troupe, and etcdctl and etcdutl run troupectl.
 It replaces etcd-server and etcd-client, but does not migrate etcd's data.
 Migrate first: purging etcd-server deletes /var/lib/etcd.")
 set(links ${generated}/links)
 file(MAKE_DIRECTORY ${links}/bin ${links}/share/man/man1)
-foreach(suffix "" ctl)
-  file(CREATE_LINK troupe${suffix} ${links}/bin/etcd${suffix} SYMBOLIC)
-  file(CREATE_LINK troupe${suffix}.1.gz ${links}/share/man/man1/etcd${suffix}.1.gz SYMBOLIC)
+set(names etcd etcdctl etcdutl)
+set(targets troupe troupectl troupectl)
+foreach(name target IN ZIP_LISTS names targets)
+  file(CREATE_LINK ${target} ${links}/bin/${name} SYMBOLIC)
+  file(CREATE_LINK ${target}.1.gz ${links}/share/man/man1/${name}.1.gz SYMBOLIC)
 endforeach()
 install(DIRECTORY ${links}/ DESTINATION usr COMPONENT troupe-etcd)
 install_completion(troupe-etcd etcdctl)
+install_completion(troupe-etcd etcdutl)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_VERBATIM_VARIABLES ON)

@@ -19,6 +19,7 @@ class Image(ImageCase):
         self.assertIn("Read-only file system", container.exec("touch", "/tmp/file").stderr)
         self.assertIn("etcd Version: 3.", container.output("etcd", "--version"))
         container.output("etcdctl", "put", "k", "v")
+        container.output("etcdutl", "version")
         self.assertEqual(container.stop(), 0)
         self.assertFalse(container.healthy())
 

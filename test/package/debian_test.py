@@ -166,6 +166,8 @@ class EtcdNames(InChroot):
         self.assertIn("etcd-server DELETES", self.install("troupe-etcd"))
         self.assertIn("Troupe Version", self.client("etcd", "--version"))
         self.assertRegex(self.client("etcdctl", "version"), "^etcdctl version: 3")
+        self.assertRegex(self.client("etcdutl", "version"), "^etcdutl version: 3")
+        self.assertEqual(self.completions("etcdutl", "ha"), ["hashkv"])
         self.assertEqual(self.completions("etcdctl", "t"), ["txn"])
         self.system.run("apt-get", "satisfy", "--no-download", "etcd-server (>= 3.4), etcd-client")
         with self.assertRaisesRegex(AssertionError, "is an etcd data directory"):

@@ -1,9 +1,24 @@
 #include "apps/troupectl/commands/auth_commands.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/kv_requests.hpp"
+#include "apps/troupectl/commands/offline.hpp"
 #include "apps/troupectl/commands/watch_arguments.hpp"
+#include "apps/troupectl/globals.hpp"
+#include "apps/troupectl/help.hpp"
+
+#include <algorithm>
+#include <iterator>
 
 namespace troupe::ctl {
+
+namespace {
+
+constexpr flag stopped_member_flag{"data-dir", flag_kind::text, "",
+                                   "Path to the data directory of a stopped member"};
+
+int defrag_online_or_offline(context& it) {
+  return it.flags().given("data-dir") ? offline_defrag(it) : defrag(it);
+}
 
 // etcdctl's commands. Those for authentication are in auth_commands.cpp, and those that etcdctl
 // lacks in added_commands.cpp.
@@ -12,7 +27,8 @@ namespace troupe::ctl {
 // commands/; declare both in commands/commands.hpp; add the file to CMakeLists.txt and a line here.
 // Parsing, help, completion and exit codes come from the line. A subcommand stands below its group,
 // whose path is the first word and which has no function; a group's flags are its commands' too.
-std::span<const command> commands() {
+std::span<const command> troupectl_commands() {
+  static const std::vector<flag> defrag_flags{cluster_flags.front(), stopped_member_flag};
   static const std::vector<command> table{
     {"put", "[options] <key> <value> (<value> can also be given from stdin)",
      "Puts the given key into the store", put, put_flags,
@@ -134,8 +150,8 @@ std::span<const command> commands() {
     {"alarm", "<subcommand>", "Alarm related commands"},
     {"alarm disarm", "", "Disarms all alarms", alarm_disarm, {}, "alarm disarm"},
     {"alarm list", "", "Lists all alarms", alarm_list, {}, "alarm list"},
-    {"defrag", "", "Defragments the storage of the etcd members with given endpoints", defrag,
-     cluster_flags, "defrag --cluster"},
+    {"defrag", "", "Defragments the storage of the etcd members with given endpoints",
+     defrag_online_or_offline, defrag_flags, "defrag --cluster\ndefrag --data-dir=default.troupe"},
     {"snapshot", "<subcommand>", "Saves, inspects and restores backups"},
     {"snapshot save",
      "<filename>",
@@ -219,6 +235,7 @@ std::span<const command> commands() {
     {"check datascale", "[options]", "Measures the server's memory use for a fixed amount of data",
      check_datascale, check_datascale_flags, "check datascale --load=s",
      "Reports the memory use of the first endpoint."},
+    {"options", "", "Lists the global flags", list_global_flags, {}, "options"},
     {"version", "", "Prints the client and API versions", version, {}, "version"},
     {"completion",
      "<bash|zsh|fish>",
@@ -242,15 +259,62 @@ std::span<const command> commands() {
   return all;
 }
 
+std::vector<command> etcdutl_commands() {
+  static constexpr flag rev{"rev", flag_kind::integer, "0", "Revision to hash; 0 means the latest"};
+  std::vector<command> result{{"defrag",
+                               "--data-dir <directory>",
+                               "Defragments the store of a stopped member",
+                               offline_defrag,
+                               {&stopped_member_flag, 1},
+                               "defrag --data-dir=default.troupe",
+                               "Waits while the member runs."},
+                              {"hashkv",
+                               "<filename>",
+                               "Prints the KV hash of a backup or of a stopped member",
+                               offline_hashkv,
+                               {&rev, 1},
+                               "hashkv backup.db --rev=1000\nhashkv default.troupe",
+                               "The hash equals that of 'endpoint hashkv' on Troupe or, for a file "
+                               "in etcd's format, on etcd."}};
+  for (const auto* path :
+       {"snapshot", "snapshot restore", "snapshot status", "version", "completion"})
+    result.push_back(*find_command(path));
+  return result;
+}
+
+} // namespace
+
+std::span<const command> commands(std::string_view program) {
+  if (program != "etcdutl")
+    return troupectl_commands();
+  static const auto table = etcdutl_commands();
+  return table;
+}
+
+std::span<const flag> global_flags_of(std::string_view program) {
+  const auto select = [](auto keep) {
+    std::vector<flag> result;
+    for (const auto flags : {global_flags(), added_global_flags()})
+      std::ranges::copy_if(flags, std::back_inserter(result), keep);
+    return result;
+  };
+  static const auto all = select([](const flag&) { return true; });
+  static const auto of_etcdutl =
+    select([](const flag& one) { return one.name == "write-out" || one.name == "version"; });
+  if (program == "etcdctl")
+    return global_flags();
+  return program == "etcdutl" ? of_etcdutl : all;
+}
+
 std::string_view name_of(const command& one) {
   return one.path.substr(one.path.rfind(' ') + 1);
 }
 
-std::vector<const command*> commands_below(std::string_view path, bool as_etcdctl) {
+std::vector<const command*> commands_below(std::string_view path, std::string_view program) {
   std::vector<const command*> result;
-  for (const auto& one : commands()) {
+  for (const auto& one : commands(program)) {
     auto blank = one.path.rfind(' ');
-    bool hidden = one.added && as_etcdctl;
+    bool hidden = one.added && program == "etcdctl";
     if ((blank == one.path.npos ? std::string_view{} : one.path.substr(0, blank)) == path
         && !hidden)
       result.push_back(&one);

@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <filesystem>
 #include <ostream>
 #include <system_error>
 
@@ -20,7 +21,8 @@ namespace troupe::ctl {
 const std::vector<flag> snapshot_restore_flags{
   {"bump-revision", flag_kind::count, "0",
    "Add this number to the latest revision; requires --mark-compacted"},
-  {"data-dir", flag_kind::text, "", "Path to the output data directory (default: <name>.troupe)"},
+  {"data-dir", flag_kind::text, "",
+   "Path to the output data directory (default: <name>.troupe; etcdutl: <name>.etcd)"},
   {"ignore-corrupt-alarm", flag_kind::boolean, "false",
    "Import etcd's data even if it has a CORRUPT alarm"},
   {"initial-advertise-peer-urls", flag_kind::text, "http://localhost:2380",
@@ -30,6 +32,8 @@ const std::vector<flag> snapshot_restore_flags{
    "alone)"},
   {"initial-cluster-token", flag_kind::text, "etcd-cluster",
    "Token from which the IDs of the new cluster and its members are derived"},
+  {"initial-memory-map-size", flag_kind::count, "0",
+   "Accepted for etcdutl's scripts; has no effect"},
   {"mark-compacted", flag_kind::boolean, "false",
    "Compact the history up to the bumped revision; requires --bump-revision"},
   {"name", flag_kind::text, "default", "Human-readable name for this member"},
@@ -41,7 +45,9 @@ const std::vector<flag> snapshot_restore_flags{
 
 const std::vector<flag> migrate_flags = [] {
   auto flags = snapshot_restore_flags;
-  std::erase_if(flags, [](const flag& one) { return one.name == "skip-hash-check"; });
+  std::erase_if(flags, [](const flag& one) {
+    return one.name == "skip-hash-check" || one.name == "initial-memory-map-size";
+  });
   flags.push_back({"etcd-wal-dir", flag_kind::text, "",
                    "Path to the stopped etcd member's WAL, if it ran with --wal-dir"});
   flags.push_back({"save-snapshot", flag_kind::text, "",
@@ -67,15 +73,26 @@ std::string_view participle_of(etcd::phase phase) {
   return "verified";
 }
 
+std::string default_data_dir(const context& it, const std::string& name) {
+  if (!it.how.as_etcdutl())
+    return name + ".troupe";
+  if (std::filesystem::exists(name + ".troupe"))
+    throw command_failed(exit_error, name
+                                       + ".troupe exists, and the server would use it instead of "
+                                       + name + ".etcd; remove it, or set --data-dir");
+  return name + ".etcd";
+}
+
 void print_import(context& it, const etcd::import_report& report) {
-  it.out << "Imported and verified " << count_text(report.keys, "key") << ", "
-         << count_text(report.changes, "change") << " of history, "
-         << count_text(report.leases.size(), "lease") << ", " << count_text(report.users, "user")
-         << " and " << count_text(report.roles, "role") << "; authentication is "
-         << (report.auth_enabled ? "enabled" : "disabled") << '\n'
-         << "Data of the v2 API was not imported: etcd keeps it outside its database and snapshots"
-         << '\n'
-         << std::flush;
+  summary_output(it)
+    << "Imported and verified " << count_text(report.keys, "key") << ", "
+    << count_text(report.changes, "change") << " of history, "
+    << count_text(report.leases.size(), "lease") << ", " << count_text(report.users, "user")
+    << " and " << count_text(report.roles, "role") << "; authentication is "
+    << (report.auth_enabled ? "enabled" : "disabled") << '\n'
+    << "Data of the v2 API was not imported: etcd keeps it outside its database and snapshots"
+    << '\n'
+    << std::flush;
   for (const auto& alarm : report.alarms)
     it.err << "Warning: the " << alarm.type_name() << " alarm of etcd member "
            << go::hex(alarm.member.value) << " was not imported\n";
@@ -124,8 +141,8 @@ restore_order restore_order_of(const context& it) {
   options::check_urls(server, problems);
   options::check_founding(server);
   restore_order order;
-  order.data_dir =
-    flags.text("data-dir").empty() ? server.text("name") + ".troupe" : flags.text("data-dir");
+  order.data_dir = flags.text("data-dir").empty() ? default_data_dir(it, server.text("name"))
+                                                  : flags.text("data-dir");
   order.name = server.text("name");
   order.initial_cluster = options::founding_cluster(server);
   std::vector<std::string> advertised;
@@ -154,12 +171,16 @@ restored_directory run_restore(restore_order order, restore_progress& shown) {
   return made;
 }
 
+std::ostream& summary_output(context& it) {
+  return it.how.as_etcdutl() ? it.err : it.out;
+}
+
 void print_restored(context& it, const restored_directory& made) {
   if (made.imported)
     print_import(it, *made.imported);
-  it.out << "Member " << go::hex(made.identity.member.value, 16) << " of cluster "
-         << go::hex(made.identity.cluster.value, 16) << ", revision " << made.state.revision
-         << '\n';
+  summary_output(it) << "Member " << go::hex(made.identity.member.value, 16) << " of cluster "
+                     << go::hex(made.identity.cluster.value, 16) << ", revision "
+                     << made.state.revision << '\n';
 }
 
 void warn_of_single_member(context& it, const restore_order& order,

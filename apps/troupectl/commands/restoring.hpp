@@ -53,6 +53,9 @@ restore_order restore_order_of(const context& it);
 
 restored_directory run_restore(restore_order order, restore_progress& shown);
 
+/// Returns the stream for a restore's summary. etcdutl writes nothing to standard output.
+std::ostream& summary_output(context& it);
+
 /// Prints the new member's IDs and, for an etcd file, what was and was not imported.
 void print_restored(context& it, const restored_directory& made);
 

@@ -166,8 +166,8 @@ int snapshot_restore(context& it) try {
   restore_progress shown(it);
   const interrupt on_signal([&] { shown.cancel(); });
   const auto made = run_restore(order, shown);
-  it.out << "Snapshot of revision " << made.from.revision << " restored to "
-         << it.for_out(order.data_dir) << '\n';
+  summary_output(it) << "Snapshot of revision " << made.from.revision << " restored to "
+                     << it.for_out(order.data_dir) << '\n';
   print_restored(it, made);
   warn_of_single_member(it, order, made);
   if (made.imported && order.skip_digest)
