@@ -72,6 +72,8 @@ public:
       : loop_(loop), endpoint_(endpoint), relay_id_(std::move(relay_id)), identity_(identity) {}
 
   state connect() override {
+    if (endpoint_.retired)
+      return state::closed;
     const auto transport = endpoint_.channel->connect();
     if (transport != state::ready || endpoint_.probed == upstream_endpoint::verdict::usable)
       return transport;
@@ -79,7 +81,7 @@ public:
   }
 
   clients::operation_ptr diagnose(std::function<void(const clients::call_status&)> done) override {
-    if (endpoint_.channel->connect() != state::ready)
+    if (!endpoint_.retired && endpoint_.channel->connect() != state::ready)
       return endpoint_.channel->diagnose(std::move(done));
     const auto problem =
       endpoint_.name + ": "

@@ -30,6 +30,8 @@ struct upstream_endpoint {
   /// Why the last probe failed; empty if it did not.
   std::string problem = {};
   std::set<endpoint_stream*> streams = {};
+  /// It has left the member list. Its channels are closed until another endpoint takes its place.
+  bool retired = false;
 };
 
 /// The user that a call without a token may have upstream.

@@ -17,7 +17,7 @@ constexpr std::chrono::milliseconds probe_retry_interval{100};
 constexpr std::chrono::milliseconds connect_poll_interval{10};
 
 bool is_connected(const upstream_endpoint& endpoint) {
-  return endpoint.channel->connect() == clients::channel::state::ready;
+  return !endpoint.retired && endpoint.channel->connect() == clients::channel::state::ready;
 }
 
 /// Whether a relay has refused the probe.
@@ -76,16 +76,46 @@ endpoint_monitor::endpoint_monitor(clients::event_loop& loop, std::string relay_
                                    std::vector<upstream_endpoint> endpoints)
     : loop_(loop), relay_id_(std::move(relay_id)),
       interval_(std::chrono::milliseconds{900 + std::hash<std::string>{}(relay_id_) % 200}),
-      endpoints_(std::move(endpoints)), probes_(endpoints_.size()) {
-  for (std::size_t index = 0; index < endpoints_.size(); ++index)
-    probe(index);
+      configured_(endpoints.size()) {
+  for (auto& endpoint : endpoints)
+    add(std::move(endpoint));
 }
 
-clients::channel_list endpoint_monitor::make_channels(upstream_identity identity) {
+clients::channel_list endpoint_monitor::make_channels(upstream_identity identity,
+                                                      std::size_t first) {
   clients::channel_list result;
-  for (auto& endpoint : endpoints_)
-    result.push_back(make_endpoint_channel(loop_, endpoint, relay_id_, identity));
+  for (auto index = first; index < endpoints_.size(); ++index)
+    result.push_back(make_endpoint_channel(loop_, endpoints_[index], relay_id_, identity));
   return result;
+}
+
+bool endpoint_monitor::has(const std::string& name) const {
+  return std::ranges::any_of(endpoints_,
+                             [&](const auto& one) { return !one.retired && one.name == name; });
+}
+
+void endpoint_monitor::add(upstream_endpoint endpoint) {
+  const auto index = static_cast<std::size_t>(
+    std::ranges::find_if(endpoints_, &upstream_endpoint::retired) - endpoints_.begin());
+  if (index == endpoints_.size()) {
+    endpoints_.emplace_back();
+    probes_.emplace_back();
+  }
+  endpoints_[index] = std::move(endpoint);
+  probe(index);
+}
+
+void endpoint_monitor::retire_unless(const std::function<bool(const std::string& name)>& keep) {
+  for (auto index = configured_; index < endpoints_.size(); ++index) {
+    auto& endpoint = endpoints_[index];
+    if (endpoint.retired || keep(endpoint.name))
+      continue;
+    log::info("removed a relay endpoint that left the member list", {{"endpoint", endpoint.name}});
+    probes_[index].reset();
+    endpoint.retired = true;
+    endpoint.problem = "the endpoint has left the member list";
+    endpoint.end_streams();
+  }
 }
 
 bool endpoint_monitor::has_ready_endpoint() {

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <string>
 #include <vector>
@@ -26,8 +27,18 @@ public:
   endpoint_monitor(const endpoint_monitor&) = delete;
   endpoint_monitor& operator=(const endpoint_monitor&) = delete;
 
-  /// Returns one channel per endpoint, for a `connection`. All share the endpoints' transports.
-  clients::channel_list make_channels(upstream_identity identity);
+  /// Returns one channel per endpoint from index `first` on, for a `connection`. All share the
+  /// endpoints' transports.
+  clients::channel_list make_channels(upstream_identity identity, std::size_t first = 0);
+
+  /// Returns whether an endpoint that is not retired has this name.
+  bool has(const std::string& name) const;
+
+  /// Puts an endpoint in the place of a retired one, or else at the end.
+  void add(upstream_endpoint endpoint);
+
+  /// Retires the endpoints from `add` whose name fails `keep`, and ends their streams.
+  void retire_unless(const std::function<bool(const std::string& name)>& keep);
 
   /// Returns whether an endpoint is usable and connected.
   bool has_ready_endpoint();
@@ -48,7 +59,9 @@ private:
   std::string relay_id_;
   /// Differs between relays, so that their probes do not stay in step.
   std::chrono::nanoseconds interval_;
-  std::vector<upstream_endpoint> endpoints_;
+  /// The number of the constructor's endpoints, which come first.
+  std::size_t configured_;
+  std::deque<upstream_endpoint> endpoints_;
   /// For each endpoint, its probe or the timer of the next one.
   std::vector<clients::operation_ptr> probes_;
 };

@@ -1,5 +1,7 @@
 #include "actors/relay/relay_core.hpp"
 
+#include "actors/api/edge/status_table.hpp"
+#include "actors/client/transport/call_status.hpp"
 #include "actors/relay/relay_path.hpp"
 #include "messages/proto/rpc.pb.h"
 
@@ -31,6 +33,21 @@ bool parse_body(const call_event& event, Message& message) {
   return message.ParseFromArray(event.body.view().data(), static_cast<int>(event.body.size()));
 }
 
+/// Go's client shows only two kinds of errors: "no leader", and those that it does not retry.
+rpc_answer refuse_leader_watch(call_id call, const std::string& problem) {
+  const auto is_cause = [&](errc error) { return problem.ends_with(status_of(error).text); };
+  if (!is_cause(errc::user_empty) && !is_cause(errc::auth_failed)
+      && !is_cause(errc::permission_denied))
+    return refuse_with(call, errc::no_leader);
+  auto refusal = refuse_with(
+    call, errc::unhealthy,
+    std::string{clients::relay_without_access}
+      + "; start the relay with the --user and password of a user who may read its prefixes ("
+      + problem + ")");
+  refusal.grpc_status = static_cast<std::uint8_t>(grpc_code::failed_precondition);
+  return refusal;
+}
+
 } // namespace
 
 relay_core::relay_core(std::string relay_id, std::uint32_t probe_edge)
@@ -57,7 +74,7 @@ void relay_core::on(call_event event, relay_output& out) {
   else if (event.method != rpc_method::watch_watch)
     out.forwarded.push_back(std::move(event));
   else if (begins && event.metadata->require_leader && !problem_.empty())
-    out.answers.push_back(refuse_with(event.call, errc::no_leader));
+    out.answers.push_back(refuse_leader_watch(event.call, problem_));
   else if (has_watch_service_)
     out.watches.push_back(std::move(event));
   else if (begins)

@@ -2,12 +2,12 @@
 
 #include "actors/node/data/seed.hpp"
 #include "actors/node/wiring/core_settings.hpp"
-#include "actors/node/wiring/monotonic_clock.hpp"
 #include "actors/relay/feed/prefix_set.hpp"
 #include "actors/relay/relay_families.hpp"
 #include "actors/relay/relay_path.hpp"
 #include "actors/relay/relay_settings.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/monotonic_clock.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
 #include "messages/version.hpp"
 
@@ -139,6 +139,9 @@ void relay_parts::connect_upstream() {
   callers_connection_ = std::make_unique<clients::connection>(
     loop_, endpoints_->make_channels(upstream_identity::anonymous),
     clients::connection_options{.ride_out_outages = false});
+  if (config_.endpoints_auto_sync_interval.count() > 0)
+    sync_ = std::make_unique<endpoint_sync>(*own_connection_, config_,
+                                            std::bind_front(&relay_parts::sync_endpoints, this));
 
   const auto feeding = feed_config_of(config_);
   feed_ = std::make_unique<feed>(
@@ -174,6 +177,24 @@ void relay_parts::connect_upstream() {
   });
 }
 
+void relay_parts::sync_endpoints(const synced_urls& urls) {
+  const auto extend = [this](clients::connection& to, upstream_identity identity) {
+    for (auto& channel : endpoints_->make_channels(identity, to.endpoint_count()))
+      to.add_endpoint(std::move(channel));
+  };
+  endpoints_->retire_unless([&](const std::string& name) { return urls.contains(name); });
+  for (const auto& [name, url] : urls) {
+    if (endpoints_->has(name))
+      continue;
+    auto single = config_;
+    single.endpoints = {url};
+    endpoints_->add(std::move(endpoints_of(single, loop_).front()));
+    extend(*own_connection_, upstream_identity::relay);
+    extend(*callers_connection_, upstream_identity::anonymous);
+    log::info("added a relay endpoint from the member list", {{"endpoint", name}});
+  }
+}
+
 void relay_parts::spawn_actors() {
   const auto forward = [loop = loop_, weak = std::weak_ptr{forwarder_}](auto&& events) {
     loop->post([weak, events = std::forward<decltype(events)>(events)] {
@@ -185,9 +206,10 @@ void relay_parts::spawn_actors() {
     system_->spawn(relay_service_behavior,
                    std::make_shared<relay_service_host>(relay_service_host{
                      {id_, probe_edge}, forward, [this] { return feed_->statistics().problem; }}));
-  pages_ = system_->spawn(service::http_pages_behavior,
-                          std::make_shared<service::http_pages_host>(page_core_of(port_config_),
-                                                                     service_, metrics_, time_));
+  pages_ =
+    system_->spawn(service::http_pages_behavior,
+                   std::make_shared<service::http_pages_host>(
+                     page_core_of(port_config_, /*is_relay=*/true), service_, metrics_, time_));
   introduce({probe_edge, pages_});
   std::vector<vital_actor> vital{{"pages", pointer_to(pages_)}};
   if (config_.json_gateway) {

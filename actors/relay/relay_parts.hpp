@@ -3,6 +3,7 @@
 #include "actors/node/wiring/client_port.hpp"
 #include "actors/node/wiring/ticker.hpp"
 #include "actors/relay/access/upstream_authority.hpp"
+#include "actors/relay/endpoint_sync.hpp"
 #include "actors/relay/feed/feed.hpp"
 #include "actors/relay/forwarder.hpp"
 #include "actors/relay/local_subscribers.hpp"
@@ -52,6 +53,7 @@ public:
 private:
   void reserve_subscription_ports();
   void connect_upstream();
+  void sync_endpoints(const synced_urls& urls);
   void spawn_actors();
   void introduce(const service::edge_joined& edge);
   void on_ready(const feed_actors& source);
@@ -70,10 +72,11 @@ private:
   std::unique_ptr<caf::actor_system> system_;
 
   std::unique_ptr<endpoint_monitor> endpoints_;
-  /// Has the relay's user and certificate. Only the feed uses it.
+  /// Has the relay's user and certificate. Only the feed and `sync_` use it.
   std::unique_ptr<clients::connection> own_connection_;
   /// Has no identity. It carries every call that is made for a client.
   std::unique_ptr<clients::connection> callers_connection_;
+  std::unique_ptr<endpoint_sync> sync_;
   std::unique_ptr<feed> feed_;
   std::unique_ptr<upstream_authority> authority_;
   std::shared_ptr<forwarder> forwarder_;

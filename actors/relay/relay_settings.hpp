@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/client/dial/address.hpp"
 #include "actors/relay/feed/feed_config.hpp"
 #include "actors/relay/forwarder.hpp"
 
@@ -12,8 +13,11 @@
 ///
 /// In sixteenths of the memory budget: the ring 3, output to clients 3, forwarded calls 4, their
 /// expected responses 1, catch-ups 1, and the feed's backlog 1. The rest is left for requests that
-/// are being received, connections, watchers, gRPC's buffers and the program itself.
+/// are being received, connections, watchers, upstream buffers and the program itself.
 namespace troupe::relays {
+
+/// Parses `config.endpoints`.
+std::vector<dial::address> addresses_of(const relay_config& config);
 
 /// @throws launch_error
 void check_config(const relay_config& config);

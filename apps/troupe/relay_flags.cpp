@@ -27,6 +27,9 @@ std::vector<flag> with_flags_of(const flag_set& other,
 constexpr flag upstream_flags[] = {
   {"endpoints", list, "", honoured,
    "Comma-separated client URLs of one cluster, or of relays in front of it. Required."},
+  {"endpoints-auto-sync-interval", duration, "0s", honoured,
+   "Time between reads of the member list, whose voters are then used besides --endpoints. 0 "
+   "disables this."},
   {"prefixes", list, "", honoured,
    "Comma-separated key prefixes. The relay holds one upstream watch for each, and serves only "
    "watches within them. If empty, all keys."},
@@ -124,9 +127,6 @@ constexpr flag proxy_own_flags[] = {
    "a relay writes no files; use --cert-file and --key-file"},
   {"max-recv-bytes", bytes, "2147483647", refused, "Maximum size of a response in bytes.",
    "a relay does not limit responses; use --max-response-bytes on Troupe members"},
-  {"endpoints-auto-sync-interval", duration, "0s", refused,
-   "Time between updates of the endpoints from the member list.",
-   "a relay uses only the endpoints in --endpoints"},
   {"resolver-prefix", text, "", refused, "Key prefix under which proxies register.",
    no_registration},
   {"resolver-ttl", count, "0", refused, "TTL of that registration in seconds.", no_registration},
@@ -161,10 +161,10 @@ const flag_set& relay_flags() {
 const flag_set& grpc_proxy_flags() {
   static const auto of_etcd = with_flags_of(
     relay_flags(),
-    {"cacert", "cert", "key", "insecure-skip-tls-verify", "dial-keepalive-time",
-     "dial-keepalive-timeout", "cert-file", "key-file", "trusted-ca-file", "client-crl-file",
-     "tls-min-version", "tls-max-version", "max-concurrent-streams", "grpc-keepalive-min-time",
-     "grpc-keepalive-interval", "grpc-keepalive-timeout"},
+    {"endpoints-auto-sync-interval", "cacert", "cert", "key", "insecure-skip-tls-verify",
+     "dial-keepalive-time", "dial-keepalive-timeout", "cert-file", "key-file", "trusted-ca-file",
+     "client-crl-file", "tls-min-version", "tls-max-version", "max-concurrent-streams",
+     "grpc-keepalive-min-time", "grpc-keepalive-interval", "grpc-keepalive-timeout"},
     {std::begin(proxy_own_flags), std::end(proxy_own_flags)});
   static const auto of_relay = with_flags_of(
     relay_flags(), {"prefixes", "user", "password", "password-file", "memory-budget-bytes",
@@ -173,6 +173,23 @@ const flag_set& grpc_proxy_flags() {
   static const flag_section sections[] = {{flag_group::member, "Flags of etcd", of_etcd},
                                           {flag_group::troupe, "Flags of troupe relay", of_relay}};
   static const flag_set flags{sections, {"TROUPE_RELAY_"}, true};
+  return flags;
+}
+
+const flag_set& gateway_flags() {
+  static const auto all = with_flags_of(
+    grpc_proxy_flags(), {"discovery-srv", "discovery-srv-name", "version", "help"},
+    {{"listen-addr", text, "127.0.0.1:23790", honoured, "Host and port to listen on."},
+     {"endpoints", list, "127.0.0.1:2379", honoured,
+      "Comma-separated client endpoints of one cluster."},
+     {"retry-delay", duration, "1m0s", honoured,
+      "Time for which an endpoint that has failed is tried only after all others."},
+     {"insecure-discovery", boolean, "false", honoured,
+      "Accept SRV records of endpoints without TLS, and verify no certificates."},
+     {"trusted-ca-file", text, "", honoured,
+      "Path to the CA certificates that verify the endpoints of --discovery-srv at the start."}});
+  static const flag_section sections[] = {{flag_group::member, "Flags", all}};
+  static const flag_set flags{sections, {}, true};
   return flags;
 }
 

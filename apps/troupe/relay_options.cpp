@@ -18,7 +18,7 @@ command_line read_flags(const flag_set& flags, std::span<const std::string> argu
   auto line = read_command_line(arguments, flags);
   if (line.wanted != action::run)
     return line;
-  for (const auto& name : add_environment(variables, line.given))
+  for (const auto& name : add_environment(variables, line.given, line.problems))
     notices.push_back(
       {log::level::warn, "unrecognized environment variable", {{"environment-variable", name}}});
   std::vector<std::string> without_effect;
@@ -100,6 +100,7 @@ void add_upstream(const settings& given, relay_config& relay) {
     if (endpoint.find('@') != endpoint.npos && !endpoint.starts_with("unix"))
       throw option_error(1, "--endpoints must not contain a user or password; use --user and "
                             "--password-file");
+  relay.endpoints_auto_sync_interval = given.duration("endpoints-auto-sync-interval");
   relay.prefixes = given.list("prefixes");
   relay.user = given.text("user");
   relay.password = password_of(given);

@@ -29,7 +29,7 @@ class Command(RelayCase):
         self.assertIn("--listen-addr", run("grpc-proxy", "start", "--help").stdout)
         for arguments, code, text in [
             (["relay", "--prefix=a"], 2, "did you mean --prefixes?"),
-            (["relay", "--endpoints=nowhere"], 1, "must have the form"),
+            (["relay", "--endpoints=nowhere"], 1, "malformed endpoint"),
             (["grpc-proxy"], 2, 'needs the command "start"'),
             (["grpc-proxy", "start", "--namespace=a/"], 1, "--namespace is not supported"),
         ]:

@@ -69,6 +69,16 @@ class GrpcProxy(Relay):
                 "--advertise-client-url", self.address]
 
 
+class TcpGateway(Server):
+    """`gateway start`. `arguments` must name its endpoints."""
+
+    def _flags(self):
+        return ["gateway", "start", "--listen-addr", self.address]
+
+    def wait_ready(self, timeout_seconds=60.0):
+        wait_until(lambda: b"ready to proxy client requests" in self._log_of_this_run(), self.log_tail, timeout_seconds)
+
+
 class Group:
     """Servers or relays side by side, as one target for troupe-bench. Metrics and CPU time are sums."""
 

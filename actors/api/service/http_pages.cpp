@@ -9,6 +9,7 @@
 #include <caf/send.hpp>
 #include <chrono>
 #include <string>
+#include <unistd.h>
 #include <utility>
 
 namespace troupe::service {
@@ -107,6 +108,9 @@ void http_pages_host::carry_out(page_output&& out) const {
     metrics->check_answered(check.page, check.name, check.ok);
   for (auto& response : out.responses)
     respond(std::move(response));
+  for (auto call : out.variables)
+    respond(
+      core.variables(call, metrics->status(), static_cast<std::uint64_t>(::sysconf(_SC_OPEN_MAX))));
   for (auto call : out.scrapes)
     respond({.call = call,
              .content_type = std::string{metrics::metrics_content_type},

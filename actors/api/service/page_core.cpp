@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -81,6 +82,19 @@ std::string judge(std::string_view check, const page_view& view) {
   return {};
 }
 
+std::string_view raft_state_of(raft_role role) {
+  switch (role) {
+  case raft_role::leader:
+    return "StateLeader";
+  case raft_role::candidate:
+    return "StateCandidate";
+  case raft_role::pre_candidate:
+    return "StatePreCandidate";
+  default:
+    return "StateFollower";
+  }
+}
+
 std::string failure_of(const rpc_answer& answer) {
   if (answer.error == errc::none)
     return {};
@@ -93,10 +107,14 @@ page_core::page_core(page_config config) : config_(std::move(config)) {}
 
 void page_core::on(const http_request& request, const page_view& view, time_point now,
                    page_output& out) {
-  const auto& path = request.path;
+  std::string_view path = request.path;
+  if (config_.is_relay && (path == "/proxy/health" || path == "/proxy/metrics"))
+    path.remove_prefix(path.rfind('/'));
+  const bool is_variables = path == "/debug/vars" && !config_.is_relay;
   auto livez = below("/livez", path);
   auto readyz = below("/readyz", path);
-  bool known = path == "/health" || path == "/version" || path == "/metrics" || livez || readyz;
+  bool known = path == "/health" || path == "/version" || path == "/metrics" || livez || readyz
+               || is_variables;
   if (!known)
     out.responses.push_back(not_found(request.call));
   else if (request.method != "GET" && !(path == "/metrics" && request.method == "HEAD"))
@@ -105,6 +123,8 @@ void page_core::on(const http_request& request, const page_view& view, time_poin
     health(request, view, now, out);
   else if (path == "/metrics")
     out.scrapes.push_back(request.call);
+  else if (is_variables)
+    out.variables.push_back(request.call);
   else if (livez)
     checks(kind::livez, *livez, request, view, now, out);
   else if (readyz)
@@ -116,6 +136,24 @@ void page_core::on(const http_request& request, const page_view& view, time_poin
                                       {"etcdcluster", config_.cluster_version},
                                       {"storage", config_.storage_version}}
                  .dump()));
+}
+
+http_response page_core::variables(call_id call, const status_report_v1& status,
+                                   std::uint64_t descriptor_limit) const {
+  using nlohmann::ordered_json;
+  const ordered_json raft{{"id", fmt::format("{:x}", status.member.value)},
+                          {"term", status.term.value},
+                          {"commit", status.commit.value},
+                          {"lead", fmt::format("{:x}", status.leader.value)},
+                          {"raftState", raft_state_of(status.role)},
+                          {"applied", status.applied.value}};
+  const auto arguments =
+    ordered_json(config_.command_line).dump(-1, ' ', false, ordered_json::error_handler_t::replace);
+  // One variable per line, as scripts that use grep expect.
+  return response(
+    call, 200, "application/json; charset=utf-8",
+    fmt::format("{{\n\"cmdline\": {},\n\"file_descriptor_limit\": {},\n\"raft.status\": {}\n}}\n",
+                arguments, descriptor_limit, raft.dump()));
 }
 
 void page_core::health(const http_request& request, const page_view& view, time_point now,

@@ -3,6 +3,7 @@
 #include "actors/api/service/http_query.hpp"
 #include "messages/clock.hpp"
 #include "messages/http.hpp"
+#include "messages/member_status.hpp"
 #include "messages/rpc.hpp"
 
 #include <chrono>
@@ -40,6 +41,10 @@ struct page_config {
   std::string server_version;
   std::string cluster_version;
   std::string storage_version;
+  /// For /debug/vars.
+  std::vector<std::string> command_line = {};
+  /// A relay serves /proxy/health and /proxy/metrics, and no /debug/vars.
+  bool is_relay = false;
 };
 
 /// One check of /livez or /readyz that ran.
@@ -68,13 +73,15 @@ struct page_output {
   std::vector<http_response> responses;
   /// Requests to be answered with the metrics.
   std::vector<call_id> scrapes;
+  /// Requests to be answered with `page_core::variables`.
+  std::vector<call_id> variables;
   /// For metrics and the log.
   std::vector<page_check> checks;
   std::vector<page_verdict> verdicts;
 };
 
-/// The pages of the client port that are no API: /health, /livez, /readyz, /version and /metrics
-/// (etcd-observability 5 and 6). Pure: time comes in, work goes out.
+/// The pages of the client port that are no API: /health, /livez, /readyz, /version, /metrics and
+/// /debug/vars (etcd-observability 5 and 6). Pure: time comes in, work goes out.
 class page_core {
 public:
   explicit page_core(page_config config);
@@ -86,6 +93,10 @@ public:
 
   /// Answers the pages whose probes took too long.
   void on_tick(time_point now, page_output& out);
+
+  /// Returns the page /debug/vars.
+  http_response variables(call_id call, const status_report_v1& status,
+                          std::uint64_t descriptor_limit) const;
 
   std::size_t waiting() const {
     return waiting_.size();

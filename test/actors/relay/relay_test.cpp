@@ -135,7 +135,7 @@ TEST_F(embedded_relay, launch_explains_an_invalid_configuration) {
   const std::vector<std::string> endpoints{"unix://" + (directory / "absent").string()};
   const std::pair<relay_config, std::string> cases[] = {
     {{}, "endpoints must not be empty"},
-    {{.endpoints = {"http://host"}}, "must have the form http://host:port"},
+    {{.endpoints = {"http://host"}}, "expected host:port"},
     {{.endpoints = endpoints, .listen_client = {used}}, "Address already in use"},
     {{.endpoints = endpoints, .listen_subscription = {used}}, "Address already in use"},
     {{.endpoints = endpoints, .listen_subscription = {{"0.0.0.0", 0}}}, "only loopback"},

@@ -12,6 +12,7 @@ import namespaces  # noqa: E402
 from discovering_member import Discovering, Member, member_id  # noqa: E402
 from dns_server import SRV, DnsServer  # noqa: E402
 from pki import Authority  # noqa: E402
+from relay_process import TcpGateway  # noqa: E402
 from running_cluster import ENVIRONMENT, LONG_TIMEOUTS, etcdctl, until  # noqa: E402
 
 PROGRAM, TROUPECTL = (os.path.abspath(path) for path in sys.argv[1:3])
@@ -230,6 +231,18 @@ class Clients(WithDns):
         proxy = self.proxy("--insecure-discovery")
         self.start([proxy])
         self.assertEqual(self.name("--endpoints", proxy.address), "plain")
+
+    def test_gateway_verifies_records_and_follows_their_priority(self):
+        authority, other = (Authority(self.directory / name) for name in ("pki", "other"))
+        self.serve("plain", "_etcd-client")
+        for priority, (name, issuer) in enumerate([("forged", other), ("good", authority)], 1):
+            self.serve(name, "_etcd-client-ssl", issuer.issue(name, hosts=[f"{name}.{DOMAIN}", "127.0.0.1"]), priority)
+        for flag, scheme, name in [("--insecure-discovery", "http", "plain"), ("--retry-delay=1s", "https", "forged"),
+                                   (f"--trusted-ca-file={authority.root}", "https", "good")]:
+            with TcpGateway(PROGRAM, self.directory / "gateway", [f"--discovery-srv={DOMAIN}", flag]) as gateway:
+                for _ in range(2):
+                    self.assertEqual(
+                        self.name(f"--endpoints={scheme}://{gateway.address}", "--insecure-skip-tls-verify"), name)
 
     def test_grpc_proxy_without_a_ca_verifies_the_domain(self):
         authority = Authority(self.directory / "pki")

@@ -307,7 +307,7 @@ TEST_F(page_core_test, other_methods_are_refused) {
 TEST_F(page_core_test, other_paths_are_not_found) {
   for (const char* target : {"/", "*", "/healthz", "/health/", "/livezz", "/livez/",
                              "/livez/linearizable_read", "/readyz/nonsense", "/readyz/", "/v2/keys",
-                             "/v3", "/v3/kv/put", "/Metrics", "/debug/vars"}) {
+                             "/v3", "/v3/kv/put", "/Metrics", "/debug/vars/", "/proxy/health"}) {
     SCOPED_TRACE(target);
     auto response = page(target);
     EXPECT_EQ(response.status, 404u);
