@@ -3,8 +3,13 @@
 #include "actors/runtime/tls/pem.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 
-#include <ctime>
+#include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <openssl/err.h>
+#include <set>
+#include <sstream>
+#include <unistd.h>
 
 namespace troupe::tls {
 
@@ -12,67 +17,188 @@ namespace {
 
 openssl_ptr<BIO> open_file(const std::filesystem::path& file, const std::string& failure) {
   ERR_clear_error();
-  auto result = owned(BIO_new_file(file.c_str(), "rb"));
+  auto result = owned(BIO_new_file(file.c_str(), "rbe"));
   if (!result)
     throw_error(failure);
   return result;
 }
 
-/// Reads all PEM blocks of one type and skips the others.
-template <class T>
-std::vector<std::shared_ptr<T>> read_blocks(const std::filesystem::path& file, pem_reader<T> read,
-                                            const std::string& failure) {
-  auto result = read_all_pem(open_file(file, failure), read);
-  // This error marks the end of the file. Any other is a damaged block.
-  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+std::string read_text(const std::filesystem::path& file, const std::string& failure) {
+  constexpr std::size_t max_bytes = 64 << 20;
+  const auto from = open_file(file, failure);
+  std::string result;
+  std::array<char, 4096> buffer{};
+  for (std::size_t size = 0; BIO_read_ex(from.get(), buffer.data(), buffer.size(), &size) == 1;)
+    if (result.append(buffer.data(), size).size() > max_bytes)
+      throw tls_error{failure + ": it is larger than 64 MiB"};
+  if (ERR_peek_error() != 0)
     throw_error(failure);
-  ERR_clear_error();
   return result;
 }
 
-certificate_list read_certificates(const std::filesystem::path& file, const std::string& failure) {
-  auto result = read_blocks(file, PEM_read_bio_X509_AUX, failure);
-  if (result.empty())
-    throw tls_error{failure + ": it contains no PEM certificate"};
+void note_skipped(warnings* skipped, int line, const std::string& problem) {
+  if (skipped != nullptr)
+    skipped->push_back("skipped the PEM block at line " + std::to_string(line) + ": " + problem);
+}
+
+pem_file split_and_note(std::string_view pem, warnings* skipped) {
+  auto result = split_pem(pem);
+  for (const int line : result.damaged_lines)
+    note_skipped(skipped, line, "it is damaged or incomplete");
+  return result;
+}
+
+[[noreturn]] void fail_without(const std::string& wanted, const pem_file& file) {
+  const auto& damaged = file.damaged_lines;
+  throw tls_error{"no " + wanted + " found"
+                  + (damaged.empty() ? ""
+                                     : "; the block at line " + std::to_string(damaged.front())
+                                         + " is damaged or incomplete")};
+}
+
+struct certificate_parser {
+  bool takes_any_label = false;
+  /// An invalid certificate is an error even after valid ones.
+  bool strict = false;
+
+  certificate_list operator()(std::string_view pem, warnings* skipped) const {
+    const auto file = split_and_note(pem, skipped);
+    certificate_list result;
+    for (const auto& block : file.blocks) {
+      const bool labeled = block.label == PEM_STRING_X509 || block.label == PEM_STRING_X509_OLD
+                           || block.label == PEM_STRING_X509_TRUSTED;
+      if (!labeled && !takes_any_label)
+        continue;
+      if (auto certificate = block.parse(d2i_X509_AUX)) {
+        result.push_back(std::move(certificate));
+        continue;
+      }
+      ERR_clear_error();
+      if (labeled && strict)
+        throw tls_error{"the certificate at line " + std::to_string(block.line) + " is malformed"};
+      note_skipped(skipped, block.line,
+                   labeled ? "it is malformed; the rest of the file is ignored"
+                           : "it is not a certificate");
+      if (labeled)
+        break;
+    }
+    if (result.empty())
+      fail_without("PEM certificate", file);
+    return result;
+  }
+};
+
+/// Applies `parse` to a file, and adds the file's name to errors and warnings.
+template <class Parser>
+auto parse_file(const std::string& kind, const std::filesystem::path& file, Parser parse,
+                load_report& report) {
+  const auto name = "TLS " + kind + " file " + file.string();
+  const auto text = read_text(file, "failed to load " + name);
+  try {
+    warnings skipped;
+    auto result = parse(text, &skipped);
+    for (const auto& each : skipped)
+      report.skipped.push_back(name + ": " + each);
+    if (auto tail = split_pem(text).unfinished; !tail.empty())
+      report.unfinished[file] = std::move(tail);
+    return result;
+  } catch (const tls_error& error) {
+    throw tls_error{"failed to load " + name + ": " + error.what()};
+  }
+}
+
+std::vector<std::filesystem::path> system_ca_files() {
+  const auto variable = [](const char* name, const char* fallback) {
+    const char* value = std::getenv(name);
+    return value != nullptr && *value != '\0' ? value : fallback;
+  };
+  std::vector<std::filesystem::path> result;
+  for (const char* bundle :
+       {X509_get_default_cert_file(), "/etc/ssl/certs/ca-certificates.crt",
+        "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/ca-bundle.pem", "/etc/pki/tls/cacert.pem",
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", "/etc/ssl/cert.pem"})
+    if (const char* file = variable("SSL_CERT_FILE", bundle);
+        result.empty() && access(file, R_OK) == 0)
+      result.emplace_back(file);
+  std::istringstream directories{variable("SSL_CERT_DIR", "/etc/ssl/certs:/etc/pki/tls/certs")};
+  std::error_code ignored;
+  for (std::string directory; std::getline(directories, directory, ':');)
+    for (std::filesystem::directory_iterator at{directory, ignored}; at != end(at);
+         at.increment(ignored))
+      if (at->is_regular_file(ignored))
+        result.push_back(at->path());
   return result;
 }
 
 } // namespace
 
-key_pair read_key_pair(const std::filesystem::path& certificate, const std::filesystem::path& key) {
-  key_pair result;
-  result.chain =
-    read_certificates(certificate, "failed to load TLS certificate file " + certificate.string());
-  const auto failure = "failed to load TLS key file " + key.string();
-  bool encrypted = false;
-  result.key = read_pem(open_file(key, failure), PEM_read_bio_PrivateKey, &encrypted);
-  const bool matches =
-    result.key && X509_check_private_key(result.chain.front().get(), result.key.get()) == 1;
+bool key_pair::matches() const {
+  const bool result = X509_check_private_key(chain.front().get(), key.get()) == 1;
   ERR_clear_error();
-  if (!result.key)
-    throw tls_error{failure
-                    + (encrypted ? ": the key is encrypted; remove its passphrase"
-                                 : ": it contains no valid PEM private key")};
-  if (!matches)
-    throw tls_error{failure + ": key mismatch with the certificate in " + certificate.string()};
   return result;
 }
 
-bool use_key_pair(SSL_CTX& context, const key_pair& own) {
-  bool usable = SSL_CTX_use_certificate(&context, own.chain.front().get()) == 1
-                && SSL_CTX_use_PrivateKey(&context, own.key.get()) == 1;
-  for (std::size_t i = 1; usable && i < own.chain.size(); ++i)
-    usable = SSL_CTX_add1_chain_cert(&context, own.chain[i].get()) == 1;
-  return usable;
+certificate_list parse_chain(std::string_view pem, warnings* skipped) {
+  return certificate_parser{}(pem, skipped);
 }
 
-certificate_list read_ca_bundle(const std::filesystem::path& file) {
-  return read_certificates(file, "failed to load TLS CA file " + file.string());
+certificate_list parse_ca_bundle(std::string_view pem, warnings* skipped) {
+  return certificate_parser{.takes_any_label = true}(pem, skipped);
+}
+
+std::shared_ptr<EVP_PKEY> parse_private_key(std::string_view pem, warnings* skipped) {
+  const auto file = split_and_note(pem, skipped);
+  bool encrypted = false;
+  if (auto result = find_private_key(pem, &encrypted))
+    return result;
+  if (encrypted)
+    throw tls_error{
+      "no unencrypted PEM private key found: the key is encrypted; remove its passphrase"};
+  fail_without("unencrypted PEM private key", file);
+}
+
+key_pair read_key_pair(const std::filesystem::path& certificate, const std::filesystem::path& key,
+                       load_report& report) {
+  key_pair result;
+  result.chain = parse_file("certificate", certificate, certificate_parser{.strict = true}, report);
+  result.key = parse_file("key", key, parse_private_key, report);
+  if (!result.matches())
+    throw tls_error{"failed to load TLS key file " + key.string()
+                    + ": key mismatch with the certificate in " + certificate.string()};
+  return result;
+}
+
+certificate_list read_ca_bundle(const std::filesystem::path& file, load_report& report) {
+  return parse_file("CA", file, certificate_parser{.takes_any_label = true, .strict = true},
+                    report);
+}
+
+certificate_list read_system_cas() {
+  // Most CAs are in several files, and parsing is the slow part.
+  std::set<std::string> seen;
+  certificate_list result;
+  for (const auto& file : system_ca_files()) {
+    pem_file content;
+    try {
+      content = split_pem(read_text(file, ""));
+    } catch (const tls_error&) {
+      continue;
+    }
+    for (const auto& block : content.blocks)
+      if (block.label.ends_with(PEM_STRING_X509) && seen.insert(block.bytes).second)
+        if (auto certificate = block.parse(d2i_X509_AUX))
+          result.push_back(std::move(certificate));
+  }
+  ERR_clear_error();
+  return result;
 }
 
 revocation_lists read_revocation_lists(const std::filesystem::path& file) {
   const auto failure = "failed to load TLS certificate revocation list " + file.string();
-  auto result = read_blocks(file, PEM_read_bio_X509_CRL, failure);
+  auto result = read_all_pem(open_file(file, failure), PEM_read_bio_X509_CRL);
+  // This error marks the end of the file. To skip a damaged list would admit revoked certificates.
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE)
+    throw_error(failure);
   if (result.empty())
     if (auto* list = d2i_X509_CRL_bio(open_file(file, failure).get(), nullptr))
       result.push_back(owned(list));
@@ -85,35 +211,12 @@ revocation_lists read_revocation_lists(const std::filesystem::path& file) {
   return result;
 }
 
-std::string common_name_of(const X509& certificate) {
-  const auto* subject = X509_get_subject_name(&certificate);
-  int last = -1;
-  for (int next = 0; (next = X509_NAME_get_index_by_NID(subject, NID_commonName, last)) >= 0;)
-    last = next;
-  if (last < 0)
-    return {};
-  unsigned char* bytes = nullptr;
-  const auto size =
-    ASN1_STRING_to_UTF8(&bytes, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, last)));
-  if (size < 0)
-    return {};
-  std::string result{reinterpret_cast<char*>(bytes), static_cast<std::size_t>(size)};
-  OPENSSL_free(bytes);
-  return result;
-}
-
-std::string subject_of(const X509& certificate) {
-  const auto text = owned(BIO_new(BIO_s_mem()));
-  if (!text
-      || X509_NAME_print_ex(text.get(), X509_get_subject_name(&certificate), 0, XN_FLAG_RFC2253)
-           <= 0)
-    return {};
-  return std::string{contents_of(*text)};
-}
-
-std::int64_t expiry_of(const X509& certificate) {
-  std::tm end{};
-  return ASN1_TIME_to_tm(X509_get0_notAfter(&certificate), &end) == 1 ? timegm(&end) : 0;
+bool use_key_pair(SSL_CTX& context, const key_pair& own) {
+  bool usable = SSL_CTX_use_certificate(&context, own.chain.front().get()) == 1
+                && SSL_CTX_use_PrivateKey(&context, own.key.get()) == 1;
+  for (std::size_t i = 1; usable && i < own.chain.size(); ++i)
+    usable = SSL_CTX_add1_chain_cert(&context, own.chain[i].get()) == 1;
+  return usable;
 }
 
 } // namespace troupe::tls

@@ -14,9 +14,14 @@ struct openssl_deleter {
   void operator()(T* object) const {
     constexpr auto functions = std::make_tuple(
       ASN1_STRING_free, BIO_free_all, BN_free, ECDSA_SIG_free, EVP_MD_CTX_free, EVP_PKEY_free,
-      GENERAL_NAMES_free, SSL_CTX_free, SSL_free, X509_CRL_free, X509_EXTENSION_free, X509_free);
+      EXTENDED_KEY_USAGE_free, GENERAL_NAMES_free, NAME_CONSTRAINTS_free, SSL_CTX_free, SSL_free,
+      X509_CRL_free, X509_EXTENSION_free, X509_STORE_CTX_free, X509_STORE_free, X509_free);
     constexpr auto release = std::get<void (*)(T*)>(functions);
     release(object);
+  }
+
+  void operator()(STACK_OF(X509) * certificates) const {
+    sk_X509_pop_free(certificates, X509_free);
   }
 };
 

@@ -1,4 +1,4 @@
-// Reads PEM blocks from OpenSSL's BIOs. A failure stays in the thread's OpenSSL error queue.
+// Reads PEM blocks. A failure stays in the thread's OpenSSL error queue.
 
 #pragma once
 
@@ -6,10 +6,41 @@
 
 #include <memory>
 #include <openssl/pem.h>
+#include <string>
 #include <string_view>
 #include <vector>
 
 namespace troupe::tls {
+
+struct pem_block {
+  std::string label;
+  std::string bytes;
+  /// The number of its BEGIN line.
+  int line = 0;
+
+  /// Applies a function such as `d2i_X509`. Returns null on failure.
+  template <class T>
+  openssl_ptr<T> parse(T* (*decode)(T**, const unsigned char**, long)) const {
+    const auto* next = reinterpret_cast<const unsigned char*>(bytes.data());
+    return owned(decode(nullptr, &next, static_cast<long>(bytes.size())));
+  }
+};
+
+struct pem_file {
+  std::vector<pem_block> blocks;
+  /// A line number for each block that was skipped.
+  std::vector<int> damaged_lines;
+  /// If the text ends inside a block, the text of that block.
+  std::string unfinished;
+};
+
+/// Finds the blocks that Go's `pem.Decode` finds: it ignores headers, white space and line lengths,
+/// and skips damaged blocks. Like OpenSSL, it also accepts a byte order mark.
+pem_file split_pem(std::string_view text);
+
+/// Returns the first private key, or null. As in Go, its label need not match its encoding. Sets
+/// `*encrypted` if the key needs a passphrase.
+openssl_ptr<EVP_PKEY> find_private_key(std::string_view text, bool* encrypted = nullptr);
 
 /// Returns a BIO that reads `bytes`, which must outlive it.
 inline openssl_ptr<BIO> memory_reader(std::string_view bytes) {

@@ -3,16 +3,13 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/tls/certificate_files.hpp"
 #include "actors/runtime/tls/certificate_policy.hpp"
-#include "actors/runtime/tls/cipher_suites.hpp"
+#include "actors/runtime/tls/ssl_setup.hpp"
 
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <ctime>
 #include <functional>
 #include <mutex>
-#include <openssl/err.h>
-#include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <utility>
 
@@ -53,13 +50,23 @@ file_stamp stamp_of(const std::filesystem::path& file) {
 /// Files that are valid or invalid together.
 struct file_group {
   std::vector<std::filesystem::path> files;
-  std::function<void(credentials&)> read;
+  std::function<void(credentials&, load_report&)> read;
+  /// Of the version in use.
+  load_report report = {};
   std::vector<file_stamp> stamps = {};
   /// Why the last attempt to read them failed; empty if it succeeded.
   std::string error = {};
 
   bool failing() const {
     return !error.empty();
+  }
+
+  /// Throws if a file ends inside a block, unless the version in use has the same end.
+  void refuse_half_written(const load_report& next) const {
+    for (const auto& each : next.unfinished)
+      if (std::ranges::count(report.unfinished, each) == 0)
+        throw tls_error{"failed to load TLS file " + each.first.string()
+                        + ": it ends inside a PEM block, so it may be half-written"};
   }
 
   /// Returns whether a file has changed since the last call.
@@ -73,18 +80,22 @@ struct file_group {
 /// `options` must outlive the result.
 std::vector<file_group> file_groups_of(const tls_options& options) {
   std::vector<file_group> result;
-  result.push_back({{options.certificate, options.key}, [&](credentials& to) {
-                      to.server = read_key_pair(options.certificate, options.key);
+  result.push_back({{options.certificate, options.key}, [&](credentials& to, load_report& report) {
+                      to.server = read_key_pair(options.certificate, options.key, report);
                     }});
   if (!options.client_certificate.empty() || !options.client_key.empty())
-    result.push_back({{options.client_certificate, options.client_key}, [&](credentials& to) {
-                        to.client = read_key_pair(options.client_certificate, options.client_key);
-                      }});
-  if (!options.ca.empty())
-    result.push_back({{options.ca}, [&](credentials& to) { to.ca = read_ca_bundle(options.ca); }});
-  if (!options.crl.empty())
     result.push_back(
-      {{options.crl}, [&](credentials& to) { to.revoked = read_revocation_lists(options.crl); }});
+      {{options.client_certificate, options.client_key}, [&](credentials& to, load_report& report) {
+         to.client = read_key_pair(options.client_certificate, options.client_key, report);
+       }});
+  if (!options.ca.empty())
+    result.push_back({{options.ca}, [&](credentials& to, load_report& report) {
+                        to.ca = read_ca_bundle(options.ca, report);
+                      }});
+  if (!options.crl.empty())
+    result.push_back({{options.crl}, [&](credentials& to, load_report&) {
+                        to.revoked = read_revocation_lists(options.crl);
+                      }});
   return result;
 }
 
@@ -99,54 +110,15 @@ int select_http_version(SSL*, const unsigned char** selected, unsigned char* sel
   return SSL_TLSEXT_ERR_OK;
 }
 
-void set_algorithms(SSL_CTX* context, const tls_options& options) {
-  if (options.min_version > options.max_version)
-    throw tls_error{"the minimum TLS version is above the maximum"};
-  const auto ciphers = cipher_list(options.cipher_suites);
-  if (ciphers.empty() && options.max_version == version::tls1_2)
-    throw tls_error{"none of the cipher suites can be used with TLS 1.2"};
-  const bool needs_1_3 = options.min_version == version::tls1_3 || ciphers.empty();
-  SSL_CTX_set_min_proto_version(context, needs_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
-  SSL_CTX_set_max_proto_version(context, options.max_version == version::tls1_3 ? TLS1_3_VERSION
-                                                                                : TLS1_2_VERSION);
-  // The same limits as Go's, whatever openssl.cnf says: RSA from 1024 bits, no SHA-1 signatures.
-  SSL_CTX_set_security_level(context, 1);
-  // No finite-field groups, whose cost for the server a client could choose. The first list needs
-  // OpenSSL 3.5.
-  if (SSL_CTX_set1_groups_list(context, "X25519MLKEM768:X25519:P-256:P-384:P-521") != 1
-      && SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521") != 1)
-    throw_error("failed to set the TLS key exchange groups");
-  ERR_clear_error();
-  constexpr auto suites_1_3 =
-    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
-  if (SSL_CTX_set_ciphersuites(context, suites_1_3) != 1
-      || (!ciphers.empty() && SSL_CTX_set_cipher_list(context, ciphers.c_str()) != 1))
-    throw_error("failed to set the TLS cipher suites");
-}
-
-std::shared_ptr<SSL_CTX> new_context(const tls_options& options, const key_pair& own,
+std::shared_ptr<SSL_CTX> context_for(const tls_options& options, const key_pair& own,
                                      const std::filesystem::path& own_file,
                                      const certificate_list& ca, port which) {
-  ERR_clear_error();
-  auto result = owned(SSL_CTX_new(TLS_method()));
-  auto* context = result.get();
-  if (context == nullptr)
-    throw_error("failed to create a TLS context");
-  set_algorithms(context, options);
-  // The protocols above TLS frame their messages, so a missing close_notify truncates none.
-  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION
-                                 | SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_IGNORE_UNEXPECTED_EOF);
-  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_num_tickets(context, 0);
-  SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER
-                              | SSL_MODE_RELEASE_BUFFERS);
+  auto result = new_context(options, ca);
   // A peer's certificate file may hold only the leaf, with its intermediates in the CA file.
   if (which == port::client)
-    SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
-  SSL_CTX_set_cert_verify_callback(context, session::verify_chain, nullptr);
-  if (!use_key_pair(*context, own))
+    SSL_CTX_set_mode(result.get(), SSL_MODE_NO_AUTO_CHAIN);
+  if (own.key && !use_key_pair(*result, own))
     throw_error("failed to load TLS certificate file " + own_file.string());
-  add_trust_anchors(*SSL_CTX_get_cert_store(context), ca);
   return result;
 }
 
@@ -158,56 +130,106 @@ void add_expiry(std::vector<certificate_expiry>& to, std::string_view kind,
     to.push_back({kind, file, subject_of(**first), expiry_of(**first)});
 }
 
+std::vector<certificate_expiry> expiries_of(const tls_options& options, const credentials& from) {
+  std::vector<certificate_expiry> result;
+  add_expiry(result, "certificate", options.certificate, from.server.chain);
+  add_expiry(result, "client_certificate", options.client_certificate, from.client.chain);
+  add_expiry(result, "ca", options.ca, from.ca);
+  return result;
+}
+
 std::shared_ptr<const loaded_context> build(const tls_options& options, port which,
                                             const credentials& from) {
   auto result = std::make_shared<loaded_context>();
   result->source = from;
-  result->server = new_context(options, from.server, options.certificate, from.ca, which);
-  const bool verifies_clients = options.client_certificates && !from.ca.empty();
-  SSL_CTX_set_verify(result->server.get(),
-                     verifies_clients ? SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT
-                                      : SSL_VERIFY_NONE,
-                     nullptr);
+  result->server = context_for(options, from.server, options.certificate, from.ca, which);
+  if (options.client_certificates && !from.ca.empty())
+    require_client_certificates(*result->server, from.ca);
   if (which == port::client)
     SSL_CTX_set_alpn_select_cb(result->server.get(), select_http_version, nullptr);
   result->client = from.client.key
-                     ? new_context(options, from.client, options.client_certificate, from.ca, which)
-                     : new_context(options, from.server, options.certificate, from.ca, which);
+                     ? context_for(options, from.client, options.client_certificate, from.ca, which)
+                     : context_for(options, from.server, options.certificate, from.ca, which);
   SSL_CTX_set_verify(result->client.get(), options.self_signed ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
                      nullptr);
   if (from.ca.empty() && !options.self_signed && which == port::peer)
-    SSL_CTX_set_default_verify_paths(result->client.get());
+    add_trust_anchors(*SSL_CTX_get_cert_store(result->client.get()), read_system_cas());
   result->policy = std::make_shared<certificate_policy>(certificate_policy{
     from.revoked, options.allowed_common_names, options.allowed_hosts, which == port::peer});
-  add_expiry(result->expiries, "certificate", options.certificate, from.server.chain);
-  add_expiry(result->expiries, "client_certificate", options.client_certificate, from.client.chain);
-  add_expiry(result->expiries, "ca", options.ca, from.ca);
+  result->expiries = expiries_of(options, from);
   return result;
 }
 
-/// Takes over `transport`, also if it throws.
-SSL* new_connection(SSL_CTX& context, BIO* transport) {
-  ERR_clear_error();
-  auto* result = transport != nullptr ? SSL_new(&context) : nullptr;
-  if (result == nullptr) {
-    BIO_free(transport);
-    throw_error("failed to create a TLS session");
+void require_ca_file(const tls_options& options, port which) {
+  if (options.client_certificates && options.ca.empty() && !options.self_signed)
+    throw tls_error{"a trusted CA file is required to verify certificates on the "
+                    + std::string{name_of(which)} + " port"};
+}
+
+/// Empty if the certificate is valid for longer than the warning period.
+std::string expiry_warning(const certificate_expiry& of,
+                           std::chrono::system_clock::time_point now) {
+  const std::chrono::seconds left{of.unix_seconds - std::chrono::system_clock::to_time_t(now)};
+  if (left > tls_context::warning_period)
+    return {};
+  return left.count() > 0 ? "TLS certificate expires soon; replace the file"
+                          : "TLS certificate has expired; replace the file";
+}
+
+void log_skipped(const load_report& report) {
+  for (const auto& each : report.skipped)
+    log::warn("ignored part of a TLS file", {{"error", each}});
+}
+
+/// Warns if a peer with the same settings would refuse this member.
+void verify_own_chains(const tls_options& options, const loaded_context& loaded, warnings& to) {
+  for (const bool is_client : {false, true}) {
+    const bool separate = is_client && loaded.source.client.key;
+    const auto reason =
+      loaded.policy->verify((separate ? loaded.source.client : loaded.source.server).chain,
+                            *SSL_CTX_get_cert_store(loaded.client.get()), is_client);
+    const auto text = "peers with these settings would refuse "
+                      + (separate ? options.client_certificate : options.certificate).string()
+                      + ": " + reason;
+    if (!reason.empty() && (!is_client || options.client_certificates)
+        && std::ranges::count(to, text) == 0)
+      to.push_back(text);
   }
-  SSL_set_bio(result, transport, transport);
-  return result;
-}
-
-std::string rfc3339(std::time_t seconds) {
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  char text[32];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts)};
 }
 
 } // namespace
 
 std::string_view name_of(port which) {
   return which == port::peer ? "peer" : "client";
+}
+
+check_result check(const tls_options& options, port which) {
+  check_result result;
+  const auto attempt = [&](const auto& step) {
+    try {
+      step();
+    } catch (const tls_error& error) {
+      result.errors.emplace_back(error.what());
+    }
+  };
+  attempt([&] { require_ca_file(options, which); });
+  credentials loaded;
+  load_report report;
+  const auto groups = file_groups_of(options);
+  // The first group is the key pair, which auto TLS may not have created yet.
+  for (std::size_t i = options.self_signed ? 1 : 0; i < groups.size(); ++i)
+    attempt([&] { groups[i].read(loaded, report); });
+  result.warnings = report.skipped;
+  for (const auto& each : expiries_of(options, loaded))
+    if (const auto text = expiry_warning(each, std::chrono::system_clock::now()); !text.empty())
+      result.warnings.push_back(text + " " + each.file.string() + " (subject \"" + each.subject
+                                + "\", not after " + rfc3339(each.unix_seconds) + ")");
+  attempt([&] {
+    const auto built = build(options, which, loaded);
+    if (result.errors.empty() && which == port::peer && !options.self_signed)
+      verify_own_chains(options, *built, result.warnings);
+  });
+  return result;
 }
 
 struct tls_context::parts {
@@ -236,8 +258,12 @@ struct tls_context::parts {
         continue;
       try {
         auto changed = next->source;
-        group.read(changed);
+        load_report report;
+        group.read(changed, report);
+        group.refuse_half_written(report);
         next = build(options, which, changed);
+        log_skipped(report);
+        group.report = std::move(report);
         group.error.clear();
         result.loaded = true;
       } catch (const tls_error& error) {
@@ -286,13 +312,12 @@ struct tls_context::parts {
 tls_context::tls_context(tls_options options, port which)
     : parts_(std::make_unique<parts>(std::move(options), which)) {
   const auto& given = parts_->options;
-  if (given.client_certificates && given.ca.empty() && !given.self_signed)
-    throw tls_error{"a trusted CA file is required to verify certificates on the "
-                    + std::string{name_of(which)} + " port"};
+  require_ca_file(given, which);
   credentials loaded;
   for (auto& group : parts_->groups) {
     group.update_stamps();
-    group.read(loaded);
+    group.read(loaded, group.report);
+    log_skipped(group.report);
   }
   parts_->current = build(given, which, loaded);
 }
@@ -310,24 +335,13 @@ session tls_context::accept(int descriptor) {
 
 session tls_context::accept(BIO* transport) {
   const auto loaded = parts_->refresh();
-  auto* ssl = new_connection(*loaded->server, transport);
-  SSL_set_accept_state(ssl);
-  return {ssl, loaded->policy};
+  return {new_connection(*loaded->server, transport), loaded->policy};
 }
 
 session tls_context::connect(int descriptor, const std::string& host) {
   const auto loaded = parts_->refresh();
-  auto* ssl = new_connection(*loaded->client, BIO_new_socket(descriptor, BIO_NOCLOSE));
-  session result{ssl, loaded->policy};
-  SSL_set_connect_state(ssl);
-  const auto& name = parts_->options.server_name.empty() ? host : parts_->options.server_name;
-  if (name.empty() || X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name.c_str()) == 1)
-    return result;
-  SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  if (SSL_set1_host(ssl, name.c_str()) != 1)
-    throw_error("invalid TLS server name " + name);
-  SSL_set_tlsext_host_name(ssl, name.c_str());
-  return result;
+  return {new_connection(*loaded->client, BIO_new_socket(descriptor, BIO_NOCLOSE)), loaded->policy,
+          parts_->options.server_name.empty() ? host : parts_->options.server_name};
 }
 
 void tls_context::maintain(std::chrono::system_clock::time_point now) {
@@ -340,15 +354,11 @@ void tls_context::maintain(std::chrono::system_clock::time_point now) {
     parts_->next_warning = now + warning_interval;
   }
   for (const auto& each : loaded->expiries) {
-    const std::chrono::seconds left{each.unix_seconds - std::chrono::system_clock::to_time_t(now)};
-    if (left > warning_period)
-      continue;
-    log::warn(left.count() > 0 ? "TLS certificate expires soon; replace the file"
-                               : "TLS certificate has expired; replace the file",
-              {{"port", name_of(parts_->which)},
-               {"path", each.file},
-               {"subject", each.subject},
-               {"not-after", rfc3339(each.unix_seconds)}});
+    if (const auto text = expiry_warning(each, now); !text.empty())
+      log::warn(text, {{"port", name_of(parts_->which)},
+                       {"path", each.file},
+                       {"subject", each.subject},
+                       {"not-after", rfc3339(each.unix_seconds)}});
   }
 }
 

@@ -30,6 +30,16 @@ struct certificate_expiry {
   std::int64_t unix_seconds = 0;
 };
 
+struct check_result {
+  /// Each of these would stop the start.
+  std::vector<std::string> errors;
+  std::vector<std::string> warnings;
+};
+
+/// Lists the problems of a port's files and settings, without logging or writing. Does not read a
+/// self-signed key pair.
+check_result check(const tls_options& options, port which);
+
 /// The certificates and settings of all TLS connections of a port. There is no session resumption
 /// and no renegotiation, so every connection is verified against the current files. Thread-safe.
 ///

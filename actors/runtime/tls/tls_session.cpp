@@ -1,8 +1,8 @@
 #include "actors/runtime/tls/tls_session.hpp"
 
 #include "actors/runtime/tls/certificate_policy.hpp"
+#include "actors/runtime/tls/host_names.hpp"
 
-#include <arpa/inet.h>
 #include <cerrno>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -11,36 +11,25 @@
 
 namespace troupe::tls {
 
-namespace {
-
-certificate_names names_in(X509& certificate) {
-  certificate_names result;
-  const auto all = owned(static_cast<GENERAL_NAMES*>(
-    X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)));
-  for (int i = 0; all && i < sk_GENERAL_NAME_num(all.get()); ++i) {
-    int kind = 0;
-    const auto* value = static_cast<const ASN1_STRING*>(
-      GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(all.get(), i), &kind));
-    if (kind != GEN_IPADD && kind != GEN_DNS)
-      continue;
-    const auto* bytes = ASN1_STRING_get0_data(value);
-    const auto size = ASN1_STRING_length(value);
-    if (kind == GEN_DNS) {
-      result.hosts.emplace_back(reinterpret_cast<const char*>(bytes), size);
-      continue;
-    }
-    char text[INET6_ADDRSTRLEN];
-    if ((size == 4 || size == 16)
-        && inet_ntop(size == 4 ? AF_INET : AF_INET6, bytes, text, sizeof text))
-      result.addresses.emplace_back(text);
-  }
-  return result;
+session::session(openssl_ptr<SSL> ssl, std::shared_ptr<const certificate_policy> policy)
+    : ssl_(std::move(ssl)), policy_(std::move(policy)) {
+  SSL_set_accept_state(ssl_.get());
 }
 
-} // namespace
-
-session::session(SSL* owned, std::shared_ptr<const certificate_policy> policy)
-    : ssl_(owned), policy_(std::move(policy)) {}
+session::session(openssl_ptr<SSL> ssl, std::shared_ptr<const certificate_policy> policy,
+                 std::string host)
+    : ssl_(std::move(ssl)), policy_(std::move(policy)), host_(std::move(host)) {
+  SSL_set_connect_state(ssl_.get());
+  if (const std::string name{without_final_dot(host_)};
+      !name.empty() && canonical_address(name).empty())
+    SSL_set_tlsext_host_name(ssl_.get(), name.c_str());
+  const auto on_certificate_request = [](SSL* of, void*) {
+    if (auto* self = static_cast<session*>(SSL_get_app_data(of)))
+      self->certificate_requested_ = true;
+    return 1;
+  };
+  SSL_set_cert_cb(ssl_.get(), on_certificate_request, nullptr);
+}
 
 int session::verify_chain(X509_STORE_CTX* chain, void*) {
   const auto* ssl =
@@ -48,9 +37,10 @@ int session::verify_chain(X509_STORE_CTX* chain, void*) {
   auto* self = static_cast<session*>(SSL_get_app_data(ssl));
   if (self == nullptr || !self->policy_)
     return 0;
+  self->peer_speaks_tls_ = true;
   if (SSL_get_verify_mode(ssl) == SSL_VERIFY_NONE)
     return 1;
-  self->rejection_ = self->policy_->verify(*chain, SSL_is_server(ssl) == 1);
+  self->rejection_ = self->policy_->verify(*chain, SSL_is_server(ssl) == 1, self->host_);
   self->verified_ = self->rejection_.empty();
   return self->verified_ ? 1 : 0;
 }
@@ -64,6 +54,10 @@ outcome session::judge(int result) {
     return outcome::wants_write;
   const bool disconnected =
     system_error == 0 || system_error == ECONNRESET || system_error == EPIPE;
+  const auto first = ERR_peek_error();
+  if (const int alert = ERR_GET_REASON(first) - SSL_AD_REASON_OFFSET;
+      ERR_GET_LIB(first) == ERR_LIB_SSL && alert >= 0 && alert < 256)
+    peer_speaks_tls_ = true;
   why_ = take_errors();
   if (error == SSL_ERROR_ZERO_RETURN || (error == SSL_ERROR_SYSCALL && disconnected)) {
     why_ = "connection closed by peer";
@@ -113,6 +107,16 @@ outcome session::write(const void* from, std::size_t size, std::size_t& moved) {
 void session::shutdown() {
   ERR_clear_error();
   SSL_shutdown(ssl_.get());
+}
+
+int session::verify_error() const {
+  return static_cast<int>(SSL_get_verify_result(ssl_.get()));
+}
+
+std::string session::describe_certificate() const {
+  const auto* certificate = SSL_get0_peer_certificate(ssl_.get());
+  return certificate != nullptr ? describe(*certificate) + ", valid for " + describe(names())
+                                : "no certificate";
 }
 
 certificate_names session::names() const {

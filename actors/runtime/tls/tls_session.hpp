@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/runtime/tls/certificate_fields.hpp"
 #include "actors/runtime/tls/openssl_ptr.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 
@@ -17,23 +18,16 @@ struct certificate_policy;
 /// any other error.
 enum class outcome { done, wants_read, wants_write, closed, failed };
 
-/// For whom a certificate is valid by its alternative names: IP addresses as text, and host names,
-/// of which one may begin with `*.`.
-struct certificate_names {
-  std::vector<std::string> addresses;
-  std::vector<std::string> hosts;
-
-  friend bool operator==(const certificate_names&, const certificate_names&) = default;
-};
-
 /// One TLS connection over a non-blocking socket that belongs to somebody else. Movable; for one
 /// thread at a time. Every call clears OpenSSL's queue of errors first: what another connection
 /// left there would count against this one.
 class session {
 public:
-  /// Takes over `owned`, which is in its accept or connect state and whose context has
-  /// `verify_chain` as its certificate verification callback.
-  session(SSL* owned, std::shared_ptr<const certificate_policy> policy);
+  /// The server side. The context of `ssl` must come from `new_context`.
+  session(openssl_ptr<SSL> ssl, std::shared_ptr<const certificate_policy> policy);
+
+  /// The client side. The server's certificate must be valid for `host`, unless that is empty.
+  session(openssl_ptr<SSL> ssl, std::shared_ptr<const certificate_policy> policy, std::string host);
 
   /// For `SSL_CTX_set_cert_verify_callback`: applies the policy of the chain's session.
   static int verify_chain(X509_STORE_CTX* chain, void* unused);
@@ -57,6 +51,22 @@ public:
     return !rejection_.empty();
   }
 
+  /// The X509_V_ERR code of that rejection; X509_V_ERR_HOSTNAME_MISMATCH also for an IP address.
+  int verify_error() const;
+
+  /// On the client side: whether the server has asked for a certificate.
+  bool certificate_requested() const {
+    return certificate_requested_;
+  }
+
+  /// Whether the other end has sent a certificate or an alert.
+  bool peer_speaks_tls() const {
+    return peer_speaks_tls_;
+  }
+
+  /// Identifies the certificate of the other end, with its names, for an error message.
+  std::string describe_certificate() const;
+
   /// Of the certificate at the other end; none if there is no certificate.
   certificate_names names() const;
 
@@ -74,7 +84,10 @@ private:
   openssl_ptr<SSL> ssl_;
   /// Null after the handshake, so that open connections do not keep old CRLs in memory.
   std::shared_ptr<const certificate_policy> policy_;
+  std::string host_;
   bool verified_ = false;
+  bool certificate_requested_ = false;
+  bool peer_speaks_tls_ = false;
   std::string rejection_;
   std::string why_;
 };

@@ -43,6 +43,9 @@ BIO* stream::new_bio(transport& buffers) {
 
 stream::stream(tls_context& context) : session_(context.accept(new_bio(transport_))) {}
 
+stream::stream(const client_context& context, const std::string& host, std::string_view alpn)
+    : session_(context.connect(new_bio(transport_), host, alpn)) {}
+
 outcome stream::handshake(std::string_view& input, std::vector<char>& output) {
   transport_ = {input, &output};
   const auto result = session_.handshake();

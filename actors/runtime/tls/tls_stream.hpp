@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/runtime/tls/client_context.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
 #include "actors/runtime/tls/tls_session.hpp"
 
@@ -10,12 +11,15 @@
 
 namespace troupe::tls {
 
-/// The server side of a TLS connection without a socket: the caller passes in the bytes that it
+/// A TLS connection without a socket: the caller passes in the bytes that it
 /// received, and sends the bytes that each call appends to `output`. For one thread at a time.
 class stream {
 public:
-  /// @throws tls_error
+  /// The server side. @throws tls_error
   explicit stream(tls_context& context);
+
+  /// The client side, which starts with a `handshake` without input. @throws tls_error
+  stream(const client_context& context, const std::string& host, std::string_view alpn = "h2");
 
   stream(const stream&) = delete;
   stream& operator=(const stream&) = delete;

@@ -305,11 +305,93 @@ TEST_F(tls_contexts, a_bad_file_keeps_its_last_good_version_and_blocks_no_other)
   EXPECT_EQ(context.reloads().refused, 2U);
 }
 
-TEST_F(tls_contexts, a_truncated_bundle_is_not_loaded_in_part) {
+TEST_F(tls_contexts, a_truncated_bundle_is_not_reloaded_in_part) {
+  const peer::certificate_authority other{directory.path / "other"};
   const auto pem = text_of(ca.file());
-  options.ca = directory.path / "bundle.pem";
-  install(options.ca, pem + pem.substr(0, pem.size() / 2));
-  EXPECT_THAT(start_error(), HasSubstr("bundle.pem"));
+  tls_context context{options};
+  for (const auto size : {3UL, 20UL, pem.size() / 2, pem.size() - 22, pem.size() - 2}) {
+    install(options.ca, text_of(other.file()) + pem.substr(0, size));
+    EXPECT_EQ(refusal(context, alice), "") << size;
+  }
+  EXPECT_EQ(context.reloads().refused, 5U);
+  EXPECT_GT(logged("may be half-written"), 0U);
+}
+
+TEST_F(tls_contexts, warns_of_damaged_blocks_and_still_reloads_their_file) {
+  peer::certificate_authority next{directory.path / "next"};
+  const std::string damaged = "-----BEGIN CERTIFICATE-----\nMIIB\n";
+  install(options.ca, damaged + text_of(ca.file()) + damaged);
+  tls_context context{options};
+  EXPECT_EQ(logged(options.ca.string() + ": skipped the PEM block at line"), 2U);
+  install(options.ca, text_of(next.file()) + text_of(options.ca));
+  EXPECT_EQ(refusal(context, next.issue()), "");
+}
+
+TEST_F(tls_contexts, never_skips_a_damaged_crl) {
+  options.crl = ca.revoke("crl.pem", {});
+  install(options.crl, text_of(options.crl) + text_of(options.crl).substr(0, 99));
+  EXPECT_THAT(start_error(), HasSubstr("crl.pem"));
+}
+
+TEST_F(tls_contexts, names_the_cas_of_the_current_file) {
+  const auto first = text_of(ca.file());
+  const auto second = text_of(peer::certificate_authority{directory.path / "next"}.file());
+  for (const auto which : {port::client, port::peer}) {
+    tls_context context{options, which};
+    const auto named = [&](const std::string& bundle, int version) {
+      install(options.ca, bundle);
+      const test::memory_client client{alice};
+      SSL_set_max_proto_version(client.ssl(), version);
+      EXPECT_EQ(refusal(context, client), "");
+      return sk_X509_NAME_num(SSL_get0_peer_CA_list(client.ssl()));
+    };
+    EXPECT_EQ(named(first, TLS1_3_VERSION), 1);
+    EXPECT_EQ(named(first + second + first, TLS1_2_VERSION), 2);
+    EXPECT_EQ(named(text_of(alice.certificate), TLS1_3_VERSION), 2)
+      << "a trusted leaf and its issuer";
+  }
+}
+
+TEST_F(tls_contexts, check_lists_all_errors_and_warnings) {
+  const auto foreign = peer::certificate_authority{directory.path / "other"}.issue();
+  const auto refused = testing::Contains(HasSubstr("would refuse"));
+  EXPECT_THAT(check(options, port::peer).warnings, testing::Not(refused));
+  options.client_certificate = foreign.certificate;
+  options.client_key = foreign.key;
+  EXPECT_THAT(check(options, port::peer).errors, testing::IsEmpty());
+  EXPECT_THAT(check(options, port::peer).warnings, refused);
+
+  options.key = alice.key;
+  options.ca = directory.path;
+  options.cipher_suites = {"TLS_NONE"};
+  const auto result = check(options, port::client);
+  EXPECT_THAT(result.errors,
+              testing::ElementsAre(HasSubstr("key mismatch"), HasSubstr("Is a directory"),
+                                   HasSubstr("TLS_NONE")));
+  EXPECT_THAT(result.warnings, testing::Contains(HasSubstr("expires soon")));
+}
+
+TEST_F(tls_contexts, a_client_finds_a_system_ca_in_any_file_of_the_directory) {
+  tls_context server_context{options, port::client};
+  load_report report;
+  const auto pair = read_key_pair(alice.certificate, alice.key, report);
+  const auto error_for = [&](const std::string& host) {
+    stream client{client_context{pair, {}, false}, host};
+    stream server{server_context};
+    std::vector<char> sent;
+    for (auto* side : {&client, &server, &client}) {
+      const auto received = std::exchange(sent, {});
+      std::string_view input{received.data(), received.size()};
+      side->handshake(input, sent);
+    }
+    EXPECT_TRUE(client.state().peer_speaks_tls());
+    return client.state().verify_error();
+  };
+  EXPECT_EQ(error_for("localhost"), X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
+  setenv("SSL_CERT_DIR", ("/nowhere:" + ca.file().parent_path().string()).c_str(), 1);
+  EXPECT_EQ(error_for("localhost"), X509_V_OK);
+  EXPECT_EQ(error_for("10.0.0.1"), X509_V_ERR_HOSTNAME_MISMATCH);
+  unsetenv("SSL_CERT_DIR");
 }
 
 TEST_F(tls_contexts, warns_of_expiry_once_per_interval) {
