@@ -34,11 +34,32 @@ socket_address address_of_socket(const std::string& path) {
   return result;
 }
 
+/// Binds to `address` if that is of the socket's family. Returns false and sets errno on failure.
+bool bind_source(int descriptor, int family, const std::string& address) {
+  std::string unused;
+  const auto found = look_up({address, 0}, unused);
+  if (found.empty() || found[0].bytes.ss_family != family)
+    return true;
+  // Leaves the choice of the port to connect, which can share one among destinations.
+  const int on = 1;
+  setsockopt(descriptor, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
+  return bind(descriptor, reinterpret_cast<const sockaddr*>(&found[0].bytes), found[0].size) == 0;
+}
+
 } // namespace
+
+std::string local_address_of(const std::vector<std::string>& urls) {
+  for (const auto& url : urls)
+    if (const auto at = parse_endpoint(url); at && at->unix_path.empty())
+      if (auto address = tls::canonical_address(at->where.host);
+          !is_wildcard(address) && !is_loopback(address))
+        return address;
+  return {};
+}
 
 dialer::dialer(std::vector<endpoint> endpoints, options options, std::shared_ptr<const clock> time,
                std::shared_ptr<tls::tls_context> tls, name_lookup lookup)
-    : endpoints_(std::move(endpoints)), options_(options), time_(std::move(time)),
+    : endpoints_(std::move(endpoints)), options_(std::move(options)), time_(std::move(time)),
       tls_(std::move(tls)), cancelled_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   for (const auto& endpoint : endpoints_)
     resolvers_.push_back(std::make_unique<resolver>(endpoint.where, lookup));
@@ -127,6 +148,11 @@ std::optional<dialer::attempt> dialer::connect_any(const std::vector<target>& ta
 void dialer::begin(const target& next, std::vector<attempt>& attempts, std::string& why) const {
   unique_socket socket{
     ::socket(next.address.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
+  if (const auto& from = options_.local_address;
+      socket && !from.empty() && !bind_source(socket.get(), next.address.bytes.ss_family, from)) {
+    why = "failed to bind the member's local address " + from + ": " + std::strerror(errno);
+    return;
+  }
   if (socket
       && (connect(socket.get(), reinterpret_cast<const sockaddr*>(&next.address.bytes),
                   next.address.size)

@@ -14,6 +14,10 @@
 
 namespace troupe::peer {
 
+/// Returns the first IP address in `urls` that is neither loopback nor unspecified, or an empty
+/// string. With the feature gate SetMemberLocalAddr, a member connects from there.
+std::string local_address_of(const std::vector<std::string>& urls);
+
 /// Opens connections to one peer; each attempt blocks for a bounded time.
 ///
 /// A packet that is lost on its way is repeated by the kernel after 1, 3 and 7 seconds: too late
@@ -30,6 +34,8 @@ public:
     std::chrono::milliseconds silence{1000};
     /// Also connects to endpoints without TLS, although there is a TLS context.
     bool allows_plaintext = false;
+    /// The IP address to connect from, to peers of its address family. Empty: the kernel chooses.
+    std::string local_address = {};
   };
 
   /// @param endpoints where the peer is reached; all of them count alike. @param tls null: only

@@ -203,4 +203,11 @@ std::uint64_t size_of(const forward_lease_reply& what) {
   return 128 + 25 * what.answers.size();
 }
 
+std::string describe_refused_peer(hello_refusal reason) {
+  if (reason == hello_refusal::removed)
+    return "the peer was permanently removed from the cluster";
+  return to_string(reason)
+         + (reason == hello_refusal::other_cluster ? ": the peer belongs to another cluster" : "");
+}
+
 } // namespace troupe::peer

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "messages/health.hpp"
 #include "messages/features.hpp"
+#include "messages/health.hpp"
 #include "messages/ids.hpp"
 #include "messages/lease.hpp"
 #include "messages/membership.hpp"
@@ -110,5 +110,9 @@ template <class Message>
 std::uint64_t size_of(const Message&) {
   return 128;
 }
+
+/// The reason for the log of the member that refuses. It avoids the texts that the refused member
+/// logs, on which start scripts such as Bitnami's delete the data directory.
+std::string describe_refused_peer(hello_refusal reason);
 
 } // namespace troupe::peer

@@ -86,13 +86,16 @@ bool receive_some(connection& from, std::chrono::milliseconds timeout, std::stri
 } // namespace
 
 inquiry::inquiry(std::string url, std::shared_ptr<tls::tls_context> tls,
-                 std::shared_ptr<const clock> time, std::chrono::milliseconds timeout)
+                 std::shared_ptr<const clock> time, std::chrono::milliseconds timeout,
+                 std::string local_address)
     : url_(std::move(url)), uses_tls_(tls != nullptr), time_(std::move(time)), timeout_(timeout) {
   if (const auto where = parse_endpoint(url_))
-    dialer_ = std::make_unique<dialer>(
-      std::vector{*where},
-      dialer::options{.interval = timeout, .patience = timeout, .silence = timeout}, time_,
-      std::move(tls));
+    dialer_ = std::make_unique<dialer>(std::vector{*where},
+                                       dialer::options{.interval = timeout,
+                                                       .patience = timeout,
+                                                       .silence = timeout,
+                                                       .local_address = std::move(local_address)},
+                                       time_, std::move(tls));
 }
 
 inquiry_result inquiry::ask(const rejoin_request_v1& request, bool detect_etcd) {

@@ -47,8 +47,9 @@ struct inquiry_result {
 class inquiry {
 public:
   /// @param tls null: plain TCP. @param timeout for each step: DNS, connect, handshake and reply.
+  /// @param local_address see `dialer::options`.
   inquiry(std::string url, std::shared_ptr<tls::tls_context> tls, std::shared_ptr<const clock> time,
-          std::chrono::milliseconds timeout);
+          std::chrono::milliseconds timeout, std::string local_address = {});
 
   /// Makes one blocking attempt. May be called again.
   /// @param detect_etcd after a failure, connects once more to set `is_etcd`.

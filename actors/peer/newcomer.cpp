@@ -75,7 +75,8 @@ newcomer::phase newcomer::locate(time_point now) try {
   if (*belongs)
     return phase::announcing;
   failed_to_prove_ = true;
-  return refuse("the certificate is not for " + address + ", where it comes from");
+  return refuse("the certificate is not for " + address + ", where it comes from ("
+                + connection_.tls->describe_certificate() + ")");
 } catch (const std::system_error& error) {
   return refuse(std::string{"its certificate cannot be judged: "} + error.what());
 }

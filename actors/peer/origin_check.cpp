@@ -1,5 +1,7 @@
 #include "actors/peer/origin_check.hpp"
 
+#include "actors/peer/reverse_lookup.hpp"
+
 #include <algorithm>
 #include <arpa/inet.h>
 #include <atomic>
@@ -42,7 +44,9 @@ std::vector<std::string> addresses_of(const std::string& name) {
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  if (getaddrinfo(name.c_str(), nullptr, &hints, &found) != 0)
+  // A zero byte would cut the name short, to one that the CA did not certify.
+  if (name.find('\0') != std::string::npos
+      || getaddrinfo(name.c_str(), nullptr, &hints, &found) != 0)
     return {};
   std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner{found, freeaddrinfo};
   std::vector<std::string> result;
@@ -51,28 +55,10 @@ std::vector<std::string> addresses_of(const std::string& name) {
   return result;
 }
 
-std::vector<std::string> names_of(const std::string& address) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_NUMERICHOST;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(address.c_str(), nullptr, &hints, &found) != 0)
-    return {};
-  std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner{found, freeaddrinfo};
-  char name[NI_MAXHOST];
-  if (getnameinfo(found->ai_addr, found->ai_addrlen, name, sizeof name, nullptr, 0, NI_NAMEREQD)
-      != 0)
-    return {};
-  std::string result{name};
-  if (result.ends_with('.'))
-    result.pop_back();
-  return {std::move(result)};
-}
-
 } // namespace
 
 name_service system_names() {
-  return {names_of, addresses_of};
+  return {names_of_address, addresses_of};
 }
 
 bool names_address(const tls::certificate_names& names, const std::string& address) {

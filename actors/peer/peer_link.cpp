@@ -1,5 +1,6 @@
 #include "actors/peer/peer_link.hpp"
 
+#include "actors/peer/hello_rules.hpp"
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
@@ -67,6 +68,9 @@ void tell_reachable(link_pointer self, bool reachable) {
   if (reachable) {
     state.told.clear();
     log::info("peer became active", {{"peer-id", hex(peer)}});
+    // Start scripts, such as Bitnami's, wait for this text of etcd.
+    log::info("established TCP streaming connection with remote peer",
+              {{"local-member-id", hex(host.config.hello.member)}, {"remote-peer-id", hex(peer)}});
     self->send(host.network.listener, link_found{peer});
   } else {
     state.figures->disconnects.add();
@@ -175,8 +179,8 @@ bool from_other_end(link_pointer self) {
 
 void refuse(link_pointer self, hello_refusal reason, bool by_peer) {
   const auto& host = *self->state.host;
-  tell(self, (by_peer ? "the peer rejected the handshake: " : "rejected the peer's handshake: ")
-               + to_string(reason));
+  tell(self, by_peer ? "the peer rejected the handshake: " + to_string(reason)
+                     : "rejected the peer's handshake: " + describe_refused_peer(reason));
   carry_out(self, self->state.core->refused(now(self)));
   if (host.network.refused)
     host.network.refused(host.config.peer, reason, by_peer);

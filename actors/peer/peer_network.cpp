@@ -123,7 +123,8 @@ peer_link_actor peer_network::parts::start_link(const peer_manager_actor& judge,
   if (endpoints.empty())
     return {};
   dialer::options options{config.dial_interval, config.dial_patience, config.timing.silence,
-                          !std::ranges::all_of(config.listen, &endpoint::tls)};
+                          !std::ranges::all_of(config.listen, &endpoint::tls),
+                          config.local_address};
   auto host = std::make_shared<link_host>();
   host->network = network;
   host->network.manager = judge;

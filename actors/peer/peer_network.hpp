@@ -66,6 +66,8 @@ struct peer_config {
   bool inline_actors = true;
   /// See `manager_host::status`.
   rejoin_status_v1 status = {};
+  /// See `dialer::options`.
+  std::string local_address = {};
 };
 
 /// The peer port of one member and its links to all others: an actor system of its own, with one

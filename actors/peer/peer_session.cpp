@@ -1,5 +1,6 @@
 #include "actors/peer/peer_session.hpp"
 
+#include "actors/peer/hello_rules.hpp"
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
@@ -28,7 +29,7 @@ void refuse(session_pointer self, const hello_v1& said, hello_refusal reason) {
   const auto& host = *self->state.host;
   log::warn("rejected peer handshake", {{"remote-peer-id", hex(said.member)},
                                         {"remote-addr", to_string(host.config.other_end)},
-                                        {"error", to_string(reason)}});
+                                        {"error", describe_refused_peer(reason)}});
   // A release without feature levels has no text for `older_release`.
   const bool knows_reason =
     reason != hello_refusal::older_release || self->state.features.supported_level > 0;

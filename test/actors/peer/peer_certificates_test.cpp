@@ -155,6 +155,14 @@ TEST_F(certificates_test, only_the_allowed_name_gets_through) {
   EXPECT_FALSE(gets_through(server, context_for(ours.issue())));
 }
 
+TEST(origin, the_local_address_is_the_first_routable_ip_address) {
+  EXPECT_EQ(
+    local_address_of({"http://a:1", "http://127.0.0.2:1", "http://[0::0]:1", "unix://10.0.0.1:1"}),
+    "");
+  EXPECT_EQ(local_address_of({"http://0.0.0.0:1", "https://[fd00::1]:1", "http://10.0.0.1:1"}),
+            "fd00::1");
+}
+
 TEST(origin, a_certificate_is_for_an_address_by_itself_or_by_names_that_lead_there) {
   const name_service system{[](const std::string& address) {
                               return address == "10.0.0.1" ? std::vector<std::string>{"a.example"}
