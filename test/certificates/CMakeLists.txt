@@ -1,0 +1,6 @@
+set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
+troupe_python_test(certificates_sample SCRIPT differential_test.py ARGUMENTS ${programs} --sample)
+troupe_python_test(certificates_all SCRIPT differential_test.py ARGUMENTS ${programs} LABELS release TIMEOUT 1800)
+troupe_python_test(certificates_second_etcd SCRIPT differential_test.py ARGUMENTS --etcd LABELS long TIMEOUT 1800)
+troupe_python_test(certificates_of_b4b2afb SCRIPT differential_test.py ARGUMENTS --release b4b2afb LABELS long TIMEOUT 3600)
+troupe_python_test(certificates_cluster SCRIPT cluster_test.py ARGUMENTS ${programs} WAITS)
