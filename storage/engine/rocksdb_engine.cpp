@@ -197,6 +197,8 @@ void rocksdb_engine::write_to_all_families(write_batch& changes) {
   rocksdb::WriteOptions options;
   options.disableWAL = true;
   check(db_->db->Write(options, &all), "write to the database");
+  constexpr std::uint64_t entry_overhead_bytes = 48;
+  db_->written_bytes += all.GetDataSize() + (all.Count() * entry_overhead_bytes);
   check(all.RollbackToSavePoint(), "build a write batch");
 }
 
@@ -212,8 +214,10 @@ void rocksdb_engine::flush() {
   const rocksdb_pace::waiter waiter{*db_->pace};
   {
     const std::lock_guard flushing{db_->gate->flushing};
+    const auto flushed_bytes = db_->written_bytes.load();
     // All families in one call: alone, one would leave the others behind (atomic_flush or not).
     check(db_->db->Flush({}, db_->families), "flush the database in " + db_->directory.string());
+    db_->written_bytes -= flushed_bytes;
     db_->durable->forget();
   }
   merge_small_l0_files();
@@ -386,7 +390,11 @@ engine_sizes rocksdb_engine::sizes() const {
   // Not of files that are replaced, and stay only until somebody has read them to their end.
   sizes.on_disk = sum(rocksdb::DB::Properties::kLiveSstFilesSize);
   sizes.live = std::min(sizes.on_disk, sum(rocksdb::DB::Properties::kEstimateLiveDataSize));
-  sizes.unflushed = sum(rocksdb::DB::Properties::kCurSizeAllMemTables);
+  // RocksDB counts the Bloom filter and whole arena blocks, 1.6 MB after the first write, which
+  // would fill a small quota. Our own count misses automatic flushes. Both are upper bounds.
+  constexpr std::uint64_t empty_memtable_bytes = 2048;
+  sizes.unflushed = std::min(sum(rocksdb::DB::Properties::kCurSizeAllMemTables),
+                             empty_memtable_bytes + db_->written_bytes);
   db_->db->GetIntProperty(db_->handle(family::data), rocksdb::DB::Properties::kEstimateNumKeys,
                           &sizes.versions);
   return sizes;

@@ -433,6 +433,14 @@ TEST_P(engine_test, sizes_grow_with_what_is_written) {
   EXPECT_LT(after.unflushed, 900'000u);
 }
 
+TEST_P(engine_test, small_store_has_a_small_size) {
+  put_version("large", 2, std::string(100'000, 'v'));
+  EXPECT_GT(store->sizes().unflushed, 100'000U);
+  store->flush();
+  put_version("a", 3, "b");
+  EXPECT_LT(store->sizes().unflushed, 10'000U);
+}
+
 TEST_P(engine_test, a_store_opens_once) {
   try {
     machine->open("store");
