@@ -136,12 +136,17 @@ output following_core::on(const applied& done) {
 
 output following_core::on(const propose& request) {
   output step;
-  if (state_.leader() == member_id{})
+  if (state_.leader() == member_id{}) {
     step.refused.push_back(refuse(request.proposals, errc::no_leader));
-  else if (state_.commit_index() - state_.applied_index() > state_.config().unapplied_entries)
-    step.refused.push_back(refuse(request.proposals, errc::too_many_requests));
-  else
+  } else if (state_.commit_index() - state_.applied_index() > state_.config().unapplied_entries) {
+    auto others = request.proposals;
+    if (auto prioritized = take_prioritized(state_, others); !prioritized.empty())
+      forward(propose{std::move(prioritized)}, step);
+    if (!others.empty())
+      step.refused.push_back(refuse(others, errc::too_many_requests));
+  } else {
     forward(request, step);
+  }
   return finish(std::move(step));
 }
 

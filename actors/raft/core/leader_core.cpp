@@ -258,9 +258,17 @@ void leader_core::take(const std::vector<proposal>& proposals, member_id from, b
   // Who was removed has nothing to say any more.
   if (from != state_.id() && !state_.membership().what.contains(from))
     refusal = errc::not_leader;
-  if (refusal != errc::none)
-    return turn_down({from, boot, 0}, refuse(proposals, refusal).counters, refusal, step);
-  for (const auto& each : proposals) {
+  std::vector<proposal> prioritized;
+  if (refusal != errc::none) {
+    auto others = proposals;
+    if (refusal == errc::too_many_requests && !lacks_memory_for(proposals))
+      prioritized = take_prioritized(state_, others);
+    if (!others.empty())
+      turn_down({from, boot, 0}, refuse(others, refusal).counters, refusal, step);
+    if (prioritized.empty())
+      return;
+  }
+  for (const auto& each : refusal == errc::none ? proposals : prioritized) {
     const entry_origin origin{from, boot, each.counter};
     if (each.kind == entry_kind::command)
       append_to_log(each.kind, origin, each.payload);
@@ -294,14 +302,18 @@ bool leader_core::overloaded(const std::vector<proposal>& proposals, member_id f
   // A busy store slows all writers down. A blocked one stops only this member's, as long as the
   // entries fit in memory.
   const bool exempt = from != self_ && state_.health().is_apply_blocked();
-  if ((!exempt && state_.commit_index() - state_.applied_index() > limits.unapplied_entries)
-      || state_.is_overrun())
+  return (!exempt && state_.commit_index() - state_.applied_index() > limits.unapplied_entries)
+         || lacks_memory_for(proposals);
+}
+
+bool leader_core::lacks_memory_for(const std::vector<proposal>& proposals) const {
+  if (state_.is_overrun())
     return true;
   // A request larger than the limit still passes when nothing else is on its way.
   std::size_t bytes = 0;
   for (const auto& proposal : proposals)
     bytes += proposal.payload.size();
-  return uncommitted_bytes_ > 0 && uncommitted_bytes_ + bytes > limits.uncommitted_bytes;
+  return uncommitted_bytes_ > 0 && uncommitted_bytes_ + bytes > state_.config().uncommitted_bytes;
 }
 
 void leader_core::append_to_log(entry_kind kind, const entry_origin& origin, blob payload) {

@@ -89,6 +89,7 @@ private:
                  output& step) const;
   void append_to_log(entry_kind kind, const entry_origin& origin, blob payload);
   bool overloaded(const std::vector<proposal>& proposals, member_id from) const;
+  bool lacks_memory_for(const std::vector<proposal>& proposals) const;
 
   // Commit.
   /// Commits what a quorum has on disk, if it is of our term (paper 5.4.2).

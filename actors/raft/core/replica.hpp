@@ -60,6 +60,8 @@ struct core_config {
   /// Becomes the cluster's bootstrap id if this member leads while the cluster has none.
   bootstrap_id drawn_bootstrap_id;
   std::chrono::milliseconds tick_length{100};
+  /// If set, selects the commands that are admitted up to twice `unapplied_entries`.
+  bool (*has_priority)(const blob& command) = nullptr;
 };
 
 /// What a member finds on its disk when it starts.

@@ -344,6 +344,17 @@ TEST(follower_core, forwards_nothing_while_too_little_is_applied) {
   EXPECT_EQ(step.refused[0].reason, errc::too_many_requests);
 }
 
+TEST(follower_core, forwards_prioritized_commands_despite_a_backlog) {
+  const core_config limits{.unapplied_entries = 1,
+                           .has_priority = [](const blob& command) { return command.empty(); }};
+  follower_core core{make_replica({.term = 1, .log = {1, 1}, .limits = limits})};
+  core.on(append_of(1, at(1, 2), {}, 2));
+  const auto step = core.on(
+    propose{{{.counter = 3, .payload = {}}, {.counter = 4, .payload = blob{std::string{"b"}}}}});
+  EXPECT_EQ(step.to_send_now.size(), 1U);
+  EXPECT_THAT(step.refused.at(0).counters, ElementsAre(4U));
+}
+
 TEST(follower_core, what_the_leader_refuses_is_refused_unless_it_was_of_another_boot) {
   follower_core core{make_replica({.term = 1})};
   auto step = core.on(forward_refused{{1}, {3, 4}, errc::too_many_requests});

@@ -320,6 +320,22 @@ TEST(leader_core, refuses_all_of_a_request_while_too_little_is_applied) {
   EXPECT_EQ(leader.proposed("c").to_append.size(), 1u);
 }
 
+TEST(leader_core, admits_prioritized_commands_up_to_twice_the_backlog) {
+  auto limits = core_config{};
+  limits.unapplied_entries = 1;
+  limits.has_priority = [](const blob& command) { return command.empty(); };
+  leading leader{{.term = 1, .voters = {us}, .limits = limits}};
+  leader.written(leader.opening);
+  leader.written(leader.proposed("a"));
+  const propose mixed{
+    {{.counter = 7, .payload = blob{std::string{"b"}}}, {.counter = 8, .payload = {}}}};
+  auto step = leader.core.on(mixed);
+  EXPECT_EQ(step.to_append.size(), 1U);
+  EXPECT_THAT(step.refused.at(0).counters, ElementsAre(7U));
+  leader.written(step);
+  EXPECT_THAT(leader.core.on(mixed).refused.at(0).counters, ElementsAre(7U, 8U));
+}
+
 TEST(leader_core, refuses_while_too_many_bytes_wait_for_commit) {
   auto limits = core_config{};
   limits.uncommitted_bytes = 10;
