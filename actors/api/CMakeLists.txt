@@ -1,6 +1,7 @@
-# The gRPC code and text of each error. Clients link it without the rest.
-troupe_library(troupe_status_table SOURCES edge/status_table.cpp LINKS troupe_messages)
+# gRPC's framing, and the code and text of each error. Clients link them without the rest.
+set(wire edge/grpc_wire.cpp edge/gunzip.cpp edge/status_table.cpp edge/url_text.cpp)
+troupe_library(troupe_grpc_wire SOURCES ${wire} LINKS troupe_messages PkgConfig::troupe_isal)
 
 troupe_library(troupe_api ACTORS
-  SOURCES *.cpp EXCEPT edge/status_table.cpp UNITS edge
-  LINKS troupe_auth troupe_peer troupe_status_table troupe_storage prometheus-cpp::core PkgConfig::troupe_nghttp2)
+  SOURCES *.cpp EXCEPT ${wire} UNITS edge
+  LINKS troupe_auth troupe_grpc_wire troupe_peer troupe_storage prometheus-cpp::core PkgConfig::troupe_nghttp2)

@@ -97,7 +97,7 @@ void applier_host::publish_features() {
     log::info("updated cluster feature level", {{"from", before.level}, {"to", now.level}});
   else if (now.waiting_for != before.waiting_for && now.waiting_for != member_id{})
     log::info("the cluster feature level waits for a member that is older or not connected",
-              {{"level", now.level}, {"remote-peer-id", hex(now.waiting_for)}});
+              {{"feature-level", now.level}, {"remote-peer-id", hex(now.waiting_for)}});
   core.meter()->apply.feature_level.set(now.level);
   for (const auto& listener : feature_listeners)
     caf::anon_send(listener, now);

@@ -119,15 +119,24 @@ key_ptr load_private_key(const signing_method& method, const std::filesystem::pa
   auto key = method.kind == scheme::hmac
                ? owned(EVP_PKEY_new_raw_private_key(EVP_PKEY_HMAC, nullptr, bytes_of(content),
                                                     content.size()))
-               : tls::read_pem(tls::memory_reader(content), PEM_read_bio_PrivateKey);
+               : tls::find_private_key(content);
   return checked_key(std::move(key), method, path, "unencrypted PEM private key");
 }
 
 key_ptr load_public_key(const signing_method& method, const std::filesystem::path& path) {
-  const auto content = read_key_file(path);
-  const auto certificate = tls::read_pem(tls::memory_reader(content), PEM_read_bio_X509);
-  auto key = certificate ? owned(X509_get_pubkey(certificate.get()))
-                         : tls::read_pem(tls::memory_reader(content), PEM_read_bio_PUBKEY);
+  key_ptr key;
+  for (const auto& block : tls::split_pem(read_key_file(path)).blocks) {
+    if (const auto certificate = block.parse(d2i_X509)) {
+      key = owned(X509_get_pubkey(certificate.get()));
+      break;
+    }
+    if (!key)
+      key = block.parse(d2i_PUBKEY);
+    if (!key) // PKCS #1
+      key = block.parse(+[](EVP_PKEY** to, const unsigned char** from, long size) {
+        return d2i_PublicKey(EVP_PKEY_RSA, to, from, size);
+      });
+  }
   return checked_key(std::move(key), method, path, "PEM public key or certificate");
 }
 

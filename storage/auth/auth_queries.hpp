@@ -15,6 +15,12 @@ errc check_query(const auth_state& state, const caller& sender,
 errc check_query(const auth_state& state, const caller& sender,
                  const etcdserverpb::AuthRoleGetRequest& request);
 
+/// As in etcd 3.7, any caller may ask whether auth is enabled.
+inline errc check_query(const auth_state& /*state*/, const caller& /*sender*/,
+                        const etcdserverpb::AuthStatusRequest& /*request*/) {
+  return errc::none;
+}
+
 /// The other queries need root.
 inline errc check_query(const auth_state& state, const caller& sender,
                         const google::protobuf::MessageLite& /*request*/) {

@@ -78,7 +78,7 @@ CASES = [
     Case("Maintenance/Downgrade", ROOT, lambda _: {"action": "VALIDATE", "version": "3.5"}),
     Case("Auth/AuthEnable", ROOT),
     Case("Auth/AuthDisable", ROOT),
-    Case("Auth/AuthStatus", ROOT),
+    Case("Auth/AuthStatus", NOTHING),
     Case("Auth/Authenticate", NOTHING, lambda _: {"name": "owner", "password": password_of("owner")}),
     Case("Auth/UserAdd", ROOT, lambda s: {"name": s.name(), "password": "p"}),
     Case("Auth/UserGet", OWN, lambda _: {"name": "owner"}),
@@ -234,6 +234,7 @@ class Walk(AuthCase):
         self.assertEqual(set(API.methods), {case.method for case in CASES})
         for method in API.methods:
             self.check(method, self.setup.root)
+        self.assertEqual(self.setup.root.with_token(self.bad_token()).send("Auth/AuthStatus")[0], BAD_TOKEN)
 
 
 class SimpleTokens(Walk):

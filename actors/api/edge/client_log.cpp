@@ -1,7 +1,9 @@
 #include "actors/api/edge/client_log.hpp"
 
 #include "actors/runtime/log/log.hpp"
+#include "messages/varint.hpp"
 
+#include <fmt/format.h>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -28,7 +30,59 @@ std::string_view log_message_of(client_warning::what kind) {
   return "reset stream of slow client";
 }
 
+/// Returns the first length-delimited field with this number among the leading fields of `message`.
+std::string_view first_bytes_field(std::string_view message, std::uint64_t number) {
+  constexpr std::uint64_t length_delimited = 2;
+  constexpr int max_fields = 512;
+  std::uint64_t tag = 0;
+  std::uint64_t size = 0;
+  for (int i = 0; i < max_fields && take_varint(message, tag) && take_varint(message, size); ++i) {
+    if (tag % 8 == 0)
+      continue;
+    if (tag % 8 != length_delimited || size > message.size())
+      break;
+    if (tag / 8 == number)
+      return message.substr(0, size);
+    message.remove_prefix(size);
+  }
+  return {};
+}
+
+std::string quoted_key(std::string_view key) {
+  constexpr std::size_t shown_bytes = 256;
+  return '"' + std::string{key.substr(0, shown_bytes)} + '"';
+}
+
+std::string operation_content(std::string_view request, bool is_put) {
+  auto result = "key:" + quoted_key(first_bytes_field(request, 1));
+  if (const auto second = first_bytes_field(request, 2); !second.empty())
+    result +=
+      is_put ? " value_size:" + std::to_string(second.size()) : " range_end:" + quoted_key(second);
+  return result;
+}
+
+std::string txn_content(std::string_view request) {
+  std::string result;
+  if (const auto compare = first_bytes_field(request, 1); !compare.empty())
+    result = " compare:<key:" + quoted_key(first_bytes_field(compare, 3)) + ">";
+  for (const auto& [list, branch] : {std::pair{2U, "success"}, {3U, "failure"}}) {
+    const auto first = first_bytes_field(request, list);
+    for (const auto& [kind, name] : {std::pair{1U, "range"}, {2U, "put"}, {3U, "delete_range"}})
+      if (const auto operation = first_bytes_field(first, kind); !operation.empty())
+        result += fmt::format(" {}:<request_{}:<{}>>", branch, name,
+                              operation_content(operation, kind == 2));
+  }
+  return result.erase(0, 1);
+}
+
 } // namespace
+
+std::string request_content(rpc_method method, std::string_view request) {
+  using enum rpc_method;
+  if (method == kv_range || method == kv_put || method == kv_delete_range)
+    return operation_content(request, method == kv_put);
+  return method == kv_txn ? txn_content(request) : "";
+}
 
 bool is_slow_call(const rpc_shape& method, std::chrono::nanoseconds took,
                   std::chrono::nanoseconds threshold) {
@@ -51,6 +105,7 @@ void write_log(const slow_call& call) {
                               {"response type", full_method_name(*call.method)},
                               {"request size", call.request_bytes},
                               {"response size", call.response_bytes},
+                              {"request content", call.content},
                               {"grpc-code", static_cast<unsigned>(call.code)}});
 }
 

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace troupe {
 
@@ -35,6 +36,7 @@ struct slow_call {
   std::size_t request_bytes = 0;
   std::size_t response_bytes = 0;
   grpc_code code = grpc_code::ok;
+  std::string content = {};
 
   /// The entry for the console's list of slow requests.
   metrics::slow_request ended_at(time_point now) const {
@@ -45,6 +47,11 @@ struct slow_call {
 /// False for streams, and for Lock and Campaign, which wait by design.
 bool is_slow_call(const rpc_shape& method, std::chrono::nanoseconds took,
                   std::chrono::nanoseconds threshold);
+
+/// Describes a serialized KV request by its keys, shortened, and never by a value. Of a transaction
+/// it shows the first entry of each list. Empty for other methods. The request may be malformed,
+/// and the cost does not grow with its size.
+std::string request_content(rpc_method method, std::string_view request);
 
 void write_log(const client_warning& warning);
 void write_log(const slow_call& call);

@@ -123,7 +123,7 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
     out_ = nullptr;
     return;
   }
-  s->request = {};
+  s->only_read = answer.only_read;
   s->unread = 0;
   if (shared_.calls && answer.has_message)
     shared_.calls->sent(s->header.shape()->method, std::max(answer.bundled, 1U));
@@ -143,6 +143,7 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
     s->owes_writable |= answer.wants_writable && s->header.shape()->server_stream;
     respond(*s);
   }
+  s->request = {};
   if (s->withheld > 0 && may_send(*s))
     give_window(*s, 0);
   out_ = nullptr;
@@ -501,10 +502,11 @@ void http2_session::count_end(http2_stream& s, grpc_code code) {
   const auto* shape = s.header.shape();
   const auto took = now_ - s.dispatched_at;
   if (shared_.calls)
-    shared_.calls->handled(shape->method, static_cast<std::size_t>(code), took);
+    shared_.calls->handled(shape->method, static_cast<std::size_t>(code), took, s.only_read);
   if (is_slow_call(*shape, took, limits_.slow_call_duration)) {
     const auto response_bytes = s.unsent.bytes() - std::min(s.unsent.bytes(), grpc_prefix_size);
-    shared_.slow_calls.push_back({shape, remote_, took, s.request_bytes, response_bytes, code});
+    shared_.slow_calls.push_back({shape, remote_, took, s.request_bytes, response_bytes, code,
+                                  request_content(shape->method, s.request.view())});
   }
 }
 

@@ -66,6 +66,8 @@ struct http2_stream_fields {
   std::size_t request_bytes = 0;
 
   // What we answer.
+  /// As in `rpc_answer`.
+  bool only_read = false;
   /// Room for the response to a repeated read.
   output_charge reservation;
   /// This stream's part of `http2_session::read_bytes_`.

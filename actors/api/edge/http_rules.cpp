@@ -119,6 +119,9 @@ std::optional<http_response> http_rules::answer_at_once(const http_request& requ
   }
   if (!accepts_host(*this, request, tls))
     return plain_refusal(request.call, 421, misdirected(name_of(request.host)));
+  // Metrics listeners usually require no certificate.
+  if (!takes_calls && request.path == "/debug/vars")
+    return plain_refusal(request.call, 404, "404 page not found\n");
   // Browsers send a form POST to any origin without a preflight; CORS only hides the response.
   const auto origin = header_value(request, "origin");
   const bool forbidden = tls && verifies_clients

@@ -118,7 +118,8 @@ void tls_handshakes::check_address(entry at, time_point now) {
   if (matches == true)
     establish(at);
   else if (matches == false)
-    fail(at, "tls: " + ip + " matches no subject alternative name of the client's certificate");
+    fail(at, "tls: " + ip + " matches no subject alternative name of the client's certificate ("
+               + pending.stream->state().describe_certificate() + ")");
 }
 
 void tls_handshakes::lost(std::uint64_t connection) {

@@ -346,6 +346,7 @@ void gateway_core::on(const rpc_answers& answers, time_point now, gateway_output
 }
 
 void gateway_core::on(call& c, const rpc_answer& answer, gateway_output& out) {
+  c.only_read = answer.only_read;
   if (answer.has_message && (postpone(c, answer, out) || !take_message(c, answer, out)))
     return;
   if (answer.ends && answer.error == errc::none) {
@@ -432,11 +433,11 @@ void gateway_core::count_end(const call& c, grpc_code code, gateway_output& out)
     return;
   const auto took = now_ - c.started;
   if (counters_)
-    counters_->handled(c.shape->method, static_cast<std::size_t>(code), took);
+    counters_->handled(c.shape->method, static_cast<std::size_t>(code), took, c.only_read);
   if (!is_slow_call(*c.shape, took, config_.slow_call_duration))
     return;
-  out.slow_calls.push_back(
-    {c.shape, c.metadata->remote, took, c.request_bytes, c.response_bytes, code});
+  out.slow_calls.push_back({c.shape, c.metadata->remote, took, c.request_bytes, c.response_bytes,
+                            code, request_content(c.shape->method, c.request.view())});
   if (counters_)
     counters_->add_slow(out.slow_calls.back().ended_at(now_));
 }

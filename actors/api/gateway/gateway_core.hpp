@@ -96,6 +96,8 @@ private:
     std::shared_ptr<const call_metadata> metadata;
     time_point deadline = time_point::max();
     time_point started;
+    /// As in `rpc_answer`.
+    bool only_read = false;
     /// Encoded as protobuf, for the log.
     std::size_t request_bytes = 0;
     std::size_t response_bytes = 0;

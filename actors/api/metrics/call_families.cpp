@@ -1,6 +1,7 @@
 #include "actors/api/metrics/families.hpp"
 
 #include <array>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -48,7 +49,7 @@ private:
 };
 
 void write_messages(const all_calls& calls, family_writer& to, const char* name, const char* help,
-                    counter rpc_counters::method_counters::*which) {
+                    counter rpc_counters::method_counters::* which) {
   to.begin(name, help, prometheus::MetricType::Counter);
   for (const auto& shape : rpc_shapes())
     if (calls.shows(shape))
@@ -98,6 +99,38 @@ void write_durations(const std::vector<edge_source>& from, const all_calls& call
                  {"grpc_type", type_of(shape)}},
                 all, 1e-9);
   }
+}
+
+/// Returns etcd's name for the method's requests, or nothing if etcd does not time them.
+std::string request_type_of(const rpc_shape& shape) {
+  using enum rpc_method;
+  if (shape.service == "etcdserverpb.Auth")
+    return (shape.name.starts_with("Auth") ? "" : "Auth") + std::string{shape.name};
+  for (const auto timed :
+       {kv_range, kv_put, kv_delete_range, kv_txn, lease_grant, lease_revoke, maintenance_alarm})
+    if (shape.method == timed)
+      return std::string{shape.name};
+  return shape.method == kv_compact ? "Compaction" : "";
+}
+
+/// As in etcd, a series appears with its first request.
+void write_request_durations(const std::vector<edge_source>& from, family_writer& to) {
+  to.begin("etcd_server_request_duration_seconds",
+           "Time from a request to its response, on the member that received it.",
+           prometheus::MetricType::Histogram);
+  const auto write = [&](std::string_view type, const auto& durations_of) {
+    for (const bool success : {false, true}) {
+      request_histogram all;
+      for (const auto& edge : from)
+        all.merge(durations_of(*edge.calls)[success ? 1 : 0]);
+      if (all.sum() > 0 || all.in_bucket(0) > 0)
+        to.sample({{"success", success ? "true" : "false"}, {"type", type}}, all, 1e-9);
+    }
+  };
+  write("ReadonlyTxn", std::mem_fn(&rpc_counters::read_txns));
+  for (const auto& shape : rpc_shapes())
+    if (const auto type = request_type_of(shape); !type.empty())
+      write(type, [&](const rpc_counters& x) -> auto& { return x.of(shape.method).took; });
 }
 
 std::string version_label(std::size_t version) {
@@ -150,6 +183,7 @@ void write_calls(const std::vector<edge_source>& from, family_writer& to) {
                  "Total number of gRPC stream messages sent by the server.", &row::sent);
   write_handled(calls, to);
   write_durations(from, calls, to);
+  write_request_durations(from, to);
   write_requests(calls, to);
   to.gauge("troupe_calls_in_flight", "Number of gRPC calls in progress.", in_flight(calls));
 }

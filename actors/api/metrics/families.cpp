@@ -162,6 +162,19 @@ void write_watches(const watch_counters& from, family_writer& to) {
   to.gauge("troupe_watch_unconfirmed_bytes",
            "Bytes of watch responses passed to connections and waiting for flow-control window.",
            number(from.unconfirmed_bytes));
+  to.histogram_of("etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds",
+                  "Time to queue a watch response with events for its connection.",
+                  from.send_duration, 1e-9);
+  to.histogram_of("etcd_debugging_server_watch_send_loop_watch_stream_duration_per_event_seconds",
+                  "Time to queue a watch response, divided by its events.",
+                  from.send_duration_per_event, 1e-9);
+  to.histogram_of("etcd_debugging_server_watch_send_loop_control_stream_duration_seconds",
+                  "Time to encode and queue a watch response without events.",
+                  from.control_duration, 1e-9);
+  to.histogram_of(
+    "etcd_debugging_server_watch_send_loop_progress_duration_seconds",
+    "Time to select the watches of a stream that get a periodic progress notification.",
+    from.progress_duration, 1e-9);
 }
 
 void write_operations(const node_counters& from, family_writer& to) {
@@ -290,7 +303,7 @@ void write_edges(const std::vector<edge_source>& from, family_writer& to) {
   to.counter("etcd_network_client_grpc_sent_bytes_total",
              "The total number of bytes sent to clients.", sent);
   auto per_edge = [&](const char* name, const char* help, prometheus::MetricType type,
-                      edge_counter edge_counters::*which, double unit = 1) {
+                      edge_counter edge_counters::* which, double unit = 1) {
     to.begin(name, help, type);
     for (const auto& source : from)
       to.sample({{"edge", std::to_string(source.number)}},

@@ -7,6 +7,8 @@
 #include "storage/requests/request_parser.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/trim.hpp>
 #include <iterator>
 #include <utility>
 
@@ -25,13 +27,13 @@ member_change read(Request& request, const blob& body) {
   return {.change = {}, .error = result.error, .detail = std::move(result.detail)};
 }
 
-/// As etcd keeps them: without blanks around, in the order of their text.
+/// As etcd keeps them: trimmed, with the scheme in lower case, and sorted.
 errc take_urls(const google::protobuf::RepeatedPtrField<std::string>& given,
                configuration_step& step) {
   for (const auto& each : given) {
-    const auto first = each.find_first_not_of(" \t\r\n");
-    const auto last = each.find_last_not_of(" \t\r\n");
-    step.peer_urls.push_back(first == each.npos ? each : each.substr(first, last - first + 1));
+    auto& url = step.peer_urls.emplace_back(boost::algorithm::trim_copy(each));
+    const auto scheme = url.substr(0, url.find(':'));
+    url.replace(0, scheme.size(), boost::algorithm::to_lower_copy(scheme));
   }
   std::ranges::sort(step.peer_urls);
   const bool fine = !step.peer_urls.empty() && std::ranges::all_of(step.peer_urls, is_peer_url);

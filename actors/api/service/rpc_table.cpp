@@ -36,7 +36,7 @@ constexpr auto rules = std::to_array<rpc_rule>({
   {rpc_method::maintenance_downgrade, rpc_path::either, rpc_guard::root, true, false},
   {rpc_method::auth_auth_enable, rpc_path::auth, rpc_guard::root, true, false},
   {rpc_method::auth_auth_disable, rpc_path::auth, rpc_guard::root, true, false},
-  {rpc_method::auth_auth_status, rpc_path::read, rpc_guard::root, true, false},
+  {rpc_method::auth_auth_status, rpc_path::read, rpc_guard::optional_user, true, false},
   {rpc_method::auth_authenticate, rpc_path::auth, rpc_guard::nothing, true, false},
   {rpc_method::auth_user_add, rpc_path::auth, rpc_guard::root, true, false},
   {rpc_method::auth_user_get, rpc_path::read, rpc_guard::valid_user, true, false},

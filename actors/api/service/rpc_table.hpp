@@ -40,6 +40,8 @@ enum class rpc_path : std::uint8_t {
 /// What a caller needs while auth is on.
 enum class rpc_guard : std::uint8_t {
   nothing,
+  /// No credentials, or valid ones.
+  optional_user,
   /// A valid token or certificate. Alarm needs root unless it only lists; UserGet and RoleGet need
   /// root unless callers ask about themselves.
   valid_user,

@@ -47,6 +47,8 @@ errc service_core::check_guard(rpc_guard guard, const caller& sender) const {
   case rpc_guard::nothing:
   case rpc_guard::per_message:
     return errc::none;
+  case rpc_guard::optional_user:
+    return sender.proven_by == caller::proof::none ? errc::none : auth_->check_identity(sender);
   case rpc_guard::valid_user:
   case rpc_guard::key_permission:
     return auth_->check_identity(sender);

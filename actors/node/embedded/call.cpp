@@ -68,10 +68,10 @@ void call::send(call_event::what kind, blob body) {
   const bool has_body = kind == what::request || kind == what::message;
   if (starts)
     session_->server().count_start(shape_.method);
-  if (has_body) {
+  if (has_body)
     session_->server().count_request(shape_.method);
-    request_bytes_ = body.size();
-  }
+  if (kind == what::request)
+    request_ = body;
   const auto batch = session_->send({.kind = kind,
                                      .call = id_,
                                      .method = shape_.method,
@@ -95,16 +95,23 @@ void call::close(grpc_code code, std::size_t response_bytes) {
   if (!has_started())
     return;
   const auto took = loop().now() - created_;
-  session_->server().count_end(shape_.method, code, took);
+  session_->server().count_end(shape_.method, code, took, only_read_);
   if (!is_slow_call(shape_, took, settings().limits.slow_call_duration))
     return;
-  const slow_call slow{&shape_, remote_name, took, request_bytes_, response_bytes, code};
+  const slow_call slow{&shape_,
+                       remote_name,
+                       took,
+                       request_.size(),
+                       response_bytes,
+                       code,
+                       request_content(shape_.method, request_.view())};
   write_log(slow);
   settings().counters->add_slow(slow.ended_at(settings().time->now()));
 }
 
 void call::on_answer(charged_answer&& received) {
   const auto& answer = received.answer;
+  only_read_ = answer.only_read;
   if (answer.has_message)
     session_->server().count_responses(shape_.method, std::max(answer.bundled, 1U));
   if (!answer.ends) {

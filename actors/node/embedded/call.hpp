@@ -86,7 +86,10 @@ private:
   clients::operation_ptr deadline_timer_;
   /// The session's batch that has the first event.
   std::uint64_t first_batch_ = 0;
-  std::size_t request_bytes_ = 0;
+  /// For the log, if the call is slow. Empty for a stream of requests.
+  blob request_;
+  /// As in `rpc_answer`.
+  bool only_read_ = false;
   bool open_ = true;
 };
 

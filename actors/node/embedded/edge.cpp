@@ -150,9 +150,10 @@ void edge::count_responses(rpc_method method, std::uint32_t messages) {
   settings_.counters->sent(method, messages);
 }
 
-void edge::count_end(rpc_method method, grpc_code code, std::chrono::nanoseconds took) {
+void edge::count_end(rpc_method method, grpc_code code, std::chrono::nanoseconds took,
+                     bool only_read) {
   const std::scoped_lock lock{count_mutex_};
-  settings_.counters->handled(method, static_cast<std::size_t>(code), took);
+  settings_.counters->handled(method, static_cast<std::size_t>(code), took, only_read);
   if (is_finite(method) && --finite_calls_ == 0)
     drained_.notify_all();
 }

@@ -90,7 +90,7 @@ public:
   void count_start(rpc_method method);
   void count_request(rpc_method method);
   void count_responses(rpc_method method, std::uint32_t messages);
-  void count_end(rpc_method method, grpc_code code, std::chrono::nanoseconds took);
+  void count_end(rpc_method method, grpc_code code, std::chrono::nanoseconds took, bool only_read);
 
 private:
   using waker = std::shared_ptr<const std::function<void()>>;

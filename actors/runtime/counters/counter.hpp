@@ -107,6 +107,12 @@ public:
     sum_.add_alone(value);
   }
 
+  /// Observes `count` equal durations, at the cost of one.
+  void observe(std::chrono::nanoseconds each, std::uint64_t count) {
+    buckets_[Bounds::bucket_of(nanoseconds_of(each))].add(count);
+    sum_.add(nanoseconds_of(each) * count);
+  }
+
   /// Adds what another one has seen.
   void merge(const histogram& other) {
     for (std::size_t i = 0; i <= Bounds::count; ++i)
@@ -139,6 +145,9 @@ inline constexpr std::uint64_t millisecond = 1'000'000;
 
 /// 1 ms to 8.2 s: etcd's buckets for the disk.
 using disk_histogram = histogram<doubling_bounds<millisecond, 14>>;
+
+/// etcd 3.7 uses the same buckets for requests and watch responses.
+using request_histogram = disk_histogram;
 
 /// 100 us to 52 s: etcd's buckets for what happens in memory.
 using operation_histogram = histogram<doubling_bounds<100 * microsecond, 20>>;

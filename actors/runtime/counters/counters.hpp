@@ -224,6 +224,21 @@ struct watch_counters {
   gauge unconfirmed_bytes;
   /// Changes that wait in the hub.
   gauge pending_events;
+  /// The time that a stream takes to queue a response with events, and that time per event.
+  request_histogram send_duration;
+  request_histogram send_duration_per_event;
+  /// The same for a response without events.
+  request_histogram control_duration;
+  /// The time that a stream takes to select the watches for a periodic progress notification.
+  request_histogram progress_duration;
+
+  /// Records a batch of responses, each with the batch's mean duration.
+  void sent(std::uint64_t responses, std::uint64_t event_count, std::chrono::nanoseconds took) {
+    if (event_count == 0)
+      return;
+    send_duration.observe(took / static_cast<std::int64_t>(responses), responses);
+    send_duration_per_event.observe(took / static_cast<std::int64_t>(event_count), responses);
+  }
 };
 
 /// Alarms of this cluster as this member has applied them: 1 if active.

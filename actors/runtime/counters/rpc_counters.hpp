@@ -93,8 +93,12 @@ public:
   }
 
   /// A call that began has ended, with this gRPC code. @pre code < grpc_code_count.
-  void handled(rpc_method method, std::size_t code, std::chrono::nanoseconds took) {
+  /// @param only_read as in `rpc_answer`.
+  void handled(rpc_method method, std::size_t code, std::chrono::nanoseconds took,
+               bool only_read = false) {
     row(method).handled[code].add_alone();
+    auto& by_success = only_read && method == rpc_method::kv_txn ? read_txns_ : row(method).took;
+    by_success[code == 0 ? 1 : 0].observe_alone(took);
     if (has_latency(shape_of(method)))
       latency_.observe_alone(took);
     if (durations_)
@@ -116,11 +120,20 @@ public:
     return slow_.newest_first();
   }
 
+  /// The durations of failed calls, and of successful ones.
+  using durations_by_success = std::array<request_histogram, 2>;
+
+  const durations_by_success& read_txns() const {
+    return read_txns_;
+  }
+
   struct method_counters {
     counter started;
     counter received;
     counter sent;
     std::array<counter, grpc_code_count> handled;
+    /// Without read-only transactions.
+    durations_by_success took;
   };
 
   const method_counters& of(rpc_method method) const {
@@ -147,6 +160,7 @@ private:
   std::array<std::array<counter, api_versions::count>, 2> clients_;
   std::unique_ptr<durations> durations_;
   latency_histogram latency_;
+  durations_by_success read_txns_;
   recent_events<slow_request> slow_;
 };
 

@@ -138,8 +138,14 @@ session_actor::behavior_type session_behavior(session_pointer self, const sessio
         // Watchers add to the batch until it is taken, so the check must come after that.
         auto deliveries = news.batch->take();
         core.check_permissions(out);
-        for (auto& delivery : deliveries)
+        const auto& meter = self->state.host->config.meter;
+        const auto start = meter.now();
+        std::uint64_t events = 0;
+        for (auto& delivery : deliveries) {
+          events += delivery.events;
           core.on_delivery(std::move(delivery), out);
+        }
+        meter->watches.sent(deliveries.size(), events, meter.since(start));
       });
     },
     [=](const watch_notice& notice) {

@@ -389,9 +389,11 @@ etcdserverpb::WatchResponse session_core::response(std::int64_t id, std::int64_t
 }
 
 void session_core::answer(const etcdserverpb::WatchResponse& response, session_output& out) {
+  const auto start = meter_.now();
   blob bytes{response.SerializeAsString()};
   auto charge = limits_.budget->charge(bytes.size());
   answer({{}, std::move(bytes)}, std::move(charge), out);
+  meter_->watches.control_duration.observe(meter_.since(start));
 }
 
 void session_core::answer(watch_piece&& piece, output_charge&& charge, session_output& out) {

@@ -44,6 +44,7 @@ void session_core::on_progress_point(std::uint64_t round, std::int64_t published
   if (over_)
     return;
   ensure(round_.runs && round == round_.number, "a progress response is for the current round");
+  const auto start = meter_.now();
   term_ = term;
   round_.published = published;
   const auto newest = std::max(published, told_);
@@ -60,6 +61,8 @@ void session_core::on_progress_point(std::uint64_t round, std::int64_t published
       marks.slots.push_back(x.slot);
     }
   }
+  if (round_.periodic)
+    meter_->watches.progress_duration.observe(meter_.since(start));
   round_.unpassed = marks.slots.size();
   round_.all_in_sync = round_.aligned = whole_stream && round_.unpassed > 0;
   if (marks.slots.empty())

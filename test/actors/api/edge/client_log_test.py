@@ -61,6 +61,14 @@ class ClientLog(unittest.TestCase):
         self.assertEqual(line["request size"], 606)
         self.assertRegex(line["remote"], r"^127\.0\.0\.1:\d+$")
         self.assertIn("time spent", line)
+        self.assertEqual(line["request content"], 'key:"k" value_size:600')
+        txn = {"compare": [{"target": "VALUE", "key": "YQ==", "value": "c2VjcmV0"}],
+               "success": [{"request_put": {"key": "Yg==", "value": "c2VjcmV0"}}],
+               "failure": [{"request_range": {"key": "Yw==", "range_end": "ZA=="}}]}
+        urllib.request.urlopen(f"{self.server.url}/v3/kv/txn", json.dumps(txn).encode(), 20).close()
+        self.assertEqual(self.logged("/etcdserverpb.KV/Txn")["request content"],
+                         'compare:<key:"a"> success:<request_put:<key:"b" value_size:6>> '
+                         'failure:<request_range:<key:"c" range_end:"d">>')
         urllib.request.urlopen(f"http://{self.server.address}/v3/kv/range", b'{"key":"aw=="}', 20).close()
         self.assertGreater(self.logged("/etcdserverpb.KV/Range")["response size"], 600)
         self.assertNotIn("secret", self.server.log_path.read_text())

@@ -62,7 +62,8 @@ struct service_auth_test : service_fixture, test::memory_auth {
 
 TEST_F(service_auth_test, refuses_every_guarded_method_without_credentials) {
   for (const auto& rule : rpc_table()) {
-    if (rule.guard == rpc_guard::nothing || rule.guard == rpc_guard::per_message)
+    if (rule.guard == rpc_guard::nothing || rule.guard == rpc_guard::per_message
+        || rule.guard == rpc_guard::optional_user)
       continue;
     SCOPED_TRACE(shape_of(rule.method).name);
     const bool has_key = rule.method <= rpc_method::kv_delete_range;

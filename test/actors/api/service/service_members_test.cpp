@@ -33,7 +33,7 @@ TEST_F(service_members_test, calls_of_cluster_become_changes_of_the_configuratio
 
   etcdserverpb::MemberUpdateRequest update;
   update.set_id(9);
-  update.add_peerurls("https://[::1]:2380");
+  update.add_peerurls("HTTPS://[::1]:2380");
   EXPECT_EQ(proposed_step(confirm(call(rpc_method::cluster_member_update, update))),
             (configuration_step{what::update_urls, {9}, {"https://[::1]:2380"}, {}}));
   etcdserverpb::MemberRemoveRequest remove;
