@@ -24,11 +24,6 @@ dial::tls_flags tls_flags_of(const upstream_tls_config& tls) {
           .server_name = tls.server_name};
 }
 
-std::vector<dial::address> addresses_of(const relay_config& config) {
-  return dial::parse_addresses(config.endpoints, tls_flags_of(config.upstream_tls).any(),
-                               dial::after_http::keep_default);
-}
-
 void require(bool condition, const std::string& otherwise) {
   if (!condition)
     throw launch_error{otherwise};
@@ -36,13 +31,16 @@ void require(bool condition, const std::string& otherwise) {
 
 } // namespace
 
+std::vector<dial::address> addresses_of(const relay_config& config) {
+  return dial::parse_addresses(config.endpoints, tls_flags_of(config.upstream_tls).any(),
+                               dial::after_http::keep_default);
+}
+
 void check_config(const relay_config& config) {
   require(!config.endpoints.empty(), "relay_config::endpoints must not be empty");
   const auto addresses = addresses_of(config);
   for (std::size_t i = 0; i < addresses.size(); ++i)
-    require(addresses[i].is_well_formed(),
-            "endpoint \"" + config.endpoints[i]
-              + "\" must have the form http://host:port, https://host:port or unix://path");
+    require(addresses[i].is_well_formed(), dial::malformed_endpoint(config.endpoints[i]));
   require(!config.listen_client.empty(), "relay_config::listen_client must not be empty");
   require(config.memory_budget_bytes >= relay_config::min_memory_budget_bytes,
           "relay_config::memory_budget_bytes must be at least 16 MiB");
@@ -113,11 +111,11 @@ std::vector<upstream_endpoint> endpoints_of(const relay_config& config,
                                                            clients::grpc_options{}.keepalive_time),
                                 .keepalive_timeout = config.upstream_keepalive_timeout,
                                 .max_request_bytes = static_cast<int>(max_message_bytes_of(config)),
-                                // A paused upstream watch holds this much in gRPC's buffers.
+                                // A paused upstream watch holds about this much in the channel.
                                 .stream_window_bytes = 1 << 20};
   if (auto flags = tls_flags_of(config.upstream_tls);
       flags.any() || std::ranges::any_of(addresses, &dial::address::tls))
-    options.credentials = std::make_shared<dial::tls_credentials>(std::move(flags));
+    options.credentials = dial::load_credentials(std::move(flags));
   auto channels = clients::make_grpc_channels(loop, addresses, options);
   std::vector<upstream_endpoint> result;
   result.reserve(channels.size());

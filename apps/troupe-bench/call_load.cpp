@@ -33,7 +33,7 @@ public:
     stream_ = nullptr;
     if (!under_way_)
       return;
-    if (on_.user().enabled() && dial::is_token_error(end.text)
+    if (on_.user().enabled() && dial::is_token_error(end.message)
         && retries_++ < dial::max_token_retries) {
       on_.user().renew(on_, token_generation_, [this] {
         load_.source_.request(call_, load_.message_);
@@ -42,7 +42,7 @@ public:
       return;
     }
     if (!end.ok())
-      error_ = end.describe();
+      error_ = describe(end);
     else if (!answered_)
       error_ = "the call ended without an answer";
     finish(at);
@@ -58,7 +58,7 @@ private:
       return;
     }
     token_generation_ = on_.user().generation();
-    stream_ = &on_.open(load_.source_.path(), message, !keep, *this);
+    stream_ = &on_.open(load_.source_.method(), message, !keep, *this);
   }
 
   void finish(instant at) {

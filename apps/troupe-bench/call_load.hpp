@@ -14,7 +14,7 @@ class call_source {
 public:
   virtual ~call_source() = default;
 
-  virtual const char* path() const = 0;
+  virtual rpc_method method() const = 0;
 
   /// The message of call number `call`, in the place of `to`'s content.
   virtual void request(std::uint64_t call, std::string& to) = 0;

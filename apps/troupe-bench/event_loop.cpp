@@ -27,7 +27,7 @@ timespec timespec_of(instant when) {
 event_loop::event_loop(const settings& chosen)
     : silence_{seconds_of(chosen.timeout_seconds)}, login_{chosen.user, chosen.password} {
   if (std::ranges::any_of(chosen.endpoints, &endpoint::tls))
-    tls_.emplace(chosen.tls());
+    tls_ = dial::load_credentials(chosen.tls());
   poller_ = epoll_create1(EPOLL_CLOEXEC);
   timer_ = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
   epoll_event interest{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
@@ -42,12 +42,22 @@ event_loop::~event_loop() {
 }
 
 connection& event_loop::connect(const endpoint& to, std::int32_t stream_window) {
-  connections_.push_back(std::make_unique<connection>(
-    to, tls_ ? &*tls_ : nullptr, clock::now() + silence_, login_, stream_window, to_flush_));
+  const clients::grpc_options options{.credentials = tls_,
+                                      .dial_timeout = silence_,
+                                      .max_request_bytes = std::numeric_limits<int>::max(),
+                                      .stream_window_bytes = stream_window,
+                                      .read_ahead_bytes = 0};
+  connections_.push_back(std::make_unique<connection>(to, options, login_, to_flush_));
   auto& made = *connections_.back();
   epoll_event interest{.events = EPOLLIN | EPOLLOUT | EPOLLET, .data = {.ptr = &made}};
   if (epoll_ctl(poller_, EPOLL_CTL_ADD, made.fd(), &interest) != 0)
     fail_system("epoll_ctl");
+  const auto deadline = clock::now() + silence_;
+  for (flush_all(); !made.ready(); flush_all()) {
+    if (clock::now() >= deadline)
+      throw run_failed("timed out waiting for " + to.name());
+    wait(deadline);
+  }
   return made;
 }
 

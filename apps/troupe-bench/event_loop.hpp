@@ -3,7 +3,7 @@
 #include "apps/troupe-bench/login.hpp"
 
 #include <functional>
-#include <optional>
+#include <memory>
 
 namespace troupe::bench {
 
@@ -28,7 +28,8 @@ public:
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
 
-  /// As the constructor of connection. @returns valid as long as the loop.
+  /// Connects and waits for the handshakes. The connection lives as long as the loop.
+  /// `stream_window`: bytes that the server may send on a stream ahead of us.
   connection& connect(const endpoint& to, std::int32_t stream_window);
 
   /// Gets a new token for all connections and waits for it. Does nothing without --user.
@@ -54,7 +55,7 @@ private:
   void flush_all();
 
   nanoseconds silence_;
-  std::optional<dial::tls_credentials> tls_; // set if an endpoint uses TLS
+  std::shared_ptr<const dial::tls_credentials> tls_; // set if an endpoint uses TLS
   login login_;
   int poller_ = -1;
   int timer_ = -1;

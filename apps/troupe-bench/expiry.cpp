@@ -131,8 +131,8 @@ public:
       numbers_.emplace(leases[i].id, i);
   }
 
-  const char* path() const override {
-    return lease_leases_path;
+  rpc_method method() const override {
+    return rpc_method::lease_leases;
   }
 
   void request(std::uint64_t, std::string& to) override {
@@ -162,8 +162,8 @@ private:
 class expiry {
 public:
   expiry(event_loop& loop, const settings& chosen)
-      : loop_{loop}, chosen_{chosen}, over_{connect_all(loop, chosen, chosen.connections,
-                                                        large_window)} {
+      : loop_{loop}, chosen_{chosen},
+        over_{connect_all(loop, chosen, chosen.connections, large_window)} {
     loop.add(bar_);
   }
 

@@ -16,8 +16,8 @@ public:
       : space_{chosen.prefix, chosen.key_size, chosen.seed}, value_size_{chosen.value_size},
         revisions_(chosen.keys) {}
 
-  const char* path() const override {
-    return txn_path;
+  rpc_method method() const override {
+    return rpc_method::kv_txn;
   }
 
   void request(std::uint64_t call, std::string& to) override {
@@ -55,8 +55,8 @@ public:
   explicit page_source(const settings& chosen)
       : prefix_{chosen.prefix}, page_size_{chosen.keys_per_range} {}
 
-  const char* path() const override {
-    return range_path;
+  rpc_method method() const override {
+    return rpc_method::kv_range;
   }
 
   void request(std::uint64_t, std::string& to) override {

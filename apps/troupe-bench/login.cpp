@@ -20,7 +20,7 @@ void login::renew(connection& over, std::uint64_t refused, std::function<void()>
     return;
   std::string request;
   encode_authenticate(user_, password_, request);
-  over.open(authenticate_path, request, true, *this);
+  over.open(rpc_method::auth_authenticate, request, true, *this);
 }
 
 void login::on_message(std::string_view message, instant) {
@@ -28,10 +28,10 @@ void login::on_message(std::string_view message, instant) {
 }
 
 void login::on_end(const stream_end& end, instant) {
-  if (end.text == dial::auth_not_enabled)
+  if (end.message == dial::auth_not_enabled)
     token_.clear();
   else if (!end.ok())
-    throw run_failed("cannot log in with --user: " + end.describe());
+    throw run_failed("cannot log in with --user: " + describe(end));
   ++generation_;
   for (const auto& then : std::exchange(waiting_, {}))
     then();

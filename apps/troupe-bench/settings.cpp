@@ -2,7 +2,6 @@
 
 #include "actors/cli/flag_parser.hpp"
 #include "actors/cli/value_text.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
 #include "apps/troupe-bench/flag_table.hpp"
 #include "apps/troupe-bench/key_space.hpp"
 
@@ -131,13 +130,6 @@ struct assign {
   }
 };
 
-bool is_valid(const endpoint& one, const std::string& text) {
-  if (!one.unix_path.empty())
-    return true;
-  const bool bare_ipv6 = one.host.find(':') != one.host.npos && text.find('[') == text.npos;
-  return !one.host.empty() && !bare_ipv6 && parse_port(one.port).value_or(0) != 0;
-}
-
 std::vector<endpoint> read_endpoints(const std::string& list, bool tls_by_default) {
   std::vector<std::string> texts;
   std::istringstream parts{list + ","};
@@ -145,10 +137,8 @@ std::vector<endpoint> read_endpoints(const std::string& list, bool tls_by_defaul
     texts.push_back(part);
   auto result = dial::parse_addresses(texts, tls_by_default);
   for (std::size_t i = 0; i < texts.size(); ++i)
-    if (!is_valid(result[i], texts[i]))
-      refuse("--endpoints must be a comma-separated list of host:port or of http, https, unix or "
-             "unixs URLs, not '"
-             + list + "'");
+    if (!result[i].is_well_formed())
+      refuse("--endpoints: " + dial::malformed_endpoint(texts[i]));
   return result;
 }
 

@@ -9,8 +9,8 @@ namespace troupe::bench {
 put_source::put_source(key_space space, std::uint64_t keys, std::uint64_t value_size)
     : space_{std::move(space)}, keys_{keys}, value_size_{value_size} {}
 
-const char* put_source::path() const {
-  return put_path;
+rpc_method put_source::method() const {
+  return rpc_method::kv_put;
 }
 
 void put_source::request(std::uint64_t call, std::string& to) {
@@ -25,8 +25,8 @@ std::string put_source::judge(std::uint64_t, std::string_view, instant, instant)
 range_source::range_source(key_space space, const range_shape& shape)
     : space_{std::move(space)}, shape_{shape} {}
 
-const char* range_source::path() const {
-  return range_path;
+rpc_method range_source::method() const {
+  return rpc_method::kv_range;
 }
 
 void range_source::request(std::uint64_t call, std::string& to) {
@@ -57,8 +57,8 @@ void grant_source::end_together(instant end) {
   end_ = end;
 }
 
-const char* grant_source::path() const {
-  return lease_grant_path;
+rpc_method grant_source::method() const {
+  return rpc_method::lease_grant;
 }
 
 void grant_source::request(std::uint64_t, std::string& to) {
@@ -84,8 +84,8 @@ std::string grant_source::judge(std::uint64_t, std::string_view answer, instant 
 
 renewal_source::renewal_source(const std::vector<granted_lease>& leases) : leases_{leases} {}
 
-const char* renewal_source::path() const {
-  return lease_keep_alive_path;
+rpc_method renewal_source::method() const {
+  return rpc_method::lease_keep_alive;
 }
 
 void renewal_source::request(std::uint64_t call, std::string& to) {
@@ -102,8 +102,8 @@ std::string renewal_source::judge(std::uint64_t call, std::string_view answer, i
 attach_source::attach_source(key_space space, const std::vector<granted_lease>& leases)
     : space_{std::move(space)}, leases_{leases} {}
 
-const char* attach_source::path() const {
-  return put_path;
+rpc_method attach_source::method() const {
+  return rpc_method::kv_put;
 }
 
 void attach_source::request(std::uint64_t call, std::string& to) {

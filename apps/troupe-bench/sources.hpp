@@ -11,7 +11,7 @@ class put_source : public call_source {
 public:
   put_source(key_space space, std::uint64_t keys, std::uint64_t value_size);
 
-  const char* path() const override;
+  rpc_method method() const override;
   void request(std::uint64_t call, std::string& to) override;
   std::string judge(std::uint64_t call, std::string_view answer, instant sent, instant at) override;
 
@@ -34,7 +34,7 @@ class range_source : public call_source {
 public:
   range_source(key_space space, const range_shape& shape);
 
-  const char* path() const override;
+  rpc_method method() const override;
   void request(std::uint64_t call, std::string& to) override;
   std::string judge(std::uint64_t call, std::string_view answer, instant sent, instant at) override;
 
@@ -60,7 +60,7 @@ public:
   /// Leases end within the second before this moment, as far as whole seconds allow.
   void end_together(instant end);
 
-  const char* path() const override;
+  rpc_method method() const override;
   void request(std::uint64_t call, std::string& to) override;
   std::string judge(std::uint64_t call, std::string_view answer, instant sent, instant at) override;
 
@@ -76,7 +76,7 @@ class renewal_source : public call_source {
 public:
   explicit renewal_source(const std::vector<granted_lease>& leases);
 
-  const char* path() const override;
+  rpc_method method() const override;
   void request(std::uint64_t call, std::string& to) override;
   std::string judge(std::uint64_t call, std::string_view answer, instant sent, instant at) override;
 
@@ -90,7 +90,7 @@ class attach_source : public call_source {
 public:
   attach_source(key_space space, const std::vector<granted_lease>& leases);
 
-  const char* path() const override;
+  rpc_method method() const override;
   void request(std::uint64_t call, std::string& to) override;
   std::string judge(std::uint64_t call, std::string_view answer, instant sent, instant at) override;
 

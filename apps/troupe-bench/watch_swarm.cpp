@@ -7,9 +7,9 @@ namespace troupe::bench {
 class watch_swarm::stream : public stream_listener {
 public:
   stream(watch_swarm& swarm, std::uint32_t number, connection& on)
-      : swarm_{swarm}, number_{number}, on_{on}, watchers_{(swarm.shape_.watchers - number
-                                                            + swarm.shape_.streams - 1)
-                                                           / swarm.shape_.streams} {
+      : swarm_{swarm}, number_{number}, on_{on},
+        watchers_{(swarm.shape_.watchers - number + swarm.shape_.streams - 1)
+                  / swarm.shape_.streams} {
     exists_.resize(watchers_);
   }
 
@@ -43,7 +43,7 @@ public:
   void on_end(const stream_end& end, instant) override {
     stream_ = nullptr;
     const auto unborn = watchers_ - born_;
-    swarm_.fail(watchers_, end.ok() ? "the server ended a watch stream" : end.describe());
+    swarm_.fail(watchers_, end.ok() ? "the server ended a watch stream" : describe(end));
     swarm_.created_ += unborn; // nobody need wait for them
     born_ = asked_ = watchers_;
   }
@@ -58,7 +58,7 @@ private:
       return;
     const auto request = swarm_.create_request(watcher_at(asked_));
     if (asked_++ == 0)
-      stream_ = &on_.open(watch_path, request, false, *this);
+      stream_ = &on_.open(rpc_method::watch_watch, request, false, *this);
     else
       on_.send(*stream_, request);
   }

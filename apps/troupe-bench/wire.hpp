@@ -9,15 +9,6 @@
 /// The messages of etcd's API as far as a load needs them. Only wire.cpp sees the generated code.
 namespace troupe::bench {
 
-constexpr const char* put_path = "/etcdserverpb.KV/Put";
-constexpr const char* range_path = "/etcdserverpb.KV/Range";
-constexpr const char* txn_path = "/etcdserverpb.KV/Txn";
-constexpr const char* watch_path = "/etcdserverpb.Watch/Watch";
-constexpr const char* lease_grant_path = "/etcdserverpb.Lease/LeaseGrant";
-constexpr const char* lease_keep_alive_path = "/etcdserverpb.Lease/LeaseKeepAlive";
-constexpr const char* lease_leases_path = "/etcdserverpb.Lease/LeaseLeases";
-constexpr const char* authenticate_path = "/etcdserverpb.Auth/Authenticate";
-
 // Each replaces the content of `to`.
 void encode_put(std::string_view key, std::string_view value, std::int64_t lease, std::string& to);
 /// `range_end` empty: one key. `limit` 0: none.

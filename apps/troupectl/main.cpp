@@ -1,4 +1,3 @@
-#include "actors/client/dial/search_domain.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/run.hpp"
 
@@ -10,7 +9,6 @@ int main(int argc, char** argv) {
   using namespace troupe::ctl;
   std::ios::sync_with_stdio(false);
   std::signal(SIGPIPE, SIG_DFL);
-  troupe::dial::work_around_root_search_domain();
   std::string program = argc > 0 ? argv[0] : "troupectl";
   invocation how{program.substr(program.rfind('/') + 1), {argv + (argc > 0 ? 1 : 0), argv + argc}};
   auto is_terminal = [](int descriptor) { return isatty(descriptor) == 1; };

@@ -47,16 +47,6 @@ function(troupe_find_dependencies out)
 
   find_package(PkgConfig QUIET)
   if(PKG_CONFIG_FOUND)
-    # pkgconf 1.8 walks every path through Abseil's modules, which takes over 10 s. This depth reaches all of them.
-    set(depth "$ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH}")
-    set(ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH} 7)
-    troupe_find_module(grpc++ grpc++)
-    set(ENV{PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH} ${depth})
-    if(TARGET PkgConfig::troupe_grpc++)
-      # This macro matters only on Windows, and would invalidate the precompiled headers.
-      list(REMOVE_ITEM troupe_grpc++_CFLAGS_OTHER -DNOMINMAX)
-      set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS ${troupe_grpc++_CFLAGS_OTHER})
-    endif()
     troupe_find_module(isal libisal)
     troupe_find_module(jemalloc jemalloc)
     troupe_find_module(nghttp2 libnghttp2)

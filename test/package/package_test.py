@@ -66,8 +66,8 @@ class Project(unittest.TestCase):
 
     def check_consumer(self):
         client = self.build / "client_only"
-        self.assertIn("grpc", run("ldd", client))
-        self.assertNotIn("rocksdb", run("ldd", client))
+        self.assertIn("nghttp2", run("ldd", client))
+        self.assertNotRegex(run("ldd", client), "rocksdb|grpc")
 
         port = free_port()
         command = [*DIE_WITH_PARENT, self.build / "released_api", self.directory / "data", port, free_port()]

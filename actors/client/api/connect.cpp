@@ -19,12 +19,11 @@ client client::connect(const client_options& options) try {
   for (std::size_t i = 0; i < addresses.size(); ++i)
     if (!addresses[i].is_well_formed())
       throw kv::error{kv::error_code::invalid_argument,
-                      "the endpoint \"" + options.endpoints[i]
-                        + "\" is neither host:port nor an http, https, unix or unixs URL"};
+                      dial::malformed_endpoint(options.endpoints[i])};
   // The server enforces its own limit, which the client cannot know.
   clients::grpc_options settings{.max_request_bytes = std::numeric_limits<int>::max()};
   if (files.any() || std::ranges::any_of(addresses, &dial::address::tls))
-    settings.credentials = std::make_shared<dial::tls_credentials>(files);
+    settings.credentials = dial::load_credentials(files);
   auto loop = clients::make_thread_loop();
   auto channels = clients::make_grpc_channels(loop, addresses, settings);
   return clients::make_client({std::move(loop), std::move(channels)}, options);

@@ -14,15 +14,15 @@ struct address {
   std::string unix_path; // empty for TCP
   bool tls = false;
 
-  /// Returns "host:port" or "unix:path". Both are valid gRPC targets.
+  /// Returns "host:port" or "unix:path".
   std::string name() const;
 
-  /// Returns the name that the server's certificate must have. For a Unix socket it is the file
-  /// name without a ":port" suffix, as in etcd's Go client.
+  /// Returns the name that the server's certificate must have, without an IPv6 zone. For a Unix
+  /// socket it is the file name without a ":port" suffix, as in etcd's Go client.
   std::string server_name() const;
 
   /// Whether this is a Unix socket, or a host with a port from 1 to 65535. With TLS the port may be
-  /// missing, and is 443. gRPC would look anything else up in the DNS, or cut the port to 16 bits.
+  /// missing, and is 443.
   bool is_well_formed() const;
 
   bool operator==(const address&) const = default;
@@ -36,11 +36,18 @@ enum class after_http : std::uint8_t {
 };
 
 /// Parses endpoints such as "host:port", "https://host:port", "unix:path" and "unixs:///path".
-/// Does not validate hosts or ports.
+/// Takes etcdctl's other spellings too: ":2379", a service name as the port, and an HTTP URL with
+/// an upper-case scheme, a user or a query. Does not validate hosts or ports.
 ///
 /// https and unixs use TLS, and http does not. Any other endpoint follows the first one if that
 /// has one of these three schemes, subject to `rule`, and `tls_by_default` otherwise.
 std::vector<address> parse_addresses(std::span<const std::string> endpoints, bool tls_by_default,
                                      after_http rule = after_http::plaintext);
+
+/// Returns `endpoints` for a log: with "***" for the part before an @, which may hold a password.
+std::vector<std::string> redacted(std::vector<std::string> endpoints);
+
+/// Returns the error message for an endpoint that is not well-formed, without a password in it.
+std::string malformed_endpoint(std::string text);
 
 } // namespace troupe::dial

@@ -24,6 +24,8 @@ struct srv_endpoint {
   /// Without the trailing dot, which certificates do not have.
   std::string host;
   std::uint16_t port = 0;
+  std::uint16_t priority = 0;
+  std::uint16_t weight = 0;
 
   /// Returns "http://host:port" or "https://host:port".
   std::string url() const;

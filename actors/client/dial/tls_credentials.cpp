@@ -1,18 +1,14 @@
 #include "actors/client/dial/tls_credentials.hpp"
 
+#include "actors/runtime/log/log.hpp"
 #include "actors/runtime/tls/certificate_files.hpp"
-#include "actors/runtime/tls/pem.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 
 #include <array>
 #include <cctype>
 #include <cerrno>
 #include <cstdio>
-#include <cstdlib>
 #include <cstring>
-#include <openssl/err.h>
-#include <openssl/ssl.h>
-#include <unistd.h>
 
 namespace troupe::dial {
 
@@ -42,71 +38,60 @@ std::string read_pem_file(const std::string& path) {
   return result;
 }
 
-/// Returns at least one certificate. `source` names the file for the error.
-tls::certificate_list certificates_in(const std::string& pem, const std::string& source) {
-  auto result = tls::read_all_pem(tls::memory_reader(pem), PEM_read_bio_X509);
-  ERR_clear_error();
-  if (result.empty())
-    throw bad_tls_file(source + ": no PEM certificate found");
-  return result;
+/// Reads a file and parses it with one of the `tls::parse_` functions. `flag` precedes the path in
+/// errors and warnings.
+template <class Parser>
+auto load_pem(const std::string& flag, const std::string& path, Parser parse,
+              tls::warnings& warnings) {
+  const auto source = flag + path + ": ";
+  try {
+    tls::warnings skipped;
+    auto result = parse(read_pem_file(path), &skipped);
+    for (const auto& each : skipped)
+      warnings.push_back(source + each);
+    return result;
+  } catch (const tls::tls_error& error) {
+    throw bad_tls_file(source + error.what());
+  }
+}
+
+tls::certificate_list load_ca(const tls_flags& flags, tls::warnings& warnings) {
+  if (flags.ca.empty())
+    return {};
+  return load_pem(flags.prefix + "cacert ", flags.ca, tls::parse_ca_bundle, warnings);
+}
+
+tls::key_pair load_identity(const tls_flags& flags, tls::warnings& warnings) {
+  if (flags.certificate.empty() != flags.key.empty())
+    throw bad_tls_file("KeyFile and CertFile must both be present[key: " + flags.key
+                       + ", cert: " + flags.certificate + "]");
+  if (flags.certificate.empty())
+    return {};
+  tls::key_pair own{load_pem(flags.prefix + "cert ", flags.certificate, tls::parse_chain, warnings),
+                    load_pem(flags.prefix + "key ", flags.key, tls::parse_private_key, warnings)};
+  if (!own.matches())
+    throw bad_tls_file(flags.prefix + "key " + flags.key + " does not match " + flags.prefix
+                       + "cert " + flags.certificate);
+  return own;
+}
+
+tls::client_context load_context(const tls_flags& flags, tls::warnings& warnings) try {
+  const auto own = load_identity(flags, warnings);
+  return {own, load_ca(flags, warnings), flags.skip_verify};
+} catch (const tls::tls_error& error) {
+  throw bad_tls_file(flags.prefix + "cert " + flags.certificate + ": " + error.what());
 }
 
 } // namespace
 
 tls_credentials::tls_credentials(tls_flags flags)
-    : flags_{std::move(flags)}, context_{SSL_CTX_new(TLS_client_method())} {
-  if (context_ == nullptr)
-    throw std::bad_alloc{};
-  SSL_CTX_set_min_proto_version(context_.get(), TLS1_2_VERSION);
-  SSL_CTX_set_verify(context_.get(), flags_.skip_verify ? SSL_VERIFY_NONE : SSL_VERIFY_PEER,
-                     nullptr);
-  // As in Go and gRPC, an intermediate CA in the bundle is a trust anchor too.
-  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context_.get()), X509_V_FLAG_PARTIAL_CHAIN);
-  load_identity();
-  load_ca();
-}
+    : flags_{std::move(flags)}, context_{load_context(flags_, warnings_)} {}
 
-void tls_credentials::load_ca() {
-  auto path = flags_.ca;
-  auto source = flags_.prefix + "cacert ";
-  if (const char* variable = std::getenv("SSL_CERT_FILE");
-      path.empty() && variable != nullptr && access(variable, R_OK) == 0) {
-    path = variable;
-    source = "SSL_CERT_FILE=";
-  }
-  if (path.empty())
-    return;
-  ca_ = read_pem_file(path);
-  for (const auto& each : certificates_in(ca_, source + path))
-    X509_STORE_add_cert(SSL_CTX_get_cert_store(context_.get()), each.get());
-}
-
-void tls_credentials::load_identity() {
-  if (flags_.certificate.empty() != flags_.key.empty())
-    throw bad_tls_file("KeyFile and CertFile must both be present[key: " + flags_.key
-                       + ", cert: " + flags_.certificate + "]");
-  if (flags_.certificate.empty())
-    return;
-  certificate_ = read_pem_file(flags_.certificate);
-  key_ = read_pem_file(flags_.key);
-  const auto certificate_flag = flags_.prefix + "cert " + flags_.certificate;
-  const auto key_flag = flags_.prefix + "key " + flags_.key;
-  const tls::key_pair own{certificates_in(certificate_, certificate_flag),
-                          tls::read_pem(tls::memory_reader(key_), PEM_read_bio_PrivateKey)};
-  if (own.key == nullptr)
-    throw bad_tls_file(key_flag + ": no unencrypted PEM private key found");
-  if (X509_check_private_key(own.chain[0].get(), own.key.get()) != 1)
-    throw bad_tls_file(key_flag + " does not match " + certificate_flag);
-  if (!tls::use_key_pair(*context_, own)) {
-    const auto reason = tls::take_errors();
-    throw bad_tls_file(certificate_flag + ": " + (reason.empty() ? "cannot be used" : reason));
-  }
-}
-
-SSL_CTX* tls_credentials::context() const {
-  if (ca_.empty() && !flags_.skip_verify)
-    std::call_once(system_cas_loaded_, SSL_CTX_set_default_verify_paths, context_.get());
-  return context_.get();
+std::shared_ptr<const tls_credentials> load_credentials(tls_flags flags) {
+  auto result = std::make_shared<tls_credentials>(std::move(flags));
+  for (const auto& warning : result->warnings())
+    log::warn("ignored part of a TLS file", {{"error", warning}});
+  return result;
 }
 
 } // namespace troupe::dial

@@ -1,10 +1,11 @@
 #pragma once
 
-#include "actors/runtime/tls/openssl_ptr.hpp"
+#include "actors/runtime/tls/client_context.hpp"
 
-#include <mutex>
+#include <memory>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 namespace troupe::dial {
 
@@ -41,31 +42,23 @@ public:
     return flags_;
   }
 
-  /// Returns the CA bundle in PEM: that of the flag, else that of SSL_CERT_FILE. If it is empty,
-  /// the system's CAs apply.
-  const std::string& ca() const {
-    return ca_;
+  /// Trusts the CAs of the flag, or else the system's.
+  const tls::client_context& context() const {
+    return context_;
   }
 
-  const std::string& certificate() const {
-    return certificate_;
+  /// Returns a line for each PEM block that was skipped.
+  const std::vector<std::string>& warnings() const {
+    return warnings_;
   }
-
-  const std::string& key() const {
-    return key_;
-  }
-
-  /// Returns an OpenSSL client context that lives as long as this object.
-  SSL_CTX* context() const;
 
 private:
-  void load_ca();
-  void load_identity();
-
   tls_flags flags_;
-  std::string ca_, certificate_, key_;
-  tls::openssl_ptr<SSL_CTX> context_;
-  mutable std::once_flag system_cas_loaded_; // on first use: parsing them takes tens of ms
+  std::vector<std::string> warnings_;
+  tls::client_context context_;
 };
+
+/// Reads the files and logs their warnings. @throws bad_tls_file
+std::shared_ptr<const tls_credentials> load_credentials(tls_flags flags);
 
 } // namespace troupe::dial

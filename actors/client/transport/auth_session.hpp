@@ -15,6 +15,15 @@ public:
   auth_session(std::string user, std::string password)
       : user_{std::move(user)}, password_{std::move(password)} {}
 
+  /// Sends a token that was obtained elsewhere, and never logs in.
+  explicit auth_session(std::string token)
+      : token_{std::move(token)}, has_token_{true}, can_log_in_{false} {}
+
+  /// Callable from any thread.
+  bool can_log_in() const {
+    return can_log_in_;
+  }
+
   const std::string& user() const {
     return user_;
   }
@@ -61,6 +70,7 @@ private:
   std::string token_;
   std::uint64_t generation_ = 0;
   bool has_token_ = false;
+  const bool can_log_in_ = true;
   bool logging_in_ = false;
   wait_list waiters_;
 };

@@ -6,6 +6,9 @@
 
 namespace troupe::clients {
 
+/// Begins the error of a relay whose own credentials the cluster refuses. Another relay may work.
+inline constexpr std::string_view relay_without_access = "relay: no access to the cluster";
+
 /// How a call or a stream ended.
 struct call_status {
   grpc_code code = grpc_code::ok;
@@ -28,8 +31,24 @@ struct call_status {
 
   /// Returns whether the same call may succeed later or on another member.
   bool is_transient() const {
-    return !closed && (code == grpc_code::unavailable || code == grpc_code::deadline_exceeded);
+    return !closed
+           && (code == grpc_code::unavailable || code == grpc_code::deadline_exceeded
+               || message.starts_with(relay_without_access));
   }
 };
+
+/// A deadline looks the same wherever in the client it passes.
+inline call_status deadline_passed() {
+  return {grpc_code::deadline_exceeded, "Deadline Exceeded"};
+}
+
+/// Returns the diagnosis of a channel that is not ready.
+inline call_status unreachable(const std::string& problem, bool tls_failure = false) {
+  return {.code = grpc_code::unavailable,
+          .message = problem,
+          .not_executed = true,
+          .connection_problem = problem,
+          .tls_failure = tls_failure};
+}
 
 } // namespace troupe::clients

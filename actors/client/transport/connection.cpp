@@ -221,6 +221,10 @@ std::size_t connection::endpoint_count() const {
   return impl_->endpoints.size();
 }
 
+void connection::add_endpoint(std::unique_ptr<channel> transport) {
+  impl_->endpoints.add(std::move(transport));
+}
+
 operation_ptr connection::connect(time_point deadline,
                                   std::function<void(const call_status&)> done) {
   return std::make_unique<ready_wait>(*impl_, deadline, std::move(done));

@@ -79,6 +79,9 @@ public:
   event_loop& loop() const;
   std::size_t endpoint_count() const;
 
+  /// Appends an endpoint. To retire one, make its channel report `closed`.
+  void add_endpoint(std::unique_ptr<channel> transport);
+
   /// Waits for a reachable endpoint and for a token. Calls do this by themselves.
   [[nodiscard]] operation_ptr connect(time_point deadline,
                                       std::function<void(const call_status&)> done);

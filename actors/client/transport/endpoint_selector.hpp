@@ -3,6 +3,7 @@
 #include "actors/client/transport/channel.hpp"
 #include "actors/client/transport/wait_list.hpp"
 
+#include <deque>
 #include <optional>
 
 namespace troupe::clients {
@@ -14,6 +15,10 @@ public:
   using pin = std::optional<std::size_t>;
 
   endpoint_selector(event_loop& loop, channel_list channels);
+
+  void add(std::unique_ptr<channel> transport) {
+    endpoints_.emplace_back().transport = std::move(transport);
+  }
 
   std::size_t size() const {
     return endpoints_.size();
@@ -58,7 +63,7 @@ private:
   void on_diagnosed(endpoint& one, const call_status& problem);
 
   event_loop& loop_;
-  std::vector<endpoint> endpoints_;
+  std::deque<endpoint> endpoints_; // references survive `add`
   std::optional<std::size_t> chosen_;
   /// The endpoint that failed last. A search starts after it.
   std::optional<std::size_t> left_;

@@ -1,186 +1,168 @@
 #include "actors/client/transport/grpc_channel.hpp"
 
-#include "actors/client/transport/grpc_calls.hpp"
-#include "actors/client/transport/tls_diagnosis.hpp"
+#include "actors/client/dial/dialing.hpp"
+#include "actors/client/transport/grpc_link.hpp"
 
 #include <algorithm>
-#include <future>
-#include <grpcpp/create_channel.h>
-#include <grpcpp/security/credentials.h>
-#include <grpcpp/security/tls_credentials_options.h>
-#include <limits>
+#include <random>
+#include <stdexcept>
+#include <utility>
 
 namespace troupe::clients {
 
 namespace {
 
-int to_milliseconds(std::chrono::nanoseconds span) {
-  return static_cast<int>(std::min<std::int64_t>(
-    std::chrono::ceil<std::chrono::milliseconds>(span).count(), std::numeric_limits<int>::max()));
-}
+using namespace std::chrono_literals;
 
-int request_limit(const grpc_options& options) {
-  return options.max_request_bytes > 0 ? options.max_request_bytes : 2 << 20;
-}
+constexpr std::chrono::nanoseconds min_reconnect_backoff = 100ms;
+constexpr std::chrono::nanoseconds max_reconnect_backoff = 1s;
 
-std::shared_ptr<grpc::ChannelCredentials> unverified_tls(const dial::tls_credentials& own) {
-  namespace tls = grpc::experimental;
-  tls::TlsChannelCredentialsOptions options;
-  options.set_verify_server_certs(false);
-  options.set_certificate_verifier(std::make_shared<tls::NoOpCertificateVerifier>());
-  options.set_check_call_host(false);
-  if (!own.certificate().empty()) {
-    options.set_certificate_provider(std::make_shared<tls::StaticDataCertificateProvider>(
-      std::vector<tls::IdentityKeyCertPair>{{own.key(), own.certificate()}}));
-    options.watch_identity_key_cert_pairs();
-  }
-  return tls::TlsCredentials(options);
-}
+/// What a channel shares with its diagnoses.
+struct grpc_target {
+  std::shared_ptr<event_loop> loop;
+  std::shared_ptr<caf::actor_system> system;
+  dial::address to;
+  grpc_options options;
+  /// Why the last connection became unusable. Has no status after a connection has become ready.
+  grpc_event failure = {};
+};
 
-std::shared_ptr<grpc::ChannelCredentials> channel_credentials(const dial::address& to,
-                                                              const grpc_options& options) {
-  if (!to.tls)
-    return grpc::InsecureChannelCredentials();
-  if (options.credentials == nullptr)
-    throw std::invalid_argument{"the endpoint " + to.name() + " needs TLS credentials"};
-  const auto& own = *options.credentials;
-  return own.flags().skip_verify ? unverified_tls(own)
-                                 : grpc::SslCredentials({own.ca(), own.key(), own.certificate()});
-}
-
-grpc::ChannelArguments channel_arguments(const dial::address& to, const grpc_options& options) {
-  grpc::ChannelArguments result;
-  result.SetMaxSendMessageSize(request_limit(options));
-  result.SetMaxReceiveMessageSize(options.max_receive_bytes > 0 ? options.max_receive_bytes : -1);
-  result.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
-  // Servers close the connection of a client that pings too often.
-  const auto interval =
-    std::max<std::chrono::nanoseconds>(options.keepalive_time, std::chrono::seconds{10});
-  result.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, to_milliseconds(interval));
-  result.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, to_milliseconds(options.keepalive_timeout));
-  // By default pings stop after two without data, and an idle watch would not notice a partition.
-  result.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  result.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
-  // Despite its name, this is the minimum timeout of a connection attempt, handshake included.
-  result.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
-                std::max(100, to_milliseconds(options.dial_timeout)));
-  result.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 1000);
-  result.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  // Clients in one process share no TCP connection: `troupectl check perf` depends on that.
-  result.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
-  if (options.stream_window_bytes > 0) {
-    result.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
-    result.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, options.stream_window_bytes);
-  }
-  if (to.tls && options.credentials && !options.credentials->flags().server_name.empty())
-    result.SetSslTargetNameOverride(options.credentials->flags().server_name);
-  else if (to.tls && !to.unix_path.empty())
-    result.SetSslTargetNameOverride(to.server_name());
-  return result;
-}
-
-class grpc_channel final : public channel {
+/// Reports the last failure of a channel. A TLS server closes a plaintext connection without a
+/// reason, so after such a failure this tries a handshake. It sends no request and no certificate.
+class grpc_diagnosis final : public operation {
 public:
-  grpc_channel(std::shared_ptr<event_loop> loop, dial::address to, grpc_options options)
-      : loop_{std::move(loop)}, to_{std::move(to)}, options_{std::move(options)},
-        channel_{grpc::CreateCustomChannel(to_.name(), channel_credentials(to_, options_),
-                                           channel_arguments(to_, options_))},
-        stub_{channel_},
-        route_{*loop_, stub_, poller_->queue(), static_cast<std::size_t>(request_limit(options_))} {
+  grpc_diagnosis(std::shared_ptr<const grpc_target> target,
+                 std::function<void(const call_status&)> done)
+      : target_{std::move(target)}, done_{std::move(done)} {
+    // A first attempt that is still running gets a moment to fail.
+    auto& loop = *target_->loop;
+    timer_ =
+      loop.start_timer(loop.now() + (target_->failure.status ? 0ms : 100ms), [this] { examine(); });
   }
 
-  state connect() override {
-    switch (channel_->GetState(true)) {
-    case GRPC_CHANNEL_READY:
-      return state::ready;
-    case GRPC_CHANNEL_IDLE:
-    case GRPC_CHANNEL_CONNECTING:
-      return state::connecting;
-    default:
-      return state::failed;
-    }
-  }
-
-  operation_ptr diagnose(std::function<void(const call_status&)> done) override {
-    return std::make_unique<diagnosis>(*this, std::move(done));
-  }
-
-  operation_ptr call(const call_headers& headers, blob request, response_handler done) override {
-    return start_grpc_call(route_, headers, request, std::move(done));
-  }
-
-  stream_ptr open(const call_headers& headers, stream_handlers handlers) override {
-    return open_grpc_stream(route_, headers, std::move(handlers));
+  ~grpc_diagnosis() override {
+    if (probe_ != nullptr)
+      probe_->remove_observer();
   }
 
 private:
-  /// Gets gRPC's reason from a call that does not wait for a connection, and then looks for a TLS
-  /// problem.
-  class diagnosis final : public operation {
-  public:
-    diagnosis(grpc_channel& owner, std::function<void(const call_status&)> done)
-        : owner_{owner}, done_{std::move(done)} {
-      const auto now = owner_.loop_->now();
-      step_ = owner_.call(
-        {.method = rpc_method::health_check, .deadline = now + std::chrono::milliseconds{100}}, {},
-        [this](const call_status& status, const blob&) { on_reason(status.message); });
+  void examine() {
+    const auto failure = target_->failure;
+    if (!failure.status)
+      return finish(unreachable(target_->to.name() + " does not respond"));
+    if (target_->to.tls || failure.cause != session_end::wrong_protocol)
+      return finish(*failure.status);
+    auto to = target_->to;
+    to.tls = true;
+    probe_ = std::make_shared<grpc_link>(target_->loop, target_->system);
+    probe_->connect({to,
+                     {.credentials = std::make_shared<dial::tls_credentials>(
+                        dial::tls_flags{.skip_verify = true}),
+                      .dial_timeout = 1s},
+                     dial::make_dialer(to, 1s)},
+                    [this, status = failure.status](const grpc_event& result) {
+                      std::exchange(probe_, nullptr)->remove_observer();
+                      const bool uses_tls = result.what == grpc_event::kind::ready
+                                            || result.cause == session_end::after_tls;
+                      finish(uses_tls ? expects_tls() : *status);
+                    });
+  }
+
+  call_status expects_tls() const {
+    const auto& to = target_->to;
+    return unreachable(to.name() + " expects TLS; use "
+                         + (to.unix_path.empty() ? "an https://" : "a unixs://") + " endpoint and "
+                         + target_->options.tls_flag_prefix + "cacert",
+                       true);
+  }
+
+  void finish(const call_status& status) {
+    std::exchange(done_, nullptr)(status);
+  }
+
+  const std::shared_ptr<const grpc_target> target_;
+  std::function<void(const call_status&)> done_;
+  operation_ptr timer_;
+  std::shared_ptr<grpc_link> probe_;
+};
+
+/// Has at most one connection for new calls, and replaces it with a backoff.
+class grpc_channel final : public channel {
+public:
+  explicit grpc_channel(grpc_target target)
+      : target_{std::make_shared<grpc_target>(std::move(target))},
+        dialer_{dial::make_dialer(
+          target_->to, target_->options.dial_timeout,
+          std::max<std::chrono::nanoseconds>(target_->options.keepalive_timeout, 15s))} {}
+
+  ~grpc_channel() override {
+    if (link_ != nullptr)
+      link_->remove_observer();
+  }
+
+  state connect() override {
+    if (link_ == nullptr && target_->loop->now() >= retry_at_)
+      link();
+    return state_;
+  }
+
+  operation_ptr diagnose(std::function<void(const call_status&)> done) override {
+    connect();
+    return std::make_unique<grpc_diagnosis>(target_, std::move(done));
+  }
+
+  operation_ptr call(const call_headers& headers, blob request, response_handler done) override {
+    return link().call(headers, std::move(request), std::move(done));
+  }
+
+  stream_ptr open(const call_headers& headers, stream_handlers handlers) override {
+    return link().open(headers, std::move(handlers));
+  }
+
+private:
+  /// Starts a connection if there is none.
+  grpc_link& link() {
+    if (link_ != nullptr)
+      return *link_;
+    const auto now = target_->loop->now();
+    // An old failure says nothing about this attempt.
+    if (now > failed_at_ + 2 * max_reconnect_backoff)
+      state_ = state::connecting;
+    // The jitter spreads the clients that have lost the same server.
+    retry_at_ = now + backoff_ * std::uniform_int_distribution{80, 120}(random_) / 100;
+    backoff_ = std::min(backoff_ * 8 / 5, max_reconnect_backoff);
+    link_ = std::make_shared<grpc_link>(target_->loop, target_->system);
+    link_->connect({target_->to, target_->options, dialer_},
+                   [this](const grpc_event& event) { on_change(event); });
+    return *link_;
+  }
+
+  void on_change(const grpc_event& event) {
+    const auto now = target_->loop->now();
+    if (event.what == grpc_event::kind::ready) {
+      state_ = state::ready;
+      target_->failure = {};
+      backoff_ = min_reconnect_backoff;
+      retry_at_ = std::min(retry_at_, now + backoff_);
+      return;
     }
+    state_ = state_ == state::ready ? state::connecting : state::failed;
+    target_->failure = event;
+    failed_at_ = now;
+    if (auto& interval = target_->options.keepalive_time;
+        event.cause == session_end::too_many_pings)
+      interval = 2 * std::clamp<std::chrono::nanoseconds>(interval, 10s, 24h);
+    std::exchange(link_, nullptr)->remove_observer();
+  }
 
-  private:
-    void on_reason(std::string reason) {
-      reason_ = std::move(reason);
-      // A probe of a silent endpoint would only wait.
-      if (owner_.connect() != state::failed || reason_.find("timed out") != reason_.npos
-          || reason_.find("Timeout") != reason_.npos) {
-        finish(reason_, false);
-        return;
-      }
-      if (!owner_.probe_.valid() || has_ended(owner_.probe_))
-        owner_.probe_ =
-          std::async(std::launch::async, diagnose_tls, owner_.to_,
-                     owner_.options_.credentials.get(), owner_.options_.tls_flag_prefix);
-      probe_ = owner_.probe_;
-      poll_probe();
-    }
-
-    static bool has_ended(const std::shared_future<std::string>& probe) {
-      return probe.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
-    }
-
-    void poll_probe() {
-      if (!has_ended(probe_))
-        step_ = owner_.loop_->start_timer(owner_.loop_->now() + std::chrono::milliseconds{2},
-                                          [this] { poll_probe(); });
-      else if (const auto tls_problem = probe_.get(); !tls_problem.empty())
-        finish(tls_problem, true);
-      else
-        finish(reason_, false);
-    }
-
-    void finish(const std::string& problem, bool tls_failure) {
-      std::exchange(done_, nullptr)({.code = grpc_code::unavailable,
-                                     .message = problem,
-                                     .not_executed = true,
-                                     .connection_problem = problem,
-                                     .tls_failure = tls_failure});
-    }
-
-    grpc_channel& owner_;
-    std::function<void(const call_status&)> done_;
-    std::string reason_;
-    std::shared_future<std::string> probe_;
-    operation_ptr step_;
-  };
-
-  const std::shared_ptr<event_loop> loop_;
-  const dial::address to_;
-  const grpc_options options_;
-  const std::shared_ptr<grpc_poller> poller_ = grpc_poller::shared();
-  const std::shared_ptr<grpc::Channel> channel_;
-  grpc::GenericStub stub_;
-  const grpc_route route_;
-  /// The TLS probe, on a thread of its own. The channel's destructor waits for it.
-  std::shared_future<std::string> probe_;
+  const std::shared_ptr<grpc_target> target_;
+  /// Keeps the last addresses of the host, for a reconnection while DNS is down.
+  const std::shared_ptr<peer::dialer> dialer_;
+  std::shared_ptr<grpc_link> link_;
+  state state_ = state::connecting;
+  time_point retry_at_, failed_at_;
+  std::chrono::nanoseconds backoff_ = min_reconnect_backoff;
+  std::minstd_rand random_{std::random_device{}()};
 };
 
 } // namespace
@@ -189,8 +171,12 @@ channel_list make_grpc_channels(const std::shared_ptr<event_loop>& loop,
                                 std::span<const dial::address> addresses,
                                 const grpc_options& options) {
   channel_list channels;
-  for (const auto& address : addresses)
-    channels.push_back(std::make_unique<grpc_channel>(loop, address, options));
+  for (const auto& address : addresses) {
+    if (address.tls && options.credentials == nullptr)
+      throw std::invalid_argument{"the endpoint " + address.name() + " needs TLS credentials"};
+    channels.push_back(
+      std::make_unique<grpc_channel>(grpc_target{loop, client_io_system(), address, options}));
+  }
   return channels;
 }
 

@@ -14,11 +14,6 @@ constexpr std::chrono::nanoseconds min_login_timeout = std::chrono::seconds{5};
 /// How long a failed request waits for the reason why its endpoints are unreachable.
 constexpr std::chrono::seconds diagnosis_timeout{2};
 
-/// Has gRPC's text, so that a deadline looks the same wherever it passes.
-call_status deadline_passed() {
-  return {grpc_code::deadline_exceeded, "Deadline Exceeded"};
-}
-
 std::shared_ptr<auth_session> session_for(const connection_options& options) {
   if (options.session != nullptr || options.user.empty())
     return options.session;
@@ -140,9 +135,10 @@ void pending_request::give_up_at(time_point when, call_status status) {
 }
 
 bool pending_request::expire_sent_token() {
-  if (session_ != nullptr)
-    session_->expire(token_generation_);
-  return session_ != nullptr;
+  if (session_ == nullptr || !session_->can_log_in())
+    return false;
+  session_->expire(token_generation_);
+  return true;
 }
 
 void pending_request::leave_endpoint() {

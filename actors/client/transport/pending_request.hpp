@@ -44,7 +44,7 @@ protected:
   virtual void fail(call_status status) = 0;
 
   /// Drops the session's token if it is still the one that was sent. Returns false if the request
-  /// does not use a session.
+  /// does not use a session that can log in.
   bool expire_sent_token();
 
   /// Makes the connection prefer another endpoint than the one that was used, if any.

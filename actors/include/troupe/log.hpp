@@ -50,8 +50,8 @@ void log_to_outputs(log_level level, std::vector<std::string> outputs = {"stderr
 /// Discards all records.
 void disable_log();
 
-/// Turns the messages of Protobuf and gRPC, which otherwise go to standard error, into records of
-/// this log. Replaces their log handlers for the whole process, so call it before using either.
+/// Turns the messages of Protobuf, which otherwise go to standard error, into records of this log.
+/// Replaces its log handler for the whole process, so call it before using Protobuf.
 void capture_dependency_logs();
 
 } // namespace troupe

@@ -79,6 +79,10 @@ struct relay_config {
   /// Called at most once, on any thread, when a broken invariant has stopped the relay. Must not
   /// wait for the relay.
   std::function<void(const std::string& reason)> on_fatal = {};
+
+  /// Time between reads of the member list, whose voters' client URLs are then used besides
+  /// `endpoints`. 0: never.
+  std::chrono::nanoseconds endpoints_auto_sync_interval = {};
 };
 
 /// A stateless node that serves watches from one upstream watch per prefix, and forwards all other

@@ -2,7 +2,6 @@
 #include "actors/runtime/log/log_sink.hpp"
 #include "actors/runtime/log/protobuf_log.hpp"
 
-#include <grpc/support/log.h>
 #include <mutex>
 #include <string>
 #include <troupe/log.hpp>
@@ -80,15 +79,6 @@ void replace_callback(std::function<void(const log_record&)> function) {
   callback.function = std::move(function);
 }
 
-void write_grpc_line(gpr_log_func_args* line) {
-  const auto level = line->severity == GPR_LOG_SEVERITY_ERROR  ? log::level::error
-                     : line->severity == GPR_LOG_SEVERITY_INFO ? log::level::info
-                                                               : log::level::debug;
-  log::write(level, "grpc",
-             {{"text", line->message},
-              {"source", std::string{line->file} + ":" + std::to_string(line->line)}});
-}
-
 } // namespace
 
 std::string_view to_string(log_level level) {
@@ -127,7 +117,6 @@ void disable_log() {
 
 void capture_dependency_logs() {
   log::take_over_from_protobuf();
-  gpr_set_log_function(write_grpc_line);
 }
 
 } // namespace troupe

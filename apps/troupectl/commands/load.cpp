@@ -1,5 +1,6 @@
 #include "apps/troupectl/commands/load.hpp"
 
+#include "actors/api/edge/descriptor_limit.hpp"
 #include "apps/troupectl/progress.hpp"
 
 #include <atomic>
@@ -22,6 +23,7 @@ class load_run {
 public:
   load_run(context& it, const load& wanted) : it_(it), wanted_(wanted) {
     it.connection(); // read once, before there are threads
+    raise_descriptor_limit();
   }
 
   load_result carry_out();

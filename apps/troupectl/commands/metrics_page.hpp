@@ -4,13 +4,15 @@
 #include "actors/client/dial/tls_credentials.hpp"
 
 #include <chrono>
+#include <memory>
 #include <string>
 
 namespace troupe::ctl {
 
 /// Returns the HTTP response to GET /metrics, with its headers. `credentials` may be null without
 /// TLS. @throws std::runtime_error
-std::string fetch_metrics(const dial::address& from, const dial::tls_credentials* credentials,
+std::string fetch_metrics(const dial::address& from,
+                          const std::shared_ptr<const dial::tls_credentials>& credentials,
                           std::chrono::nanoseconds timeout);
 
 } // namespace troupe::ctl

@@ -250,7 +250,7 @@ class Usage(unittest.TestCase):
             done = bench("put", "--endpoints", server.address, "--duration", 20)
             killer.join()
         self.assertEqual(done.returncode, 2)
-        self.assertRegex(done.stderr, r"^troupe-bench: (the server closed a connection|recv: |send: ).*\n$")
+        self.assertRegex(done.stderr, r"^troupe-bench: \S+: the server (closed|is closing) the connection.*\n$")
 
 
 if __name__ == "__main__":

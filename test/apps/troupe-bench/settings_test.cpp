@@ -63,8 +63,10 @@ TEST(Settings, ADurationAloneLiftsTheTotal) {
 TEST(Settings, Endpoints) {
   EXPECT_THAT(read("put --endpoints a:1,http://b:22,[::1]:3").endpoints,
               ElementsAre(endpoint{"a", "1"}, endpoint{"b", "22"}, endpoint{"::1", "3"}));
-  for (const auto* wrong : {"a", ":1", "a:", "a:x", "a:0", "a:70000", "a:1,", "::1:3", ","})
-    EXPECT_THAT(refusal(std::string{"put --endpoints "} + wrong), HasSubstr("list of host:port"))
+  EXPECT_THAT(read("put --endpoints :1,HTTP://b:2,::1:3").endpoints,
+              ElementsAre(endpoint{"localhost", "1"}, endpoint{"b", "2"}, endpoint{"::1", "3"}));
+  for (const auto* wrong : {"a", "a:", "a:x", "a:0", "a:70000", "a:1,", "a:1:3", ","})
+    EXPECT_THAT(refusal(std::string{"put --endpoints "} + wrong), HasSubstr("expected host:port"))
       << wrong;
 }
 

@@ -176,7 +176,7 @@ class ServerVerification(TlsCase):
         wait_until(lambda: self.admin(changing, "get", "in/a"), inbound.output)
         wait_until(lambda: "changing" in self.admin(other, "get", "who"), outbound.output)
 
-        self.restart_with(changing, self.foreign.issue("impostor"))
+        self.restart_with(changing, self.foreign.issue("foreign"))
         self.admin(changing, "put", "who", "impostor")
         self.admin(other, "put", "in/b", "2")
         for each in (watch, inbound, outbound):

@@ -29,9 +29,20 @@ TEST(endpoint_address, is_well_formed_with_a_socket_path_or_a_host_and_a_valid_p
   for (const char* text :
        {"a:1", "http://a:65535/", "https://a", "[::1]:1", "unix:a", "unixs:///a"})
     EXPECT_TRUE(is_accepted(text)) << text;
-  for (const char* text : {"", "a", ":1", "a:0", "a:65536", "a:1x", "a:-1", "http://a", "https://",
-                           "unix:", "ftp://a:1", "u@a:1", "a,b:1", "[a:1", "a b:1", "a\n:1"})
+  for (const char* text :
+       {"", "a", "a:1:1", "https://a:+", "dns://server/a:1", "a:0", "a:65536", "a:1x", "a:-1",
+        "http://a", "https://", "unix:", "ftp://a:1", "u@a:1", "a,b:1", "[a:1", "a b:1", "a\n:1"})
     EXPECT_FALSE(is_accepted(text)) << text;
+}
+
+TEST(endpoint_address, takes_the_spellings_of_etcdctl) {
+  for (const std::string text :
+       {":1", "HTTP://:+1", "localhost:1/", "dns:///localhost:1", "Http://u:p@localhost:1?a/b"})
+    EXPECT_EQ(parse_addresses({&text, 1}, false).front(), (address{"localhost", "1"})) << text;
+}
+
+TEST(endpoint_address, server_name_has_no_ipv6_zone) {
+  EXPECT_EQ((address{"fe80::1%eth0", "1"}).server_name(), "fe80::1");
 }
 
 } // namespace

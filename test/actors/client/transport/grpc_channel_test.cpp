@@ -250,6 +250,41 @@ TEST_F(grpc_channel_test, streams_in_both_directions) {
   EXPECT_EQ(written, 3);
 }
 
+TEST_F(grpc_channel_test, sends_more_than_the_socket_holds_and_reads_a_compressed_response) {
+  on_loop([&] {
+    channels =
+      make_grpc_channels(loop, std::vector{server.address()}, {.max_request_bytes = 4 << 20});
+  });
+  const std::string large(4'000'000, 'x');
+  auto response = call({}, large);
+  auto& served = server.accept();
+  served.context.set_compression_algorithm(GRPC_COMPRESS_GZIP);
+  EXPECT_TRUE(server.read(served) == large);
+  EXPECT_TRUE(server.write(served, large));
+  server.finish(served);
+  EXPECT_TRUE(response.get().second == large);
+}
+
+TEST_F(grpc_channel_test, call_outlives_its_channel) {
+  auto response = call({});
+  on_loop([&] { channels.clear(); });
+  auto& served = server.accept();
+  EXPECT_TRUE(server.write(served, "a"));
+  server.finish(served);
+  EXPECT_EQ(response.get().second, "a");
+}
+
+TEST_F(grpc_channel_test, can_be_destroyed_at_any_stage_of_connecting) {
+  for (int turns = 0; turns < 100; ++turns) {
+    on_loop([&] {
+      channels.clear();
+      channels = make_grpc_channels(loop, std::vector{server.address()}, {});
+    });
+    for (int i = 0; i < turns; ++i)
+      on_loop([&] { channels[0]->connect(); });
+  }
+}
+
 TEST_F(grpc_channel_test, paused_stream_blocks_the_server_and_loses_nothing) {
   auto ended = open();
   on_loop([&] { opened->pause(); });

@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <gmock/gmock.h>
 #include <google/protobuf/stubs/logging.h>
-#include <grpc/support/log.h>
 #include <gtest/gtest.h>
 #include <latch>
 #include <stdexcept>
@@ -145,15 +144,12 @@ TEST_F(host_log, keeps_the_callback_if_an_output_cannot_be_opened) {
   EXPECT_THAT(flushed_lines(), testing::ElementsAre("info kept"));
 }
 
-TEST_F(host_log, captures_protobuf_and_grpc) {
+TEST_F(host_log, captures_protobuf) {
   record_from(log_level::info);
   capture_dependency_logs();
-  gpr_log_verbosity_init();
   GOOGLE_LOG(WARNING) << "bad field";
-  gpr_log(GPR_ERROR, "bad handshake");
   EXPECT_THAT(flushed_lines(),
-              testing::ElementsAre(testing::StartsWith("warn protobuf text=bad field"),
-                                   testing::StartsWith("error grpc text=bad handshake")));
+              testing::ElementsAre(testing::StartsWith("warn protobuf text=bad field")));
 }
 
 TEST_F(host_log, closed_pipe_does_not_kill_the_process) {
