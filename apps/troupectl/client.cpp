@@ -3,11 +3,13 @@
 #include "actors/client/transport/grpc_channel.hpp"
 #include "apps/troupectl/endpoint.hpp"
 #include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/go_json.hpp"
 
 #include <algorithm>
 #include <atomic>
+#include <cctype>
 #include <condition_variable>
-#include <cstdlib>
+#include <cstdio>
 #include <deque>
 
 namespace troupe::ctl {
@@ -29,6 +31,18 @@ std::string text_of(int status, const std::string& message) {
 
 call_status canceled_status() {
   return {grpc_code::canceled, "CANCELLED"};
+}
+
+/// Thread-safe, unlike the command's streams.
+void log_unreachable(std::string problem) {
+  // Scripts search for Go's spelling of the system's error, such as "connection refused".
+  if (const auto colon = problem.rfind(": "); colon != problem.npos && colon + 2 < problem.size())
+    problem[colon + 2] =
+      static_cast<char>(std::tolower(static_cast<unsigned char>(problem[colon + 2])));
+  const auto line =
+    R"({"level":"warn","logger":"etcd-client","msg":"retrying of unary invoker failed","error":)"
+    + go::json_string(problem) + "}\n";
+  std::fputs(line.c_str(), stderr);
 }
 
 /// Lets a thread wait for the loop. The waiter may destroy it as soon as `wait` returns.
@@ -124,6 +138,7 @@ struct client::impl {
   const client_options options;
   const std::shared_ptr<clients::event_loop> loop;
   std::atomic<bool> has_connected = false;
+  std::once_flag logged_unreachable;
 
   // Loop only.
   std::optional<clients::connection> connection;
@@ -178,6 +193,8 @@ void client::impl::await(const starter& start) {
     work = start(finish);
   });
   done.wait();
+  if (options.logs_unreachable && !result.connection_problem.empty() && !result.tls_failure)
+    std::call_once(logged_unreachable, log_unreachable, result.connection_problem);
   if (!result.ok())
     throw call_failed(result);
 }
@@ -300,9 +317,6 @@ void stream::finish() {
 }
 
 client::client(client_options options) {
-  // gRPC's log lines would repeat the error text. The user's own setting still applies.
-  static std::once_flag silenced;
-  std::call_once(silenced, [] { setenv("GRPC_VERBOSITY", "NONE", 0); });
   if (options.endpoints.empty())
     throw command_failed(exit_bad_connection, "etcdclient: no available endpoints");
   options.check_endpoints();

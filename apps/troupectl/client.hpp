@@ -49,6 +49,8 @@ struct client_options {
   std::shared_ptr<auth_session> session;                    // null: calls carry no token
   /// Copies share it, as the clients that share a session must.
   std::shared_ptr<lazy_loop> loop = std::make_shared<lazy_loop>();
+  /// A client logs the first reason why it cannot connect to standard error, as etcdctl does.
+  bool logs_unreachable = false;
 
   /// Returns the parsed `endpoints`, without the malformed ones.
   std::vector<dial::address> addresses() const;

@@ -114,10 +114,13 @@ struct command {
 std::span<const command> added_commands();
 
 /// Groups stand before their commands; those beyond etcdctl come last.
-std::span<const command> commands();
+std::span<const command> commands(std::string_view program = {});
+
+/// The flags that every command of the program with this name takes.
+std::span<const flag> global_flags_of(std::string_view program);
 
 /// Those below `path` ("": of the first level) by one word.
-std::vector<const command*> commands_below(std::string_view path, bool as_etcdctl = false);
+std::vector<const command*> commands_below(std::string_view path, std::string_view program = {});
 
 const command* find_command(std::string_view path);
 

@@ -1,7 +1,6 @@
 #include "apps/troupectl/completion.hpp"
 
 #include "apps/troupectl/command.hpp"
-#include "apps/troupectl/globals.hpp"
 
 #include <algorithm>
 
@@ -27,7 +26,7 @@ bool offered(const Entry& one, std::string_view program) {
 
 std::string names_below(std::string_view path, std::string_view program) {
   std::string out;
-  for (const auto* one : commands_below(path, program == "etcdctl"))
+  for (const auto* one : commands_below(path, program))
     out += (out.empty() ? "" : " ") + std::string{name_of(*one)};
   return path.empty() ? out + " help" : out;
 }
@@ -61,7 +60,7 @@ const command* group_of(const command& one) {
 /// The flags of the groups and commands by path, for a `case` of bash; zsh reads the same.
 std::string words_by_path(std::string_view program) {
   std::string out;
-  for (const auto& one : commands()) {
+  for (const auto& one : commands(program)) {
     if (!offered(one, program))
       continue;
     auto below = one.path == "completion" ? std::string{shells} : names_below(one.path, program);
@@ -88,11 +87,9 @@ std::string choices_by_flag(std::string_view program) {
     if (out.find("    " + pattern + ")") == out.npos)
       out += line;
   };
-  for (const auto& one : global_flags())
+  for (const auto& one : global_flags_of(program))
     add(one);
-  for (const auto& one : added_global_flags())
-    add(one);
-  for (const auto& one : commands())
+  for (const auto& one : commands(program))
     for (const auto& own : one.flags)
       add(own);
   return out;
@@ -116,7 +113,7 @@ std::string bash_script(std::string_view program) {
 )" +
          [&] {
            std::string paths;
-           for (const auto& one : commands())
+           for (const auto& one : commands(program))
              if (offered(one, program))
                paths += (paths.empty() ? "      '" : "|'") + std::string{one.path} + "'";
            return paths;
@@ -137,8 +134,7 @@ std::string bash_script(std::string_view program) {
          + single_quoted(names_below("", program)) + " ;;\n" + words_by_path(program) + R"(  esac
   if [[ $cur == -* ]]; then
     COMPREPLY=($(compgen -W "$flags )"
-         + spelled(global_flags(), program) + " " + spelled(added_global_flags(), program)
-         + R"( --help -h" -- "$cur"))
+         + spelled(global_flags_of(program), program) + R"( --help -h" -- "$cur"))
   else
     COMPREPLY=($(compgen -W "$words" -- "$cur"))
   fi
@@ -169,7 +165,7 @@ std::string fish_script(std::string_view program) {
       out += " -f -a " + single_quoted(one.choices);
     out += " -d " + single_quoted(one.help) + "\n";
   };
-  for (const auto& one : commands()) {
+  for (const auto& one : commands(program)) {
     if (!offered(one, program))
       continue;
     auto blank = one.path.find(' ');
@@ -187,9 +183,7 @@ std::string fish_script(std::string_view program) {
   }
   out +=
     start + " -n '__fish_seen_subcommand_from completion' -f -a " + single_quoted(shells) + "\n";
-  for (const auto& one : global_flags())
-    add_flag(one, "");
-  for (const auto& one : added_global_flags())
+  for (const auto& one : global_flags_of(program))
     add_flag(one, "");
   return out;
 }

@@ -54,8 +54,14 @@ const client_options& context::connection() {
     for (const auto& problem : connection_->check_endpoints())
       err << "Warning: " << problem << '\n';
     connection_->load_credentials();
+    if (connection_->credentials != nullptr)
+      for (const auto& warning : connection_->credentials->warnings())
+        err << "Warning: " << for_err(warning) << '\n';
+    connection_->logs_unreachable = how.as_etcdctl();
+    const auto& token = flags_.text("auth-jwt-token");
     connection_->session =
-      session_of(*this, flags_.text("user"), flags_.text("password"), "Password: ");
+      token.empty() ? session_of(*this, flags_.text("user"), flags_.text("password"), "Password: ")
+                    : std::make_shared<auth_session>(token);
     has_credentials_ = true;
   }
   return *connection_;
@@ -70,7 +76,7 @@ client& context::client() {
 std::unique_ptr<client> context::client_of(std::vector<std::string> endpoints) {
   auto options = connection();
   // Other endpoints may belong to another cluster, so they get a login of their own.
-  if (options.session != nullptr && endpoints != options.endpoints)
+  if (options.session != nullptr && options.session->can_log_in() && endpoints != options.endpoints)
     options.session =
       std::make_shared<auth_session>(options.session->user(), options.session->password());
   options.endpoints = std::move(endpoints);
@@ -78,7 +84,12 @@ std::unique_ptr<client> context::client_of(std::vector<std::string> endpoints) {
 }
 
 printer& context::display() {
-  read_settings();
+  if (!how.as_etcdutl())
+    read_settings();
+  else if (printer_ == nullptr)
+    printer_ = make_printer(flags_.text("write-out"), {.safe = out_is_terminal}, out, err);
+  if (printer_ == nullptr)
+    throw command_failed(exit_bad_feature, "unsupported output format");
   return *printer_;
 }
 

@@ -2,7 +2,6 @@
 
 #include "actors/runtime/text/nearest.hpp"
 #include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/globals.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/help.hpp"
 #include "apps/troupectl/safe_text.hpp"
@@ -78,7 +77,7 @@ std::vector<const command*> sorted_by_name(std::vector<const command*> all) {
   auto caller = how.program + (path.empty() ? "" : " ") + std::string{path};
   auto text = "unknown command \"" + word + "\" for \"" + caller + "\"\n";
   std::string suggestions, all;
-  for (const auto* one : sorted_by_name(commands_below(path, how.as_etcdctl()))) {
+  for (const auto* one : sorted_by_name(commands_below(path, how.program))) {
     constexpr std::size_t close = 2; // as cobra has it
     auto name = name_of(*one);
     all += "\t" + std::string{name} + "\n";
@@ -169,7 +168,7 @@ void refuse_unknown_choices(const flag_values& flags) {
 int run_found(const invocation& how, const resolved& chosen, terminal streams) {
   const bool native = !how.as_etcdctl();
   const auto* found = chosen.found;
-  auto parsed = parse_arguments(chosen.rest, flags_of(found, how.as_etcdctl()));
+  auto parsed = parse_arguments(chosen.rest, flags_of(found, how.program));
   if (native && parsed.flags.boolean("version")) {
     found = find_command("version");
   } else if (chosen.help_wanted || found == nullptr || found->run == nullptr
@@ -193,7 +192,7 @@ void print_flag_error(const invocation& how, const command* found, const flag_er
     streams.err << '\n';
     return;
   }
-  auto known = flags_of(found);
+  auto known = flags_of(found, how.program);
   known.push_back(&help_flag);
   streams.err << suggestion(error.what(), known) << "Run '" << how.program
               << (found == nullptr ? "" : " " + std::string{found->path})
@@ -202,11 +201,11 @@ void print_flag_error(const invocation& how, const command* found, const flag_er
 
 } // namespace
 
-std::vector<const flag*> flags_of(const command* one, bool as_etcdctl) {
+std::vector<const flag*> flags_of(const command* one, std::string_view program) {
   std::vector<const flag*> result;
   auto add = [&](std::span<const flag> flags) {
     for (const auto& each : flags)
-      if (!each.added || !as_etcdctl)
+      if (!each.added || program != "etcdctl")
         result.push_back(&each);
   };
   if (one != nullptr) {
@@ -214,15 +213,14 @@ std::vector<const flag*> flags_of(const command* one, bool as_etcdctl) {
     if (const auto* group = find_command(group_of(one->path)))
       add(group->flags);
   }
-  add(global_flags());
-  add(added_global_flags());
+  add(global_flags_of(program));
   return result;
 }
 
 resolved resolve(const invocation& how) {
   resolved result{nullptr, how.arguments};
   for (;;) {
-    auto known = flags_of(result.found, how.as_etcdctl());
+    auto known = flags_of(result.found, how.program);
     known.push_back(&help_flag);
     auto at = first_word(result.rest, known);
     if (at == std::string::npos)
@@ -234,13 +232,13 @@ resolved resolve(const invocation& how) {
       continue;
     }
     auto path = result.found == nullptr ? std::string_view{} : result.found->path;
-    const auto* next = choose(commands_below(path, how.as_etcdctl()), *word);
+    const auto* next = choose(commands_below(path, how.program), *word);
     // A word that a group does not know makes etcdctl show its help.
     bool in_group = result.found != nullptr && result.found->run == nullptr && !how.as_etcdctl();
     if (next == nullptr && (result.found == nullptr || in_group)) {
       // A misspelt flag takes the command's name as its value, so it is the error to report.
       if (!how.as_etcdctl())
-        parse_arguments({result.rest.begin(), word}, flags_of(result.found));
+        parse_arguments({result.rest.begin(), word}, flags_of(result.found, how.program));
       refuse_unknown(how, path, *word);
     }
     if (next == nullptr)
@@ -251,7 +249,7 @@ resolved resolve(const invocation& how) {
 }
 
 int run(const invocation& how, terminal streams) {
-  if (auto api = unsupported_api(); !api.empty()) {
+  if (auto api = unsupported_api(); !api.empty() && !how.as_etcdutl()) {
     print_error(how, streams, "unsupported API version ", api);
     return exit_error;
   }

@@ -18,6 +18,6 @@ struct resolved {
 resolved resolve(const invocation& how);
 
 /// Its own flags, those of its groups and the global ones.
-std::vector<const flag*> flags_of(const command* one, bool as_etcdctl = false);
+std::vector<const flag*> flags_of(const command* one, std::string_view program = {});
 
 } // namespace troupe::ctl

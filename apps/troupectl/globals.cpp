@@ -12,6 +12,7 @@ namespace troupe::ctl {
 namespace {
 
 constexpr auto globals = std::to_array<flag>({
+  {"auth-jwt-token", flag_kind::text, "", "Token to send instead of logging in; overrides --user"},
   {"cacert", flag_kind::text, "",
    "Path to the CA certificates that verify the server's TLS certificate"},
   {"cert", flag_kind::text, "", "Path to the TLS client certificate"},
@@ -127,7 +128,7 @@ void print_settings(const flag_values& flags, std::ostream& err) {
     auto value = flags.text(one.name);
     if (one.kind == flag_kind::list)
       value = "[" + value + "]";
-    else if (one.name == "password" && !value.empty())
+    else if ((one.name == "password" || one.name == "auth-jwt-token") && !value.empty())
       value = "***";
     else if (const auto colon = value.find(':'); one.name == "user" && colon != value.npos)
       value = value.substr(0, colon) + ":***";

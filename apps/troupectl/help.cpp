@@ -1,6 +1,5 @@
 #include "apps/troupectl/help.hpp"
 
-#include "apps/troupectl/globals.hpp"
 #include "messages/version.hpp"
 
 #include <algorithm>
@@ -60,13 +59,13 @@ void print_indented(std::string_view heading, std::string_view text, std::string
 
 /// All that can be run below `path`, by name; `lease grant` is listed as itself under the program
 /// and as `grant` under its group.
-void print_commands(std::string_view path, bool as_etcdctl, std::ostream& out) {
+void print_commands(std::string_view path, std::string_view program, std::ostream& out) {
   std::vector<two_columns> lines;
-  for (const auto& one : commands()) {
+  for (const auto& one : commands(program)) {
     bool below = path.empty()
                  || (one.path.starts_with(path) && one.path.size() > path.size()
                      && one.path[path.size()] == ' ');
-    if (below && one.run != nullptr && !(one.added && as_etcdctl))
+    if (below && one.run != nullptr && !(one.added && program == "etcdctl"))
       lines.push_back({"  " + std::string{one.path.substr(path.empty() ? 0 : path.size() + 1)},
                        std::string{one.brief}});
   }
@@ -87,18 +86,20 @@ constexpr std::string_view program_examples = "put greeting hello\n"
                                               "help get";
 
 /// A group shows the first example of each of its commands.
-std::string examples_of(const command* one, bool as_etcdctl) {
-  if (one == nullptr)
+std::string examples_of(const command* one, std::string_view program) {
+  if (one == nullptr && program != "etcdutl")
     return std::string{program_examples};
-  std::string result{one->examples};
-  for (const auto* below : commands_below(one->path, as_etcdctl))
-    result += std::string{below->examples.substr(0, below->examples.find('\n'))} + '\n';
+  std::string result{one == nullptr ? "" : one->examples};
+  for (const auto* below : commands_below(one == nullptr ? "" : one->path, program)) {
+    const auto all = examples_of(below, program);
+    result += all.substr(0, all.find('\n')) + '\n';
+  }
   return result;
 }
 
-std::vector<const flag*> common_flags() {
+std::vector<const flag*> common_flags(std::string_view program) {
   std::vector<const flag*> result;
-  for (const auto& one : global_flags())
+  for (const auto& one : global_flags_of(program))
     if (one.name == "endpoints" || one.name == "write-out" || one.name == "command-timeout")
       result.push_back(&one);
   return result;
@@ -110,23 +111,34 @@ std::string_view api_version() {
 
 } // namespace
 
+int list_global_flags(context& it) {
+  std::vector<const flag*> flags;
+  for (const auto& one : global_flags_of(it.how.program))
+    if (!one.added || !it.how.as_etcdctl())
+      flags.push_back(&one);
+  print_flags("The following options can be passed to any command", flags, it.out);
+  return exit_success;
+}
+
 void print_help(const invocation& how, const command* one, std::ostream& out) {
   auto path = one == nullptr ? std::string_view{how.program} : one->path;
-  auto brief = one == nullptr ? "Command-line client for Troupe and etcd v3" : one->brief;
+  const auto* purpose = how.as_etcdutl() ? "Tool for backups and data directories"
+                                         : "Command-line client for Troupe and etcd v3";
+  auto brief = one == nullptr ? purpose : one->brief;
   out << "NAME:\n  " << path << " - " << brief << "\n\nUSAGE:\n  " << how.program;
   if (one != nullptr)
     out << ' ' << one->path << (one->usage.empty() ? "" : " ") << one->usage;
   else
     out << " <command>";
   out << " [flags]\n";
-  print_indented("EXAMPLES", examples_of(one, how.as_etcdctl()), how.program + " ", out);
+  print_indented("EXAMPLES", examples_of(one, how.program), how.program + " ", out);
   if (one == nullptr) {
-    print_flags("COMMON OPTIONS", common_flags(), out);
+    print_flags("COMMON OPTIONS", common_flags(how.program), out);
     out << "\nVERSION:\n  " << etcd_version << '\n';
   }
   if (one == nullptr || one->run == nullptr) {
     out << "\nAPI VERSION:\n  " << api_version() << "\n\n";
-    print_commands(one == nullptr ? "" : one->path, how.as_etcdctl(), out);
+    print_commands(one == nullptr ? "" : one->path, how.program, out);
   }
   std::vector<const flag*> own{&help_flag};
   std::vector<const flag*> inherited;
@@ -143,8 +155,7 @@ void print_help(const invocation& how, const command* one, std::ostream& out) {
           blank == one->path.npos ? nullptr : find_command(one->path.substr(0, blank)))
       add(inherited, group->flags);
   }
-  add(one == nullptr ? own : inherited, global_flags());
-  add(one == nullptr ? own : inherited, added_global_flags());
+  add(one == nullptr ? own : inherited, global_flags_of(how.program));
   print_flags("OPTIONS", own, out);
   if (one != nullptr)
     print_flags("GLOBAL OPTIONS", inherited, out);

@@ -38,6 +38,13 @@ struct snapshot_status {
   std::string version;
 };
 
+/// The result of etcdutl's `hashkv`.
+struct kv_hash_status {
+  std::uint32_t hash = 0;
+  std::int64_t revision = 0;
+  std::int64_t compacted = -1;
+};
+
 class printer {
 public:
   virtual ~printer() = default;
@@ -68,6 +75,7 @@ public:
   virtual void move_leader(std::uint64_t from, std::uint64_t to, const pb::MoveLeaderResponse&) = 0;
   /// `action`: "validate", "enable" or "cancel".
   virtual void downgrade(std::string_view action, const pb::DowngradeResponse&) = 0;
+  virtual void kv_hash(const kv_hash_status&) = 0;
   virtual void snapshot(const snapshot_status&) = 0;
 
   /// Prints the response to a change of a user or a role, which has only a header. `summary` is

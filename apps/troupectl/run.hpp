@@ -26,6 +26,11 @@ struct invocation {
     return program == "etcdctl";
   }
 
+  /// Then it has only etcdutl's commands, and reads no ETCDCTL_ variable.
+  bool as_etcdutl() const {
+    return program == "etcdutl";
+  }
+
   /// Whether text from elsewhere, a server's say, is made safe (safe_text.hpp) for such a stream.
   bool makes_safe(bool is_terminal) const {
     return is_terminal && !as_etcdctl();

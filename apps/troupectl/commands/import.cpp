@@ -223,7 +223,7 @@ int import_keys(context& it) {
     bytes = problem ? 0 : static_cast<std::int64_t>(size);
   }
   it.display(); // applies the environment
-  if (!from_file && !it.in_is_terminal
+  if (!from_file && !it.in_is_terminal && it.flags().text("auth-jwt-token").empty()
       && needs_prompt(it.flags().text("user"), it.flags().text("password")))
     throw command_failed(exit_bad_arguments, "cannot read both the keys and the password from "
                                              "standard input; name a file or set ETCDCTL_PASSWORD");

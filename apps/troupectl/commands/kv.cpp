@@ -12,6 +12,23 @@
 
 namespace troupe::ctl {
 
+namespace {
+
+pb::RangeResponse get_in_chunks(client& from, const pb::RangeRequest& request) {
+  return retry_expired_token([&] {
+    const auto chunks = from.open(rpc_method::kv_range_stream, from.options().command_timeout);
+    chunks->write(request);
+    chunks->end_writing();
+    pb::RangeResponse merged;
+    for (pb::RangeStreamResponse chunk; chunks->read(chunk);)
+      merged.MergeFrom(chunk.range_response());
+    chunks->finish();
+    return merged;
+  });
+}
+
+} // namespace
+
 const std::vector<flag> compaction_flags{
   {"physical", flag_kind::boolean, "false",
    "Wait until the old revisions are removed from storage"},
@@ -31,7 +48,8 @@ int put(context& it) {
 int get(context& it) {
   it.refuse_surplus(2, "get takes a key and the end of a range: get a c");
   auto request = get_request(it.flags(), it.arguments);
-  auto response = it.client().call(request);
+  auto response =
+    it.flags().boolean("stream") ? get_in_chunks(it.client(), request) : it.client().call(request);
   if (it.flags().boolean("count-only") && it.flags().text("write-out") != "fields")
     throw command_failed(exit_bad_arguments, "--count-only is only for `--write-out=fields`");
   bool values_only = it.flags().boolean("print-value-only");

@@ -27,6 +27,8 @@ const std::vector<flag> get_flags{
   {"prefix", flag_kind::boolean, "false", "Get all keys that start with <key>"},
   {"from-key", flag_kind::boolean, "false", "Get all keys from <key> on, in byte order"},
   {"rev", flag_kind::integer, "0", "Read at this revision; 0 means the latest"},
+  {"stream", flag_kind::boolean, "false",
+   "Receive the range in chunks; requires Troupe or etcd 3.7"},
   {"keys-only", flag_kind::boolean, "false", "Get keys without their values"},
   {"count-only", flag_kind::boolean, "false", "Get only the number of keys; requires -w fields"},
   {"print-value-only", flag_kind::boolean, "false",

@@ -147,6 +147,12 @@ public:
     }
   }
 
+  void kv_hash(const kv_hash_status& one) override {
+    field("Hash", one.hash);
+    field("Hash revision", one.revision);
+    field("Compact revision", one.compacted);
+  }
+
   void snapshot(const snapshot_status& one) override {
     field("Hash", one.hash);
     field("Revision", one.revision);

@@ -86,16 +86,16 @@ public:
   }
 
   void member_add(const pb::MemberAddResponse& response) override {
-    print(response);
+    member_change(response);
   }
   void member_remove(std::uint64_t, const pb::MemberRemoveResponse& response) override {
-    print(response);
+    member_change(response);
   }
   void member_update(std::uint64_t, const pb::MemberUpdateResponse& response) override {
-    print(response);
+    member_change(response);
   }
   void member_promote(std::uint64_t, const pb::MemberPromoteResponse& response) override {
-    print(response);
+    member_change(response);
   }
 
   void member_list(const pb::MemberListResponse& response) override {
@@ -120,6 +120,11 @@ public:
   void hash(const std::vector<endpoint_hash>& all) override {
     per_endpoint(all, "HashKV");
   }
+  void kv_hash(const kv_hash_status& one) override {
+    out_ << "{\"hash\":" << one.hash << ",\"hashRevision\":" << one.revision
+         << ",\"compactRevision\":" << one.compacted << "}\n";
+  }
+
   void snapshot(const snapshot_status& one) override {
     out_ << "{\"hash\":" << one.hash << ",\"revision\":" << one.revision
          << ",\"totalKey\":" << one.total_keys << ",\"totalSize\":" << one.total_bytes
@@ -175,7 +180,33 @@ private:
     out_ << list_or_null(all, one_endpoint) << '\n';
   }
 
-  // --hex changes only this answer; etcdctl leaves learners and the order of fields to chance here.
+  /// With --hex, in the form of etcdctl 3.7.
+  template <class Response>
+  void member_change(const Response& response) {
+    if (!options_.hex)
+      return print(response);
+    // Puts `ids` in front of the fields of `rest`.
+    const auto object = [](const std::string& ids, const Message& rest) {
+      const auto fields = go::json(rest).substr(1);
+      return "{" + ids + (fields == "}" ? "" : ",") + fields;
+    };
+    const auto member = [&](pb::Member one) {
+      const auto id = "\"ID\":\"" + go::hex(one.id()) + '"';
+      one.clear_id();
+      return object(id, one);
+    };
+    auto header = response.header();
+    const auto ids = "\"cluster_id\":\"" + go::hex(header.cluster_id()) + "\",\"member_id\":\""
+                     + go::hex(header.member_id()) + '"';
+    header.clear_cluster_id();
+    header.clear_member_id();
+    out_ << "{\"header\":" << object(ids, header);
+    if constexpr (requires { response.member(); })
+      out_ << ",\"member\":" << member(response.member());
+    out_ << ",\"members\":" << list(response.members(), member) << "}\n";
+  }
+
+  // etcdctl 3.6 leaves learners and the order of fields to chance here.
   void hex_member_list(const pb::MemberListResponse& response) {
     auto url = [](const std::string& one) { return go::json_string(one); };
     auto member = [&](const pb::Member& one) {

@@ -38,6 +38,7 @@ public:
   void alarms(const pb::AlarmResponse&) override;
   void move_leader(std::uint64_t, std::uint64_t, const pb::MoveLeaderResponse&) override;
   void downgrade(std::string_view, const pb::DowngradeResponse&) override;
+  void kv_hash(const kv_hash_status&) override;
   void snapshot(const snapshot_status&) override;
   void auth_change(const std::string&, const google::protobuf::Message&,
                    const pb::ResponseHeader&) override;
@@ -63,6 +64,7 @@ rows rows_of(const pb::MemberListResponse& response);
 rows rows_of(const std::vector<endpoint_health>& all);
 rows rows_of(const std::vector<endpoint_status>& all);
 rows rows_of(const std::vector<endpoint_hash>& all);
+rows rows_of(const kv_hash_status& one);
 rows rows_of(const snapshot_status& one);
 
 std::string joined(const std::vector<std::string>& parts, std::string_view separator);

@@ -74,6 +74,12 @@ rows rows_of(const std::vector<endpoint_hash>& all) {
   return result;
 }
 
+rows rows_of(const kv_hash_status& one) {
+  return {
+    {"hash", "hash revision", "compact revision"},
+    {{std::to_string(one.hash), std::to_string(one.revision), std::to_string(one.compacted)}}};
+}
+
 rows rows_of(const snapshot_status& one) {
   return {{"hash", "revision", "total keys", "total size", "version"},
           {{go::hex(one.hash), std::to_string(one.revision), std::to_string(one.total_keys),
@@ -148,6 +154,9 @@ void refusing_printer::downgrade(std::string_view, const pb::DowngradeResponse&)
   refuse();
 }
 
+void refusing_printer::kv_hash(const kv_hash_status&) {
+  refuse();
+}
 void refusing_printer::snapshot(const snapshot_status&) {
   refuse();
 }

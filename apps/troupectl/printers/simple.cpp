@@ -145,6 +145,10 @@ public:
     lines(rows_of(all));
   }
 
+  void kv_hash(const kv_hash_status& one) override {
+    lines(rows_of(one));
+  }
+
   void snapshot(const snapshot_status& one) override {
     lines(rows_of(one));
   }

@@ -47,6 +47,10 @@ public:
   void hash(const std::vector<endpoint_hash>& all) override {
     frame(rows_of(all));
   }
+  void kv_hash(const kv_hash_status& one) override {
+    frame(rows_of(one));
+  }
+
   void snapshot(const snapshot_status& one) override {
     frame(rows_of(one));
   }

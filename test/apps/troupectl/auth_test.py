@@ -24,6 +24,7 @@ from secured import (
 
 # isort: split
 import pki
+from auth_client import Caller
 from server_process import Server, founding, free_port, wait_until
 
 ALICE = "--user=alice:wonderland"
@@ -71,6 +72,16 @@ class Login(AuthCase):
                         f"snapshot save {self.directory}/backup"):
             with self.subTest(command):
                 self.assertEqual(ctl(self.endpoint, ROOT, *command.split())[0], 0)
+
+    def test_given_token_replaces_the_login_and_is_in_no_output(self):
+        self.serve(self.jwt("1h"))
+        with Caller(self.server) as caller:
+            token = caller.login("alice", "wonderland").token
+        flags = (self.endpoint, ROOT, "--debug", f"--auth-jwt-token={token}")
+        for command in ("put app/a 1", "lock app/lock true", "endpoint health --cluster"):
+            self.assertNotIn(token, succeed(*flags, *command.split()))
+        self.assertIn("permission denied", ctl(*flags, "put", "other", "1")[1])
+        self.assertIn("invalid auth token", ctl(self.endpoint, ROOT, "--auth-jwt-token=x", "get", "app/a")[1])
 
     def test_wrong_password_is_in_no_output(self):
         self.serve()

@@ -1,5 +1,6 @@
 """How troupectl reads endpoints, and how it reports one that it cannot use."""
 
+import json
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
@@ -50,10 +51,12 @@ class Connection(CommandCase):
             for line, error in zip(exit_codes, pool.map(run, exit_codes), strict=True):
                 self.assertIn("Connection refused", error, line)
 
-    def test_etcdctl_keeps_its_short_error(self):
+    def test_etcdctl_logs_the_cause_and_keeps_its_short_error(self):
         _, error = self.ctl(
             "lease", "grant", "5", *SHORT_TIMEOUTS, endpoints=self.closed_port(), program=self.etcdctl, code=1
         )
+        warning, error = error.splitlines(keepends=True)
+        self.assertIn("connection refused", json.loads(warning)["error"])
         self.assertEqual(error, "Error: failed to grant lease (context deadline exceeded)\n")
 
     def test_malformed_endpoint_is_refused_without_waiting(self):
@@ -99,6 +102,17 @@ class Connection(CommandCase):
         self.assertIn('Warning: malformed endpoint "127.0.0.1"', error)
         for command in ("health", "status"):
             self.assertIn(self.server.address, self.ctl("endpoint", command, endpoints=endpoints, code=1)[0])
+
+    def test_get_with_stream_prints_what_get_prints(self):
+        for key in "abc":
+            self.ctl("put", f"large/{key}", input=b"v" * 600_000)
+        for flags in ([], ["--limit=2", "-w=json"], ["--count-only", "-w=fields"]):
+            get = ("get", "large/", "--prefix", *flags)
+            self.assertEqual(self.ctl(*get, "--stream", "--max-recv-bytes=1500000"), self.ctl(*get))
+        self.assertIn("Unimplemented", self.ctl("get", "a", "--stream", "--order=DESCEND", code=1)[1])
+
+    def test_options_lists_the_global_flags(self):
+        self.assertRegex(self.ctl("options", program=self.etcdctl)[0], "(?s)--auth-jwt-token.*--write-out")
 
     def test_help_can_be_a_key_or_a_value(self):
         self.ctl("put", "help", "help")

@@ -62,6 +62,22 @@ TEST(Printer, Get) {
   EXPECT_EQ(printed("table", get), "refused: 4 table not supported as output format");
 }
 
+TEST(Printer, MemberChangesHaveHexadecimalIds) {
+  const std::string start =
+    R"({"header":{"cluster_id":"b","member_id":"c","revision":3,"raft_term":2},)";
+  const auto added = message<pb::MemberAddResponse>(
+    header + "member {ID: 171 peerURLs: 'p' isLearner: true} members {ID: 172}");
+  EXPECT_EQ(printed("json", [&](printer& to) { to.member_add(added); }, {.hex = true}),
+            start
+              + R"("member":{"ID":"ab","peerURLs":["p"],"isLearner":true},"members":[{"ID":"ac"}]})"
+                "\n");
+  const auto removed = message<pb::MemberRemoveResponse>(header + "members {ID: 172}");
+  EXPECT_EQ(printed("json", [&](printer& to) { to.member_remove(171, removed); }, {.hex = true}),
+            start
+              + R"("members":[{"ID":"ac"}]})"
+                "\n");
+}
+
 TEST(Printer, PutAndDelete) {
   auto put = message<pb::PutResponse>(header + "prev_kv " + kv);
   EXPECT_EQ(printed("simple", [&](printer& to) { to.put(put); }), "OK\na\nx\"<\n");

@@ -84,7 +84,8 @@ def is_about(step, *command):
 
 
 def retry_warnings(step, old, new):
-    return old.changed(err=re.sub(rb'\{"level":"warn".*?retrying of unary invoker failed.*?\}\n', b"", old.err)), new
+    warning = re.compile(rb'\{"level":"warn".*?retrying of unary invoker failed.*?\}\n')
+    return old.changed(err=warning.sub(b"", old.err)), new.changed(err=warning.sub(b"", new.err))
 
 
 def errors_twice(step, old, new):
