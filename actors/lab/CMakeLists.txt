@@ -1,4 +1,4 @@
-# Only the unit `store` needs a Troupe cluster, so other protocols load neither RocksDB nor gRPC.
+# Only the unit `store` needs a Troupe cluster, so other protocols do not load RocksDB.
 troupe_library(troupe_lab ACTORS COLD
   SOURCES *.cpp UNITS store
   LINKS troupe_cli troupe_client troupe_sim_cluster)

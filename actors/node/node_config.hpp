@@ -312,6 +312,19 @@ struct node_config {
   /// others do so. `node::launch` then blocks until a quorum admits it or, for a new cluster, until
   /// all of `initial_cluster` are being launched: give each its own thread.
   bool auto_rejoin = false;
+
+  /// The IP address from which this member connects to its peers. Empty: the kernel chooses.
+  std::string peer_local_address = {};
+
+  /// Admits lease revocations up to twice the apply backlog at which other writes are refused. It
+  /// must be set on the member that receives the request and on the leader.
+  bool prioritize_revocations = false;
+
+  /// The Snapshot call sends etcd's format instead of Troupe's. It is built in the data directory.
+  bool etcd_snapshots = false;
+
+  /// Shown to every client as `cmdline` in /debug/vars, so it must hold no credentials.
+  std::vector<std::string> command_line = {};
 };
 
 } // namespace troupe

@@ -1,5 +1,4 @@
-# Of these files only host_log.cpp needs gRPC, so it stays an object of its own.
 troupe_library(troupe_runtime ACTORS
-  SOURCES *.cpp UNITS inlining ALONE log/host_log.cpp
+  SOURCES *.cpp UNITS inlining
   LINKS troupe_messages_caf Boost::headers CAF::io fmt::fmt nlohmann_json::nlohmann_json OpenSSL::SSL)
-target_link_libraries(troupe_runtime PRIVATE PkgConfig::troupe_grpc++ PkgConfig::troupe_isal PkgConfig::troupe_systemd)
+target_link_libraries(troupe_runtime PRIVATE PkgConfig::troupe_isal PkgConfig::troupe_systemd)

@@ -2,11 +2,10 @@
 
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
-#include "actors/runtime/text/nearest.hpp"
 #include "apps/troupe/memory_budget.hpp"
 
 #include <algorithm>
-#include <boost/algorithm/string/trim.hpp>
+#include <boost/algorithm/string/predicate.hpp>
 #include <limits>
 #include <map>
 #include <ranges>
@@ -27,7 +26,8 @@ std::string in_quotes(std::string_view text) {
 /// Another text could never be what a browser sends.
 void check_origins(const settings& given) {
   for (const auto& origin : given.list("cors"))
-    if (origin != "*" && !origin.starts_with("http://") && !origin.starts_with("https://"))
+    if (origin != "*" && !boost::istarts_with(origin, "http://")
+        && !boost::istarts_with(origin, "https://") && !parse_urls(origin).problem.empty())
       refuse("--cors " + origin + ": an origin is \"*\" or has the form http://host:port");
 }
 
@@ -106,63 +106,17 @@ void check_range(const settings& given, std::string_view flag_name, std::uint64_
            + std::to_string(most) + " (set to " + std::to_string(value) + ")");
 }
 
-void check_feature_gates(const settings& given) {
-  static const std::vector<std::string_view> gates = {"CompactHashCheck",
-                                                      "FastLeaseKeepAlive",
-                                                      "InitialCorruptCheck",
-                                                      "LeaseCheckpoint",
-                                                      "LeaseCheckpointPersist",
-                                                      "PriorityRequest",
-                                                      "SetMemberLocalAddr",
-                                                      "StopGRPCServiceOnDefrag",
-                                                      "TxnModeWriteWithSharedBuffer",
-                                                      "AllAlpha",
-                                                      "AllBeta"};
-  bool checkpoint = false;
-  bool persist = false;
-  for (const auto& part : given.list("feature-gates")) {
-    auto equals = part.find('=');
-    if (equals == part.npos)
-      refuse("missing bool value for " + part);
-    auto name = boost::algorithm::trim_copy(part.substr(0, equals));
-    auto value = parse_boolean(boost::algorithm::trim_copy(part.substr(equals + 1)));
-    if (!value)
-      refuse("invalid value of " + name + "=" + part.substr(equals + 1));
-    if (std::ranges::find(gates, name) == gates.end()) {
-      auto close = nearest(name, gates);
-      refuse("unrecognized feature gate: " + name
-             + (close.empty() ? "" : "; did you mean " + std::string{close} + "?"));
-    }
-    checkpoint = name == "LeaseCheckpoint" ? *value : checkpoint;
-    persist = name == "LeaseCheckpointPersist" ? *value : persist;
-  }
-  if (persist && !checkpoint)
-    refuse("enabling feature gate LeaseCheckpointPersist requires enabling feature gate "
-           "LeaseCheckpoint");
-}
-
 void check_retention(const settings& given) {
   auto text = given.text("auto-compaction-retention");
   auto number = parse_decimal(text);
   auto span = parse_duration(text);
   if (!number && !span)
     refuse("error parsing CompactionRetention: time: invalid duration " + in_quotes(text));
-  if (given.text("auto-compaction-mode") == "revision" && !number)
-    refuse("--auto-compaction-retention must be a number of revisions (set to " + text + ")");
-  if ((number && *number < 0) || (span && span->count() < 0))
+  if (number && *number < 0)
     refuse("--auto-compaction-retention must not be negative (set to " + text + ")");
-  constexpr auto most_hours = std::numeric_limits<std::int64_t>::max() / 3'600'000'000'000;
-  if (given.text("auto-compaction-mode") == "periodic" && number && *number > most_hours)
-    refuse("--auto-compaction-retention is too long (set to " + text + ")");
 }
 
 void check_durations(const settings& given, problem_list& problems) {
-  for (const std::string flag_name : {"warning-apply-duration", "warning-unary-request-duration"})
-    problems.check({flag_name}, [&] {
-      if (given.duration(flag_name).count() < 0)
-        refuse("--" + flag_name + " must not be negative (set to "
-               + log::show(given.duration(flag_name)) + ")");
-    });
   problems.check({"compact-hash-check-time"}, [&] {
     if (given.duration("compact-hash-check-time").count() <= 0)
       refuse("--compact-hash-check-time must be >0 (set to "
@@ -278,7 +232,7 @@ void check_values(const settings& given, problem_list& problems) {
   problems.check({"cors"}, [&] { check_origins(given); });
   one_of("logger", {"zap"}, "unknown logger option");
   one_of("log-format", {"", "json", "console"}, "unknown log format");
-  one_of("metrics", {"basic", "extensive"}, "unknown metrics level");
+  one_of("snapshot-format", {"troupe", "etcd"}, "unknown snapshot format");
   one_of("console", {"loopback", "on", "off"}, "unknown console mode");
   problems.check({"console", "enable-grpc-gateway"}, [&] {
     if (given.text("console") == "on" && !given.boolean("enable-grpc-gateway"))
@@ -286,20 +240,16 @@ void check_values(const settings& given, problem_list& problems) {
   });
   one_of("auto-compaction-mode", {"periodic", "revision"}, "unknown auto-compaction-mode");
   constexpr std::uint64_t most = std::numeric_limits<std::uint32_t>::max();
-  range("max-txn-ops", 0, most);
   range("max-request-bytes", 1, std::uint64_t{128} << 20);
   range("max-response-bytes", 1024, std::numeric_limits<std::int32_t>::max());
   range("max-concurrent-streams", 0, most);
   range("client-io-threads", 1, 64);
-  range("max-learners", 0, most);
   range("max-remote-subscriptions", 1, most);
-  range("auth-token-ttl", 0, most);
   problems.check({"memory-budget-bytes"}, [&] {
     if (given.bytes("memory-budget-bytes") < min_memory_budget_bytes)
       refuse("--memory-budget-bytes must be at least 64M (set to "
              + given.text("memory-budget-bytes") + ")");
   });
-  problems.check({"feature-gates"}, [&] { check_feature_gates(given); });
   problems.check({"auto-compaction-retention"}, [&] { check_retention(given); });
   check_durations(given, problems);
 }

@@ -29,7 +29,7 @@ void check_cluster(const settings& given);
 /// that it advertises, and no URL appears twice. As in etcd, only for a new member.
 void check_founding(const settings& given);
 
-/// Names of modes and feature gates; ranges of numbers.
+/// Names of modes; ranges of numbers.
 void check_values(const settings& given, problem_list& problems);
 
 /// The members of `initial-cluster` by name, or what it is by default: this member at its peer

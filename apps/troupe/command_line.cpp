@@ -22,6 +22,35 @@ bool is_switch(const flag& which) {
   throw option_error(2, text);
 }
 
+/// `stray` is the next word if that is no flag and `argument` has no value.
+void add_argument(const cli::go_argument& argument, const cli::go_argument* stray,
+                  command_line& line) {
+  const auto& flags = line.given.known();
+  const auto& name = argument.name;
+  if (!argument.is_flag)
+    refuse_stray(argument.word);
+  const auto* known = flags.find(name == "h" ? "help" : name);
+  if (known == nullptr) {
+    line.problems.mark_invalid(nearest_flag(name, flags));
+    refuse_unknown(name, flags);
+  }
+  if (!argument.value && !is_switch(*known))
+    throw option_error(2, "flag needs an argument: -" + name);
+  if (stray != nullptr)
+    refuse_stray(stray->word,
+                 "; to set a boolean flag, write --" + name + "=true or --" + name + "=false");
+  auto text = known->name == "help" ? "true" : argument.value.value_or("true");
+  if (auto problem = problem_with(*known, text); !problem.empty()) {
+    line.problems.mark_invalid(name);
+    throw option_error(2, "invalid value \"" + text + "\" for flag -" + name + ": " + problem);
+  }
+  const bool appends =
+    flags.appends_lists ? known->kind == flag_kind::list : name == "feature-gates";
+  if (appends && line.given.is_set(name))
+    text.insert(0, line.given.text(name) + ",");
+  line.given.set(*known, text);
+}
+
 } // namespace
 
 command_line read_command_line(std::span<const std::string> arguments, const flag_set& flags) {
@@ -30,28 +59,21 @@ command_line read_command_line(std::span<const std::string> arguments, const fla
     return known != nullptr && !is_switch(*known);
   };
   const auto split = cli::split_go_arguments(arguments, takes_value);
-  if (!split.empty() && !split.back().value && takes_value(split.back()))
-    throw option_error(2, "flag needs an argument: -" + split.back().name);
   command_line result{action::run, settings{flags}};
+  for (const auto& one : split)
+    if (one.name == "check" && flags.find(one.name) != nullptr)
+      result.wanted =
+        parse_boolean(one.value.value_or("true")).value_or(true) ? action::check : action::run;
+  if (result.wanted == action::check)
+    result.problems = problem_list::for_check();
   for (std::size_t i = 0; i < split.size(); ++i) {
-    const auto& name = split[i].name;
-    if (!split[i].is_flag)
-      refuse_stray(split[i].word);
-    const auto* known = flags.find(name == "h" ? "help" : name);
-    if (known == nullptr)
-      refuse_unknown(name, flags);
-    if (!split[i].value && i + 1 < split.size() && !split[i + 1].is_flag
-        && !split[i + 1].is_escaped)
-      refuse_stray(split[i + 1].word,
-                   "; to set a boolean flag, write --" + name + "=true or --" + name + "=false");
-    if (known->name == "help")
+    const auto& argument = split[i];
+    const bool has_stray = argument.is_flag && !argument.value && i + 1 < split.size()
+                           && !split[i + 1].is_flag && !split[i + 1].is_escaped;
+    const auto* stray = has_stray ? &split[++i] : nullptr;
+    result.problems.check({}, [&] { add_argument(argument, stray, result); });
+    if (result.given.is_set("help"))
       return {action::show_help, {}};
-    auto text = split[i].value.value_or("true");
-    if (auto problem = problem_with(*known, text); !problem.empty())
-      throw option_error(2, "invalid value \"" + text + "\" for flag -" + name + ": " + problem);
-    if (flags.appends_lists && known->kind == flag_kind::list && result.given.is_set(known->name))
-      text.insert(0, result.given.text(known->name) + ",");
-    result.given.set(*known, text);
   }
   if (result.given.boolean("version"))
     result.wanted = action::show_version;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/troupe/problem_list.hpp"
 #include "apps/troupe/settings.hpp"
 
 #include <span>
@@ -7,11 +8,13 @@
 
 namespace troupe::options {
 
-enum class action : std::uint8_t { run, show_help, show_version };
+enum class action : std::uint8_t { run, show_help, show_version, check };
 
 struct command_line {
   action wanted = action::run;
   settings given;
+  /// With --check, the errors are here instead of being thrown.
+  problem_list problems = {};
 };
 
 /// Reads the arguments after the program's name, as Go's flag package does: one dash or two,

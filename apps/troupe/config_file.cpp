@@ -1,6 +1,8 @@
 #include "apps/troupe/config_file.hpp"
 
 #include "actors/runtime/text/nearest.hpp"
+#include "apps/troupe/deprecated_flags.hpp"
+#include "apps/troupe/security_keys.hpp"
 #include "apps/troupe/yaml_document.hpp"
 
 #include <algorithm>
@@ -97,7 +99,7 @@ std::map<std::string_view, std::string_view> keys_of(std::string_view section) {
   if (section.empty())
     for (const auto& group : flag_sections())
       for (const auto& one : group.flags)
-        if (one.name != "config-file" && one.name != "help" && one.name != "version")
+        if (one.name != "config-file" && !is_action(one))
           result[one.name] = one.name;
   for (const auto& one : section_keys) {
     const auto last = one.section.substr(one.section.rfind('.') + 1);
@@ -184,10 +186,29 @@ bool keeps_empty_text(const flag& which) {
          || which.name == "initial-cluster-token";
 }
 
+/// Returns the key under which etcd reads a flag.
+std::string key_path_of(std::string_view flag_name) {
+  const auto* const found = std::ranges::find(section_keys, flag_name, &section_key::flag_name);
+  return found == section_keys.end() ? std::string{flag_name}
+                                     : key_path(found->section, found->key);
+}
+
+/// Returns false if the value is empty, zero or false, or has only such values.
+bool turns_something_on(const yaml_node& value) {
+  if (value.type == node_kind::scalar)
+    return !value.text.empty() && parse_boolean(boolean_text(value.text)).value_or(true);
+  const std::size_t step = value.type == node_kind::mapping ? 2 : 1;
+  for (auto i = step - 1; i < value.children.size(); i += step)
+    if (turns_something_on(*value.children[i]))
+      return true;
+  return false;
+}
+
 /// Turns the mappings of a document into settings.
 class settings_reader {
 public:
-  explicit settings_reader(problem_list& problems) : problems_(problems) {}
+  settings_reader(problem_list& problems, std::vector<notice>& notices)
+      : problems_(problems), notices_(notices) {}
 
   void read_section(const std::string& section, const yaml_node& content) {
     if (content.type == node_kind::null)
@@ -203,7 +224,7 @@ public:
       const auto path = key_path(section, name);
       const auto found = keys.find(name);
       if (found == keys.end()) {
-        add_unknown(*key, section, keys);
+        strays_.push_back({section, key, value});
         continue;
       }
       if (seen.contains(name))
@@ -212,8 +233,33 @@ public:
         seen.insert(name);
       if (is_section(path))
         read_section(path, *value);
+      else if (section.empty() && key_path_of(name).find("-security.") != std::string::npos)
+        strays_.push_back({section, key, value, find_flag(name)});
       else if (!found->second.empty())
         read_value(*find_flag(found->second), *key, *value);
+      else if (turns_something_on(*value))
+        ignore(*key, excerpt(path) + " has no effect");
+    }
+  }
+
+  /// To be called last: a key that etcd ignores overrides one that it reads only if that has its
+  /// default, and only to add protection.
+  void read_stray_keys() {
+    const auto regular = given;
+    for (const auto& [section, key, value, same_name] : strays_) {
+      const auto* meant =
+        same_name != nullptr ? same_name : protective_flag_of(section, normalized_key(key->text));
+      if (meant == nullptr) {
+        add_unknown(*key, *value, section);
+      } else if ((is_protective(*meant) ? regular.differs(*meant) : regular.is_set(meant->name))
+                 || (same_name == nullptr && given.differs(*meant))) {
+        ignore(*key, excerpt(key->text) + " is overridden by " + excerpt(key_path_of(meant->name)));
+      } else {
+        read_value(*meant, *key, *value);
+        if (same_name == nullptr || given.differs(*meant))
+          warn("applying a key of the configuration file that etcd ignores", *key,
+               excerpt(key->text) + " is read as " + excerpt(key_path_of(meant->name)));
+      }
     }
   }
 
@@ -228,6 +274,15 @@ private:
     bool is_merged;
   };
 
+  /// A key that etcd does not read in its section.
+  struct stray_key {
+    std::string section;
+    const yaml_node* key;
+    const yaml_node* value;
+    /// The TLS flag of this name, for a key at the top level.
+    const flag* same_name = nullptr;
+  };
+
   /// Returns the entries of a mapping, with those that a merge key (`<<`) brings in its place.
   std::vector<entry> entries_of(const yaml_node& mapping) {
     std::vector<entry> result;
@@ -236,6 +291,7 @@ private:
     const auto push = [&](const yaml_node& from, bool is_merged) {
       if (from.type != node_kind::mapping)
         return problems_.add(from.line, "\"<<\" takes a mapping or a list of mappings");
+      read_mappings_.insert(&from);
       for (auto i = from.children.size(); i > 0; i -= 2)
         pending.push_back({from.children[i - 2].get(), from.children[i - 1].get(), is_merged});
     };
@@ -254,35 +310,73 @@ private:
     return result;
   }
 
-  void add_unknown(const yaml_node& key, const std::string& section,
-                   const std::map<std::string_view, std::string_view>& keys) {
-    // The rest is a value, and may be a password.
-    if (const auto separator = key.text.find_first_of(":="); separator != key.text.npos)
-      return problems_.add(key.line, "expected a colon and a space after "
-                                       + excerpt(key.text.substr(0, separator)));
-    auto text = "unknown key " + excerpt(key.text);
-    // The search is slow, so it is left out for errors that are only counted.
-    if (constexpr std::size_t longest = 100;
-        ++unknown_keys_ <= problem_list::max_reported && key.text.size() <= longest) {
-      const auto names = std::views::keys(keys);
-      const auto word = boost::algorithm::to_lower_copy(key.text);
-      if (!section.empty() && find_flag(word) != nullptr) {
-        text += " under \"" + section + "\"; it belongs at the top level";
-        problems_.mark_invalid(word);
-      } else if (const auto close = nearest(word, {names.begin(), names.end()}); !close.empty()) {
-        text += "; did you mean \"" + std::string{close} + "\"?";
-        problems_.mark_invalid(keys.at(close));
-      }
+  void warn(std::string message, const yaml_node& key, const std::string& detail) {
+    notices_.push_back(
+      {log::level::warn, std::move(message), {{"line", key.line}, {"detail", detail}}});
+  }
+
+  void ignore(const yaml_node& key, const std::string& detail) {
+    warn("ignoring a key of the configuration file", key, detail);
+  }
+
+  /// Returns whether a security setting that is never read lies below `value`.
+  bool hides_protection(const yaml_node& value) const {
+    const auto& children = value.children;
+    const bool has_keys = value.type == node_kind::mapping;
+    for (std::size_t i = has_keys ? 1 : 0; i < children.size(); i += has_keys ? 2 : 1) {
+      const auto& child = *children[i];
+      const bool is_named = has_keys && sounds_protective(normalized_key(children[i - 1]->text));
+      if (!read_mappings_.contains(&child)
+          && (is_named ? turns_something_on(child) : hides_protection(child)))
+        return true;
     }
-    problems_.add(key.line, text);
+    return false;
+  }
+
+  void add_unknown(const yaml_node& key, const yaml_node& value, const std::string& section) {
+    // The rest is a value, and may be a password.
+    const auto name = key.text.substr(0, key.text.find_first_of(":="));
+    const bool holds_value = name != key.text;
+    const auto word = normalized_key(name);
+    auto text =
+      (holds_value ? "expected a colon and a space after " : "unknown key ") + excerpt(name);
+    const flag* meant = nullptr;
+    constexpr std::size_t longest = 100;
+    if (!section.empty() && find_flag(word) != nullptr && !keys_of(section).contains(word)) {
+      meant = find_flag(word);
+      text += " under \"" + section + "\"; it belongs at the top level";
+    } else if (++searches_ <= max_searches && word.size() <= longest) {
+      const auto keys = keys_of(section);
+      const auto names = std::views::keys(keys);
+      const auto close = nearest(word, {names.begin(), names.end()});
+      meant = close.empty() ? nullptr : find_flag(keys.at(close));
+      if (!close.empty() && close != name)
+        text += "; did you mean " + excerpt(close) + "?";
+    }
+    const bool is_anchor_holder =
+      word.starts_with("x-") || word.starts_with('.') || read_mappings_.contains(&value);
+    const bool protects =
+      sounds_protective(word) || hides_protection(value)
+      || (meant != nullptr ? is_protective(*meant) : sounds_protective(key_path(section, word)));
+    if (is_anchor_holder || !protects || (!holds_value && !turns_something_on(value))) {
+      ignore(key, text);
+      return;
+    }
+    problems_.add(key.line, text + " (a security setting is never ignored: correct or remove it)");
+    if (meant != nullptr)
+      problems_.mark_invalid(meant->name);
   }
 
   void read_value(const flag& which, const yaml_node& key, const yaml_node& value) {
     problems_.locate(which, key.line);
     given.unset(which);
-    if (value.type == node_kind::null || which.kind == flag_kind::ignored)
+    if (value.type == node_kind::null)
       return;
     const auto reject = [&](const std::string& text) {
+      if (which.kind == flag_kind::ignored || is_ignored_leftover(which, std::nullopt)) {
+        ignore(key, text);
+        return;
+      }
       problems_.add(key.line, text);
       problems_.mark_invalid(which.name);
     };
@@ -312,6 +406,8 @@ private:
     if (const auto problem = problem_with(which, text); !problem.empty())
       return reject("invalid value " + excerpt(text) + " for " + excerpt(key.text) + ": "
                     + problem);
+    if (is_ignored_leftover(which, text))
+      return reject(excerpt(key.text) + ": " + std::string{which.missing});
     // A common name can contain a comma.
     if (value.type == node_kind::sequence && which.name.ends_with("-allowed-cn"))
       given.set_list(which, std::move(items));
@@ -319,8 +415,15 @@ private:
       given.set(which, std::move(text));
   }
 
+  /// Bounds the slow searches for a similar key.
+  static constexpr std::size_t max_searches = 200;
+
   problem_list& problems_;
-  std::size_t unknown_keys_ = 0;
+  std::vector<notice>& notices_;
+  std::vector<stray_key> strays_;
+  /// One of these below an unknown key has its effect through an alias.
+  std::set<const yaml_node*> read_mappings_;
+  std::size_t searches_ = 0;
 };
 
 /// Reads at most one byte more than `parse_yaml` takes.
@@ -342,10 +445,11 @@ settings read_config_file(const std::string& path, problem_list& problems,
     document = parse_yaml(file_content(path));
   } catch (const yaml_error& error) {
     problems.add(error.line, error.what());
-    problems.throw_if_any();
+    throw option_error{problems.texts()};
   }
-  settings_reader reader{problems};
+  settings_reader reader{problems, notices};
   reader.read_section("", *document.root);
+  reader.read_stray_keys();
   if (document.root->type == node_kind::null)
     notices.push_back({log::level::warn, "the configuration file is empty", {{"path", path}}});
   if (!reader.repeated.empty())

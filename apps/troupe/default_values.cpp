@@ -15,6 +15,9 @@ settings with_defaults(settings given) {
        {"auth-token", "auto-compaction-mode", "auto-compaction-retention", "initial-cluster-state",
         "log-level", "log-outputs", "log-rotation-config-json", "logger", "metrics"})
     unset_if(name, given.list(name).empty());
+  // As in etcd, the default value follows the member's name.
+  unset_if("initial-cluster", given.text("initial-cluster") == "default=http://localhost:2380"
+                                && given.text("name") != "default");
   unset_if("max-concurrent-streams", given.count("max-concurrent-streams") == 0);
   for (const auto* name : {"corrupt-check-time", "watch-progress-notify-interval"})
     unset_if(name, given.duration(name) <= zero);

@@ -1,11 +1,17 @@
 #include "apps/troupe/deprecated_flags.hpp"
 
+#include "apps/troupe/settings.hpp"
+
+#include <algorithm>
+#include <array>
+
 namespace troupe::options {
 
 namespace {
 
 // `ignored` is a name of both and is written out.
-using flag_kind::boolean, flag_kind::count, flag_kind::duration, flag_kind::text, flag_kind::list;
+using flag_kind::boolean, flag_kind::count, flag_kind::integer, flag_kind::duration,
+  flag_kind::text, flag_kind::list;
 using treatment::refused, treatment::old;
 
 constexpr std::string_view no_v2_discovery =
@@ -28,6 +34,8 @@ constexpr flag old_flags[] = {
   {"proxy-write-timeout", count, "5000", old,
    "Write timeout of the v2 proxy in milliseconds. Ignored."},
   {"proxy-read-timeout", count, "0", old, "Read timeout of the v2 proxy in milliseconds. Ignored."},
+  {"next-cluster-version-compatible", boolean, "false", old,
+   "Lets etcd 3.4 join a 3.5 cluster. Ignored."},
   {"debug", boolean, "false", old, "Ignored; use --log-level debug."},
   {"log-package-levels", text, "", old, "Ignored; use --log-level."},
   {"log-output", list, "default", old, "Deprecated name of --log-outputs.", "", "log-outputs"},
@@ -40,7 +48,7 @@ constexpr flag old_flags[] = {
    "Deprecated form of --feature-gates CompactHashCheck=true."},
   {"experimental-compact-hash-check-time", duration, "1m", old,
    "Deprecated name of --compact-hash-check-time.", "", "compact-hash-check-time"},
-  {"experimental-compaction-batch-limit", count, "1000", old,
+  {"experimental-compaction-batch-limit", integer, "1000", old,
    "Deprecated name of --compaction-batch-limit.", "", "compaction-batch-limit"},
   {"experimental-compaction-sleep-interval", duration, "10ms", old,
    "Deprecated name of --compaction-sleep-interval.", "", "compaction-sleep-interval"},
@@ -50,7 +58,7 @@ constexpr flag old_flags[] = {
    "Deprecated name of --distributed-tracing-address.", "", "distributed-tracing-address"},
   {"experimental-distributed-tracing-instance-id", text, "", old,
    "Deprecated name of --distributed-tracing-instance-id.", "", "distributed-tracing-instance-id"},
-  {"experimental-distributed-tracing-sampling-rate", count, "0", old,
+  {"experimental-distributed-tracing-sampling-rate", integer, "0", old,
    "Deprecated name of --distributed-tracing-sampling-rate.", "",
    "distributed-tracing-sampling-rate"},
   {"experimental-distributed-tracing-service-name", text, "etcd", old,
@@ -69,7 +77,7 @@ constexpr flag old_flags[] = {
    "the v2 API is not available yet"},
   {"experimental-initial-corrupt-check", boolean, "false", old,
    "Deprecated form of --feature-gates InitialCorruptCheck=true."},
-  {"experimental-max-learners", count, "1", old, "Deprecated name of --max-learners.", "",
+  {"experimental-max-learners", integer, "1", old, "Deprecated name of --max-learners.", "",
    "max-learners"},
   {"experimental-memory-mlock", boolean, "false", old, "Deprecated name of --memory-mlock.", "",
    "memory-mlock"},
@@ -106,6 +114,9 @@ constexpr flag old_flags[] = {
    "Obsolete. Ignored, as in etcd."},
   {"retry-interval", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
   {"snapshot", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
+  {"test.coverprofile", flag_kind::ignored, "", treatment::ignored,
+   "Obsolete. Ignored, as in etcd."},
+  {"test.outputdir", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
   {"v", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
   {"vv", flag_kind::ignored, "", treatment::ignored, "Obsolete. Ignored, as in etcd."},
 };
@@ -114,6 +125,23 @@ constexpr flag old_flags[] = {
 
 std::span<const flag> deprecated_flags() {
   return old_flags;
+}
+
+bool is_ignored_leftover(const flag& which, std::optional<std::string_view> value) {
+  constexpr std::array removed{"debug",
+                               "enable-v2",
+                               "experimental-backend-bbolt-freelist-type",
+                               "experimental-enable-v2v3",
+                               "experimental-max-learners",
+                               "log-output",
+                               "log-package-levels",
+                               "next-cluster-version-compatible"};
+  const bool is_removed =
+    find_flag(which.name) == &which
+    && (which.name.starts_with("proxy") || std::ranges::count(removed, which.name) > 0);
+  return is_removed
+         && (!value || !problem_with(which, *value).empty()
+             || (which.treated == refused && *value != which.preset));
 }
 
 } // namespace troupe::options

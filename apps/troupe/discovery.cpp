@@ -2,6 +2,7 @@
 
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "actors/node/data/known_members.hpp"
 #include "actors/node/launch_error.hpp"
 #include "actors/peer/endpoint.hpp"
@@ -76,6 +77,9 @@ void discover_cluster(const options::discovery_options& wanted, node_config& con
     return;
   }
   refuse_etcd_data(config.data_dir);
+  // With --auto-rejoin, a log in member/ may be all that is left of a member.
+  if (!config.auto_rejoin)
+    check_member_directory(config.data_dir);
   discover(wanted, config);
   check_discovered_schemes(config);
 }

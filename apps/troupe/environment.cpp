@@ -1,5 +1,7 @@
 #include "apps/troupe/environment.hpp"
 
+#include "apps/troupe/deprecated_flags.hpp"
+
 #include <algorithm>
 #include <cctype>
 #include <unistd.h>
@@ -14,11 +16,6 @@ std::string variable_name(std::string_view prefix, std::string_view flag_name) {
     return c == '-' ? '_' : static_cast<char>(std::toupper(c));
   });
   return result;
-}
-
-/// These act on the command line only.
-bool has_variable(const flag& which) {
-  return which.name != "help" && which.name != "version";
 }
 
 /// The name of the variable that sets this flag; empty if none does.
@@ -38,10 +35,10 @@ std::string find_variable(const environment& variables, std::string_view flag_na
   return result;
 }
 
-void refuse_shadowed(const environment& variables, const settings& given) {
-  for (const auto& [flag_name, which] : given.flags())
+void refuse_shadowed(const environment& variables, const flag& which, const settings& given) {
+  if (given.is_set(which.name))
     for (auto prefix : given.known().variable_prefixes)
-      if (auto name = variable_name(prefix, flag_name); variables.contains(name))
+      if (auto name = variable_name(prefix, which.name); variables.contains(name))
         throw option_error(1, "conflicting environment variable \"" + name
                                 + "\" is shadowed by corresponding command-line flag (either unset "
                                   "environment variable or disable flag)");
@@ -52,7 +49,7 @@ std::vector<std::string> unknown_variables(const environment& variables, const f
   for (const auto& section : flags.sections)
     for (const auto& one : section.flags)
       for (auto prefix : flags.variable_prefixes)
-        if (has_variable(one))
+        if (!is_action(one))
           known.emplace(variable_name(prefix, one.name), "");
   std::vector<std::string> result;
   for (const auto& [name, value] : variables)
@@ -79,22 +76,29 @@ std::string variable_of(const environment& variables, std::string_view flag_name
   return name.empty() ? "" : variables.find(name)->second;
 }
 
-std::vector<std::string> add_environment(const environment& variables, settings& given) {
-  refuse_shadowed(variables, given);
-  for (const auto& section : given.known().sections) {
-    for (const auto& one : section.flags) {
-      if (!has_variable(one))
-        continue;
-      auto name = find_variable(variables, one.name, given.known());
-      if (name.empty())
-        continue;
-      const auto& text = variables.find(name)->second;
-      if (auto problem = problem_with(one, text); !problem.empty())
-        throw option_error(1, "invalid value \"" + text + "\" for " + name + ": " + problem);
-      given.set(one, text);
+std::vector<std::string> add_environment(const environment& variables, settings& given,
+                                         problem_list& problems) {
+  auto unknown = unknown_variables(variables, given.known());
+  const auto add = [&](const flag& which) {
+    refuse_shadowed(variables, which, given);
+    const auto name = find_variable(variables, which.name, given.known());
+    if (name.empty())
+      return;
+    const auto& text = variables.find(name)->second;
+    if (is_ignored_leftover(which, text)) {
+      unknown.push_back(name);
+    } else if (auto problem = problem_with(which, text); !problem.empty()) {
+      problems.mark_invalid(which.name);
+      throw option_error(1, "invalid value \"" + text + "\" for " + name + ": " + problem);
+    } else {
+      given.set(which, text);
     }
-  }
-  return unknown_variables(variables, given.known());
+  };
+  for (const auto& section : given.known().sections)
+    for (const auto& one : section.flags)
+      if (!is_action(one))
+        problems.check({}, [&] { add(one); });
+  return unknown;
 }
 
 } // namespace troupe::options

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/troupe/problem_list.hpp"
 #include "apps/troupe/settings.hpp"
 
 #include <map>
@@ -20,7 +21,8 @@ std::string variable_of(const environment& variables, std::string_view flag_name
 
 /// Adds what the variables set to what the command line did.
 /// @returns the names of variables that have a prefix of the command's flags but are no settings.
-/// @throws option_error (1) if one setting is set twice or a value is bad.
-std::vector<std::string> add_environment(const environment& variables, settings& given);
+/// A setting that is set twice, or a bad value, goes to `problems`.
+std::vector<std::string> add_environment(const environment& variables, settings& given,
+                                         problem_list& problems);
 
 } // namespace troupe::options

@@ -75,7 +75,9 @@ constexpr flag member[] = {
   {"raft-write-timeout", duration, "5s", no_effect, "Write timeout on peer connections."},
   {"feature-gates", list, "", honoured,
    "Comma-separated feature gates, as Name=true or Name=false. InitialCorruptCheck=true checks all "
-   "stored keys for corruption at startup. etcd's other gates have no effect."},
+   "stored keys for corruption at startup, SetMemberLocalAddr=true connects to peers from the "
+   "advertised address, and PriorityRequest=true admits lease revocations under overload. etcd's "
+   "other gates have no effect."},
 };
 
 constexpr flag clustering[] = {
@@ -102,7 +104,7 @@ constexpr flag clustering[] = {
   {"auto-compaction-retention", text, "0", honoured,
    "History that automatic compaction keeps. In periodic mode, a number of hours or a duration "
    "such as 5m; in revision mode, a number of revisions. 0 disables automatic compaction."},
-  {"max-learners", count, "1", honoured,
+  {"max-learners", integer, "1", honoured,
    "Maximum number of learners (non-voting members) in the cluster."},
   {"discovery-srv", text, "", honoured, "DNS domain whose SRV records list the initial members."},
   {"discovery-srv-name", text, "", honoured,
@@ -250,7 +252,7 @@ constexpr flag tracing[] = {
    "Service name in OpenTelemetry traces."},
   {"distributed-tracing-instance-id", text, "", no_effect,
    "Instance ID of this member in OpenTelemetry traces."},
-  {"distributed-tracing-sampling-rate", count, "0", no_effect,
+  {"distributed-tracing-sampling-rate", integer, "0", no_effect,
    "Number of OpenTelemetry spans sampled per million."},
 };
 
@@ -261,7 +263,7 @@ constexpr flag features[] = {
    "Time between background checks of all stored keys for corruption. 0 disables these checks."},
   {"compact-hash-check-time", duration, "1m", no_effect,
    "Time between comparisons of the members' hashes. Troupe compares them continuously."},
-  {"compaction-batch-limit", count, "1000", no_effect,
+  {"compaction-batch-limit", integer, "1000", no_effect,
    "Maximum number of revisions removed in one compaction batch."},
   {"compaction-sleep-interval", duration, "10ms", no_effect, "Pause between compaction batches."},
   {"downgrade-check-time", duration, "5s", no_effect,
@@ -304,6 +306,9 @@ constexpr flag own[] = {
    "all such actors run on the scheduler."},
   {"skiplist-memtable", boolean, "false", honoured,
    "Use RocksDB's own memtable, a skip list, instead of Troupe's B+-tree. The files are the same."},
+  {"snapshot-format", text, "troupe", honoured,
+   "Format of the backups that the Snapshot call sends: troupe, or etcd for jobs that use etcd's "
+   "own tools."},
   {"console", text, "loopback", honoured,
    "Where to serve the web console at /console/: loopback (client listeners on loopback "
    "addresses), on (all client listeners that serve HTTP) or off. It needs --enable-grpc-gateway."},
@@ -315,6 +320,9 @@ constexpr flag own[] = {
   {"config-file", text, "", honoured,
    "Path to a YAML configuration file whose keys are flag names. All other flags and environment "
    "variables are then ignored."},
+  {"check", boolean, "false", honoured,
+   "Check the settings, certificates and data directory, list all problems and ignored settings, "
+   "and exit. Binds no port and writes no file, so etcd or a member may be running."},
   {"version", boolean, "false", honoured,
    "Print the versions of Troupe and its libraries, and exit."},
   {"help", boolean, "false", honoured, "Print this help and exit. Same as -h."},

@@ -17,7 +17,7 @@ enum class flag_kind : std::uint8_t {
   text,
   list,    // comma separated; a list in a file
   urls,    // comma separated scheme://host:port
-  ignored, // anything, also nothing: etcd ignores it without a word
+  ignored, // anything, also nothing: etcd ignores it
 };
 
 /// What we do with a flag that is set.
@@ -60,6 +60,11 @@ struct flag {
   /// Old flags only: the name that the setting has today; empty if it has none.
   std::string_view successor = {};
 };
+
+/// These flags select what the program does. They have no variable and no key in a file.
+inline bool is_action(const flag& which) {
+  return which.name == "help" || which.name == "version" || which.name == "check";
+}
 
 struct flag_section {
   flag_group group;

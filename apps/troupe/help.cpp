@@ -1,6 +1,7 @@
 #include "apps/troupe/help.hpp"
 
 #include "apps/troupe/flag_table.hpp"
+#include "apps/troupe/relay_flags.hpp"
 
 #include <sstream>
 
@@ -77,7 +78,7 @@ std::string remark(const flag& which) {
 
 std::string describe(const flag& which) {
   auto result = "  --" + std::string{which.name};
-  if (which.kind != flag_kind::ignored && which.name != "help" && which.name != "version")
+  if (which.kind != flag_kind::ignored && !is_action(which))
     result += " '" + std::string{which.preset} + "'";
   return result + "\n" + paragraph(std::string{which.help} + remark(which));
 }
@@ -105,6 +106,12 @@ std::string usage_text() {
 
   troupe grpc-proxy start [flags]
     Start a relay with the flags of etcd's gRPC proxy.
+
+  troupe gateway start [flags]
+    Forward TCP connections to the members of a cluster.
+
+  troupe --check [flags]
+    List all problems of the settings, certificates and data directory, without starting.
 
   troupe --version
     Print the versions of Troupe and its libraries.
@@ -158,6 +165,16 @@ Examples:
 
 )" + relay_usage_text()
          + describe_all(flags);
+}
+
+std::string gateway_help_text() {
+  return R"(A gateway gives clients one fixed address. It forwards each TCP connection to a reachable member,
+and passes TLS through.
+
+Usage:
+
+  troupe gateway start --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379 [flags]
+)" + describe_all(gateway_flags());
 }
 
 } // namespace troupe::options

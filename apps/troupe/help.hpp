@@ -18,4 +18,7 @@ std::string relay_usage_text();
 /// The --help of one of these two commands.
 std::string relay_help_text(const flag_set& flags);
 
+/// The --help of `troupe gateway start`.
+std::string gateway_help_text();
+
 } // namespace troupe::options

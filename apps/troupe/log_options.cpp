@@ -31,9 +31,12 @@ log::level log_level_of(const settings& given) {
 /// As in etcd, an output that is listed twice gets each line once.
 std::vector<std::string> log_outputs_of(const settings& given) {
   std::vector<std::string> result;
-  for (auto& output : given.list("log-outputs"))
+  for (auto& output : given.list("log-outputs")) {
+    if (constexpr std::string_view scheme = "file://"; output.starts_with(scheme))
+      output.erase(0, scheme.size());
     if (std::ranges::count(result, output) == 0)
       result.push_back(std::move(output));
+  }
   return result;
 }
 
@@ -66,7 +69,7 @@ bool rotation_switch(const std::string& key, const nlohmann::json& value) {
 }
 
 void add_rotation_key(const std::string& key, const nlohmann::json& value,
-                      log::rotation_settings& result) {
+                      log::rotation_settings& result, std::vector<notice>& notices) {
   constexpr std::uint64_t most = 2'147'483'647;
   if (key == "maxsize") {
     if (const auto mebibytes = rotation_count(key, value, most); mebibytes > 0)
@@ -80,16 +83,12 @@ void add_rotation_key(const std::string& key, const nlohmann::json& value,
   } else if (key == "compress") {
     result.compress = rotation_switch(key, value);
   } else if (key != "filename") { // As in etcd, --log-outputs overrides it.
-    refuse_rotation("unknown key \"" + key
-                    + "\"; the keys are maxsize, maxage, maxbackups, localtime and compress");
+    notices.push_back(
+      {log::level::warn, "ignoring an unknown key in --log-rotation-config-json", {{"key", key}}});
   }
 }
 
 } // namespace
-
-void check_log_flags(const settings& given, problem_list& problems) {
-  problems.check({"log-level"}, [&] { log_level_of(given); });
-}
 
 log::settings log_of(const settings& given) {
   log::settings result{.least = log_level_of(given), .outputs = log_outputs_of(given)};
@@ -110,7 +109,7 @@ std::optional<log::rotation_settings> log_rotation_of(const settings& given,
   log::rotation_settings result;
   for (const auto& item : config.items())
     if (!item.value().is_null())
-      add_rotation_key(boost::algorithm::to_lower_copy(item.key()), item.value(), result);
+      add_rotation_key(boost::algorithm::to_lower_copy(item.key()), item.value(), result, notices);
   return result;
 } catch (const option_error& error) {
   notices.push_back({log::level::warn, "log rotation is disabled", {{"error", error.what()}}});

@@ -2,7 +2,6 @@
 
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotation_settings.hpp"
-#include "apps/troupe/problem_list.hpp"
 #include "apps/troupe/server_options.hpp"
 #include "apps/troupe/settings.hpp"
 
@@ -12,10 +11,7 @@
 /// Turns the log flags into settings.
 namespace troupe::options {
 
-/// Checks the level.
-void check_log_flags(const settings& given, problem_list& problems);
-
-/// @pre `check_log_flags` found no problem.
+/// @throws option_error (1) for an unknown level.
 log::settings log_of(const settings& given);
 
 /// Empty without --enable-log-rotation. Also empty, with a warning in `notices`, if the outputs or

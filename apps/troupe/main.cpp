@@ -1,6 +1,8 @@
-#include "actors/client/dial/search_domain.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
+#include "apps/troupe/gateway_command.hpp"
 #include "apps/troupe/help.hpp"
+#include "apps/troupe/preflight.hpp"
+#include "apps/troupe/redacted_arguments.hpp"
 #include "apps/troupe/relay_flags.hpp"
 #include "apps/troupe/serve.hpp"
 #include "apps/troupe/server_options.hpp"
@@ -28,13 +30,17 @@ void print(std::FILE* to, const std::string& text) {
 int refuse(const options::option_error& error, const std::string& command = "") {
   if (error.exit_code == 2)
     print(stderr, std::string{error.what()} + "\n"
-                    + (command.empty() ? options::usage_text() : options::relay_usage_text()));
+                    + (command.empty() || command == "gateway" ? options::usage_text()
+                                                               : options::relay_usage_text()));
   else
     for (const auto& problem : error.problems)
       log::write_unlimited(
         log::level::error, "failed to verify flags",
         {{"error", problem},
-         {"hint", "see 'troupe " + (command.empty() ? "" : command + " ") + "--help'"}});
+         {"hint",
+          command.empty()
+            ? "add --check to list all problems and ignored settings, or see 'troupe --help'"
+            : "see 'troupe " + command + " --help'"}});
   return error.exit_code;
 }
 
@@ -46,6 +52,8 @@ int run(const options::command& command) {
   case options::action::show_version:
     print(stdout, version_text());
     return 0;
+  case options::action::check:
+    return run_preflight(command.server);
   case options::action::run:
     return serve(command.server);
   }
@@ -67,10 +75,16 @@ int run_relay(const std::string& command, std::span<const std::string> arguments
   return refuse(error, command);
 }
 
+int run_gateway(std::span<const std::string> arguments) try {
+  run_gateway_command(arguments);
+  return 0;
+} catch (const options::option_error& error) {
+  return refuse(error, "gateway");
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
-  dial::work_around_root_search_domain();
   // A client that goes away must not end the process, and only serve() takes signals.
   std::signal(SIGPIPE, SIG_IGN);
   block_end_signals();
@@ -79,7 +93,12 @@ int main(int argc, char** argv) {
     std::vector<std::string> arguments(argv + 1, argv + argc);
     if (!arguments.empty() && (arguments.front() == "relay" || arguments.front() == "grpc-proxy"))
       return run_relay(arguments.front(), std::span{arguments}.subspan(1));
-    return run(options::read_command(arguments, options::process_environment()));
+    if (!arguments.empty() && arguments.front() == "gateway")
+      return run_gateway(std::span{arguments}.subspan(1));
+    auto command = options::read_command(arguments, options::process_environment());
+    command.server.node.command_line =
+      options::redacted_arguments(std::vector<std::string>(argv, argv + argc));
+    return run(command);
   } catch (const options::option_error& error) {
     return refuse(error);
   } catch (const std::exception& error) {

@@ -4,8 +4,14 @@
 
 namespace troupe::options {
 
-problem_list problem_list::for_file() {
+problem_list problem_list::for_check() {
   problem_list result;
+  result.collects_ = true;
+  return result;
+}
+
+problem_list problem_list::for_file() {
+  auto result = for_check();
   result.is_file_ = true;
   return result;
 }
@@ -35,7 +41,7 @@ void problem_list::check(const std::vector<std::string_view>& flag_names,
   try {
     rule();
   } catch (const option_error& error) {
-    if (!is_file_)
+    if (!collects_)
       throw;
     const std::string text = error.what();
     auto suspects = flag_names;
@@ -50,19 +56,18 @@ void problem_list::check(const std::vector<std::string_view>& flag_names,
   }
 }
 
-void problem_list::throw_if_any() const {
-  if (problems_.empty())
-    return;
+std::vector<std::string> problem_list::texts() const {
   auto sorted = problems_;
   std::ranges::stable_sort(sorted, {}, [](const auto& one) { return one.first; });
-  std::vector<std::string> texts;
-  texts.reserve(sorted.size() + 1);
-  for (const auto& [line, text] : sorted)
-    texts.push_back("configuration file" + (line > 0 ? ", line " + std::to_string(line) : "") + ": "
-                    + text);
   if (omitted_ > 0)
-    texts.push_back("configuration file: " + std::to_string(omitted_) + " more errors");
-  throw option_error{std::move(texts)};
+    sorted.emplace_back(0, std::to_string(omitted_) + " more errors");
+  std::vector<std::string> result;
+  for (const auto& [line, text] : sorted) {
+    const auto place =
+      "configuration file" + (line > 0 ? ", line " + std::to_string(line) : "") + ": ";
+    result.push_back(is_file_ ? place + text : text);
+  }
+  return result;
 }
 
 } // namespace troupe::options

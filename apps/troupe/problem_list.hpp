@@ -14,7 +14,7 @@
 namespace troupe::options {
 
 /// Collects the errors of a configuration file, so that one start reports all of them with their
-/// lines. For flags and variables, the first error is thrown at once.
+/// lines. For flags and variables, the first error is thrown at once, except with --check.
 class problem_list {
 public:
   /// Further errors are only counted.
@@ -25,7 +25,10 @@ public:
 
   static problem_list for_file();
 
-  /// Records that the file sets `which` at `line`.
+  /// Collects the errors of flags and variables too.
+  static problem_list for_check();
+
+  /// Records that `which` is set: at `line` of the file, or else with 0.
   void locate(const flag& which, std::size_t line);
 
   /// Adds an error. `line` is 0 if it concerns the whole file.
@@ -38,10 +41,11 @@ public:
   /// error gets the line of a flag that it names, or else of the first one that the file sets.
   void check(const std::vector<std::string_view>& flag_names, const std::function<void()>& rule);
 
-  /// @throws option_error (1) with the errors in the order of their lines, if there are any.
-  void throw_if_any() const;
+  /// Returns the errors in the order of their lines.
+  std::vector<std::string> texts() const;
 
 private:
+  bool collects_ = false;
   bool is_file_ = false;
   std::map<std::string_view, std::size_t> lines_;
   std::set<std::string_view> invalid_;

@@ -1,10 +1,13 @@
 #include "apps/troupe/serve.hpp"
 
+#include "actors/client/dial/address.hpp"
 #include "actors/node/config/console_listeners.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "actors/node/node.hpp"
 #include "actors/runtime/log/file_output.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotating_file.hpp"
+#include "actors/runtime/log/unlimited_log.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
 #include "actors/runtime/resources/cgroup.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
@@ -171,7 +174,7 @@ thread_config choose_threads(const options::server_options& wanted, std::uint64_
 
 void log_start(const options::server_options& wanted, const node_config& node) {
   for (const auto& one : wanted.notices)
-    log::write(one.at, one.message, one.with);
+    log::write_unlimited(one.at, one.message, one.with);
   log::info("starting an etcd server",
             {{"etcd-version", etcd_version},
              {"troupe-commit", git_commit()},
@@ -222,12 +225,15 @@ void log_console(const std::vector<listen_address>& addresses, const node_config
 }
 
 void log_serving(const node& running, const node_config& config) {
+  for (const auto& address : config.listen_peer)
+    log::info("serving peer traffic", {{"address", text_of(address)}});
   log::info("now serving peer/client/metrics",
             {{"local-member-id", fmt::format("{:x}", running.id().value)},
              {"cluster-id", fmt::format("{:x}", running.cluster().value)},
              {"initial-advertise-peer-urls", config.advertise_peer_urls},
              {"listen-client-urls", texts_of(running.client_addresses())}});
   log::info("ready to serve client requests");
+  log::info("grpc service status changed", {{"service", ""}, {"status", "SERVING"}});
   log_client_listeners(running.client_addresses(),
                        config.listen_client_http.empty() ? "grpc+http" : "grpc");
   log_client_listeners(running.http_addresses(), "http");
@@ -263,6 +269,15 @@ bool is_end_signal_pending() {
 
 } // namespace
 
+void notify_ready() {
+  log::info("notifying init daemon");
+  if (const int result = sd_notify(0, "READY=1"); result < 0)
+    log::error("failed to notify systemd for readiness",
+               {{"error", std::generic_category().message(-result)}});
+  else
+    log::info("successfully notified init daemon");
+}
+
 void block_end_signals() {
   auto blocked = end_signals();
   pthread_sigmask(SIG_BLOCK, &blocked, nullptr);
@@ -293,11 +308,15 @@ int serve(const options::server_options& wanted) {
   bool ready = false;
   for (auto waited = slice; !ready && !removed && waited <= readiness_patience; waited += slice)
     ready = running->await_ready(slice);
-  if (!ready)
+  if (ready)
+    log::info("published local member to cluster through raft",
+              {{"local-member-id", fmt::format("{:x}", running->id().value)},
+               {"cluster-id", fmt::format("{:x}", running->cluster().value)}});
+  else
     log::warn("the member has no leader yet or is still catching up; serving only requests that "
               "need no leader");
   log_serving(*running, config);
-  sd_notify(0, "READY=1");
+  notify_ready();
   auto received = wait_for_end();
   sd_notify(0, "STOPPING=1");
   if (removed) {
@@ -311,6 +330,7 @@ int serve(const options::server_options& wanted) {
   log::info("closing etcd server", {{"name", config.name}, {"data-dir", config.data_dir}});
   running->shutdown(drain_time);
   running.reset();
+  stamp_stopped_member(config.data_dir);
   log::info("closed etcd server", {{"name", config.name}, {"data-dir", config.data_dir}});
   return 0;
 }
@@ -337,7 +357,7 @@ int serve(const options::relay_options& wanted) {
   set_allocator_decay(std::chrono::milliseconds{200});
   auto running = relay::launch(config);
   log::info("relay is listening",
-            {{"endpoints", config.endpoints},
+            {{"endpoints", dial::redacted(config.endpoints)},
              {"listen-client-urls", texts_of(running->client_addresses())},
              {"listen-metrics-urls", texts_of(running->metrics_addresses())},
              {"listen-subscription-urls", texts_of(running->subscription_addresses())}});
@@ -350,7 +370,10 @@ int serve(const options::relay_options& wanted) {
     log::info("ready to serve client requests");
   else
     log::warn("the relay has no upstream watch yet; it reports unhealthy and keeps trying");
-  sd_notify(0, "READY=1");
+  // Scripts for etcd's proxy wait for these.
+  for (const auto* message : {"listening for gRPC proxy client requests", "started gRPC proxy"})
+    log::info(message, {{"address", text_of(running->client_addresses().front())}});
+  notify_ready();
   const auto received = wait_for_end();
   sd_notify(0, "STOPPING=1");
   log::info("received signal; shutting down",

@@ -1,16 +1,18 @@
 #include "apps/troupe/server_options.hpp"
 
 #include "actors/node/data/data_directory.hpp"
+#include "actors/peer/dialer.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/config_file.hpp"
 #include "apps/troupe/default_values.hpp"
+#include "apps/troupe/feature_gates.hpp"
 #include "apps/troupe/log_options.hpp"
+#include "apps/troupe/tolerated_values.hpp"
 #include "apps/troupe/transport_security.hpp"
 
 #include <algorithm>
-#include <boost/algorithm/string/trim.hpp>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <filesystem>
-#include <map>
 
 namespace troupe::options {
 
@@ -58,34 +60,45 @@ console_mode console_mode_of(const settings& given) {
   return given.text("console") == "on" ? console_mode::on : console_mode::off;
 }
 
-/// The gates that are switched, each as it is said last.
-std::map<std::string, bool> feature_gates(const settings& given) {
-  std::map<std::string, bool> result;
-  for (const auto& part : given.list("feature-gates")) {
-    const auto equals = part.find('=');
-    result[boost::algorithm::trim_copy(part.substr(0, equals))] =
-      parse_boolean(boost::algorithm::trim_copy(part.substr(equals + 1))).value();
-  }
-  return result;
+void add_feature_gates(const settings& given, node_config& node, std::vector<notice>& notices) {
+  const feature_gates gates{given};
+  if (const auto names = gates.without_effect(); !names.empty())
+    notices.push_back(
+      {log::level::warn, "these feature gates have no effect", {{"feature-gates", names}}});
+  node.check_state = gates.is_on("InitialCorruptCheck");
+  node.prioritize_revocations = gates.is_on("PriorityRequest");
+  if (!gates.is_on("SetMemberLocalAddr"))
+    return;
+  const auto urls = texts(given.urls("initial-advertise-peer-urls"));
+  node.peer_local_address = peer::local_address_of(urls);
+  if (node.peer_local_address.empty())
+    notices.push_back(
+      {log::level::warn,
+       "unable to set a member local address due to lack of suitable local addresses",
+       {{"advertise-peer-urls", urls}}});
+  else
+    notices.push_back(
+      {log::level::info, "setting member local address", {{"LocalAddr", node.peer_local_address}}});
 }
 
-bool checks_state(const settings& given) {
-  const auto gates = feature_gates(given);
-  for (const char* name : {"InitialCorruptCheck", "AllAlpha"})
-    if (auto gate = gates.find(name); gate != gates.end())
-      return gate->second;
-  return given.boolean("experimental-initial-corrupt-check");
-}
-
-std::string data_dir_of(const settings& given) {
-  return given.is_set("data-dir") && !given.text("data-dir").empty()
-           ? given.text("data-dir")
-           : given.text("name") + ".troupe";
-}
-
-bool has_member(const std::filesystem::path& data_dir) {
+bool is_present(const std::filesystem::path& path) {
   std::error_code ignored;
-  return std::filesystem::exists(data_dir / data_directory::identity_name, ignored);
+  return std::filesystem::exists(path, ignored);
+}
+
+std::filesystem::path data_dir_of(const settings& given) {
+  if (given.is_set("data-dir") && !given.text("data-dir").empty())
+    return given.text("data-dir");
+  const std::filesystem::path own = given.text("name") + ".troupe";
+  // The default target of `etcdutl snapshot restore`.
+  const std::filesystem::path restored = given.text("name") + ".etcd";
+  return !is_present(own) && is_present(restored / data_directory::identity_name) ? restored : own;
+}
+
+/// etcd's data counts too: the member will not be new once that is migrated.
+bool has_member(const std::filesystem::path& data_dir) {
+  return is_present(data_dir / data_directory::identity_name)
+         || is_present(data_dir / "member/snap/db");
 }
 
 /// As in etcd, a cost that bcrypt does not have selects the default.
@@ -100,34 +113,32 @@ std::uint32_t bcrypt_cost_of(const settings& given, std::vector<notice>& notices
   return preset;
 }
 
-void add_security(const settings& given, node_config& node, std::vector<notice>& notices) {
-  node.client_tls = client_tls_of(given, notices);
-  node.client_cert_auth = node.client_tls && given.boolean("client-cert-auth");
-  node.peer_tls = peer_tls_of(given, notices);
+void add_auth(const settings& given, node_config& node, std::vector<notice>& notices) {
   node.auth_token = given.text("auth-token");
   if (const auto seconds = given.count("auth-token-ttl"); seconds > 0)
     node.auth_token_ttl = std::chrono::seconds{static_cast<std::int64_t>(seconds)};
   node.bcrypt_cost = bcrypt_cost_of(given, notices);
 }
 
-/// Checks the TLS flags of both ports.
-void check_ports(const settings& given, problem_list& problems) {
-  std::vector<notice> ignored;
+void add_tls(const settings& given, problem_list& problems, node_config& node,
+             std::vector<notice>& notices) {
   problems.check({"cert-file", "key-file", "auto-tls", "client-cert-file", "client-key-file",
                   "client-cert-auth", "client-crl-file", "client-cert-allowed-cn",
                   "client-cert-allowed-hostname", "listen-client-urls", "listen-client-http-urls",
                   "listen-metrics-urls", "trusted-ca-file", "tls-min-version", "tls-max-version",
                   "self-signed-cert-validity"},
-                 [&] { client_tls_of(given, ignored); });
+                 [&] { node.client_tls = client_tls_of(given, notices); });
+  node.client_cert_auth = node.client_tls && given.boolean("client-cert-auth");
   problems.check({"peer-cert-file", "peer-key-file", "peer-auto-tls", "peer-client-cert-file",
                   "peer-client-key-file", "peer-client-cert-auth", "peer-crl-file",
                   "peer-cert-allowed-cn", "peer-cert-allowed-hostname", "listen-peer-urls",
                   "peer-trusted-ca-file", "tls-min-version", "tls-max-version",
-                  "self-signed-cert-validity", "initial-cluster"},
-                 [&] { peer_tls_of(given, ignored); });
+                  "self-signed-cert-validity"},
+                 [&] { node.peer_tls = peer_tls_of(given, notices); });
 }
 
-node_config node_of(const settings& given) {
+/// Returns the settings that are usable even if a check fails.
+node_config places_of(const settings& given) {
   node_config node;
   node.name = given.text("name");
   node.data_dir = data_dir_of(given);
@@ -137,6 +148,11 @@ node_config node_of(const settings& given) {
   node.listen_metrics = addresses(given.urls("listen-metrics-urls"));
   node.listen_peer = addresses(given.urls("listen-peer-urls"));
   node.listen_subscription = addresses(given.urls("listen-subscription-urls"));
+  return node;
+}
+
+/// @pre all checks have passed.
+void add_checked(const settings& given, node_config& node) {
   node.max_remote_subscriptions =
     static_cast<std::uint32_t>(given.count("max-remote-subscriptions"));
   node.advertise_client_urls = texts(given.urls("advertise-client-urls"));
@@ -167,13 +183,12 @@ node_config node_of(const settings& given) {
                     .timeout = given.duration("grpc-keepalive-timeout")};
   node.watch_progress_notify_interval = given.duration("watch-progress-notify-interval");
   node.auto_compaction = compaction_of(given);
-  node.check_state = checks_state(given);
   node.check_state_interval =
     std::chrono::ceil<std::chrono::seconds>(given.duration("corrupt-check-time"));
   node.json_gateway = given.boolean("enable-grpc-gateway");
   node.enable_v2 = given.boolean("enable-v2");
   node.console = console_mode_of(given);
-  node.cors = given.list("cors");
+  node.cors = split_list(boost::algorithm::to_lower_copy(given.text("cors")));
   node.host_whitelist = given.list("host-whitelist");
   node.extensive_metrics = given.text("metrics") == "extensive";
   node.auto_rejoin = given.boolean("auto-rejoin");
@@ -182,7 +197,7 @@ node_config node_of(const settings& given) {
   node.threads.edge_systems = static_cast<unsigned>(given.count("client-io-threads"));
   node.threads.inline_actors = given.boolean("inline-actors");
   node.skiplist_memtable = given.boolean("skiplist-memtable");
-  return node;
+  node.etcd_snapshots = given.text("snapshot-format") == "etcd";
 }
 
 /// A setting under its old name is passed on unless today's name is set too.
@@ -194,12 +209,11 @@ settings with_successors(const settings& given) {
   return result;
 }
 
-std::vector<std::string> names_of(const settings& given, treatment wanted, bool only_different) {
-  std::vector<std::string> result;
-  for (const auto& [name, which] : given.flags())
-    if (which->treated == wanted && (!only_different || given.differs(*which)))
-      result.push_back(name);
-  return result;
+bool has_no_effect(const flag& which) {
+  if (which.treated != treatment::old)
+    return which.treated == treatment::no_effect || which.treated == treatment::ignored;
+  return which.successor.empty() ? !feature_gates::is_set_by(which.name)
+                                 : find_flag(which.successor)->treated == treatment::no_effect;
 }
 
 /// Returns "name=value" for the numbers that a leading zero makes octal.
@@ -217,83 +231,38 @@ std::vector<std::string> octal_numbers(const settings& given) {
   return result;
 }
 
-std::vector<notice> notices_of(const settings& given, const node_config& node) {
+std::vector<notice> notices_of(const settings& given) {
   std::vector<notice> result;
   auto warn = [&](std::string message, std::vector<log::field> with) {
     result.push_back({log::level::warn, std::move(message), std::move(with)});
   };
-  if (auto names = names_of(given, treatment::no_effect, true); !names.empty())
-    warn("these flags have no effect", {{"flags", names}});
-  std::vector<std::string> gates;
-  for (const auto& [name, on] : feature_gates(given))
-    if (on && name != "InitialCorruptCheck")
-      gates.push_back(name);
-  if (!gates.empty())
-    warn("these feature gates have no effect", {{"feature-gates", gates}});
-  if (auto names = names_of(given, treatment::old, false); !names.empty())
-    warn("these flags are deprecated; use their present names", {{"flags", names}});
+  std::vector<std::string> ignored;
+  std::vector<std::string> deprecated;
+  for (const auto& [name, which] : given.flags()) {
+    if ((has_no_effect(*which) && given.differs(*which)) || given.is_set(which->successor))
+      ignored.push_back(name);
+    else if (which->treated == treatment::old)
+      deprecated.push_back(name);
+  }
+  if (!ignored.empty())
+    warn("these flags have no effect", {{"flags", ignored}});
+  if (!deprecated.empty())
+    warn("these flags are deprecated; use their present names", {{"flags", deprecated}});
   if (auto numbers = octal_numbers(given); !numbers.empty())
     warn("numbers with a leading zero are octal", {{"flags", numbers}});
-  if (node.name == "default")
+  if (given.text("name") == "default")
     warn("it isn't recommended to use default name, please set a value for --name. Note that etcd "
          "might run into issue when multiple members have the same default name",
-         {{"name", node.name}});
+         {{"name", "default"}});
   return result;
 }
 
-/// Variables and flags that a configuration file silences.
-std::vector<notice> silenced(const settings& flags) {
-  std::vector<notice> result;
-  std::vector<std::string> names;
-  for (const auto& [name, which] : flags.flags())
-    if (name != "config-file")
-      names.push_back(name);
-  if (!names.empty())
-    result.push_back({log::level::warn,
-                      "these flags are ignored because --config-file is set",
-                      {{"flags", names}}});
-  return result;
-}
-
-server_options from_file(const std::string& path, const settings& flags) {
-  auto problems = problem_list::for_file();
-  auto warnings = silenced(flags);
-  const auto given = read_config_file(path, problems, warnings);
-  auto result = check(given, std::move(problems));
-  result.notices.insert(result.notices.begin(), warnings.begin(), warnings.end());
-  result.notices.insert(
-    result.notices.begin(),
-    {log::level::info,
-     "loaded server configuration, other configuration command line flags and environment "
-     "variables will be ignored if provided",
-     {{"path", path}}});
-  return result;
-}
-
-server_options from_flags(settings given, const environment& variables) {
-  auto unknown = add_environment(variables, given);
-  if (given.is_set("listen-client-urls") && !given.is_set("advertise-client-urls"))
-    throw option_error(1, "--advertise-client-urls is required when --listen-client-urls is set "
-                          "explicitly");
-  auto result = check(given);
-  for (const auto& name : unknown)
-    result.notices.push_back(
-      {log::level::warn, "unrecognized environment variable", {{"environment-variable", name}}});
-  return result;
-}
-
-} // namespace
-
-server_options check(const settings& as_given, problem_list problems) {
-  const auto given = with_defaults(with_successors(as_given));
-  check_nothing_missing(given, problems);
-  check_urls(given, problems);
+void check_bootstrap(const settings& given, bool is_new, problem_list& problems) {
   problems.check({"name"}, [&] { check_name(given); });
   problems.check({"initial-cluster-state"}, [&] { check_cluster(given); });
   problems.check({"initial-cluster"}, [&] { founding_cluster(given); });
   problems.check({"discovery-srv", "discovery-endpoints", "discovery-token", "initial-cluster"},
                  [&] { check_bootstrap_method(given); });
-  const bool is_new = !has_member(data_dir_of(given));
   if (is_new)
     problems.check({"discovery-srv", "discovery-srv-name", "discovery-endpoints", "discovery-user",
                     "discovery-password", "initial-advertise-peer-urls", "initial-cluster-state",
@@ -306,37 +275,124 @@ server_options check(const settings& as_given, problem_list problems) {
     problems.check({"initial-cluster", "listen-peer-urls", "name", "data-dir"},
                    [&] { check_peer_schemes(given); });
   }
+}
+
+/// The result has the errors that `problems` collects.
+server_options evaluate(const settings& as_given, problem_list problems) {
+  server_options result;
+  auto& notices = result.notices;
+  notices = notices_of(as_given);
+  auto given = with_defaults(with_successors(as_given));
+  const bool is_new = !has_member(data_dir_of(given));
+  replace_unusable_values(given, notices);
+  if (!is_new)
+    drop_unused_bootstrap_flags(given, notices);
+  problems.check({"initial-cluster"}, [&] { infer_advertised_peer_urls(given, notices); });
+  check_nothing_missing(given, problems);
+  check_urls(given, problems);
+  check_bootstrap(given, is_new, problems);
   problems.check({"cipher-suites", "tls-min-version", "tls-max-version"},
                  [&] { check_tls_protocol(given); });
   problems.check({"election-timeout", "heartbeat-interval"}, [&] { check_timing(given); });
   check_values(given, problems);
-  check_log_flags(given, problems);
-  check_ports(given, problems);
-  problems.throw_if_any();
-  server_options result;
-  result.node = node_of(given);
+  result.node = places_of(given);
+  problems.check({"feature-gates"}, [&] { add_feature_gates(given, result.node, notices); });
+  problems.check({"log-level"}, [&] { result.log = log_of(given); });
+  add_tls(given, problems, result.node, notices);
+  add_auth(given, result.node, notices);
+  result.log_rotation = log_rotation_of(given, notices);
   result.discovery = discovery_of(given);
-  result.log = log_of(given);
+  result.problems = problems.texts();
+  if (!result.problems.empty())
+    return result;
+  add_checked(given, result.node);
   result.client_io_threads_is_set = given.is_set("client-io-threads");
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");
   for (const auto& [name, urls] : result.node.initial_cluster)
     for (const auto& one : urls)
       result.initial_cluster += (result.initial_cluster.empty() ? "" : ",") + name + "=" + one;
-  result.notices = notices_of(as_given, result.node);
-  add_security(given, result.node, result.notices);
-  result.log_rotation = log_rotation_of(given, result.notices);
   return result;
 }
 
+/// Names the flags and variables that a configuration file overrides.
+void warn_of_overridden(const settings& flags, const environment& variables,
+                        std::vector<notice>& notices) {
+  std::vector<std::string> names;
+  for (const auto& [name, which] : flags.flags())
+    if (name != "config-file" && !is_action(*which))
+      names.push_back(name);
+  if (!names.empty())
+    notices.push_back({log::level::warn,
+                       "these flags are ignored because --config-file is set",
+                       {{"flags", names}}});
+  names.clear();
+  for (const auto& [name, value] : variables)
+    for (const auto prefix : flags.known().variable_prefixes)
+      if (name.starts_with(prefix) && !name.ends_with("_CONFIG_FILE") && !value.empty())
+        names.push_back(name);
+  if (!names.empty())
+    notices.push_back({log::level::warn,
+                       "these variables are ignored because --config-file is set",
+                       {{"variables", names}}});
+}
+
+server_options from_file(const std::string& path, const command_line& line,
+                         const environment& variables) {
+  auto problems = problem_list::for_file();
+  std::vector<notice> notices{
+    {log::level::info,
+     "loaded server configuration, other configuration command line flags and environment "
+     "variables will be ignored if provided",
+     {{"path", path}}}};
+  warn_of_overridden(line.given, variables, notices);
+  server_options result;
+  try {
+    const auto given = read_config_file(path, problems, notices);
+    result = evaluate(given, std::move(problems));
+  } catch (const option_error& unreadable) {
+    result.problems = unreadable.problems;
+    result.node.data_dir.clear();
+  }
+  const auto earlier = line.problems.texts();
+  result.problems.insert(result.problems.begin(), earlier.begin(), earlier.end());
+  result.notices.insert(result.notices.begin(), notices.begin(), notices.end());
+  return result;
+}
+
+server_options from_flags(settings given, problem_list problems, const environment& variables) {
+  const auto unknown = add_environment(variables, given, problems);
+  for (const auto& [name, which] : given.flags())
+    problems.locate(*which, 0);
+  problems.check({"advertise-client-urls"}, [&] {
+    if (given.is_set("listen-client-urls") && !given.is_set("advertise-client-urls"))
+      throw option_error(1, "--advertise-client-urls is required when --listen-client-urls is set "
+                            "explicitly");
+  });
+  auto result = evaluate(given, std::move(problems));
+  for (const auto& name : unknown)
+    result.notices.push_back(
+      {log::level::warn, "unrecognized environment variable", {{"environment-variable", name}}});
+  return result;
+}
+
+} // namespace
+
+server_options check(const settings& given) {
+  return evaluate(given, {});
+}
+
 command read_command(std::span<const std::string> arguments, const environment& variables) {
-  auto line = read_command_line(arguments);
-  if (line.wanted != action::run)
+  const auto line = read_command_line(arguments);
+  if (line.wanted != action::run && line.wanted != action::check)
     return {line.wanted, {}};
   auto path = line.given.text("config-file");
   if (path.empty())
     path = variable_of(variables, "config-file");
-  return {action::run, path.empty() ? from_flags(std::move(line.given), variables)
-                                    : from_file(path, line.given)};
+  auto server = path.empty() ? from_flags(line.given, line.problems, variables)
+                             : from_file(path, line, variables);
+  if (line.wanted == action::run && !server.problems.empty())
+    throw option_error{server.problems};
+  return {line.wanted, std::move(server)};
 }
 
 } // namespace troupe::options

@@ -36,6 +36,9 @@ struct server_options {
   bool memory_budget_is_set = false;
   /// False: the number of client I/O threads follows the available CPUs.
   bool client_io_threads_is_set = false;
+  /// Only with --check. If there are any, the other fields hold just the listeners and files that
+  /// can still be checked.
+  std::vector<std::string> problems;
 };
 
 struct command {
@@ -49,6 +52,6 @@ command read_command(std::span<const std::string> arguments, const environment& 
 
 /// Checks the settings against each other and against what this release can do.
 /// @throws option_error (1), in etcd's words where etcd has them.
-server_options check(const settings& given, problem_list problems = {});
+server_options check(const settings& given);
 
 } // namespace troupe::options

@@ -108,9 +108,8 @@ tls::tls_options protocol_of(const settings& given) {
 }
 
 tls::self_signed_options self_signed_of(const settings& given, const std::vector<url>& listeners) {
-  constexpr std::uint64_t max_years = 1000;
   const auto years = given.count("self-signed-cert-validity");
-  if (years == 0 || years > max_years)
+  if (years == 0)
     refuse("--self-signed-cert-validity must be between 1 and 1000 years (set to "
            + std::to_string(years) + ")");
   tls::self_signed_options result{.hosts = {}, .validity_years = static_cast<std::uint32_t>(years)};
@@ -198,6 +197,13 @@ bool is_plaintext_beyond_this_machine(const url& one) {
   return !one.uses_tls() && !one.is_unix() && one.host != "localhost" && !is_loopback(one.host);
 }
 
+bool lists_other_members(const settings& given) {
+  return given.is_set("initial-cluster")
+         && std::ranges::any_of(given.list("initial-cluster"), [&](const std::string& member) {
+              return !member.starts_with(given.text("name") + "=");
+            });
+}
+
 notice unauthenticated_peers(const settings& given, const std::string& advice) {
   return warning("peer traffic is not authenticated: any host that reaches the peer port can act "
                  "as a member; "
@@ -246,7 +252,7 @@ std::optional<tls::tls_options> peer_tls_of(const settings& given, std::vector<n
   const auto flags = peer_flags();
   const auto listeners = given.urls("listen-peer-urls");
   warn_of_plaintext(given, flags, "HTTP", listeners, notices);
-  if ((uses_discovery(given) || founding_cluster(given).size() > 1)
+  if ((uses_discovery(given) || lists_other_members(given))
       && std::ranges::any_of(listeners, is_plaintext_beyond_this_machine))
     notices.push_back(unauthenticated_peers(given, "use https peer URLs with --peer-cert-file"));
   for (const auto& advertised : given.urls("initial-advertise-peer-urls"))

@@ -29,13 +29,13 @@ client connect_to(const options::discovery_service& service) {
   // The endpoint is not shown: it might contain a password.
   if (!std::ranges::all_of(addresses, &dial::address::is_well_formed))
     throw launch_error{"each of --discovery-endpoints must be host:port, or an http, https, unix "
-                       "or unixs URL without a user"};
+                       "or unixs URL"};
   clients::grpc_options settings{.dial_timeout = service.dial_timeout,
                                  .keepalive_time = service.keepalive_time,
                                  .keepalive_timeout = service.keepalive_timeout,
                                  .tls_flag_prefix = service.tls.prefix};
   if (std::ranges::any_of(addresses, &dial::address::tls))
-    settings.credentials = std::make_shared<dial::tls_credentials>(service.tls);
+    settings.credentials = dial::load_credentials(service.tls);
   auto loop = clients::make_thread_loop();
   auto channels = clients::make_grpc_channels(loop, addresses, settings);
   using std::chrono::milliseconds;
@@ -193,7 +193,7 @@ private:
 void discover_by_service(const options::discovery_service& service, node_config& config) {
   registry members{service, {config.name, config.advertise_peer_urls}};
   log::info("Bootstrapping cluster using v3 discovery.",
-            {{"discovery-endpoints", service.endpoints}});
+            {{"discovery-endpoints", dial::redacted(service.endpoints)}});
   for (auto backoff = first_backoff;; backoff = std::min(2 * backoff, max_backoff)) {
     try {
       config.initial_cluster = members.join();

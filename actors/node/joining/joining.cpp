@@ -108,7 +108,8 @@ peer::inquiry inquiry_to(const std::string& url, const node_config& config,
                          const std::shared_ptr<const clock>& time) {
   const bool allows_plaintext = !std::ranges::all_of(config.listen_peer, &listen_address::tls);
   const auto to = peer::parse_endpoint(url);
-  return {url, allows_plaintext && to && !to->tls ? nullptr : tls, time, inquiry_timeout};
+  return {url, allows_plaintext && to && !to->tls ? nullptr : tls, time, inquiry_timeout,
+          config.peer_local_address};
 }
 
 void refuse_etcd_peer(const char* action, const peer::inquiry_result& reply) {

@@ -7,6 +7,7 @@
 #include "messages/feature_level.hpp"
 #include "messages/proto/record.pb.h"
 #include "messages/version.hpp"
+#include "storage/auth/auth_commands.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -68,6 +69,13 @@ service::announcement announcement_of(const node_config& config, const opened_da
           .command = encode_command(command_kind::publish_member, published.SerializeAsString())};
 }
 
+bool is_lease_revocation(const blob& payload) {
+  auto what = decode_command(payload);
+  if (caller sender; what && what->kind == command_kind::with_caller)
+    auth::unwrap_with_caller(*what, sender);
+  return what && what->kind == command_kind::lease_revoke;
+}
+
 } // namespace
 
 std::chrono::milliseconds raft_tick(const node_config& config) {
@@ -87,6 +95,8 @@ raft::member_config member_config_of(const node_config& config, opened_data& dat
     result.core.promised = (pace.election_ticks - 1) * pace.tick;
   result.core.max_learners = config.max_learners;
   result.core.strict_reconfig_check = config.strict_reconfig_check;
+  if (config.prioritize_revocations)
+    result.core.has_priority = is_lease_revocation;
   result.found = {.hard = data.hard,
                   .before_first = data.before_first,
                   .entries = std::move(data.entries),
@@ -203,12 +213,14 @@ gateway::gateway_core gateway_core_of(const node_config& config, metrics::node_m
           metrics.add_caller()};
 }
 
-service::page_core page_core_of(const node_config& config) {
+service::page_core page_core_of(const node_config& config, bool is_relay) {
   return service::page_core{{.probe_edge = probe_edge,
                              .probe_timeout = request_timeout(config),
                              .server_version = std::string{etcd_version},
                              .cluster_version = std::string{etcd_cluster_version},
-                             .storage_version = std::string{etcd_cluster_version}}};
+                             .storage_version = std::string{etcd_cluster_version},
+                             .command_line = config.command_line,
+                             .is_relay = is_relay}};
 }
 
 } // namespace troupe

@@ -8,8 +8,8 @@
 #include "actors/apply/auto_compaction.hpp"
 #include "actors/lease/lease_calls.hpp"
 #include "actors/lease/lease_core.hpp"
-#include "actors/node/node_config.hpp"
 #include "actors/node/data/opened_data.hpp"
+#include "actors/node/node_config.hpp"
 #include "actors/raft/member.hpp"
 #include "actors/snapshot/sender_core.hpp"
 #include "actors/watch/session/watch_service.hpp"
@@ -68,6 +68,6 @@ service::service_core service_core_of(const node_config& config, const opened_da
 gateway::gateway_core gateway_core_of(const node_config& config, metrics::node_metrics& metrics,
                                       std::shared_ptr<output_budget> output);
 
-service::page_core page_core_of(const node_config& config);
+service::page_core page_core_of(const node_config& config, bool is_relay = false);
 
 } // namespace troupe

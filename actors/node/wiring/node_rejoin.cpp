@@ -3,6 +3,7 @@
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "actors/node/data/old_files.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/node/joining/directory_check.hpp"
@@ -41,8 +42,11 @@ std::chrono::milliseconds refusal_delay(const node_config& config) {
 void node::parts::launch() {
   if (config.peer_tls)
     peer_certificates = std::make_shared<tls::tls_context>(*config.peer_tls);
-  if (!config.auto_rejoin)
+  const auto root = absolute_path(config.data_dir);
+  if (!config.auto_rejoin) {
+    check_member_directory(root);
     return start();
+  }
   config.on_fatal = [this, report = config.on_fatal](const std::string& reason) {
     if (std::error_code error;
         std::filesystem::exists(config.data_dir / data_directory::disowned_name, error)
@@ -53,8 +57,8 @@ void node::parts::launch() {
       report(reason);
     }
   };
-  const auto root = absolute_path(config.data_dir);
   try {
+    check_member_directory(root);
     if (config.initial_cluster.size() > 1 && !data_directory{*files, root.string()}.identity()) {
       if (config.force_new_cluster)
         throw launch_error{"--force-new-cluster needs a member's data, but " + root.string()

@@ -64,6 +64,7 @@ peer::peer_config peer_port_of(const node_config& config,
   for (const auto& address : config.listen_peer)
     result.listen.push_back({{address.host, address.port}, address.tls, address.unix_path});
   result.tls = std::move(certificates);
+  result.local_address = config.peer_local_address;
   // A follower campaigns early when its link to the leader closes, so a link must tolerate silence
   // for at least an election timeout.
   const std::chrono::milliseconds timeout{config.election_timeout_ms};

@@ -1,7 +1,7 @@
 #include "actors/api/metrics/node_metrics.hpp"
-#include "actors/node/wiring/client_port.hpp"
-#include "actors/node/wiring/monotonic_clock.hpp"
 #include "actors/node/node_config.hpp"
+#include "actors/node/wiring/client_port.hpp"
+#include "actors/runtime/monotonic_clock.hpp"
 #include "messages/type_ids.hpp"
 
 #include <caf/send.hpp>

@@ -1,6 +1,6 @@
 #include "actors/api/metrics/node_metrics.hpp"
 #include "actors/node/wiring/core_actors.hpp"
-#include "actors/node/wiring/monotonic_clock.hpp"
+#include "actors/runtime/monotonic_clock.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/memory_state_files.hpp"

@@ -29,6 +29,8 @@ troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE
 if(TROUPE_CONSOLE)
   troupe_python_test(troupe_console_routes SCRIPT console_routes_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 endif()
+troupe_python_test(troupe_preflight SCRIPT preflight_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(troupe_3_7_additions SCRIPT etcd_3_7_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_configuration SCRIPT configuration_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 
 troupe_test_program(spoil_state SOURCES spoil_state.cpp LINKS troupe_storage)

@@ -127,7 +127,7 @@ class Cluster(Running):
         members[0].log_path.unlink()
         members[0].start()
         self.assertIn(members[0].wait_end(), (0, 1), "at once, or when it has read so far in its log")
-        self.assertIn("the member has been permanently removed from the cluster", members[0].log_tail(1))
+        self.assertIn("the member has been permanently removed from the cluster", members[0].log_path.read_text())
         for member in rest:
             member.kill()
 

@@ -109,7 +109,8 @@ TEST(command_line, help_and_version_ask_for_nothing_else) {
 
 TEST(command_line, flags_that_etcd_ignores_are_ignored) {
   auto options = accept({"--name", "n", "--force", "-v=3", "--snapshot", "--vv"});
-  EXPECT_TRUE(options.notices.empty());
+  EXPECT_EQ(noted(options, "these flags have no effect", "flags"),
+            (std::vector<std::string>{"force", "snapshot", "v", "vv"}));
 }
 
 } // namespace

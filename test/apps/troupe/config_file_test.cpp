@@ -90,16 +90,6 @@ TEST_F(config_file, can_be_named_by_a_variable) {
   EXPECT_EQ(accept({}, {{"TROUPE_CONFIG_FILE", path_.string()}}).node.name, "file");
 }
 
-TEST_F(config_file, refuses_an_unknown_key_with_a_suggestion) {
-  auto end = read_file("name: a\nelection-timeuot: 5\n");
-  EXPECT_EQ(end.exit_code, 1);
-  EXPECT_EQ(end.error, "configuration file, line 2: unknown key \"election-timeuot\"; did you mean "
-                       "\"election-timeout\"?");
-  end = read_file("peer-transport-security:\n  cert-fiel: x\n");
-  EXPECT_EQ(end.error, "configuration file, line 2: unknown key \"cert-fiel\"; did you mean "
-                       "\"cert-file\"?");
-}
-
 TEST_F(config_file, configures_tls_in_a_section_for_each_port) {
   const auto end = read_file(R"(
 listen-client-urls: https://127.0.0.1:1

@@ -40,6 +40,10 @@ protected:
     return options_of(content).node;
   }
 
+  std::vector<std::string> ignored_in(const std::string& content) const {
+    return noted(options_of(content), "ignoring a key of the configuration file", "detail");
+  }
+
   std::vector<std::string> errors_of(const std::string& content) const {
     const auto end = load(content);
     EXPECT_EQ(end.exit_code, 1);
@@ -124,7 +128,7 @@ TEST_F(config_forms, gives_every_empty_value_its_default) {
     for (const auto& section : flag_sections())
       for (const auto& one : section.flags)
         if (!std::set<std::string_view>{"name", "initial-cluster", "initial-cluster-token",
-                                        "config-file", "help", "version"}
+                                        "config-file", "help", "version", "check"}
                .contains(one.name))
           content += std::string{one.name} + ": " + empty + "\n";
     const auto options = options_of("name: m\n" + content);
@@ -200,7 +204,7 @@ TEST_F(config_forms, reads_any_line_ends_and_byte_order_marks) {
     EXPECT_EQ(node.name, "m2") << form;
     EXPECT_EQ(node.max_txn_ops, 77U) << form;
   }
-  EXPECT_THAT(load("name: a\r\rnmae: b\r").error, HasSubstr("line 3: unknown key"));
+  EXPECT_THAT(load("name: a\r\rpre-vote: b\r").error, HasSubstr("line 3: invalid value"));
 }
 
 TEST_F(config_forms, reads_utf16_and_utf32_without_a_byte_order_mark) {
@@ -240,12 +244,13 @@ TEST_F(config_forms, names_the_cause_of_an_unreadable_file) {
   EXPECT_THAT(load(R"({"name": "\ud83d\ude00"})").error, HasSubstr("has a surrogate pair"));
   EXPECT_THAT(load("// member 1\n{\n\"name\": \"a\"}").error, HasSubstr("line 1 has a // comment"));
   EXPECT_THAT(load(R"(data-dir: "d\0")").error, HasSubstr("contains a NUL"));
-  EXPECT_EQ(
-    load("{discovery-password:secret}").error,
-    "configuration file, line 1: expected a colon and a space after \"discovery-password\"");
+  EXPECT_THAT(ignored_in("{discovery-password:secret}"),
+              ElementsAre("expected a colon and a space after \"discovery-password\""));
   EXPECT_THAT(load("ETCD_NAME=a\n").error, HasSubstr("\"key: value\""));
-  EXPECT_THAT(load("\xc2\xa0name: a\n").error, HasSubstr(R"(unknown key "\xc2\xa0name")"));
-  EXPECT_THAT(load("socket-options:\n  name: a\n").error, HasSubstr("belongs at the top level"));
+  EXPECT_THAT(ignored_in("\xc2\xa0name: a\n"),
+              ElementsAre(HasSubstr(R"(unknown key "\xc2\xa0name")")));
+  EXPECT_THAT(ignored_in("socket-options:\n  name: a\n"),
+              ElementsAre(HasSubstr("belongs at the top level")));
   EXPECT_THAT(read({"--config-file", config_path.parent_path()}).error,
               HasSubstr("Is a directory"));
 }
@@ -286,35 +291,91 @@ TEST_F(config_forms, warns_of_text_that_does_not_count) {
               ElementsAre(config_path.string()));
 }
 
+TEST_F(config_forms, warns_of_keys_that_etcd_ignores) {
+  EXPECT_THAT(ignored_in("election-timeuot: 5"),
+              ElementsAre(R"(unknown key "election-timeuot"; did you mean "election-timeout"?)"));
+  for (const auto* content :
+       {"colour: [red]", "version: 3", "tls: &t {cert-file: c}\npeer-transport-security: {<<: *t}",
+        "check: true", "debug: maybe", "log-package-levels: {a: b}", "proxy: on",
+        "x-tls: {cert-file: c}", "tls: {enabled: no}", "cert-fiel: ''",
+        "peer-transport-security: {insecure-skip-verify: true}",
+        "client-transport-security: {skip-client-san-verification: true}",
+        "client-transport-security: {ca-file: a, trusted-ca-file: b}"})
+    EXPECT_EQ(ignored_in(content).size(), 1U) << content;
+}
+
+TEST_F(config_forms, applies_a_misplaced_security_setting_whose_meaning_is_clear) {
+  const auto options = options_of(R"(
+listen-client-urls: https://127.0.0.1:1
+listen-peer-urls: https://127.0.0.1:2
+client-transport-security: {cert-file: c, key-file: k, ca-file: a, cert-auth: true, crl-file: r}
+peer-transport-security:
+  cert-file: c
+  key-file: k
+  trusted-ca-file: right
+  ca-file: wrong
+  peer-client-cert-auth: true
+  peer_cert_allowed_cn: member
+  tls-min-version: TLS1.3
+  skip-client-san-verification: false
+peer-skip-client-san-verification: true
+peer-trusted-ca-file: ""
+)");
+  const auto client = options.node.client_tls.value_or(tls::tls_options{});
+  const auto peer = options.node.peer_tls.value_or(tls::tls_options{});
+  EXPECT_TRUE(options.node.client_cert_auth);
+  EXPECT_EQ(client.ca, "a");
+  EXPECT_EQ(client.crl, "r");
+  EXPECT_TRUE(peer.clients_at_home);
+  EXPECT_EQ(peer.crl, "");
+  EXPECT_EQ(peer.ca, "right");
+  EXPECT_EQ(peer.min_version, tls::version::tls1_3);
+  EXPECT_THAT(peer.allowed_common_names, ElementsAre("member"));
+  EXPECT_THAT(
+    noted(options, "applying a key of the configuration file that etcd ignores", "detail"),
+    testing::Contains(R"("ca-file" is read as "client-transport-security.trusted-ca-file")"));
+}
+
+TEST_F(config_forms, refuses_an_unclear_security_setting) {
+  EXPECT_THAT(load("peer-transport-security:\n  cert-fiel: x\n").error,
+              HasSubstr(R"(line 2: unknown key "cert-fiel"; did you mean "cert-file"?)"));
+  for (const auto* content :
+       {"client-transport-securty: {auto-tls: true}", "allowed-cn: [a]", "authentication: true",
+        "etcd: {peer: {trusted-ca-file: a}}", "client-ca-file: a", "cypher-suites: [a]",
+        "{client-cert-auth:true}", "client-transport-security: {ca: a}",
+        "client-transport-security: {peer-crl-file: r}", "ClientTLSInfo: {CRLFile: r}"})
+    EXPECT_THAT(load(content).error, HasSubstr("a security setting is never ignored")) << content;
+}
+
 TEST_F(config_forms, reports_all_errors_with_their_lines) {
   EXPECT_THAT(errors_of(R"(log-level: loud
-data-dri: d
+auth-tokn: d
 max-txn-ops: many
 heartbeat-interval: 900
 peer-transport-security:
   auto-tls: perhaps
-proxy: on
+discovery: http://d
 listen-client-urls: https://127.0.0.1:1
-experimental-max-learners: 5e9
+experimental-compact-hash-check-time: 0
 )"),
               ElementsAre(StartsWith("configuration file, line 1: unrecognized level"),
-                          StartsWith("configuration file, line 2: unknown key \"data-dri\""),
+                          StartsWith("configuration file, line 2: unknown key \"auth-tokn\""),
                           StartsWith("configuration file, line 3: invalid value \"many\""),
                           StartsWith("configuration file, line 4: --election-timeout[1000ms]"),
                           StartsWith("configuration file, line 6: invalid value \"perhaps\""),
-                          StartsWith("configuration file, line 7: --proxy"),
+                          StartsWith("configuration file, line 7: --discovery"),
                           StartsWith("configuration file, line 8: TLS key/cert"),
-                          StartsWith("configuration file, line 9: --max-learners")));
+                          StartsWith("configuration file, line 9: --compact-hash-check-time")));
 }
 
 TEST_F(config_forms, omits_errors_that_follow_from_another) {
-  EXPECT_THAT(errors_of("nmae: a\ninitial-cluster: a=http://localhost:2380\n"
+  EXPECT_THAT(errors_of("name: [a]\ninitial-cluster: a=http://localhost:2380\n"
                         "heartbeat-interval: 900\nelection-timeout: 9s\n"),
               ElementsAre(HasSubstr("line 1: "), HasSubstr("line 4: ")));
 }
 
 TEST_F(config_forms, counts_the_errors_beyond_a_hundred) {
-  const auto errors = errors_of(repeat_text("unheard-of: 1\n", 130));
+  const auto errors = errors_of(repeat_text("pre-vote: 2\n", 130));
   EXPECT_EQ(errors.size(), 101U);
   EXPECT_EQ(errors.back(), "configuration file: 30 more errors");
 }

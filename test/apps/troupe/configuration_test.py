@@ -13,6 +13,7 @@ import urllib.error
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from auth_client import OK, Caller
 from etcd_api import Client  # noqa: E402
 from server_process import Server, free_port, wait_until  # noqa: E402
 
@@ -63,13 +64,21 @@ socket-options:
                 urllib.request.urlopen(f"{server.url}/health", timeout=20)
 
     def test_each_error_of_a_file_is_a_log_line(self):
-        self.file.write_text("log-level: loud\n" + "unheard-of: 1\n" * 30)
+        self.file.write_text("log-level: loud\n" + "pre-vote: 2\n" * 30)
         result = subprocess.run(
             [PROGRAM, "--config-file", self.file], capture_output=True, timeout=30, cwd=self.directory, check=False
         )
         self.assertEqual(result.returncode, 1)
         places = [json.loads(line)["error"].split(":")[0] for line in result.stderr.splitlines()]
         self.assertEqual(places, [f"configuration file, line {line}" for line in range(1, 32)])
+
+    def test_small_quota_admits_small_data(self):
+        with Server(PROGRAM, self.directory, ["--quota-backend-bytes=100000"]) as server, Caller(server) as caller:
+            caller.call("KV/Put", key=b"a")
+            self.assertLess(caller.call("Maintenance/Status").dbSize, 50_000)
+            wait_until(lambda: "space exceeded" in caller.status("KV/Put", key=b"a", value=os.urandom(8000)), "NOSPACE")
+            caller.call("KV/Compact", revision=caller.call("KV/DeleteRange", key=b"a").header.revision)
+            wait_until(lambda: caller.status("KV/Put", key=b"a") == OK, "free space")
 
     def rotating_server(self, log, **settings):
         rotation = json.dumps({"maxsize": 1, **settings})

@@ -47,9 +47,16 @@ TEST(log_options, rotates_at_100_mib_by_default) {
 TEST(log_options, starts_with_a_warning_about_bad_rotation_settings) {
   for (const auto* json : {"{maxsize: 1}", "[]", "5"})
     EXPECT_THAT(rotation_warning(json), HasSubstr("improperly formatted log rotation config"));
-  for (const auto* json : {R"({"maxsize": "1"})", R"({"maxsize": -1})", R"({"maxage": 1.5})",
-                           R"({"compress": 1})", R"({"maxbackup": 1})"})
+  for (const auto* json :
+       {R"({"maxsize": "1"})", R"({"maxsize": -1})", R"({"maxage": 1.5})", R"({"compress": 1})"})
     EXPECT_THAT(rotation_warning(json), HasSubstr("invalid log rotation config")) << json;
+}
+
+TEST(log_options, rotates_despite_an_unknown_key) {
+  const auto options = read_rotation(R"({"maxbackup": 1})").result.server;
+  EXPECT_TRUE(options.log_rotation);
+  EXPECT_THAT(noted(options, "ignoring an unknown key in --log-rotation-config-json", "key"),
+              testing::ElementsAre("maxbackup"));
 }
 
 TEST(log_options, rotates_a_single_file) {

@@ -101,6 +101,7 @@ class Running(unittest.TestCase):
 
     def test_a_pipe_gets_the_field_names_of_etcd(self):
         server = self.start("--max-wals", "7", "--pre-vote=false")
+        wait_until(lambda: "successfully notified" in server.log_path.read_text(), server.log_tail)
         lines = self.lines(server)
         for line in lines:
             self.assertEqual(list(line)[:4], ["level", "ts", "caller", "msg"])

@@ -170,7 +170,7 @@ class Service(Discovering):
         with self.store:
             pass
         self.assert_refused(self.member("m1"), "troupectl migrate")
-        member = self.member("m2", "--discovery-endpoints=http://root:hunter2@127.0.0.1:1")
+        member = self.member("m2", "--discovery-endpoints=http://root:hunter2@127.0.0.1")
         self.assert_refused(member, "must be host:port")
         self.assertNotIn("hunter2", member.log())
 
