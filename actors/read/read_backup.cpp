@@ -8,6 +8,16 @@
 
 namespace troupe::read {
 
+namespace {
+
+rpc_answer refuse_conversion(call_id call, const storage::storage_error& failure) {
+  const auto text = std::string{"cannot build a snapshot in etcd's format: "} + failure.what();
+  log::warn("failed to send database snapshot to client", {{"error", text}});
+  return refuse_with(call, errc::internal, text);
+}
+
+} // namespace
+
 rpc_answer read_core::start_backup(const read_call& call, const clock& time) {
   if (backups_.size() >= max_backups)
     return refuse_with(call.call, errc::too_many_requests);
@@ -50,10 +60,7 @@ std::vector<rpc_answer> read_core::on_converted(call_id call, const converted_sn
   backups_.erase(backup);
   if (result.store_is_damaged)
     return {refuse_damaged_backup(call, *result.failure)};
-  const auto text =
-    std::string{"cannot build a snapshot in etcd's format: "} + result.failure->what();
-  log::warn("failed to send database snapshot to client", {{"error", text}});
-  return {refuse_with(call, errc::internal, text)};
+  return {refuse_conversion(call, *result.failure)};
 }
 
 rpc_answer read_core::refuse_damaged_backup(call_id call, const storage::storage_error& failure) {
@@ -69,6 +76,8 @@ rpc_answer read_core::next_part(call_id call, open_backup& backup) {
   try {
     backup.stream->next(response);
   } catch (const storage::storage_error& failure) {
+    if (backup.converting)
+      return refuse_conversion(call, failure);
     if (failure.code() != errc::data_damaged)
       throw;
     return refuse_damaged_backup(call, failure);
