@@ -49,6 +49,18 @@ class MemberDirectory(MigrationCase):
         shutil.copytree(copy, self.inner, dirs_exist_ok=True)
         self.assert_stops("member was replaced")
 
+    def test_a_copy_or_a_removal_while_the_member_runs_is_noticed(self):
+        self.start(self.member)
+        copy = shutil.copytree(self.inner, self.home / "copy")
+        self.stop(self.member)
+        shutil.copytree(copy, self.inner, dirs_exist_ok=True)
+        self.assert_stops("member was replaced")
+        (self.member.data_dir / "member-stamp").unlink()
+        self.start(self.member)
+        shutil.rmtree(self.inner)
+        self.stop(self.member)
+        self.assert_stops("member was removed")
+
     def test_a_restore_must_be_moved_as_a_whole(self):
         self.ctl("snapshot", "restore", "b.db", *member_flags(self.member), "--data-dir=new")
         for removed, text in (self.inner, "was replaced"), (self.member.data_dir, "without the rest of its data"):

@@ -3,7 +3,9 @@
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/seed.hpp"
+#include "actors/runtime/log/log.hpp"
 #include "storage/etcd/input_file.hpp"
+#include "storage/fs/posix_file_system.hpp"
 #include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
@@ -27,7 +29,7 @@ constexpr std::string_view stamp_format = "troupe-member-stamp-1";
 struct member_stamp {
   /// Random, so that two restores of one backup differ.
   std::uint64_t id = 0;
-  /// Rises with each start, so that an old copy of `member/` differs.
+  /// Rises with each start and stop, so that an old copy of `member/` differs.
   std::uint64_t count = 0;
 };
 
@@ -107,6 +109,18 @@ void check_member_directory(const fs::path& data_dir) {
     throw refusal(errc::data_foreign, "replaced", move_all);
   throw refusal(errc::data_damaged, "removed or emptied",
                 "To reset the member, empty the whole data directory and any --wal-dir");
+}
+
+void stamp_stopped_member(const fs::path& data_dir) try {
+  if (!fs::exists(data_dir / member_stamp_name))
+    return;
+  storage::posix_file_system files;
+  const auto lock =
+    files.lock_directory(data_directory::existing(files, data_dir.string()).log_path());
+  check_member_directory(data_dir);
+  stamp_member_directory(files, data_dir);
+} catch (const std::runtime_error& failure) {
+  log::warn("failed to stamp the member directory", {{"error", failure.what()}});
 }
 
 } // namespace troupe

@@ -22,4 +22,8 @@ void stamp_member_directory(storage::file_system& files, const std::filesystem::
 /// `data_foreign` if it was replaced, or moved here without the rest of its data directory.
 void check_member_directory(const std::filesystem::path& data_dir);
 
+/// Stamps the directory of a member that has just stopped, which outdates the copies of `member/`
+/// from its run. If `member/` was changed meanwhile, or a write fails, it only logs a warning.
+void stamp_stopped_member(const std::filesystem::path& data_dir);
+
 } // namespace troupe
