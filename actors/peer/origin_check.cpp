@@ -58,7 +58,7 @@ std::vector<std::string> addresses_of(const std::string& name) {
 } // namespace
 
 name_service system_names() {
-  return {names_of_address, addresses_of};
+  return {first_name_of_address, addresses_of, all_names_of_address};
 }
 
 bool names_address(const tls::certificate_names& names, const std::string& address) {
@@ -78,9 +78,12 @@ bool belongs_to(const tls::certificate_names& names, const std::string& address,
       }))
     return true;
   const auto found = system.names_of(address);
-  return std::ranges::any_of(found, [&](const auto& host) {
+  const auto is_certified = [&](const std::string& host) {
     return std::ranges::any_of(names.hosts, [&](const auto& each) { return matches(host, each); });
-  });
+  };
+  return std::ranges::any_of(found, is_certified)
+         || (!found.empty() && system.more_names_of
+             && std::ranges::any_of(system.more_names_of(address, found.front()), is_certified));
 }
 
 struct origin_check::shared_state {

@@ -19,6 +19,9 @@ namespace troupe::peer {
 struct name_service {
   std::function<std::vector<std::string>(const std::string& address)> names_of;
   std::function<std::vector<std::string>(const std::string& name)> addresses_of;
+  /// Optional. Asked only if no result of `names_of` matches, because it may need another query.
+  std::function<std::vector<std::string>(const std::string& address, const std::string& first)>
+    more_names_of = {};
 };
 
 /// The system's own.

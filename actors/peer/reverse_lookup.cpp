@@ -47,8 +47,7 @@ std::vector<std::string> names_in_dns(const std::string& address) {
 
 } // namespace
 
-std::vector<std::string> names_of_address(const std::string& address) {
-  // getnameinfo returns only the first name, which shows where to find the others.
+std::vector<std::string> first_name_of_address(const std::string& address) {
   std::string unused;
   const auto parsed = look_up({address, 0}, unused);
   char name[NI_MAXHOST];
@@ -57,13 +56,13 @@ std::vector<std::string> names_of_address(const std::string& address) {
                      sizeof name, nullptr, 0, NI_NAMEREQD)
            != 0)
     return {};
-  const std::string first{tls::without_final_dot(name)};
-  if (auto listed = names_in_hosts_file(address); std::ranges::count(listed, first) > 0)
-    return listed;
-  auto result = names_in_dns(address);
-  if (std::ranges::count(result, first) == 0)
-    result.push_back(first);
-  return result;
+  return {std::string{tls::without_final_dot(name)}};
+}
+
+std::vector<std::string> all_names_of_address(const std::string& address,
+                                              const std::string& first) {
+  const auto listed = names_in_hosts_file(address);
+  return std::ranges::count(listed, first) > 0 ? listed : names_in_dns(address);
 }
 
 } // namespace troupe::peer

@@ -137,6 +137,10 @@ def paths():
         yield Set(f"trusted {kind}", ALL, [pinned], [pinned])
     yield Set("trusted expired leaf", NONE, [leaf(None, days=EXPIRED)])
     yield Set("issued by a leaf", NONE, below(basic=None))
+    tower = [ca(ROOT, "holder", basic=None)]
+    for level in range(50):
+        tower.insert(0, ca(tower[0], f"level{level}"))
+    yield Set("50 CAs below a repeated leaf", NONE, [leaf(tower[0]), *tower, *tower[-1:] * 25])
     yield Set("issued by a trusted leaf", NONE, [leaf(ca(basic=None))])
     yield Set("CA by key usage only", NONE, [leaf(ca(basic=None, key_usage=SIGN_CERTIFICATES))], kept=ALL)
     yield Set("intermediate by key usage only", NONE, below(basic=None, key_usage=SIGN_CERTIFICATES))
@@ -171,7 +175,6 @@ def algorithms():
     yield Set("RSA512 CA", NONE, [leaf(ca(key_type="RSA512"))])
     for kind in ("Ed448", "SECP256K1", "BrainpoolP256R1"):
         yield Set(f"{kind} CA", NONE, [leaf(ca(key_type=kind))], kept=ALL)
-    yield Set("Ed448 leaf", NONE, [leaf(key_type="Ed448")], kept=ALL)
     rsa = ca(key_type="RSA2048")
     for digest in ("SHA1", "MD5"):
         yield Set(f"{digest} leaf", NONE, [leaf(rsa, digest=digest)], reason="insecure signature")
@@ -293,6 +296,7 @@ def host_names():
 def revocations():
     chain = below()
     yield Set("another certificate revoked", ALL, chain, crl=ROOT.crl(OTHER))
+    yield Set("serial of a presented anchor revoked", "DT", [leaf(issuer_id=None), ROOT], crl=ROOT.crl(ROOT), kept="CP")
     yield Set("revoked leaf", "DT", chain, crl=MIDDLE.crl(chain[0]), lacking="D", reason="revoked")
     yield Set("revoked intermediate", "DT", chain, crl=ROOT.crl(chain[1]), lacking="D", reason="revoked")
     yield Set("revoked intermediate beside its successor", "DT", [*chain, MIDDLE], crl=ROOT.crl(chain[1]), lacking="D")

@@ -56,6 +56,11 @@ pem_file split_and_note(std::string_view pem, warnings* skipped) {
                                          + " is damaged or incomplete")};
 }
 
+bool is_labeled_certificate(const pem_block& block) {
+  return block.label == PEM_STRING_X509 || block.label == PEM_STRING_X509_OLD
+         || block.label == PEM_STRING_X509_TRUSTED;
+}
+
 struct certificate_parser {
   bool takes_any_label = false;
   /// An invalid certificate is an error even after valid ones.
@@ -65,8 +70,7 @@ struct certificate_parser {
     const auto file = split_and_note(pem, skipped);
     certificate_list result;
     for (const auto& block : file.blocks) {
-      const bool labeled = block.label == PEM_STRING_X509 || block.label == PEM_STRING_X509_OLD
-                           || block.label == PEM_STRING_X509_TRUSTED;
+      const bool labeled = is_labeled_certificate(block);
       if (!labeled && !takes_any_label)
         continue;
       if (auto certificate = block.parse(d2i_X509_AUX)) {
@@ -120,8 +124,11 @@ std::vector<std::filesystem::path> system_ca_files() {
     if (const char* file = variable("SSL_CERT_FILE", bundle);
         result.empty() && access(file, R_OK) == 0)
       result.emplace_back(file);
-  std::istringstream directories{variable("SSL_CERT_DIR", "/etc/ssl/certs:/etc/pki/tls/certs")};
   std::error_code ignored;
+  std::string defaults = "/etc/ssl/certs:/etc/pki/tls/certs";
+  if (!std::filesystem::equivalent(X509_get_default_cert_dir(), "/etc/ssl/certs", ignored))
+    defaults.append(":").append(X509_get_default_cert_dir());
+  std::istringstream directories{variable("SSL_CERT_DIR", defaults.c_str())};
   for (std::string directory; std::getline(directories, directory, ':');)
     for (std::filesystem::directory_iterator at{directory, ignored}; at != end(at);
          at.increment(ignored))
@@ -185,7 +192,7 @@ certificate_list read_system_cas() {
       continue;
     }
     for (const auto& block : content.blocks)
-      if (block.label.ends_with(PEM_STRING_X509) && seen.insert(block.bytes).second)
+      if (is_labeled_certificate(block) && seen.insert(block.bytes).second)
         if (auto certificate = block.parse(d2i_X509_AUX))
           result.push_back(std::move(certificate));
   }

@@ -124,7 +124,7 @@ struct verification {
     // etcd compares the serial numbers of all presented certificates. A Troupe peer presents the
     // anchor even if its certificate file does not have it.
     for (auto* each : elements_of(X509_STORE_CTX_get0_untrusted(&chain)))
-      if (!lenient && X509_cmp(each, path.back()) != 0 && is_listed(each))
+      if (!lenient && (!policy.for_peers || X509_cmp(each, path.back()) != 0) && is_listed(each))
         return each;
     return nullptr;
   }

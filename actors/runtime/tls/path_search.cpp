@@ -19,6 +19,14 @@ bool is_same_entity(const X509& left, const X509& right) {
          && names_in(left) == names_in(right);
 }
 
+bool may_issue(X509& certificate, bool is_anchor) {
+  // All bits are set for a certificate without the extension.
+  const auto usage = X509_get_key_usage(&certificate);
+  return (usage == 0 || (usage & KU_KEY_CERT_SIGN) != 0)
+         && ((X509_get_extension_flags(&certificate) & EXFLAG_CA) != 0
+             || (is_anchor && X509_get_version(&certificate) < X509_VERSION_3));
+}
+
 /// A depth-first search.
 struct path_finder {
   X509_STORE_CTX& presented;
@@ -48,13 +56,15 @@ struct path_finder {
       if (--candidates_left < 0)
         return false;
       if (std::ranges::any_of(path, [&](X509* each) { return is_same_entity(*each, *issuer); })
-          || !has_supported_key(*issuer, trusted)
+          || !may_issue(*issuer, trusted) || !has_supported_key(*issuer, trusted)
           || X509_verify(child, X509_get0_pubkey(issuer)) != 1)
         continue;
       path.push_back(issuer);
       if (trusted ? accept(path) : extend())
         return true;
       path.pop_back();
+      if (trusted) // `accept` has checked the signatures again.
+        candidates_left -= static_cast<int>(path.size()) - 1;
     }
     return false;
   }
@@ -119,14 +129,6 @@ path_error validate_with_openssl(const certificate_path& path) {
       && elements_of(X509_STORE_CTX_get0_chain(context.get())) == path)
     return {};
   return error_of(*context);
-}
-
-bool may_issue(X509& certificate, bool is_anchor) {
-  // All bits are set for a certificate without the extension.
-  const auto usage = X509_get_key_usage(&certificate);
-  return (usage == 0 || (usage & KU_KEY_CERT_SIGN) != 0)
-         && ((X509_get_extension_flags(&certificate) & EXFLAG_CA) != 0
-             || (is_anchor && X509_get_version(&certificate) < X509_VERSION_3));
 }
 
 bool allows_usage(const X509& certificate, int usage) {

@@ -18,7 +18,7 @@ certificate_path elements_of(const STACK_OF(X509) * stack);
 openssl_ptr<STACK_OF(X509)> stack_of(const certificate_path& certificates);
 
 /// Finds the paths that Go's crypto/x509 finds for the leaf of `presented`: an issuer is any
-/// trusted or presented certificate with the right subject and key. Key identifiers only order the
+/// trusted or presented CA with the right subject and key. Key identifiers only order the
 /// search. Stops after 100 candidates, or when `accept` returns true, and returns whether it did.
 bool search_paths(X509_STORE_CTX& presented,
                   const std::function<bool(const certificate_path&)>& accept);

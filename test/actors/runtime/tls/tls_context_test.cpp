@@ -3,6 +3,7 @@
 #include "actors/runtime/tls/tls_context.hpp"
 #include "test/actors/runtime/tls/tls_fixture.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
 #include <fstream>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -388,9 +389,14 @@ TEST_F(tls_contexts, a_client_finds_a_system_ca_in_any_file_of_the_directory) {
     return client.state().verify_error();
   };
   EXPECT_EQ(error_for("localhost"), X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
-  setenv("SSL_CERT_DIR", ("/nowhere:" + ca.file().parent_path().string()).c_str(), 1);
+  const auto system_ca = directory.path / "any name";
+  install(system_ca, text_of(ca.file()));
+  setenv("SSL_CERT_DIR", ("/nowhere:" + directory.path.string()).c_str(), 1);
   EXPECT_EQ(error_for("localhost"), X509_V_OK);
   EXPECT_EQ(error_for("10.0.0.1"), X509_V_ERR_HOSTNAME_MISMATCH);
+  install(system_ca,
+          boost::replace_all_copy(text_of(ca.file()), "CERTIFICATE", "DISABLED CERTIFICATE"));
+  EXPECT_EQ(error_for("localhost"), X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
   unsetenv("SSL_CERT_DIR");
 }
 
