@@ -33,7 +33,9 @@ std::optional<bool> space_guard::look(std::uint64_t size, alarm_table::space_ala
 }
 
 void space_guard::disarmed(std::uint64_t size) {
-  mark_ = std::max(quota_, size + quota_ / 16);
+  // Under a tiny quota, the entries of a login or of the disarm itself would raise the alarm again.
+  constexpr std::uint64_t min_growth_bytes = 16'384;
+  mark_ = std::max(quota_, size + std::max(quota_ / 16, min_growth_bytes));
   last_.reset();
 }
 

@@ -295,6 +295,13 @@ TEST(space_guard, says_it_again_only_when_it_was_not_heard) {
   EXPECT_EQ(guard.look(500, alarm::by_client, now + 4s), std::nullopt);
 }
 
+TEST(space_guard, disarm_leaves_room_under_a_tiny_quota) {
+  space_guard guard{5000};
+  guard.disarmed(20'000);
+  EXPECT_EQ(guard.look(22'000, alarm_table::space_alarm::none, {}), std::nullopt);
+  EXPECT_EQ(guard.look(40'000, alarm_table::space_alarm::none, {}), true);
+}
+
 TEST(space_guard, without_a_quota_only_takes_back) {
   using alarm = alarm_table::space_alarm;
   space_guard guard{-1};
