@@ -62,7 +62,8 @@ pem_file split_pem(std::string_view text) {
       begin = line.data();
       begin_line = number;
     } else if (line.starts_with(end_marker) && (!text.empty() || line.ends_with(dashes))) {
-      auto block = begin != nullptr ? decode_block({begin, text.data()}, begin_line) : std::nullopt;
+      auto block =
+        begin != nullptr ? decode_block({begin, text.begin()}, begin_line) : std::nullopt;
       if (block)
         result.blocks.push_back(std::move(*block));
       else
@@ -75,7 +76,7 @@ pem_file split_pem(std::string_view text) {
   }
   if (begin != nullptr) {
     result.damaged_lines.push_back(begin_line);
-    result.unfinished.assign(begin, text.data());
+    result.unfinished.assign(begin, text.begin());
   }
   return result;
 }
