@@ -133,9 +133,31 @@ def direct_violations(name, included):
                 yield f"{name}: <{path}> belongs to {' and '.join(homes)} alone"
 
 
+def defined_types(text):
+    """The qualified names of the types with external linkage that a formatted source defines at namespace scope."""
+    scope, previous = [], ""
+    for line in text.splitlines():
+        if opened := re.fullmatch(r"(?:inline )?namespace ?([\w:]*) \{", line):
+            scope.append(opened[1])
+        elif line.startswith("} // namespace") or (line == "}" and re.match(r"\w.*;", previous)):
+            scope.pop()
+        elif "" not in scope and (name := re.match(r"(?:struct|class|enum class) ([\w:]+)(?: final)? [:{].*(?<!\w;)$", line)):
+            yield "::".join([*scope, name[1]])
+        previous = line
+
+
+def duplicate_types(root, files):
+    """The linker silently merges the inline functions of two types with one name, such as their destructors."""
+    first = {}
+    for file in files:
+        for name in defined_types((root / file).read_text()):
+            if name.startswith("troupe::") and first.setdefault(name, file) != file:
+                yield f"{file}: {name} is also defined in {first[name]}"
+
+
 def violations(root):
     graph = includes(root)
-    result = []
+    result = list(duplicate_types(root, graph))
     for name, included in graph.items():
         result += direct_violations(name, included)
         result += public_header_violations(name, included)
@@ -239,6 +261,11 @@ class CanFail(unittest.TestCase):
 
     def test_examples_use_public_headers_only(self):
         self.assertEqual(len(self.broken(apps__examples__a='#include "actors/node/node.hpp"')), 1)
+
+    def test_type_names_are_unique(self):
+        text = "namespace troupe {\nnamespace tls {\nclass stream;\n}\nstruct client {\n};\n} // namespace troupe"
+        self.assertEqual(self.broken(apps__a=text, apps__b=text),
+                         ["apps/b.hpp: troupe::client is also defined in apps/a.hpp"])
 
     def test_paths_start_at_the_root(self):
         self.assertEqual(len(self.broken(actors__a='#include "b.hpp"')), 1)

@@ -26,7 +26,7 @@ client_sockets::client_sockets(caf::io::abstract_broker& broker, edge_rounds& ro
 
 /// Calls `append` with the socket's write buffer, and sends what it adds.
 template <class Append>
-void client_sockets::send(client& c, time_point now, Append append) {
+void client_sockets::send(accepted_client& c, time_point now, Append append) {
   auto& buffer = broker_.wr_buf(c.handle);
   const auto before = buffer.size();
   append(buffer);
@@ -99,7 +99,7 @@ void client_sockets::on(const caf::io::new_data_msg& msg, time_point now, heard&
 }
 
 /// Returns whether the connection has to stay open for a response.
-bool client_sockets::end_input(client& c, time_point now) {
+bool client_sockets::end_input(accepted_client& c, time_point now) {
   c.input_ended = true;
   // A request may follow the last handshake message.
   if (c.handshaking)
@@ -107,13 +107,15 @@ bool client_sockets::end_input(client& c, time_point now) {
   return c.link.end_input(now) && (c.unsent > 0 || !c.link.finished());
 }
 
-void client_sockets::receive(client& c, std::string_view bytes, time_point now, heard& out) {
+void client_sockets::receive(accepted_client& c, std::string_view bytes, time_point now,
+                             heard& out) {
   c.link.receive(bytes, now, out);
   if (c.link.is_grpc())
     counters_.bytes_received.add(bytes.size());
 }
 
-void client_sockets::decrypt(client& c, std::string_view bytes, time_point now, heard& out) {
+void client_sockets::decrypt(accepted_client& c, std::string_view bytes, time_point now,
+                             heard& out) {
   const auto unsent = c.unsent;
   tls::stream::decrypted result;
   send(c, now, [&](auto& buffer) { result = c.encryption->decrypt(bytes, decrypted_, buffer); });
@@ -159,7 +161,8 @@ void client_sockets::advance_handshakes(time_point now, heard& out) {
   }
 }
 
-void client_sockets::establish(client& c, std::shared_ptr<tls::stream> stream, time_point now) {
+void client_sockets::establish(accepted_client& c, std::shared_ptr<tls::stream> stream,
+                               time_point now) {
   auto transport = c.link.transport();
   transport.tls = true;
   if (config_.client_cert_auth)
@@ -207,7 +210,7 @@ void client_sockets::on(const caf::io::connection_closed_msg& msg, time_point no
   rounds_.end_later();
 }
 
-void client_sockets::touch(client& c) {
+void client_sockets::touch(accepted_client& c) {
   if (std::exchange(c.touched, true))
     return;
   touched_.push_back(c.number);
@@ -226,7 +229,7 @@ void client_sockets::pump_touched(time_point now, heard& out) {
   }
 }
 
-void client_sockets::pump(client& c, time_point now, heard& out) {
+void client_sockets::pump(accepted_client& c, time_point now, heard& out) {
   if (c.closing)
     return;
   if (c.unsent < config_.write_chunk_bytes && !c.tls_ended && c.link.wants_write()) {
@@ -248,18 +251,18 @@ void client_sockets::pump(client& c, time_point now, heard& out) {
     close(c, now);
 }
 
-void client_sockets::close(client& c, time_point now) {
+void client_sockets::close(accepted_client& c, time_point now) {
   c.closing = true;
   c.closing_due = now + config_.linger_timeout;
   shut(c, SHUT_WR);
 }
 
-bool client_sockets::is_finished(const client& c) {
+bool client_sockets::is_finished(const accepted_client& c) {
   return c.tls_ended || c.link.finished();
 }
 
 // A connection that is not read never ends.
-bool client_sockets::wants_reading(const client& c) const {
+bool client_sockets::wants_reading(const accepted_client& c) const {
   if (c.closing || c.tls_ended)
     return true;
   if (c.handshaking)
@@ -268,7 +271,7 @@ bool client_sockets::wants_reading(const client& c) const {
 }
 
 // There is one place that asks CAF for it, once per round: see `edge_rounds`.
-void client_sockets::switch_reading_later(client& c) {
+void client_sockets::switch_reading_later(accepted_client& c) {
   if (c.reading == wants_reading(c) || std::exchange(c.switching, true))
     return;
   switching_.push_back(c.number);
@@ -291,7 +294,7 @@ void client_sockets::switch_reading() {
   }
 }
 
-void client_sockets::shut(client& c, int how) {
+void client_sockets::shut(accepted_client& c, int how) {
   if (real_) {
     ::shutdown(static_cast<int>(c.handle.id()), how);
     return;
@@ -300,7 +303,7 @@ void client_sockets::shut(client& c, int how) {
   caf::anon_send(caf::actor_cast<caf::actor>(&broker_), caf::io::connection_closed_msg{c.handle});
 }
 
-void client_sockets::cut(client& c) {
+void client_sockets::cut(accepted_client& c) {
   if (!c.closing)
     counters_.connections_cut.add(1);
   c.closing = true;
@@ -314,7 +317,7 @@ void client_sockets::cut(client& c) {
   switch_reading_later(c);
 }
 
-void client_sockets::cut(client& c, std::string_view cause) {
+void client_sockets::cut(accepted_client& c, std::string_view cause) {
   if (!c.closing)
     shared().warnings.push_back(
       {client_warning::what::closed_connection, c.link.remote(), std::string{cause}});
@@ -322,17 +325,17 @@ void client_sockets::cut(client& c, std::string_view cause) {
 }
 
 void client_sockets::cut_all() {
-  clients_.for_each([this](client& c) { cut(c); });
+  clients_.for_each([this](accepted_client& c) { cut(c); });
 }
 
 std::size_t client_sockets::cut_idle(std::size_t count, time_point since) {
-  std::vector<client*> idle;
-  clients_.for_each([&](client& c) {
+  std::vector<accepted_client*> idle;
+  clients_.for_each([&](accepted_client& c) {
     const bool is_cut = c.closing && c.closing_due == time_point::max();
     if (!is_cut && c.link.open_calls() == 0 && c.last_progress <= since)
       idle.push_back(&c);
   });
-  std::ranges::sort(idle, {}, &client::last_progress);
+  std::ranges::sort(idle, {}, &accepted_client::last_progress);
   idle.resize(std::min(count, idle.size()));
   for (auto* c : idle)
     cut(*c, "the connection is idle and the connection limit is reached");
@@ -345,8 +348,8 @@ void client_sockets::cut_hung_up(time_point now) {
   if (!real_)
     return;
   std::vector<int> sockets;
-  std::vector<client*> unread;
-  clients_.for_each([&](client& c) {
+  std::vector<accepted_client*> unread;
+  clients_.for_each([&](accepted_client& c) {
     if (c.reading)
       return;
     sockets.push_back(static_cast<int>(c.handle.id()));
@@ -360,18 +363,18 @@ void client_sockets::cut_hung_up(time_point now) {
 
 // A client that has gone answers our next bytes with a reset, which a halted socket does not
 // report. Such a client must leave the queue of a lock at once, so each tick looks for the reset.
-bool client_sockets::may_have_gone(const client& c) const {
+bool client_sockets::may_have_gone(const accepted_client& c) const {
   return real_ && c.input_ended && !c.closing && c.unsent == 0 && !c.link.survives_half_close();
 }
 
-std::chrono::nanoseconds client_sockets::patience_with(const client& c) const {
+std::chrono::nanoseconds client_sockets::patience_with(const accepted_client& c) const {
   return c.link.buffered_bytes() > config_.small_stall_bytes ? config_.write_stall_timeout
                                                              : config_.small_stall_timeout;
 }
 
 // A place in the queue stays until its time comes, also if the connection is looked at before. So
 // nothing is queued far ahead: who comes too early just looks again.
-void client_sockets::schedule(client& c, time_point now) {
+void client_sockets::schedule(accepted_client& c, time_point now) {
   constexpr std::chrono::minutes far{10};
   auto due = std::min(c.closing ? c.closing_due : c.link.next_check(), now + far);
   if (c.unsent > 0)
@@ -411,7 +414,7 @@ void client_sockets::evict_stalled(time_point now, heard& out) {
     return;
   std::vector<output_holder> holders;
   clients_.for_each(
-    [&](client& c) { c.link.list_output(holders, c.unsent > 0 ? c.last_progress : now); });
+    [&](accepted_client& c) { c.link.list_output(holders, c.unsent > 0 ? c.last_progress : now); });
   for (const auto& victim : choose_evictions(std::move(holders), budget, shortage, now)) {
     auto& c = *clients_.find(victim.connection);
     if (victim.stream != 0)
@@ -429,7 +432,7 @@ void client_sockets::retry_reads(heard& out) {
   });
 }
 
-void client_sockets::check(client& c, time_point now, heard& out) {
+void client_sockets::check(accepted_client& c, time_point now, heard& out) {
   if (c.closing ? c.closing_due <= now
                 : c.unsent > 0 && c.last_progress + patience_with(c) <= now) {
     cut(c, "write timed out: the client is not reading from its socket");
@@ -444,7 +447,7 @@ void client_sockets::check(client& c, time_point now, heard& out) {
 }
 
 // Also comes by some time after the last large answer, because that write was due for a check.
-void client_sockets::shrink(client& c) {
+void client_sockets::shrink(accepted_client& c) {
   auto& buffer = broker_.wr_buf(c.handle);
   if (buffer.empty() && buffer.capacity() > config_.min_read_bytes)
     std::vector<char>{}.swap(buffer);
@@ -453,7 +456,7 @@ void client_sockets::shrink(client& c) {
 void client_sockets::drain(time_point now) {
   draining_ = true;
   handshakes_.clear();
-  clients_.for_each([&](client& c) {
+  clients_.for_each([&](accepted_client& c) {
     c.link.drain(now);
     touch(c);
   });

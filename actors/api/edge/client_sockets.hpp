@@ -58,12 +58,12 @@ public:
 
   /// By `call_id::connection`; null if it is closed. Whoever tells its connection something touches
   /// it then.
-  client* find(std::uint64_t number) {
+  accepted_client* find(std::uint64_t number) {
     return clients_.find(number);
   }
 
   /// `pump_touched` will look at it.
-  void touch(client& c);
+  void touch(accepted_client& c);
 
   /// Writes what the touched ones have to say.
   void pump_touched(time_point now, heard& out);
@@ -91,29 +91,29 @@ public:
   std::size_t cut_idle(std::size_t count, time_point since);
 
 private:
-  void receive(client& c, std::string_view bytes, time_point now, heard& out);
-  void decrypt(client& c, std::string_view bytes, time_point now, heard& out);
-  bool end_input(client& c, time_point now);
+  void receive(accepted_client& c, std::string_view bytes, time_point now, heard& out);
+  void decrypt(accepted_client& c, std::string_view bytes, time_point now, heard& out);
+  bool end_input(accepted_client& c, time_point now);
   void advance_handshakes(time_point now, heard& out);
-  void establish(client& c, std::shared_ptr<tls::stream> stream, time_point now);
-  void pump(client& c, time_point now, heard& out);
+  void establish(accepted_client& c, std::shared_ptr<tls::stream> stream, time_point now);
+  void pump(accepted_client& c, time_point now, heard& out);
   template <class Append>
-  void send(client& c, time_point now, Append append);
-  void schedule(client& c, time_point now);
-  void check(client& c, time_point now, heard& out);
-  void close(client& c, time_point now);
-  static bool is_finished(const client& c);
-  bool wants_reading(const client& c) const;
-  void switch_reading_later(client& c);
-  void cut(client& c);
-  void cut(client& c, std::string_view cause);
+  void send(accepted_client& c, time_point now, Append append);
+  void schedule(accepted_client& c, time_point now);
+  void check(accepted_client& c, time_point now, heard& out);
+  void close(accepted_client& c, time_point now);
+  static bool is_finished(const accepted_client& c);
+  bool wants_reading(const accepted_client& c) const;
+  void switch_reading_later(accepted_client& c);
+  void cut(accepted_client& c);
+  void cut(accepted_client& c, std::string_view cause);
   void retry_reads(heard& out);
   void evict_stalled(time_point now, heard& out);
-  bool may_have_gone(const client& c) const;
+  bool may_have_gone(const accepted_client& c) const;
   void cut_hung_up(time_point now);
-  std::chrono::nanoseconds patience_with(const client& c) const;
-  void shut(client& c, int how);
-  void shrink(client& c);
+  std::chrono::nanoseconds patience_with(const accepted_client& c) const;
+  void shut(accepted_client& c, int how);
+  void shrink(accepted_client& c);
 
   caf::io::abstract_broker& broker_;
   edge_rounds& rounds_;

@@ -17,9 +17,9 @@ class stream;
 }
 
 /// One accepted connection and what the broker keeps beside it.
-struct client {
-  client(const connection_limits& limits, edge_shared& shared, call_id origin,
-         caf::io::connection_handle h, std::string remote, time_point now)
+struct accepted_client {
+  accepted_client(const connection_limits& limits, edge_shared& shared, call_id origin,
+                  caf::io::connection_handle h, std::string remote, time_point now)
       : link(limits, shared, origin, std::move(remote), now), handle(h), number(origin.connection),
         last_progress(now) {}
 
@@ -59,30 +59,30 @@ struct client {
 class client_table {
 public:
   /// `config` outlives the client.
-  client& add(caf::io::connection_handle handle, const edge_config& config, std::string remote,
-              time_point now);
+  accepted_client& add(caf::io::connection_handle handle, const edge_config& config,
+                       std::string remote, time_point now);
 
   edge_shared& shared() {
     return shared_;
   }
 
   /// Null if there is none.
-  client* find(caf::io::connection_handle handle);
+  accepted_client* find(caf::io::connection_handle handle);
 
   /// By `call_id::connection`, which is never reused; null once it is closed.
-  client* find(std::uint64_t number);
+  accepted_client* find(std::uint64_t number);
 
-  void remove(client& c);
+  void remove(accepted_client& c);
 
   std::size_t size() const {
     return by_handle_.size();
   }
 
   /// Has `next_due` return this client once `when` has come, unless it will earlier.
-  void check_at(client& c, time_point when);
+  void check_at(accepted_client& c, time_point when);
 
   /// A client whose time has come; null if there is none left.
-  client* next_due(time_point now);
+  accepted_client* next_due(time_point now);
 
   /// `next_due` returns no client before this time.
   time_point next_check() const {
@@ -111,10 +111,10 @@ private:
 
   /// Outlives the clients.
   edge_shared shared_;
-  std::vector<std::unique_ptr<client>> slots_;
+  std::vector<std::unique_ptr<accepted_client>> slots_;
   std::vector<std::uint32_t> free_;
   std::uint64_t counter_ = 0;
-  std::unordered_map<caf::io::connection_handle, client*> by_handle_;
+  std::unordered_map<caf::io::connection_handle, accepted_client*> by_handle_;
   std::priority_queue<check, std::vector<check>, std::greater<>> checks_;
 };
 
