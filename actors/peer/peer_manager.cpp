@@ -5,6 +5,7 @@
 #include "actors/runtime/log/log.hpp"
 
 #include <caf/exit_reason.hpp>
+#include <caf/logger.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -108,6 +109,8 @@ bool mend_ways_back(manager_pointer self) {
   for (const auto& [peer, session] : state.sessions)
     if (!state.links.contains(peer) && !state.ways_back.contains(peer)) {
       state.ways_back[peer] = self->spawn(way_back, session, self->address());
+      // This may be a thread of the core system, which would block the shutdown of this system.
+      caf::logger::set_current_actor_system(nullptr);
       opened = true;
     }
   return closed > 0 || opened;

@@ -1,5 +1,6 @@
 #include "test/actors/peer/member_stand_in.hpp"
 
+#include <caf/event_based_actor.hpp>
 #include <utility>
 
 namespace troupe::peer {
@@ -96,7 +97,10 @@ void member_stand_in::configure(const std::map<member_id, std::vector<std::strin
     changed.now.members[id].peer_urls = urls;
   changed.now.removed = removed;
   changed.committed = true;
-  caf::anon_send(manager_, changed);
+  // From an actor, as in a member, so that the manager runs on a thread of this system.
+  const caf::scoped_actor caller{system_};
+  caller->wait_for(
+    system_.spawn([&](caf::event_based_actor* self) { self->send(manager_, changed); }));
 }
 
 bool member_stand_in::await(const std::function<bool(const heard&)>& ready, patience patience) {

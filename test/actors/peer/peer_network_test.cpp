@@ -205,6 +205,18 @@ TEST(peer_network, a_removed_member_is_sent_away_and_told_so) {
   EXPECT_TRUE(one.await([](const heard& x) { return x.table.empty(); }));
 }
 
+TEST(peer_network, shuts_down_after_a_connected_peer_left_the_configuration) {
+  member_stand_in one{1}, two{2};
+  introduce({&one, &two});
+  ASSERT_TRUE(one.await_link({2}) && two.await_link({1}));
+  const auto link = one.now().table.at({2}).id();
+  one.configure({{{1}, {one.url()}}});
+  ASSERT_TRUE(one.await(
+    [&](const heard& x) { return x.table.contains({2}) && x.table.at({2}).id() != link; }));
+  one.leave();
+  EXPECT_TRUE(two.await([](const heard& x) { return x.lost.contains({1}); }));
+}
+
 // Checklist 36.
 TEST(peer_network, an_older_data_directory_is_recognised_also_after_the_own_restart) {
   member_stand_in one{1, [](peer_config& config) { config.known_runs = {{{2}, {{5}}}}; }};
@@ -253,7 +265,7 @@ TEST(peer_network, one_peer_that_cannot_be_reached_delays_neither_others_nor_the
 }
 
 TEST(peer_network, a_message_above_the_limit_ends_the_connection_and_costs_no_memory) {
-  member_stand_in one{1}, two{2, [](peer_config&config) { config.max_message_bytes = 100'000; }};
+  member_stand_in one{1}, two{2, [](peer_config& config) { config.max_message_bytes = 100'000; }};
   introduce({&one, &two});
   ASSERT_TRUE(one.await_link({2}));
   one.say({2}, append_of(one, 90'000));
@@ -276,7 +288,7 @@ TEST(peer_network, the_largest_request_that_a_flag_allows_gets_through) {
 
 // Raft repeats everything but these (checklist 17).
 TEST(peer_network, proposals_that_find_no_room_are_refused_at_once) {
-  member_stand_in one{1, [](peer_config&config) { config.max_unconfirmed_bytes = 0; }}, two{2};
+  member_stand_in one{1, [](peer_config& config) { config.max_unconfirmed_bytes = 0; }}, two{2};
   introduce({&one, &two});
   ASSERT_TRUE(one.await_link({2}));
   one.say({2}, append_of(one));
