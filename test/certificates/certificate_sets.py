@@ -102,6 +102,7 @@ def subjects():
     yield Set("serial 0", ALL, [leaf(serial=0)])
     yield Set("long serial", ALL, [leaf(serial=2**200)])
     yield Set("negative serial", NONE, [leaf(serial=-5)], kept=ALL)
+    yield Set("negative serial outside the path", NONE, [leaf(), ca(name="other", serial=-5)], [ROOT], kept=ALL)
 
 
 def paths():
@@ -297,6 +298,8 @@ def revocations():
     chain = below()
     yield Set("another certificate revoked", ALL, chain, crl=ROOT.crl(OTHER))
     yield Set("serial of a presented anchor revoked", "DT", [leaf(issuer_id=None), ROOT], crl=ROOT.crl(ROOT), kept="CP")
+    yield Set("serial of a presented anchor revoked; stale key id", "DT",
+              [leaf(issuer_id=ROOT.identifier(serial=1)), ROOT], crl=ROOT.crl(ROOT), lacking="D")
     yield Set("revoked leaf", "DT", chain, crl=MIDDLE.crl(chain[0]), lacking="D", reason="revoked")
     yield Set("revoked intermediate", "DT", chain, crl=ROOT.crl(chain[1]), lacking="D", reason="revoked")
     yield Set("revoked intermediate beside its successor", "DT", [*chain, MIDDLE], crl=ROOT.crl(chain[1]), lacking="D")

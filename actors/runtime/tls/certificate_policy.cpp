@@ -1,6 +1,7 @@
 #include "actors/runtime/tls/certificate_policy.hpp"
 
 #include "actors/runtime/tls/certificate_fields.hpp"
+#include "actors/runtime/tls/go_profile.hpp"
 #include "actors/runtime/tls/host_names.hpp"
 #include "actors/runtime/tls/name_constraints.hpp"
 #include "actors/runtime/tls/path_search.hpp"
@@ -57,6 +58,8 @@ struct verification {
     if (result)
       search_paths(chain, [&](const certificate_path& path) {
         auto error = validate_path(path, is_client ? NID_client_auth : NID_server_auth);
+        if (!error)
+          error = check_unused_certificates(path);
         if (!error) {
           result = authorize(path, false);
           has_valid_path = true;
@@ -66,6 +69,16 @@ struct verification {
         return !result;
       });
     return result;
+  }
+
+  /// Go parses every presented certificate, also one that the path does not need.
+  path_error check_unused_certificates(const certificate_path& path) const {
+    for (auto* each : elements_of(X509_STORE_CTX_get0_untrusted(&chain)))
+      if (X509_cmp(each, path.back()) != 0
+          && ((X509_get_extension_flags(each) & EXFLAG_INVALID) != 0
+              || !has_supported_key(*each, false) || !unsupported_part_of(*each, true).empty()))
+        return {X509_V_ERR_CERT_REJECTED, each, "unsupported certificate outside the path"};
+    return {};
   }
 
   /// Checks the revocations and names of a valid path. `lenient` allows some that etcd refuses.
@@ -121,10 +134,9 @@ struct verification {
       if ((X509_get_extension_flags(each) & EXFLAG_SS) == 0
           && X509_CRL_get0_by_cert(&list, &entry, each) == 1)
         return each;
-    // etcd compares the serial numbers of all presented certificates. A Troupe peer presents the
-    // anchor even if its certificate file does not have it.
+    // etcd compares the serial numbers of all presented certificates.
     for (auto* each : elements_of(X509_STORE_CTX_get0_untrusted(&chain)))
-      if (!lenient && (!policy.for_peers || X509_cmp(each, path.back()) != 0) && is_listed(each))
+      if (!lenient && is_listed(each))
         return each;
     return nullptr;
   }
