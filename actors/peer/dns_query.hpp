@@ -11,14 +11,22 @@ namespace troupe::peer {
 
 /// Calls `visit(message, record)` for each DNS record of `type` that `name` has. Blocks for as long
 /// as resolv.conf allows. Returns the reason for a failure, or an empty string.
+/// @param server replaces the name servers of resolv.conf.
 template <class Visitor>
-std::string query_dns(const std::string& name, ns_type type, Visitor visit) {
+std::string query_dns(const std::string& name, ns_type type, Visitor visit,
+                      const sockaddr_in* server = nullptr) {
   struct __res_state state = {};
   if (res_ninit(&state) != 0)
     return "failed to initialize the resolver";
+  const int own_servers = state.nscount;
+  if (server != nullptr) {
+    state.nscount = 1;
+    state.nsaddr_list[0] = *server;
+  }
   std::vector<unsigned char> response(NS_MAXMSG);
   const int size = res_nsearch(&state, name.c_str(), ns_c_in, type, response.data(), NS_MAXMSG);
   const int error = state.res_h_errno;
+  state.nscount = own_servers; // res_nclose frees that many
   res_nclose(&state);
   if (size < 0 && (error == HOST_NOT_FOUND || error == NO_DATA))
     return "no such record";

@@ -45,18 +45,22 @@ address dialable_address_of(std::string_view text) {
 address parse_address(std::string_view text, bool tls) {
   if (const auto url = split_url(text); url && url->is_unix)
     return {.unix_path = std::string{url->rest}, .tls = tls || url->tls};
-  constexpr std::string_view grpc_scheme = "dns:///";
+  constexpr std::string_view grpc_scheme = "dns://";
+  std::string_view dns_server;
   if (const auto url = split_url(text, scheme_case::any); url && !url->is_unix) {
     text = url->rest.substr(0, url->rest.find_first_of("/?#"));
     text.remove_prefix(text.rfind('@') + 1);
     tls = url->tls;
-  } else if (text.starts_with(grpc_scheme)) {
+  } else if (text.starts_with(grpc_scheme) && text.rfind('/') >= grpc_scheme.size()) {
     text.remove_prefix(grpc_scheme.size());
+    dns_server = text.substr(0, text.find('/'));
+    text.remove_prefix(dns_server.size() + 1);
   } else if (text.ends_with('/')) {
     text.remove_suffix(1);
   }
   auto result = dialable_address_of(text);
   result.tls = tls;
+  result.dns_server = dns_server;
   return result;
 }
 
@@ -80,6 +84,8 @@ bool address::is_well_formed() const {
   if (host.empty() || host.find_first_of("/,@[] \t\r\n\0"sv) != host.npos)
     return false;
   if (host.find(':') != host.npos && !is_ip_literal(host.substr(0, host.find('%'))))
+    return false;
+  if (!dns_server.empty() && !is_ip_literal(dns_server.substr(0, dns_server.find(':'))))
     return false;
   return port.empty() ? tls : parse_port(port).value_or(0) != 0;
 }

@@ -13,6 +13,8 @@ struct address {
   std::string port;      // empty if the endpoint has none
   std::string unix_path; // empty for TCP
   bool tls = false;
+  /// Resolves `host` in place of the system: an IPv4 address with an optional port.
+  std::string dns_server = {};
 
   /// Returns "host:port" or "unix:path".
   std::string name() const;
@@ -37,7 +39,8 @@ enum class after_http : std::uint8_t {
 
 /// Parses endpoints such as "host:port", "https://host:port", "unix:path" and "unixs:///path".
 /// Takes etcdctl's other spellings too: ":2379", a service name as the port, and an HTTP URL with
-/// an upper-case scheme, a user or a query. Does not validate hosts or ports.
+/// an upper-case scheme, a user or a query; and gRPC's "dns://[server]/host:port". Does not
+/// validate hosts or ports.
 ///
 /// https and unixs use TLS, and http does not. Any other endpoint follows the first one if that
 /// has one of these three schemes, subject to `rule`, and `tls_by_default` otherwise.

@@ -1,11 +1,42 @@
 #include "actors/client/dial/dialing.hpp"
 
+#include "actors/peer/dns_query.hpp"
 #include "actors/runtime/monotonic_clock.hpp"
 
 #include <algorithm>
+#include <arpa/inet.h>
+#include <array>
+#include <iterator>
 #include <stdexcept>
 
 namespace troupe::dial {
+
+namespace {
+
+/// See `address::dns_server`.
+std::vector<peer::socket_address> look_up_at(const std::string& server, const host_and_port& name,
+                                             std::string& why) {
+  const auto colon = server.find(':');
+  const auto port = parse_port(colon == server.npos ? "53" : server.substr(colon + 1));
+  sockaddr_in at{.sin_family = AF_INET, .sin_port = htons(port.value_or(0))};
+  inet_pton(AF_INET, server.substr(0, colon).c_str(), &at.sin_addr);
+  std::vector<peer::socket_address> result;
+  const auto collect = [&](const ns_msg&, const ns_rr& record) {
+    const bool is_ipv4 = ns_rr_type(record) == ns_t_a;
+    if (ns_rr_rdlen(record) != (is_ipv4 ? NS_INADDRSZ : NS_IN6ADDRSZ))
+      return;
+    std::array<char, INET6_ADDRSTRLEN> text{};
+    inet_ntop(is_ipv4 ? AF_INET : AF_INET6, ns_rr_rdata(record), text.data(), text.size());
+    std::ranges::copy(peer::look_up({text.data(), name.port}, why), std::back_inserter(result));
+  };
+  const auto error = peer::query_dns(name.host, ns_t_a, collect, &at);
+  peer::query_dns(name.host, ns_t_aaaa, collect, &at);
+  if (result.empty())
+    why = "failed to resolve " + name.host + " at " + server + ": " + error;
+  return result;
+}
+
+} // namespace
 
 std::shared_ptr<peer::dialer> make_dialer(const address& to, std::chrono::nanoseconds timeout,
                                           std::chrono::nanoseconds silence) {
@@ -15,9 +46,9 @@ std::shared_ptr<peer::dialer> make_dialer(const address& to, std::chrono::nanose
   };
   const auto patience = limited(timeout, 30s);
   // A resolver runs one lookup at a time.
-  auto rotating = [turn = std::make_shared<std::ptrdiff_t>()](const host_and_port& name,
-                                                              std::string& why) {
-    auto found = peer::look_up(name, why);
+  auto rotating = [server = to.dns_server, turn = std::make_shared<std::ptrdiff_t>()](
+                    const host_and_port& name, std::string& why) {
+    auto found = server.empty() ? peer::look_up(name, why) : look_up_at(server, name, why);
     if (!found.empty())
       std::ranges::rotate(found, found.begin() + (*turn)++ % std::ssize(found));
     return found;

@@ -89,6 +89,14 @@ class AllClients(unittest.TestCase):
         self.dns.add_host("store", "127.0.0.1")
         self.assert_all_connect(f"store:{self.port}")
 
+    def test_endpoint_names_its_dns_server(self):
+        resolver = pathlib.Path("/etc/resolv.conf")  # DnsServer's private copy
+        self.addCleanup(resolver.write_text, resolver.read_text())
+        resolver.write_text("nameserver 127.0.0.9\n")
+        self.dns.add_host("store.other.test", "127.0.0.1")
+        for server in ("127.0.0.1", "127.0.0.1:53"):
+            self.put(f"--endpoints=dns://{server}/store.other.test:{self.port}")
+
     def test_endpoint_spellings_of_etcdctl(self):
         self.assert_all_connect(f":{self.port}")
         self.assert_all_connect(f"HTTP://{self.plain.address}/v3?x")
