@@ -25,6 +25,7 @@ public:
 
   behavior_type make_behavior() override {
     set_exception_handler(failure_of);
+    set_exit_handler([this](const caf::exit_msg&) { exit_in_next_round(); });
     connect();
     return {
       [this](grpc_commands& commands) {
@@ -75,6 +76,15 @@ private:
     return std::chrono::steady_clock::now();
   }
 
+  /// CAF leaks a socket that is added and closed in one round of its multiplexer.
+  void exit_in_next_round() {
+    if (std::exchange(exiting_, true))
+      return quit();
+    backend().post([self = caf::strong_actor_ptr{ctrl()}] {
+      caf::anon_send_exit(self, caf::exit_reason::user_shutdown);
+    });
+  }
+
   void connect() {
     connector_ = system().spawn<caf::detached>(peer::connector_behavior, config_.dialer);
     request(connector_, caf::infinite, peer::dial{})
@@ -86,6 +96,8 @@ private:
 
   void on_dialed(const peer::dialed& result) {
     stop_connector();
+    if (exiting_)
+      return;
     if (result.opened == nullptr) {
       session_->close(dial::dial_error(result.why));
     } else {
@@ -154,7 +166,10 @@ private:
       config_.on_events(std::move(events));
     if (const auto due = session_->next_tick(); due < tick_due_) {
       tick_due_ = due;
-      delayed_send(this, std::max(due - now(), time_point::duration{}), grpc_tick{due});
+      // CAF does not close a broker's mailbox, where a late tick would keep its sender alive.
+      // The member function of this name sets a sender.
+      caf::delayed_anon_send(grpc_broker{this}, std::max(due - now(), time_point::duration{}),
+                             grpc_tick{due});
     }
   }
 
@@ -166,6 +181,7 @@ private:
   /// Belongs to `handle_`. -1 unless it is connected.
   int socket_ = -1;
   bool socket_full_ = false;
+  bool exiting_ = false;
   time_point tick_due_ = time_point::max();
 };
 

@@ -100,7 +100,9 @@ void member_stand_in::configure(const std::map<member_id, std::vector<std::strin
   // From an actor, as in a member, so that the manager runs on a thread of this system.
   const caf::scoped_actor caller{system_};
   caller->wait_for(
-    system_.spawn([&](caf::event_based_actor* self) { self->send(manager_, changed); }));
+    system_.spawn([&](caf::event_based_actor* self,
+                      const configuration_changed& news) { self->send(manager_, news); },
+                  changed));
 }
 
 bool member_stand_in::await(const std::function<bool(const heard&)>& ready, patience patience) {
