@@ -10,7 +10,9 @@ namespace troupe::relays {
 namespace {
 
 constexpr std::chrono::seconds refusal_delay{1};
-constexpr std::chrono::seconds interruption_grace{1};
+
+/// Covers an election, during which members hold new watches back.
+constexpr std::chrono::seconds interruption_grace{3};
 
 /// Doubles with each stall in a row, because a long history or a huge transaction takes its time.
 constexpr std::chrono::seconds first_stall_timeout{5};
