@@ -1,5 +1,5 @@
 # What the programs and relays use too.
-set(public_only api/client_actor.cpp api/connect.cpp)
+set(public_only api/client_actor.cpp api/connect.cpp api/cache.cpp)
 troupe_library(troupe_client_core ACTORS
   SOURCES *.cpp EXCEPT ${public_only} UNITS api ALONE dial/srv_records.cpp
   LINKS troupe_grpc_wire troupe_peer resolv)

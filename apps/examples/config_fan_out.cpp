@@ -30,23 +30,21 @@ int main() {
 
   troupe::log_to_outputs(troupe::log_level::error);
   const auto cluster = troupe::cluster::launch(3);
-  const auto store = cluster->connect();
 
   // Each relay holds one watch on the cluster. In production it is a process: `troupe relay`.
   const troupe::relay_config config{.endpoints = cluster->endpoints(), .prefixes = {"config/"}};
   const std::array relays{troupe::relay::launch(config), troupe::relay::launch(config)};
-  for (const auto& relay : relays)
-    if (!relay->await_ready(std::chrono::seconds{30}))
-      throw std::runtime_error{"a relay cannot reach the cluster"};
+  std::vector<troupe::cache::subscription> subscriptions;
+  for (const auto& relay : relays) {
+    const auto store = troupe::client::connect({.endpoints = relay->endpoints()});
+    const troupe::cache settings{store, troupe::kv::prefix("config/")};
+    for (int i = 0; i < subscribers / 2; ++i)
+      subscriptions.push_back(settings.subscribe([&](const troupe::kv::changes& update) {
+        received.count_down(std::ssize(update.events));
+      }));
+  }
 
-  const auto revision = store.put("config/log-level", "info");
-  const auto on_change = [&](const troupe::watch::watch_events&) { received.count_down(); };
-  std::vector<troupe::watch::subscription> subscriptions(subscribers);
-  for (std::size_t i = 0; i < subscriptions.size(); ++i)
-    subscriptions[i] = relays[i % 2]->subscribe({.keys = {"config/", "config0"}}, revision + 1,
-                                                {.on_events = on_change});
-
-  store.put("config/log-level", "debug");
+  cluster->connect().put("config/log-level", "debug");
   received.wait();
   std::cout << subscribers << " subscribers received the change\n";
 

@@ -1,4 +1,4 @@
-// Actors register under a lease, and another actor tracks them. An actor that exits is removed.
+// Actors register under a lease, and a cache tracks them. An actor that exits is removed.
 //
 // Output:
 //   web servers:
@@ -8,7 +8,6 @@
 
 #include <caf/all.hpp>
 #include <iostream>
-#include <map>
 #include <string>
 #include <troupe/troupe.hpp>
 
@@ -26,23 +25,6 @@ caf::behavior web_server(caf::event_based_actor* self, const troupe::client_acto
   return {[=](const kv::lease_lost&) { self->quit(); }};
 }
 
-/// Keeps a copy of the registrations, and sends the addresses to `listener` after each change.
-caf::behavior tracker(caf::stateful_actor<std::map<std::string, std::string>>* self,
-                      const troupe::client_actor& store, const caf::actor& listener) {
-  self->request(store, caf::infinite, kv::follow{kv::prefix("web/")})
-    .then([](kv::subscription_id) {}, [=](caf::error& error) { self->quit(error); });
-  return {
-    [=](const kv::changes& changes) {
-      changes.apply_to(self->state);
-      std::string addresses;
-      for (const auto& [key, address] : self->state)
-        addresses += " " + address;
-      self->send(listener, addresses);
-    },
-    [=](const kv::subscription_ended&) { self->quit(); },
-  };
-}
-
 int main() {
   troupe::log_to_outputs(troupe::log_level::error);
   const auto cluster = troupe::cluster::launch(1);
@@ -50,11 +32,15 @@ int main() {
   caf::actor_system system{config};
   const auto store = troupe::spawn_client(system, cluster->connect());
 
+  const troupe::cache servers{cluster->connect(), kv::prefix("web/")};
   const caf::scoped_actor self{system};
+  servers.notify(caf::actor{self});
   const auto print_update = [&] {
-    self->receive([](const std::string& list) { std::cout << "web servers:" << list << '\n'; });
+    self->receive([](const kv::changes&) { std::cout << "web servers:"; });
+    for (const auto& server : servers.list().entries)
+      std::cout << ' ' << server.value;
+    std::cout << '\n';
   };
-  const auto web = system.spawn(tracker, store, caf::actor{self});
   print_update();
   const auto first = system.spawn(web_server, store, "10.0.0.1:80");
   print_update();
@@ -62,7 +48,5 @@ int main() {
   print_update();
   self->send_exit(first, caf::exit_reason::kill);
   print_update();
-
   self->send_exit(second, caf::exit_reason::user_shutdown);
-  self->send_exit(web, caf::exit_reason::user_shutdown);
 }

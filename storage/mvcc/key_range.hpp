@@ -24,7 +24,14 @@ struct key_range {
 
   /// By etcd's addressing: `range_end` empty = just `key`, the one byte 00 = every key from `key`
   /// on, else [key, range_end), which is empty if range_end <= key.
-  static key_range of(std::string_view key, std::string_view range_end);
+  static key_range of(std::string_view key, std::string_view range_end) {
+    key_range range{std::string{key}, std::nullopt};
+    if (range_end.empty())
+      range.end = range.begin + '\0';
+    else if (range_end != std::string_view{"\0", 1})
+      range.end = std::string{range_end};
+    return range;
+  }
 
   /// All keys that start with `prefix`.
   static key_range with_prefix(const std::string& prefix) {
@@ -33,6 +40,10 @@ struct key_range {
 
   bool contains(std::string_view key) const {
     return key >= begin && (!end || key < *end);
+  }
+
+  bool covers(const key_range& other) const {
+    return begin <= other.begin && (!end || (other.end && *other.end <= *end));
   }
 
   bool empty() const {

@@ -3,10 +3,14 @@
 #include "actors/client/api/errors.hpp"
 #include "actors/client/api/proto_mapping.hpp"
 #include "actors/client/recipes/cluster_observer.hpp"
+#include "actors/client/recipes/range_copy.hpp"
 #include "actors/client/recipes/range_pager.hpp"
 #include "actors/client/recipes/resumable_watch.hpp"
+#include "actors/client/recipes/retry.hpp"
 #include "actors/client/recipes/wait_queue.hpp"
 
+#include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 
@@ -110,46 +114,90 @@ public:
     create.set_prev_kv(request.with_previous);
     create.set_progress_notify(true);
     create.set_fragment(true);
-    watch_ =
-      start_watch(on.to, std::move(create),
-                  {.on_response = [this](pb::WatchResponse&& response) { add(response); },
-                   .on_end =
-                     [this](const call_status& status, const pb::WatchResponse& canceled) {
-                       auto reason = status.ok() ? error_of(canceled) : read_error_of(status);
-                       progress_timer_.reset();
-                       watch_.reset();
-                       on_watch_ended(reason);
-                     },
-                   .on_created = [this](const pb::ResponseHeader&) { mark_started(); },
-                   .on_interrupted =
-                     [this](const call_status& status) { start_error = read_error_of(status); }});
+    watch_ = start_watch(
+      on.to, std::move(create),
+      {.on_response = [this](pb::WatchResponse&& response) { add(response); },
+       .on_end =
+         [this](const call_status& status, const pb::WatchResponse& canceled) {
+           const auto reason = status.ok() ? error_of(canceled) : read_error_of(status);
+           const bool is_relay_reset =
+             status.code == grpc_code::failed_precondition && status.message.starts_with("relay: ");
+           stop_watch();
+           on_watch_ended(reason, is_relay_reset || reason.code() == kv::error_code::compacted);
+         },
+       .on_created =
+         [this](const pb::ResponseHeader&) {
+           mark_started();
+           if (std::exchange(was_interrupted_, false))
+             on_resumed(watch_->next_revision() - 1);
+         },
+       .on_interrupted =
+         [this](const call_status& status) {
+           start_error = read_error_of(status);
+           was_interrupted_ = true;
+         }});
     schedule_progress_request();
   }
 
+  void request_progress() override {
+    if (watch_)
+      watch_->request_progress();
+  }
+
 protected:
-  virtual void on_watch_ended(const kv::error& reason) {
+  virtual void on_watch_ended(const kv::error& reason, bool /*history_is_gone*/) {
     end(reason);
+  }
+
+  /// A new stream continues after `revision`.
+  virtual void on_resumed(std::int64_t /*revision*/) {}
+
+  /// Takes events, progress or a reset. May destroy the feed.
+  virtual void publish(kv::changes update) {
+    if (!update.reset && update.events.empty())
+      return;
+    if (update.reset || !pending) {
+      pending = std::move(update);
+    } else {
+      std::ranges::move(update.events, std::back_inserter(pending->events));
+      pending->revision = update.revision;
+    }
+    control_flow();
+    flush();
+  }
+
+  void on_delivered() override {
+    pending_bytes_ = 0;
+    control_flow();
+  }
+
+  void hold_events(bool held) {
+    is_held_ = held;
+    control_flow();
+  }
+
+  void stop_watch() {
+    progress_timer_.reset();
+    watch_.reset();
+    is_held_ = was_interrupted_ = false;
   }
 
 private:
   static constexpr std::size_t max_pending_bytes = std::size_t{1} << 20;
 
   void add(pb::WatchResponse& response) {
-    if (response.events().empty())
-      return;
-    auto& update = pending ? *pending : pending.emplace();
+    kv::changes update{.revision = watch_->next_revision() - 1};
     for (auto& event : *response.mutable_events()) {
       pending_bytes_ += sizeof(kv::event) + event.ByteSizeLong();
       update.events.push_back(event_of(event));
     }
-    update.revision = update.events.back().current.mod_revision;
-    if (pending_bytes_ >= max_pending_bytes)
-      watch_->pause();
-    flush();
+    publish(std::move(update));
   }
 
-  void on_delivered() override {
-    if (std::exchange(pending_bytes_, 0) >= max_pending_bytes && watch_)
+  void control_flow() {
+    if (watch_ && (is_held_ || pending_bytes_ >= max_pending_bytes))
+      watch_->pause();
+    else if (watch_)
       watch_->resume();
   }
 
@@ -164,20 +212,27 @@ private:
   std::unique_ptr<resumable_watch> watch_;
   operation_ptr progress_timer_;
   std::size_t pending_bytes_ = 0;
+  bool is_held_ = false;
+  bool was_interrupted_ = false;
 };
 
-/// Reads the keys and watches from the next revision, and does both again after a compaction.
+/// Reads the keys and watches from the next revision. Does both again after a compaction, or if the
+/// cluster has another history after a reconnect.
 class follow_feed : public watch_feed {
 public:
-  follow_feed(const call_context& on, kv::key_range keys, feed_handlers<kv::changes> handlers)
-      : watch_feed{on, std::move(handlers)}, keys_{std::move(keys)} {
+  /// Without `request.apply`, it serves a `kv::follow`.
+  follow_feed(const call_context& on, cache_follow request, feed_handlers<kv::changes> handlers)
+      : watch_feed{on, std::move(handlers)}, request_{std::move(request)} {
     read_state();
   }
 
 private:
   void read_state() {
-    pager_.emplace(to_proto(kv::range{keys_}));
+    stop_watch();
+    pager_.emplace(to_proto(kv::range{request_.keys}));
     state_ = {.reset = true};
+    state_bytes_ = 0;
+    witness_.reset();
     read_page();
   }
 
@@ -192,16 +247,59 @@ private:
   }
 
   void add_page(pb::RangeResponse& page) {
-    mark_started();
+    if (std::exchange(cluster_, page.header().cluster_id()) != page.header().cluster_id()
+        && pager_->revision() > 0)
+      return read_state();
     pager_->advance(page);
-    for (auto& pair : *page.mutable_kvs())
+    if (!request_.apply || pager_->done())
+      mark_started();
+    for (auto& pair : *page.mutable_kvs()) {
+      state_bytes_ += range_copy::footprint(pair.key().size() + pair.value().size());
       state_.events.push_back({.current = entry_of(pair)});
+    }
+    if (request_.apply && state_bytes_ > request_.max_bytes)
+      return end_as_too_large();
     if (!pager_->done())
       return read_page();
     state_.revision = pager_->revision();
-    watch({.keys = keys_, .start_revision = state_.revision + 1});
-    pending = std::exchange(state_, {});
-    flush();
+    watch({.keys = request_.keys, .start_revision = state_.revision + 1});
+    publish(std::exchange(state_, {}));
+  }
+
+  void publish(kv::changes update) override {
+    if (!update.events.empty())
+      witness_ = *std::ranges::max_element(update.events.rbegin(), update.events.rend(), {},
+                                           [](const auto& x) { return x.current.mod_revision; });
+    if (!request_.apply)
+      watch_feed::publish(std::move(update));
+    else if (request_.apply(std::move(update)))
+      on_delivered();
+    else
+      end_as_too_large();
+  }
+
+  void end_as_too_large() {
+    end(kv::error{kv::error_code::too_large,
+                  "the keys from \"" + request_.keys.key + "\" need more than "
+                    + std::to_string(request_.max_bytes)
+                    + " bytes; raise cache_options::max_bytes or cache fewer keys"});
+  }
+
+  /// A restored cluster lacks the revision, or has other contents there.
+  void on_resumed(std::int64_t revision) override {
+    hold_events(true);
+    const auto keys = witness_ ? kv::key_range{witness_->current.key} : request_.keys;
+    step_ =
+      call_with_retries(on.to, to_proto(kv::range{.keys = keys, .limit = 1, .revision = revision}),
+                        [this](const call_status& status, pb::RangeResponse response) {
+                          const auto found = get_result_of(response).found;
+                          const bool matches =
+                            witness_ && !witness_->deleted ? found == witness_->current : !found;
+                          if (status.ok() && matches && response.header().cluster_id() == cluster_)
+                            hold_events(false);
+                          else
+                            read_state();
+                        });
   }
 
   void on_read_failed(const call_status& status) {
@@ -209,7 +307,8 @@ private:
     const bool temporary = status.is_transient() || reason.code() == kv::error_code::overloaded;
     if (pager_->shrink_after(status.code))
       read_page();
-    else if (reason.code() == kv::error_code::compacted)
+    else if (reason.code() == kv::error_code::compacted
+             || reason.code() == kv::error_code::future_revision)
       read_state();
     else if (temporary && has_started())
       step_ = on.start_timer(200ms, [this] { read_page(); });
@@ -217,16 +316,21 @@ private:
       end(reason);
   }
 
-  void on_watch_ended(const kv::error& reason) override {
-    if (reason.code() == kv::error_code::compacted)
+  void on_watch_ended(const kv::error& reason, bool history_is_gone) override {
+    step_.reset();
+    if (history_is_gone)
       read_state();
     else
       end(reason);
   }
 
-  kv::key_range keys_;
+  cache_follow request_;
   std::optional<range_pager> pager_;
   kv::changes state_;
+  std::size_t state_bytes_ = 0;
+  std::uint64_t cluster_ = 0;
+  /// The newest change of a key. Empty if there has been no key.
+  std::optional<kv::event> witness_;
   operation_ptr step_;
 };
 
@@ -247,7 +351,12 @@ feed_ptr start_feed(const call_context& on, const kv::watch& request,
 
 feed_ptr start_feed(const call_context& on, const kv::follow& request,
                     feed_handlers<kv::changes> handlers) {
-  return std::make_unique<follow_feed>(on, request.keys, std::move(handlers));
+  return start_feed(on, cache_follow{.keys = request.keys}, std::move(handlers));
+}
+
+feed_ptr start_feed(const call_context& on, const cache_follow& request,
+                    feed_handlers<kv::changes> handlers) {
+  return std::make_unique<follow_feed>(on, request, std::move(handlers));
 }
 
 feed_ptr start_feed(const call_context& on, const kv::observe_election& request,

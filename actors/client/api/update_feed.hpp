@@ -25,6 +25,21 @@ class update_feed : public operation {
 public:
   /// May call a handler before it returns.
   virtual void acknowledge() = 0;
+
+  /// Asks the server for the revision that a watch has reached. The request may be dropped.
+  virtual void request_progress() {}
+};
+
+/// `kv::follow` for a cache. It is established once all keys have been read.
+struct cache_follow {
+  using update = kv::changes;
+
+  kv::key_range keys;
+  /// The limit for reading the keys, by `range_copy::footprint`.
+  std::size_t max_bytes = 0;
+  /// Takes each update at once in place of `on_update`, also progress without events. Returns false
+  /// if the cache is full.
+  std::function<bool(kv::changes&&)> apply;
 };
 
 using feed_ptr = std::unique_ptr<update_feed>;
@@ -32,6 +47,8 @@ using feed_ptr = std::unique_ptr<update_feed>;
 feed_ptr start_feed(const call_context& on, const kv::watch& request,
                     feed_handlers<kv::changes> handlers);
 feed_ptr start_feed(const call_context& on, const kv::follow& request,
+                    feed_handlers<kv::changes> handlers);
+feed_ptr start_feed(const call_context& on, const cache_follow& request,
                     feed_handlers<kv::changes> handlers);
 feed_ptr start_feed(const call_context& on, const kv::observe_election& request,
                     feed_handlers<kv::election_status> handlers);

@@ -61,6 +61,10 @@ public:
     return request_.start_revision();
   }
 
+  bool has_unordered_progress() const override {
+    return attempt_.is_old_etcd;
+  }
+
 private:
   /// The state that ends with a stream.
   struct attempt {
@@ -72,6 +76,8 @@ private:
     operation_ptr version_check;
     /// Whether requested progress can be trusted; empty until the member's version is known.
     std::optional<bool> orders_progress;
+    /// Not set if the member refuses to name its version, which only newer ones do.
+    bool is_old_etcd = false;
     /// Made for the first notification that cannot be trusted.
     std::optional<progress_barrier> barrier;
   };
@@ -120,6 +126,8 @@ private:
                [this](const call_status& status, const pb::StatusResponse& response) {
                  if (!is_retryable(status))
                    attempt_.orders_progress = orders_progress(response.version());
+                 attempt_.is_old_etcd =
+                   status.ok() ? !*attempt_.orders_progress : is_retryable(status);
                  attempt_.version_check.reset();
                  write_progress_request();
                });

@@ -46,6 +46,10 @@ public:
 
   /// Returns the revision at which a new stream would start; 0 until a watch "from now" is created.
   virtual std::int64_t next_revision() const = 0;
+
+  /// Returns whether the member may be an etcd whose progress needs `progress_barrier`. False until
+  /// progress has been requested.
+  virtual bool has_unordered_progress() const = 0;
 };
 
 /// Only the token and the metadata of `options` are used.

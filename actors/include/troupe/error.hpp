@@ -32,6 +32,8 @@ enum class error_code : std::uint8_t {
   /// The credentials are missing or wrong.
   unauthenticated,
   permission_denied,
+  /// The keys of a `troupe::cache` need more memory than it may use.
+  too_large,
 };
 
 /// What became of a failed request.

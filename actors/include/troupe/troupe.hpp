@@ -5,6 +5,7 @@
 
 #include "actors/watch/subscription.hpp"
 
+#include <troupe/cache.hpp>
 #include <troupe/client.hpp>
 #include <troupe/client_actor.hpp>
 #include <troupe/cluster.hpp>

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <string>
+#include <troupe/cache.hpp>
 #include <troupe/client.hpp>
 #include <troupe/cluster.hpp>
 #include <vector>

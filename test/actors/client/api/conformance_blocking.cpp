@@ -253,11 +253,14 @@ TEST_F(watches, continue_with_leases_and_locks_after_all_servers_restart) {
   auto watch = store.watch(kv::prefix(key("data/")));
   const auto lock = store.lock(key("lock"), 60s);
   store.put(key("data/1"), "", lock.id());
+  const cache copy{store, kv::prefix(key("data/"))};
   restart_servers();
   connect().put(key("data/2"), "");
   const auto events = read_events(watch, 2);
   ASSERT_EQ(events.size(), 2);
   EXPECT_EQ(events[1].current.key, key("data/2"));
+  copy.sync();
+  EXPECT_EQ(copy.list().count, 2);
   EXPECT_TRUE(lock.alive());
   EXPECT_TRUE(store.commit(kv::txn{}.when(lock.guard())).succeeded);
 }

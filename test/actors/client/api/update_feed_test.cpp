@@ -1,5 +1,7 @@
+#include "actors/client/api/cache_state.hpp"
 #include "actors/client/api/update_feed.hpp"
 #include "test/support/fake_transport.hpp"
+#include "test/support/text_message.hpp"
 
 #include <gtest/gtest.h>
 
@@ -63,6 +65,7 @@ protected:
     pb::RangeResponse page;
     page.mutable_header()->set_revision(revision);
     page.add_kvs()->set_key(key);
+    page.mutable_kvs(0)->set_version(1);
     page.set_more(more);
     respond(read(), page);
   }
@@ -155,6 +158,58 @@ TEST_F(feed, follow_starts_again_after_a_compaction) {
   EXPECT_EQ(updates[1].events.size(), 1);
   EXPECT_EQ(updates[1].revision, 60);
   EXPECT_FALSE(end);
+}
+
+TEST_F(feed, follow_reads_again_if_the_history_differs_after_a_reconnect) {
+  const auto reconnect = [&] {
+    subscribe(kv::follow{kv::prefix("k")});
+    send_page(10, "k1", false);
+    create_watch();
+    watch().end(fake::broken_connection());
+    cluster.loop->advance(1s);
+    create_watch();
+    EXPECT_TRUE(watch().paused);
+    EXPECT_EQ(read().request<pb::RangeRequest>().revision(), 10);
+  };
+  const auto reads_again = [&] {
+    cluster.loop->run();
+    return watch().canceled && read().is_open();
+  };
+  reconnect();
+  send_page(12, "k1", false);
+  EXPECT_FALSE(reads_again() || watch().paused);
+  watch().end({grpc_code::failed_precondition, "relay: the upstream cluster was restored"});
+  EXPECT_TRUE(reads_again());
+
+  reconnect();
+  read().fail(errc::future_revision);
+  EXPECT_TRUE(reads_again());
+  for (const auto* text : {"", "kvs { key: 'k1' version: 1 value: 'other' }",
+                           "header { cluster_id: 2 } kvs { key: 'k1' version: 1 }"}) {
+    reconnect();
+    respond(read(), test::parse<pb::RangeResponse>(text));
+    EXPECT_TRUE(reads_again()) << text;
+  }
+  EXPECT_FALSE(end);
+}
+
+TEST_F(feed, cache_keeps_its_keys_until_it_has_reloaded_them_after_a_compaction) {
+  const auto keys = kv::prefix("k");
+  cache_state cached{keys, {}};
+  subscribe(
+    cache_follow{keys, 1000, [&](kv::changes&& next) { return cached.apply(std::move(next)); }});
+  send_page(10, "k1", false);
+  cache_state::cursor reader;
+  cached.next(reader);
+  create_watch();
+  compact_watch();
+  send_page(60, "k2", true);
+  EXPECT_EQ(cached.list(keys, 0).entries.at(0).key, "k1");
+  send_page(61, "k3", false);
+  EXPECT_EQ(cached.current().revision, 60);
+  const auto update = std::get<kv::changes>(cached.next(reader).value());
+  EXPECT_TRUE(update.reset);
+  EXPECT_EQ(update.events.size(), 2);
 }
 
 } // namespace
