@@ -71,6 +71,10 @@ void relay_core::on(call_event event, relay_output& out) {
     || (event.method == rpc_method::health_check && begins && event.metadata->relay_path.empty());
   if (is_own_health)
     health_.on(event, out.answers);
+  else if (event.method == rpc_method::kv_range)
+    out.reads.push_back(std::move(event));
+  else if (event.method == rpc_method::lease_keep_alive)
+    out.keep_alives.push_back(std::move(event));
   else if (event.method != rpc_method::watch_watch)
     out.forwarded.push_back(std::move(event));
   else if (begins && event.metadata->require_leader && !problem_.empty())

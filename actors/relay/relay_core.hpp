@@ -13,6 +13,10 @@ namespace troupe::relays {
 struct relay_output {
   /// To the watch service.
   std::vector<call_event> watches;
+  /// To the cache.
+  std::vector<call_event> reads;
+  /// To the keep-alive actor.
+  std::vector<call_event> keep_alives;
   /// To the forwarder.
   std::vector<call_event> forwarded;
   /// To the edges.

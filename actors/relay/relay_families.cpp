@@ -44,7 +44,31 @@ void write_feed(const feed_statistics& from, const feed_config& limits,
              from.resets);
 }
 
-void write_forwarding(const forwarder_counters& from, metrics::family_writer& to) {
+void write_cache(const cache_config& config, metrics::family_writer& to) {
+  const auto& from = *config.counters;
+  to.counter("troupe_relay_cache_hits_total", "Range responses served from the cache.",
+             from.hits.value());
+  to.counter("troupe_relay_cache_misses_total", "Range calls that were forwarded.",
+             from.misses.value());
+  to.counter("troupe_relay_cache_checks_total",
+             "Upstream calls that check the permission and revision of cached reads.",
+             from.checks.value());
+  to.counter("troupe_relay_cache_loads_total", "Loads of a key range into the cache.",
+             from.loads.value());
+  to.counter("troupe_relay_cache_overflows_total",
+             "Key ranges that were evicted or not loaded for lack of memory.",
+             from.overflows.value());
+  to.gauge("troupe_relay_cache_ranges", "Key ranges in the cache.",
+           static_cast<double>(from.ranges.value()));
+  to.gauge("troupe_relay_cache_bytes", "Memory of cached keys, values and their history.",
+           static_cast<double>(from.bytes.value()));
+  to.gauge("troupe_relay_cache_limit_bytes",
+           "Limit of troupe_relay_cache_bytes, a share of --memory-budget-bytes.",
+           static_cast<double>(config.max_bytes));
+}
+
+void write_forwarding(const forwarder_counters& from, const keep_alive_counters& keep_alives,
+                      metrics::family_writer& to) {
   to.gauge("troupe_relay_forwarded_calls", "Forwarded calls and streams that are open.",
            static_cast<double>(from.open.value()));
   to.gauge("troupe_relay_forwarded_bytes", "Memory of open forwarded calls and their requests.",
@@ -52,8 +76,12 @@ void write_forwarding(const forwarder_counters& from, metrics::family_writer& to
   to.counter("troupe_relay_forwarded_calls_total", "Calls and streams accepted for forwarding.",
              from.started.value());
   to.counter("troupe_relay_rejected_calls_total",
-             "Calls rejected and streams ended because forwarded calls held too much memory.",
-             from.rejected.value());
+             "Calls rejected and streams ended for lack of memory.",
+             from.rejected.value() + keep_alives.rejected.value());
+  to.gauge("troupe_relay_keep_alive_streams", "Open LeaseKeepAlive streams of clients.",
+           static_cast<double>(keep_alives.client_streams.value()));
+  to.gauge("troupe_relay_keep_alive_upstream_streams", "Upstream streams that they share.",
+           static_cast<double>(keep_alives.upstream_streams.value()));
 }
 
 void write_access(const access_counters& from, metrics::family_writer& to) {

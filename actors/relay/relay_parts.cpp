@@ -53,18 +53,19 @@ caf::strong_actor_ptr pointer_to(const Handle& handle) {
 
 } // namespace
 
-relay_parts::relay_parts(relay_config config, std::shared_ptr<clients::event_loop> loop)
+relay_parts::relay_parts(relay_config config, std::shared_ptr<clients::event_loop> loop,
+                         std::shared_ptr<watch::subscriber_set> subscribers)
     : config_(std::move(config)), loop_(std::move(loop)), id_(make_relay_id(draw_seed())),
       port_config_(port_config_of(config_)), time_(std::make_shared<monotonic_clock>()),
       output_(std::make_shared<output_budget>(output_bytes_of(config_))), metrics_(make_metrics()),
       system_config_(make_system_config(config_.client_io_threads)),
       system_(std::make_unique<caf::actor_system>(*system_config_)),
-      subscribers_(std::make_shared<local_subscribers>(*system_)) {}
+      subscribers_(std::move(subscribers)) {}
 
 relay_parts::~relay_parts() {
   subscription_port_.reset();
   drain(std::chrono::milliseconds{0});
-  subscribers_.reset();
+  subscribers_->suspend();
   for (const auto& actor : std::exchange(actors_, {})) {
     caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
     caf::scoped_actor {
@@ -72,10 +73,14 @@ relay_parts::~relay_parts() {
     } -> wait_for(actor);
   }
   forwarder_.reset();
+  renewal_streams_.reset();
   authority_.reset();
+  cache_link_.reset();
   feed_.reset();
   router_ = {};
+  cache_ = nullptr;
   service_ = nullptr;
+  keep_alives_ = nullptr;
   pages_ = nullptr;
   gateway_ = nullptr;
   supervisor_ = nullptr;
@@ -90,6 +95,7 @@ relay_config relay_parts::start() {
   config_.listen_metrics = port_config_.listen_metrics;
   reserve_subscription_ports();
   connect_upstream();
+  spawn_keep_alives();
   spawn_actors();
   port_.serve(port_config_,
               {.calls = service_,
@@ -133,12 +139,14 @@ void relay_parts::reserve_subscription_ports() {
 
 void relay_parts::connect_upstream() {
   endpoints_ = std::make_unique<endpoint_monitor>(*loop_, id_, endpoints_of(config_, loop_));
+  const auto spread = clients::next_spread();
   own_connection_ = std::make_unique<clients::connection>(
     loop_, endpoints_->make_channels(upstream_identity::relay),
-    clients::connection_options{.user = config_.user, .password = config_.password});
+    clients::connection_options{
+      .user = config_.user, .password = config_.password, .spread = spread});
   callers_connection_ = std::make_unique<clients::connection>(
     loop_, endpoints_->make_channels(upstream_identity::anonymous),
-    clients::connection_options{.ride_out_outages = false});
+    clients::connection_options{.ride_out_outages = false, .spread = spread});
   if (config_.endpoints_auto_sync_interval.count() > 0)
     sync_ = std::make_unique<endpoint_sync>(*own_connection_, config_,
                                             std::bind_front(&relay_parts::sync_endpoints, this));
@@ -146,14 +154,16 @@ void relay_parts::connect_upstream() {
   const auto feeding = feed_config_of(config_);
   feed_ = std::make_unique<feed>(
     *system_, loop_, *own_connection_, feeding,
-    feed_handlers{.on_ready = [this](const feed_actors& source) { on_ready(source); },
-                  .on_reset = [this](const std::string& reason) { on_reset(reason); },
-                  .on_leader =
-                    [this](bool has_leader) {
-                      caf::anon_send(service_,
-                                     raft_status{.leader = has_leader ? some_leader : member_id{}});
-                    }},
+    feed_handlers{
+      .on_ready = [this](const feed_actors& source) { on_ready(source); },
+      .on_reset = [this](const std::string& reason) { on_reset(reason); },
+      .on_leader =
+        [this](bool has_leader) {
+          caf::anon_send(service_, raft_status{.leader = has_leader ? some_leader : member_id{}});
+        },
+      .on_update = [this](feed_update&& next) { cache_link_->on_feed(std::move(next)); }},
     metrics::meter{time_, metrics_->counters()});
+  cache_link_ = std::make_shared<cache_link>(*own_connection_, *callers_connection_, *feed_);
 
   const access_options access{.serves = [prefixes = prefix_set{config_.prefixes}](
                                           const auto& keys) { return prefixes.covers(keys); }};
@@ -172,7 +182,7 @@ void relay_parts::connect_upstream() {
   metrics_->add_families([this, feeding, checks = access.counters,
                           calls = forwarding.counters](metrics::family_writer& to) {
     write_feed(feed_->statistics(), feeding, to);
-    write_forwarding(*calls, to);
+    write_forwarding(*calls, *keep_alive_counters_, to);
     write_access(*checks, to);
   });
 }
@@ -195,6 +205,25 @@ void relay_parts::sync_endpoints(const synced_urls& urls) {
   }
 }
 
+void relay_parts::spawn_keep_alives() {
+  renewal_streams_ = std::make_shared<upstream_streams>(
+    *callers_connection_, [this] { return endpoints_->has_ready_endpoint(); },
+    [this](std::vector<stream_report>&& reports) {
+      caf::anon_send(keep_alives_, stream_reports{std::move(reports)});
+    });
+  const auto run =
+    [loop = loop_, weak = std::weak_ptr{renewal_streams_}](std::vector<stream_command>&& commands) {
+      loop->post([weak, commands = std::move(commands)] {
+        if (const auto streams = weak.lock())
+          for (const auto& command : commands)
+            streams->run(command);
+      });
+    };
+  keep_alives_ =
+    system_->spawn(keep_alive_behavior,
+                   keep_alive_host{keep_alive_bytes_of(config_), time_, keep_alive_counters_, run});
+}
+
 void relay_parts::spawn_actors() {
   const auto forward = [loop = loop_, weak = std::weak_ptr{forwarder_}](auto&& events) {
     loop->post([weak, events = std::forward<decltype(events)>(events)] {
@@ -202,10 +231,17 @@ void relay_parts::spawn_actors() {
         alive->on(events);
     });
   };
-  service_ =
-    system_->spawn(relay_service_behavior,
-                   std::make_shared<relay_service_host>(relay_service_host{
-                     {id_, probe_edge}, forward, [this] { return feed_->statistics().problem; }}));
+  const auto caching = cache_config_of(config_);
+  metrics_->add_families([caching](metrics::family_writer& to) { write_cache(caching, to); });
+  cache_ =
+    cache_link_->spawn(*system_, loop_, {.config = caching, .time = time_, .forward = forward});
+  service_ = system_->spawn(relay_service_behavior,
+                            std::make_shared<relay_service_host>(
+                              relay_service_host{{id_, probe_edge},
+                                                 forward,
+                                                 [this] { return feed_->statistics().problem; },
+                                                 keep_alives_,
+                                                 cache_}));
   pages_ =
     system_->spawn(service::http_pages_behavior,
                    std::make_shared<service::http_pages_host>(
@@ -220,9 +256,12 @@ void relay_parts::spawn_actors() {
     introduce({gateway_edge, gateway_});
     vital.push_back({"gateway", pointer_to(gateway_)});
   }
+  vital.push_back({"cache", pointer_to(cache_)});
   vital.push_back({"relay service", pointer_to(service_)});
-  actors_.push_back(pointer_to(system_->spawn(
-    ticker_behavior, std::vector<tick_sink>{service_, pages_}, std::chrono::milliseconds{100})));
+  vital.push_back({"keep-alives", pointer_to(keep_alives_)});
+  actors_.push_back(pointer_to(
+    system_->spawn(ticker_behavior, std::vector<tick_sink>{service_, cache_, keep_alives_, pages_},
+                   std::chrono::milliseconds{100})));
   for (const auto& actor : vital)
     actors_.push_back(actor.handle);
   supervisor_ = system_->spawn<caf::hidden>(supervisor_behavior, vital, config_.on_fatal,
@@ -232,11 +271,13 @@ void relay_parts::spawn_actors() {
 
 void relay_parts::introduce(const service::edge_joined& edge) {
   router_.add(edge);
+  caf::anon_send(cache_, edge);
   caf::anon_send(service_, edge);
+  caf::anon_send(keep_alives_, edge);
 }
 
 void relay_parts::on_ready(const feed_actors& source) {
-  subscribers_->start(source);
+  subscribers_->attach({source.hub, source.history, source.revision});
   open_subscription_port(source);
   auto host = std::make_shared<watch::watch_service_host>();
   host->config = {.identity = source.identity,

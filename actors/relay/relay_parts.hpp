@@ -3,13 +3,15 @@
 #include "actors/node/wiring/client_port.hpp"
 #include "actors/node/wiring/ticker.hpp"
 #include "actors/relay/access/upstream_authority.hpp"
+#include "actors/relay/cache_link.hpp"
 #include "actors/relay/endpoint_sync.hpp"
 #include "actors/relay/feed/feed.hpp"
 #include "actors/relay/forwarder.hpp"
-#include "actors/relay/local_subscribers.hpp"
+#include "actors/relay/leases/keep_alive_actor.hpp"
 #include "actors/relay/relay_service.hpp"
 #include "actors/runtime/port/tcp_socket.hpp"
 #include "actors/watch/remote/remote_port.hpp"
+#include "actors/watch/watcher/subscriber_set.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -26,7 +28,8 @@ namespace troupe::relays {
 class relay_parts {
 public:
   /// `config` has passed `check_config`.
-  relay_parts(relay_config config, std::shared_ptr<clients::event_loop> loop);
+  relay_parts(relay_config config, std::shared_ptr<clients::event_loop> loop,
+              std::shared_ptr<watch::subscriber_set> subscribers);
 
   /// Stops whatever `start` has started.
   ~relay_parts();
@@ -45,15 +48,11 @@ public:
   /// Returns whether the relay is healthy. Blocks, so call this on another thread.
   bool is_healthy();
 
-  /// Expires when the relay stops. To be locked on the loop.
-  std::weak_ptr<local_subscribers> subscribers() const {
-    return subscribers_;
-  }
-
 private:
   void reserve_subscription_ports();
   void connect_upstream();
   void sync_endpoints(const synced_urls& urls);
+  void spawn_keep_alives();
   void spawn_actors();
   void introduce(const service::edge_joined& edge);
   void on_ready(const feed_actors& source);
@@ -72,24 +71,30 @@ private:
   std::unique_ptr<caf::actor_system> system_;
 
   std::unique_ptr<endpoint_monitor> endpoints_;
-  /// Has the relay's user and certificate. Only the feed and `sync_` use it.
+  /// Has the relay's user and certificate. Only the feed, the cache and `sync_` use it.
   std::unique_ptr<clients::connection> own_connection_;
   /// Has no identity. It carries every call that is made for a client.
   std::unique_ptr<clients::connection> callers_connection_;
   std::unique_ptr<endpoint_sync> sync_;
   std::unique_ptr<feed> feed_;
+  std::shared_ptr<cache_link> cache_link_;
   std::unique_ptr<upstream_authority> authority_;
   std::shared_ptr<forwarder> forwarder_;
+  std::shared_ptr<upstream_streams> renewal_streams_;
+  std::shared_ptr<keep_alive_counters> keep_alive_counters_ =
+    std::make_shared<keep_alive_counters>();
   service::answer_router router_;
 
+  cache_actor cache_;
   relay_service_actor service_;
+  keep_alive_actor keep_alives_;
   service::http_pages_actor pages_;
   gateway::gateway_actor gateway_;
   supervisor_actor supervisor_;
   /// These and their ticker, in the order in which they end.
   std::vector<caf::strong_actor_ptr> actors_;
 
-  std::shared_ptr<local_subscribers> subscribers_;
+  std::shared_ptr<watch::subscriber_set> subscribers_;
   /// Hold the subscription ports, which accept connections only while the feed is ready.
   std::vector<unique_socket> reserved_ports_;
   std::unique_ptr<watch::remote_port> subscription_port_;

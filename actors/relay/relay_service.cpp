@@ -17,6 +17,10 @@ using relay_service_pointer = relay_service_actor::stateful_pointer<relay_servic
 void carry_out(relay_service_pointer self, relay_output&& out) {
   if (!out.watches.empty())
     self->send(self->state.watches, call_batch{std::move(out.watches)});
+  if (!out.reads.empty())
+    self->send(self->state.host->cache, call_batch{std::move(out.reads)});
+  if (!out.keep_alives.empty())
+    self->send(self->state.host->keep_alives, call_batch{std::move(out.keep_alives)});
   if (!out.forwarded.empty())
     self->state.host->forward(std::move(out.forwarded));
   self->state.router.send(std::move(out.answers));

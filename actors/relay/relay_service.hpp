@@ -48,6 +48,10 @@ struct relay_service_host {
   std::function<void(std::vector<call_event>&& events)> forward;
   /// Returns `feed_statistics::problem`.
   std::function<std::string()> feed_problem;
+  /// Takes the events of LeaseKeepAlive streams.
+  caf::typed_actor<caf::reacts_to<call_batch>> keep_alives;
+  /// Takes the events of Range calls.
+  caf::typed_actor<caf::reacts_to<call_batch>> cache = {};
 };
 
 struct relay_service_state {

@@ -78,17 +78,29 @@ node_config port_config_of(const relay_config& config) {
 
 feed_config feed_config_of(const relay_config& config) {
   return {.prefixes = config.prefixes,
-          .ring_bytes = 3 * sixteenth_of(config),
+          .ring_bytes = 2 * sixteenth_of(config),
           .max_catch_ups = config.max_catch_ups,
           .catch_up_bytes = sixteenth_of(config) / config.max_catch_ups,
           .catch_up_response_bytes = 2 * sixteenth_of(config),
           .backlog_bytes = sixteenth_of(config) / 2};
 }
 
+cache_config cache_config_of(const relay_config& config) {
+  return {.prefixes = config.prefixes,
+          .max_bytes = 2 * sixteenth_of(config),
+          .max_waiting_bytes = sixteenth_of(config) / 2,
+          .max_backlog_bytes = sixteenth_of(config) / 2,
+          .max_response_bytes = output_bytes_of(config)};
+}
+
 forwarder_config forwarder_config_of(const relay_config& config) {
-  return {.max_held_bytes = 4 * sixteenth_of(config),
+  return {.max_held_bytes = 2 * sixteenth_of(config),
           .max_response_bytes = sixteenth_of(config),
           .advertise_client_urls = config.advertise_client_urls};
+}
+
+std::size_t keep_alive_bytes_of(const relay_config& config) {
+  return sixteenth_of(config);
 }
 
 std::size_t output_bytes_of(const relay_config& config) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/client/dial/address.hpp"
+#include "actors/relay/cache/cache_config.hpp"
 #include "actors/relay/feed/feed_config.hpp"
 #include "actors/relay/forwarder.hpp"
 
@@ -11,9 +12,10 @@
 
 /// Derives the settings of a relay's parts from a `relay_config`.
 ///
-/// In sixteenths of the memory budget: the ring 3, output to clients 3, forwarded calls 4, their
-/// expected responses 1, catch-ups 1, and the feed's backlog 1. The rest is left for requests that
-/// are being received, connections, watchers, upstream buffers and the program itself.
+/// In sixteenths of the memory budget: the ring 2, the range cache 3, output to clients 3,
+/// keep-alives 1, forwarded calls 2, their expected responses 1, catch-ups 1, and the feed's
+/// backlog
+/// 1. The rest is left for requests that are being received, connections and upstream buffers.
 namespace troupe::relays {
 
 /// Parses `config.endpoints`.
@@ -26,7 +28,11 @@ void check_config(const relay_config& config);
 node_config port_config_of(const relay_config& config);
 
 feed_config feed_config_of(const relay_config& config);
+cache_config cache_config_of(const relay_config& config);
 forwarder_config forwarder_config_of(const relay_config& config);
+
+/// Returns `keep_alive_host::max_bytes`.
+std::size_t keep_alive_bytes_of(const relay_config& config);
 
 /// Returns the limit of the `output_budget`.
 std::size_t output_bytes_of(const relay_config& config);

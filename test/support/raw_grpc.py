@@ -49,6 +49,10 @@ class RawCall:
         self._socket.sendall(PREFACE + frame(SETTINGS, 0, 0) + headers_frame(1, method)
                              + frame(DATA, 0, 1, struct.pack(">BI", 0, len(request)) + request))
 
+    def send(self, request):
+        """Sends a further short message of a stream."""
+        self._socket.sendall(frame(DATA, 0, 1, struct.pack(">BI", 0, len(request)) + request))
+
     def half_close(self):
         self._socket.sendall(frame(DATA, END_STREAM, 1))
 

@@ -4,6 +4,7 @@
 #include "actors/relay/feed/upstream_watch.hpp"
 #include "actors/runtime/log/log.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <deque>
@@ -18,6 +19,9 @@ namespace {
 
 constexpr std::chrono::milliseconds feed_tick_interval{100};
 constexpr std::chrono::seconds revision_read_timeout{5};
+
+/// How long the feed is `unusable` after progress that may have overtaken events.
+constexpr std::chrono::minutes unproven_progress_period{1};
 
 } // namespace
 
@@ -38,6 +42,14 @@ public:
     for (auto known = acknowledged_->load(); known < main;)
       if (acknowledged_->compare_exchange_weak(known, main))
         break;
+  }
+
+  void request_revision(std::int64_t main) {
+    note_revision(main);
+    if (!history_ || main <= std::max(history_->requested, history_->core.published()))
+      return;
+    history_->requested = main;
+    step({});
   }
 
   void note_compaction(std::int64_t floor) {
@@ -66,6 +78,8 @@ private:
     /// By prefix.
     std::deque<upstream_watch> watches;
     std::map<std::uint64_t, upstream_watch> catch_ups;
+    /// The highest argument of `request_revision`.
+    std::int64_t requested = 0;
   };
 
   /// Returns a task for the loop that does nothing once the feed is destroyed.
@@ -101,6 +115,8 @@ private:
     feed_output out;
     current_.reconnects += news.reconnected ? 1 : 0;
     current_.events_received += news.events.size();
+    if (news.is_unproven)
+      note_unproven_progress();
     auto& core = history_->core;
     if (news.compact_revision > core.published() + 1) {
       ++current_.compactions_missed;
@@ -111,6 +127,15 @@ private:
       core.on_events(prefix, std::move(news.events), news.through, out);
     }
     step(std::move(out));
+  }
+
+  void note_unproven_progress() {
+    const auto now = loop_->now();
+    if (std::exchange(unproven_until_, now + unproven_progress_period) == time_point::min())
+      log::warn(
+        "this etcd can send watch progress ahead of events; forwarding reads while keys "
+        "outside the relay's prefixes change",
+        {{"hint", "upgrade to etcd 3.4.31 or 3.5.13, or run the relay without --prefixes"}});
   }
 
   void on_catch_up_update(std::uint64_t id, upstream_watch::update news) {
@@ -126,6 +151,11 @@ private:
   /// Carries out `out`, and whatever else has become due.
   void step(feed_output out, bool is_tick = false) {
     const auto now = loop_->now();
+    feed_update update;
+    for (const auto& next : out.publications) {
+      update.events.insert(update.events.end(), next.events.begin(), next.events.end());
+      update.lost |= next.lost;
+    }
     if (!monitor_.mismatch().empty())
       end_history();
     else if (history_)
@@ -140,11 +170,27 @@ private:
           step({});
         });
     report(now);
+    update.state = state(now);
+    update.cluster = monitor_.header().cluster_id();
+    update.through = current_.revision;
+    if (std::exchange(state_, update.state) != update.state || !out.publications.empty())
+      handlers_.on_update(std::move(update));
+  }
+
+  feed_state state(time_point now) const {
+    if (current_.problem == not_connected && current_.resets == 0 && now < starting_until_)
+      return feed_state::interrupted;
+    if (!current_.problem.empty() || now < unproven_until_)
+      return feed_state::unusable;
+    return std::ranges::all_of(history_->watches, &upstream_watch::is_working)
+             ? feed_state::following
+             : feed_state::interrupted;
   }
 
   void advance(feed_output& out, time_point now, bool is_tick) {
-    auto& [core, link, watches, catch_ups] = *history_;
+    auto& [core, link, watches, catch_ups, requested] = *history_;
     core.advance(now, is_tick, out);
+    published_->store(core.published());
     link.send(out, term_t{monitor_.newest_term()});
     link.release_progress_requests(monitor_.last_read_within(core.published()));
     for (const auto& next : out.history.started) {
@@ -160,7 +206,7 @@ private:
     if (out.history.more && !std::exchange(continuation_posted_, true))
       loop_->post(task_for(&impl::on_continuation));
 
-    const auto wanted = std::max(core.wanted_revision(), monitor_.header().revision());
+    const auto wanted = std::max({core.wanted_revision(), monitor_.header().revision(), requested});
     for (std::size_t prefix = 0; prefix < watches.size(); ++prefix)
       watches[prefix].steer(core.is_paused(prefix), wanted, now);
     for (auto& [id, watch] : catch_ups)
@@ -175,10 +221,14 @@ private:
       history_->watches.emplace_back(
         upstream_, monitor_, ranges[prefix], header.revision() + 1, upstream_watch::fragments::off,
         [this, prefix](upstream_watch::update&& news) { on_live_update(prefix, std::move(news)); });
+    published_->store(header.revision());
     publish_nothing();
     handlers_.on_ready({history_->link.hub(),
                         history_->link.history(),
-                        {cluster_id{header.cluster_id()}, member_id{header.member_id()}}});
+                        {cluster_id{header.cluster_id()}, member_id{header.member_id()}},
+                        [published = published_, acknowledged = acknowledged_] {
+                          return std::max(published->load(), acknowledged->load());
+                        }});
   }
 
   void end_history() {
@@ -242,12 +292,18 @@ private:
   /// The highest revision of a forwarded response. The hub reads it.
   std::shared_ptr<std::atomic<std::int64_t>> acknowledged_ =
     std::make_shared<std::atomic<std::int64_t>>(0);
+  std::shared_ptr<std::atomic<std::int64_t>> published_ =
+    std::make_shared<std::atomic<std::int64_t>>(0);
   upstream_monitor monitor_;
   /// Empty until the monitor's first read.
   std::optional<history> history_;
   clients::operation_ptr read_;
   clients::operation_ptr tick_;
   bool continuation_posted_ = false;
+  feed_state state_ = feed_state::interrupted;
+  /// The clients of a restarted relay return at once, and their lists are worth this wait.
+  time_point starting_until_ = loop_->now() + std::chrono::seconds{2};
+  time_point unproven_until_ = time_point::min();
   feed_statistics current_;
   /// Guards `shared_`, the copy of `current_` for other threads.
   mutable std::mutex mutex_;
@@ -264,6 +320,10 @@ feed::~feed() = default;
 
 void feed::note_revision(std::int64_t revision) {
   impl_->note_revision(revision);
+}
+
+void feed::request_revision(std::int64_t revision) {
+  impl_->request_revision(revision);
 }
 
 void feed::note_compaction(std::int64_t revision) {

@@ -2,6 +2,7 @@
 
 #include "actors/client/transport/connection.hpp"
 #include "actors/relay/feed/feed_config.hpp"
+#include "actors/relay/feed/feed_update.hpp"
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/watcher/response_encoding.hpp"
@@ -20,6 +21,8 @@ struct feed_actors {
   watch::history_actor history;
   /// The cluster, and the member that answered first.
   watch::response_identity identity;
+  /// Returns the newest revision that was published or passed to `note_revision`. Thread-safe.
+  std::function<std::int64_t()> revision = {};
 };
 
 /// They run on the loop, and must not destroy the feed. None may be empty.
@@ -32,6 +35,8 @@ struct feed_handlers {
   std::function<void(const std::string& reason)> on_reset;
   /// The feed has begun or ceased to follow an upstream that has a leader. It starts without one.
   std::function<void(bool has_leader)> on_leader;
+  /// Takes each change of the state, and all events once they have been sent to the hub.
+  std::function<void(feed_update&& update)> on_update = [](feed_update&&) {};
 };
 
 /// The source of a relay's watch events. It watches the configured prefixes upstream, publishes
@@ -54,6 +59,9 @@ public:
   /// Takes the header revision of a forwarded response, before the client receives it. Later
   /// watches without a start revision begin after it. Thread-safe, and causes no upstream request.
   void note_revision(std::int64_t revision);
+
+  /// Like `note_revision`, but the feed asks for progress until it has reached the revision.
+  void request_revision(std::int64_t revision);
 
   /// Takes the revision of a successful forwarded Compact request, before the client receives the
   /// response. Watches can then no longer start below it, even if the ring has the events.

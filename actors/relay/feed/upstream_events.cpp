@@ -9,15 +9,6 @@ namespace troupe::relays {
 
 namespace {
 
-mvcc::key_value take_key_value(mvccpb::KeyValue& kv) {
-  return {.key = std::move(*kv.mutable_key()),
-          .value = std::move(*kv.mutable_value()),
-          .create_revision = kv.create_revision(),
-          .mod_revision = kv.mod_revision(),
-          .version = kv.version(),
-          .lease = lease_id{kv.lease()}};
-}
-
 /// Allocators add a header, or round up to size classes that are up to a quarter apart.
 std::size_t allocation_of(std::size_t bytes) {
   return bytes + bytes / 8 + 16;
@@ -36,6 +27,15 @@ std::size_t heap_of(const blob& bytes) {
 }
 
 } // namespace
+
+mvcc::key_value take_key_value(mvccpb::KeyValue& kv) {
+  return {.key = std::move(*kv.mutable_key()),
+          .value = std::move(*kv.mutable_value()),
+          .create_revision = kv.create_revision(),
+          .mod_revision = kv.mod_revision(),
+          .version = kv.version(),
+          .lease = lease_id{kv.lease()}};
+}
 
 event_list take_events(etcdserverpb::WatchResponse& response) {
   event_list result;

@@ -11,6 +11,9 @@ namespace troupe::relays {
 /// Whole transactions in revision order, each event encoded with and without `prev_kv`.
 using event_list = std::vector<watch::batch_event>;
 
+/// Converts a pair, and takes its key and value.
+mvcc::key_value take_key_value(mvccpb::KeyValue& kv);
+
 /// Converts the events of a response, and takes their keys and values.
 event_list take_events(etcdserverpb::WatchResponse& response);
 

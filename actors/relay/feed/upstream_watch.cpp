@@ -127,11 +127,12 @@ void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
   stalled_since_.reset();
   silent_since_.reset();
   stall_timeout_ = first_stall_timeout;
-  if (events.empty())
+  const bool is_unproven = events.empty() && watch_->has_unordered_progress();
+  if (events.empty() || through >= progress_target_)
     next_progress_request_ = time_point::min();
   monitor_.on_watch_response(response.header(), events);
   choose_fragments(events);
-  notify({.events = std::move(events), .through = through});
+  notify({.events = std::move(events), .through = through, .is_unproven = is_unproven});
 }
 
 void upstream_watch::on_end(const clients::call_status& status,
@@ -192,6 +193,7 @@ void upstream_watch::steer(bool paused, std::int64_t wanted_revision, time_point
   if (behind && now >= next_progress_request_
       && (!has_all_keys || stalled_for >= all_keys_progress_delay)) {
     next_progress_request_ = now + progress_retry_delay;
+    progress_target_ = wanted_revision;
     watch_->request_progress();
   }
 }

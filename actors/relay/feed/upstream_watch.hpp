@@ -31,6 +31,8 @@ public:
     std::int64_t compact_revision = 0;
     /// A stream was created to replace another.
     bool reconnected = false;
+    /// `through` is the progress of an older etcd, which `progress_barrier` cannot always prove.
+    bool is_unproven = false;
   };
 
   /// Whether to ask for responses in fragments. Without them, etcd puts up to 1000 revisions of any
@@ -52,6 +54,11 @@ public:
 
   /// Returns why the watch does not work, or an empty string. A short interruption does not count.
   std::string problem(time_point now) const;
+
+  /// Returns whether the watch has a verified stream.
+  bool is_working() const {
+    return problem_.empty();
+  }
 
 private:
   void open();
@@ -86,6 +93,8 @@ private:
   std::optional<time_point> silent_since_;
   std::chrono::nanoseconds stall_timeout_;
   time_point next_progress_request_ = time_point::min();
+  /// The revision that was wanted at the last progress request.
+  std::int64_t progress_target_ = 0;
 };
 
 } // namespace troupe::relays

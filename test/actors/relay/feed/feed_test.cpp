@@ -14,12 +14,32 @@ namespace {
 struct feed_test : test::actor_fixture {
   using lines = std::vector<std::string>;
 
+  struct line_sink : watch::subscriber_sink {
+    line_sink(lines& seen, bool previous) : seen(seen), previous(previous) {}
+
+    void deliver(const watch::watch_events& events) override {
+      const auto names = names_of(events);
+      for (std::size_t i = 0; i < names.size(); ++i)
+        seen.push_back(names[i]
+                       + (previous && events[i].previous ? "<" + events[i].previous->value : ""));
+    }
+
+    void end(const watch::cursor_end& reason) override {
+      seen.push_back("compacted " + std::to_string(reason.floor));
+    }
+
+    lines& seen;
+    bool previous;
+  };
+
   void start(feed_config settings = {}) {
     source.emplace(
       system, upstream.cluster.loop, *upstream.cluster.client, std::move(settings),
-      feed_handlers{.on_ready = [this](const feed_actors& ready) { actors = ready; },
-                    .on_reset = [this](const std::string& why) { resets.push_back(why); },
-                    .on_leader = [this](bool has) { has_leader = has; }});
+      feed_handlers{
+        .on_ready = [this](const feed_actors& ready) { actors = ready; },
+        .on_reset = [this](const std::string& why) { resets.push_back(why); },
+        .on_leader = [this](bool has) { has_leader = has; },
+        .on_update = [this](feed_update&& next) { updates.push_back(std::move(next)); }});
     settle();
   }
 
@@ -41,21 +61,9 @@ struct feed_test : test::actor_fixture {
   /// Returns what the subscriber receives: "key@revision", then "<value" for a previous value.
   const lines& subscribe(const std::string& key, std::int64_t from = 0, bool previous = false) {
     auto& seen = received.emplace_back();
-    watch::subscriber_callbacks calls{
-      .on_events =
-        [&seen, previous](const watch::watch_events& events) {
-          const auto names = names_of(events);
-          for (std::size_t i = 0; i < names.size(); ++i)
-            seen.push_back(
-              names[i] + (previous && events[i].previous ? "<" + events[i].previous->value : ""));
-        },
-      .on_end =
-        [&seen](const auto& end) { seen.push_back("compacted " + std::to_string(end.floor)); }};
-    own(
-      watch::spawn_subscriber(system,
-                              std::make_shared<watch::subscriber_context>(watch::subscriber_context{
-                                actors.hub, actors.history, std::move(calls)}),
-                              {.keys = mvcc::key_range::of(key, ""), .previous = previous}, from));
+    own(watch::spawn_subscriber(
+      actors.hub, actors.history, std::make_shared<line_sink>(seen, previous),
+      {.keys = mvcc::key_range::of(key, ""), .previous = previous}, from));
     settle();
     return seen;
   }
@@ -80,6 +88,7 @@ struct feed_test : test::actor_fixture {
   std::list<lines> received;
   feed_actors actors;
   lines resets;
+  std::vector<feed_update> updates;
   bool has_leader = false;
   std::optional<feed> source;
 };
@@ -100,6 +109,32 @@ TEST_F(feed_test, serves_many_watchers_from_one_upstream_watch) {
   EXPECT_TRUE(has_leader);
   EXPECT_EQ(source->statistics().problem, "");
   EXPECT_EQ(source->statistics().revision, 4);
+}
+
+TEST_F(feed_test, reaches_a_requested_revision_outside_its_prefixes_at_once) {
+  start({.prefixes = {"a"}});
+  put("a");
+  EXPECT_EQ(updates.back().events.size(), 1U);
+  put("z");
+  source->request_revision(3);
+  settle();
+  EXPECT_EQ(updates.back().through, 3);
+  EXPECT_EQ(actors.revision(), 3);
+}
+
+TEST_F(feed_test, reports_interruptions_and_another_history_to_the_cache) {
+  start();
+  for (const auto cluster : {1U, 2U}) {
+    upstream.id = cluster;
+    upstream.drop_connections();
+    wait(500ms);
+  }
+  std::vector<feed_state> states;
+  std::ranges::transform(updates, std::back_inserter(states), &feed_update::state);
+  using enum feed_state;
+  EXPECT_THAT(states,
+              ElementsAre(following, interrupted, following, interrupted, unusable, following));
+  EXPECT_EQ(updates.back().cluster, 2U);
 }
 
 TEST_F(feed_test, continues_from_a_catch_up_into_the_ring_and_live_events) {
