@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
@@ -95,6 +96,17 @@ std::optional<jwt_claims> authenticator::verify(std::string_view token,
     forged_.insert(fingerprint);
   }
   return claims;
+}
+
+std::chrono::seconds authenticator::time_to_live(std::string_view token) const {
+  const auto found = tokens_.find(fingerprint_of(token));
+  if (found == tokens_.end())
+    return {};
+  const auto& expires = found->second.claims.expires;
+  if (!expires)
+    return settings_.idle_lifetime;
+  // `unix_seconds_` is rounded down, and up to a tick old.
+  return std::chrono::seconds{std::max<std::int64_t>(*expires - unix_seconds_ - 2, 0)};
 }
 
 void authenticator::add(const issued_token& token, time_point now) {

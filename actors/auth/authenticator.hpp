@@ -50,6 +50,9 @@ public:
   /// is invalid. Renews a simple token.
   caller_ptr identify(const std::shared_ptr<const call_metadata>& metadata, time_point now);
 
+  /// Returns for how long a token that `identify` has just accepted is certain not to expire.
+  std::chrono::seconds time_to_live(std::string_view token) const;
+
   void add(const issued_token& token, time_point now);
 
   /// Sets the wall-clock time by which JWTs are judged.

@@ -10,7 +10,19 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from auth_case import AuthCase, main
-from auth_client import API, BAD_TOKEN, DENIED, NO_RESPONSE, NO_USER, OK, ROUTES, jwt_flag, password_of, prefix
+from auth_client import (
+    API,
+    BAD_TOKEN,
+    CODE_NAMES,
+    DENIED,
+    NO_RESPONSE,
+    NO_USER,
+    OK,
+    ROUTES,
+    jwt_flag,
+    password_of,
+    prefix,
+)
 from server_process import free_port
 
 # What a call needs. OWN: root, or the user or a holder of the role that the request names.
@@ -102,6 +114,9 @@ CASES = [
     Case("Election/Resign", KEYS, lambda s: {"leader": s.leader()}),
     Case("Keys/List", IDENTITY),
     Case("Keys/List", IDENTITY, lambda _: {"prefix": KEY, "serializable": True}),
+    Case("Relay/CheckWatch", KEYS, lambda _: {"ranges": [{"key": KEY}]}),
+    Case("Relay/CheckWatch", IDENTITY),
+    Case("Relay/KeepAlive", KEYS, lambda s: {"lease": s.lease_with_key()}),
     Case("Health/Check", NOTHING),
     Case("Health/Watch", NOTHING),
     Case("ServerReflection/v1", NOTHING, lambda _: {"list_services": "*"}),
@@ -181,6 +196,9 @@ class Setup:
 
 def status_of(case, caller, fields):
     """A watch is refused in a response, with the status in its cancel reason."""
+    if case.method == "Relay/KeepAlive":  # the token and the status are in its messages
+        response = caller.with_token(None).call(case.method, token=(caller.token or "").encode(), **fields)
+        return f"{CODE_NAMES[response.code]} {response.message}".strip()
     status, response = caller.send(case.method, **fields)
     if case.method != "Watch/Watch" or status != OK or not response.canceled:
         return status
@@ -252,7 +270,7 @@ class SimpleTokens(Walk):
 
     def test_every_gateway_route(self):
         unrouted = {"KV/RangeStream", "Health/Check", "Health/Watch", "ServerReflection/v1", "ServerReflection/v1alpha"}
-        self.assertEqual(set(API.methods) - set(ROUTES.values()), unrouted)
+        self.assertEqual(set(API.methods) - set(ROUTES.values()), unrouted | {"Relay/CheckWatch", "Relay/KeepAlive"})
         for path, method in ROUTES.items():
             with self.subTest(path=path):
                 self.check(method, self.setup.root.over_gateway(f"/v3/{path}"))

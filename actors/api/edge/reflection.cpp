@@ -5,6 +5,7 @@
 #include "messages/proto/health.pb.h"
 #include "messages/proto/keys.pb.h"
 #include "messages/proto/reflection.pb.h"
+#include "messages/proto/relay.pb.h"
 #include "messages/proto/v3election.pb.h"
 #include "messages/proto/v3lock.pb.h"
 
@@ -70,6 +71,7 @@ public:
     copy(v3lockpb::LockRequest::descriptor()->file());
     copy(v3electionpb::LeaderRequest::descriptor()->file());
     copy(troupepb::ListRequest::descriptor()->file());
+    copy(troupepb::RenewalRequest::descriptor()->file());
     copy(grpc::health::v1::HealthCheckRequest::descriptor()->file());
     add(reflection_schema("v1"));
     add(reflection_schema("v1alpha"));

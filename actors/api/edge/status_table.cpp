@@ -146,13 +146,14 @@ const status_row& status_of(errc error) {
 
 bool is_resumable(rpc_method method) {
   return method == rpc_method::watch_watch || method == rpc_method::lease_keep_alive
-         || method == rpc_method::election_observe;
+         || method == rpc_method::election_observe || method == rpc_method::relay_keep_alive;
 }
 
 bool never_writes(rpc_method method) {
   switch (method) {
   case rpc_method::kv_range:
   case rpc_method::keys_list:
+  case rpc_method::relay_check_watch:
   case rpc_method::lease_time_to_live:
   case rpc_method::lease_leases:
   case rpc_method::cluster_member_list:

@@ -5,6 +5,7 @@
 #include "messages/ensure.hpp"
 #include "messages/proto/health.pb.h"
 #include "messages/proto/keys.pb.h"
+#include "messages/proto/relay.pb.h"
 #include "messages/proto/rpc.pb.h"
 #include "messages/proto/v3election.pb.h"
 #include "messages/proto/v3lock.pb.h"
@@ -32,6 +33,7 @@ const google::protobuf::DescriptorPool& schemas() {
   ensure(v3lockpb::LockRequest::descriptor() != nullptr, "the schema of Lock is linked");
   ensure(v3electionpb::LeaderRequest::descriptor() != nullptr, "the schema of Election is linked");
   ensure(troupepb::ListRequest::descriptor() != nullptr, "the schema of Keys is linked");
+  ensure(troupepb::RenewalRequest::descriptor() != nullptr, "the schema of Relay is linked");
   ensure(grpc::health::v1::HealthCheckRequest::descriptor() != nullptr,
          "the schema of Health is linked");
   return *etcdserverpb::RangeRequest::descriptor()->file()->pool();

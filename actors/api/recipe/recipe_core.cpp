@@ -63,6 +63,10 @@ recipe_core::recipe_core(recipe_limits limits)
 void recipe_core::on(const call_batch& batch, time_point now, recipe_output& out) {
   step s{now, out};
   for (const auto& event : batch.events) {
+    if (event.method == rpc_method::relay_keep_alive) {
+      renewals_.on(event, {limits_.edge, ++last_, 0}, out);
+      continue;
+    }
     if (event.kind == call_event::what::request) {
       start(event, s);
       continue;
@@ -118,6 +122,7 @@ std::unique_ptr<recipe_call> recipe_core::make(const call_event& event) {
 
 void recipe_core::on(const rpc_answers& answers, time_point now, recipe_output& out) {
   for (const auto& answer : unbundled(answers.answers)) {
+    renewals_.on(answer, out);
     auto where = calls_.find(answer.call.connection);
     if (answer.call.edge != limits_.edge || where == calls_.end())
       continue;

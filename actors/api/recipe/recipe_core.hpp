@@ -2,6 +2,7 @@
 
 #include "actors/api/recipe/queue_call.hpp"
 #include "actors/api/recipe/recipe_call.hpp"
+#include "actors/api/recipe/relayed_renewals.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -69,6 +70,8 @@ private:
   std::uint64_t last_ = 0;
   std::map<call_id, std::uint64_t> by_client_;
   std::set<std::pair<time_point, std::uint64_t>> timers_;
+  /// A client of the service too. Its inner calls are numbered by `last_`.
+  relayed_renewals renewals_;
 };
 
 } // namespace troupe::recipe

@@ -27,7 +27,7 @@ enum class rpc_path : std::uint8_t {
   watch,
   /// Handed to the lease manager: what it alone knows.
   lease,
-  /// Handed to the lock and election services, which are clients of this one.
+  /// Handed to the recipes (locks, elections, relayed renewals), which are clients of this service.
   recipe,
   /// Answered at once, from the member's health.
   health,
@@ -35,6 +35,8 @@ enum class rpc_path : std::uint8_t {
   edge,
   /// A login, or a change of users or roles: through bcrypt if need be, then appended to the log.
   auth,
+  /// Answered from the auth state, after a read-index round.
+  watch_check,
 };
 
 /// What a caller needs while auth is on.

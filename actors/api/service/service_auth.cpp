@@ -4,9 +4,12 @@
 #include "actors/api/service/rpc_table.hpp"
 #include "actors/api/service/service_core.hpp"
 #include "actors/auth/audit_log.hpp"
+#include "actors/auth/watch_ticket.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/proto/relay.pb.h"
 #include "storage/auth/auth_commands.hpp"
+#include "storage/requests/request_parser.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -63,7 +66,7 @@ errc service_core::check_guard(rpc_guard guard, const caller& sender) const {
 // The state of a member that has just started may predate AuthEnable. That is harmless where the
 // apply path or a reader checks again after the log is replayed.
 bool service_core::needs_current_state(const call_event& call) const {
-  if (call.method == rpc_method::auth_authenticate)
+  if (call.method == rpc_method::auth_authenticate || call.method == rpc_method::relay_check_watch)
     return true;
   if (call.metadata && call.metadata->trusted)
     return false;
@@ -172,6 +175,40 @@ void service_core::start_auth(const call_event& call, const caller_ptr& sender, 
   if (error != errc::none)
     out.answers.push_back(refuse_with(call.call, error));
   start_password_jobs(out);
+}
+
+rpc_answer service_core::check_watch(const admission& attempt) const {
+  const auto& call = attempt.call;
+  troupepb::CheckWatchRequest request;
+  auto [error, detail] = parse(request, call.body.view());
+  if (error == errc::none && std::cmp_greater(request.ranges_size(), limits_.max_txn_ops))
+    error = errc::too_many_ops;
+  if (error != errc::none)
+    return refuse_with(call.call, error, std::move(detail));
+
+  auto sender = audited_caller(call, attempt.sender);
+  const bool by_ticket = !request.ticket().empty();
+  if (by_ticket) {
+    // Like a certificate, a ticket proves a name and has no auth revision.
+    sender.user = auth::user_of_watch_ticket(*auth_, request.ticket());
+    sender.proven_by =
+      sender.user.empty() ? caller::proof::invalid_token : caller::proof::certificate;
+  }
+  error = auth_->check_key_caller(sender);
+  for (const auto& range : request.ranges())
+    if (error == errc::none)
+      error = auth_->check_range(sender, auth::access::read,
+                                 mvcc::key_range::of(range.key(), range.range_end()));
+  if (error != errc::none) {
+    auth::audit_denial(shape_of(call.method).name, sender, error);
+    return refuse_with(call.call, error);
+  }
+  troupepb::CheckWatchResponse response;
+  if (auth_->enabled && !by_ticket && call.metadata && !call.metadata->token.empty()) {
+    response.set_ticket(auth::make_watch_ticket(*auth_, sender.user));
+    response.set_token_ttl_seconds(callers_.time_to_live(call.metadata->token).count());
+  }
+  return reply_with(call.call, blob{response.SerializeAsString()});
 }
 
 errc service_core::prepare_login(auth::password_job& job) const {

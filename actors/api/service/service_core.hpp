@@ -248,6 +248,8 @@ private:
   bool names_caller(const caller_ptr& sender, rpc_guard guard) const;
   void start_auth(const call_event& call, const caller_ptr& sender, time_point now,
                   service_output& out);
+  /// Serves `Relay.CheckWatch`.
+  rpc_answer check_watch(const admission& attempt) const;
   /// Fills a login job from the current state. @returns errc::none, or why the login fails.
   errc prepare_login(auth::password_job& job) const;
   void start_password_jobs(service_output& out);

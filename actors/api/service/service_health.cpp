@@ -30,14 +30,15 @@ void service_core::on(const member_health& health, service_output& out) {
 errc service_core::check_health(const call_event& call) const {
   if (health_.writable)
     return errc::none;
-  const auto path = rule_of(call.method).path;
+  const bool relayed = call.method == rpc_method::relay_keep_alive;
+  const auto path = relayed ? rpc_path::lease : rule_of(call.method).path;
   if (path == rpc_path::watch)
     return watch::refusal_for(health_, call.metadata && call.metadata->require_leader);
   const bool writes = path == rpc_path::auth || path == rpc_path::membership
                       || (path == rpc_path::recipe && call.method != rpc_method::election_leader
                           && call.method != rpc_method::election_observe);
   // A renewal does not need this member's disk.
-  const bool renews = call.method == rpc_method::lease_keep_alive
+  const bool renews = (relayed || call.method == rpc_method::lease_keep_alive)
                       && health_.cause != health_cause::replication_stalled;
   const bool needs_progress =
     (path == rpc_path::lease && !renews) || path == rpc_path::recipe || needs_current_state(call);

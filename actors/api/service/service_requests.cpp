@@ -89,6 +89,9 @@ void service_core::start(const admission& attempt, time_point now, service_outpu
   case rpc_path::auth:
     start_auth(call, attempt.sender, now, out);
     break;
+  case rpc_path::watch_check:
+    out.answers.push_back(check_watch(attempt));
+    break;
   case rpc_path::membership:
     change_members(call, now, out);
     break;
