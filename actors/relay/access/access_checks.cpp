@@ -52,6 +52,7 @@ void access_core::reset_checks(token& owner) {
   reset_slot(owner.first);
   reset_slot(owner.recheck);
   set_verified(owner, std::nullopt);
+  owner.ticket.clear();
   owner.checked = {};
   owner.round_start.reset();
   owner.round_denials = 0;
@@ -90,7 +91,7 @@ void access_core::start_first_check(token& owner, lane used, time_point now, acc
   else
     check.ranges = next_batch(owner.pending.begin(), owner.pending.end(),
                               std::min(owner.first.batch_limit, options_.max_batch_ranges));
-  if (!check.ranges.empty())
+  if (!check.ranges.empty() || !owner.unconfirmed.empty())
     start_check(std::move(check), out);
 }
 
@@ -113,7 +114,8 @@ void access_core::start_check(running_check check, access_output& out) {
   auto& owner = *check.owner;
   (check.used == lane::recheck ? owner.recheck : owner.first).in_flight = id;
   ++lanes_[static_cast<std::size_t>(check.used)].in_flight;
-  out.checks.push_back({id, owner.text, check.ranges});
+  check.by_ticket = !owner.ticket.empty() && (check.used == lane::recheck || check.is_search);
+  out.checks.push_back({id, owner.text, check.ranges, check.by_ticket ? owner.ticket : ""});
   running_.emplace(id, std::move(check));
 }
 
@@ -162,9 +164,9 @@ void access_core::on_result(const running_check& check, errc result, time_point 
 
   if (check.is_search) {
     on_search_result(owner, granted, waiting);
-  } else if (denied) {
+  } else if (denied && !ranges.empty()) {
     on_denied(owner, ranges.front(), waiting);
-  } else {
+  } else if (!ranges.empty()) {
     slot.batch_limit = 2 * std::min(slot.batch_limit, options_.max_batch_ranges);
     if (check.used != lane::recheck)
       for (const auto& range : ranges)
@@ -184,7 +186,7 @@ void access_core::on_result(const running_check& check, errc result, time_point 
     owner.round_position = ranges.back();
     continue_round(owner, now);
   }
-  if (owner.search || !owner.pending.empty())
+  if (owner.search || !owner.pending.empty() || !owner.unconfirmed.empty())
     enqueue(owner, owner.first, now);
 }
 
@@ -202,7 +204,7 @@ void access_core::on_search_result(token& owner, bool granted, holder_set& waiti
     owner.checked.add_cover(cover);
     auto next = owner.pending.lower_bound(cover);
     while (next != owner.pending.end() && cover.contains(next->begin))
-      if (const auto range = *next++; contains(cover, range))
+      if (const auto range = *next++; cover.covers(range))
         grant(owner, range, waiting);
   }
   // The upstream logs each denied prefix, so searches that do not pay off become rarer.

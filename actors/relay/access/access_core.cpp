@@ -2,6 +2,8 @@
 
 #include "messages/ensure.hpp"
 
+#include <algorithm>
+
 namespace troupe::relays {
 
 namespace {
@@ -54,6 +56,7 @@ void access_core::request(holder_id id, const std::vector<mvcc::key_range>& rang
     who.request.push_back(!options_.serves || options_.serves(range)
                             ? hold(owner, id, who, entry_range(who.token, range))
                             : nullptr);
+  who.requested_at = now;
   who.deadline = now + options_.max_wait;
   deadlines_.emplace(who.deadline, id);
   if (!owner.pending.empty())
@@ -87,6 +90,7 @@ void access_core::close(holder_id id) {
   if (who.held.empty())
     return;
   auto& owner = tokens_.at(who.token);
+  owner.unconfirmed.erase(id);
   while (!who.held.empty()) {
     auto* held = *who.held.begin();
     held->second.holds.at(id) = 1;
@@ -95,18 +99,31 @@ void access_core::close(holder_id id) {
   erase_if_unused(owner);
 }
 
-void access_core::on_checked(check_id id, errc result, time_point now, access_output& out) {
+void access_core::on_checked(check_id id, errc result, time_point now, access_output& out,
+                             const ticket_grant& issued) {
   const auto check = std::move(running_.at(id));
   running_.erase(id);
   --lanes_[static_cast<std::size_t>(check.used)].in_flight;
   if (auto* owner = check.owner) {
     (check.used == lane::recheck ? owner->recheck : owner->first).in_flight.reset();
     const auto text = owner->text;
-    if (result == errc::user_empty || result == errc::invalid_auth_token
-        || result == errc::auth_old_revision) {
+    const bool rejected = result == errc::user_empty || result == errc::invalid_auth_token
+                          || result == errc::auth_old_revision;
+    if (rejected && (check.by_ticket || owner->ticket.empty())) {
       reject_token(*owner, result, out);
+    } else if (rejected) {
+      refuse_requests(*owner, result, out);
+      enqueue(*owner, check.used == lane::recheck ? owner->recheck : owner->first, now);
     } else {
       holder_set waiting;
+      if (!check.by_ticket && (result == errc::none || result == errc::permission_denied)) {
+        if (owner->ticket.empty())
+          owner->ticket = issued.ticket;
+        const auto ttl = std::min(
+          issued.token_ttl, std::chrono::floor<std::chrono::seconds>(options_.recheck_interval));
+        owner->confirmed_until = std::max(owner->confirmed_until, check.start + ttl);
+        waiting.swap(owner->unconfirmed);
+      }
       on_result(check, result, now, waiting);
       for (const auto one : waiting)
         try_to_decide(one, out);
@@ -168,7 +185,7 @@ void access_core::erase_entry(token& owner, entry_ptr erased) {
   owner.checked.remove(node.key());
 }
 
-void access_core::try_to_decide(holder_id id, access_output& out) {
+void access_core::try_to_decide(holder_id id, access_output& out, errc refusal) {
   const auto found = holders_.find(id);
   if (found == holders_.end() || found->second.request.empty())
     return;
@@ -177,15 +194,25 @@ void access_core::try_to_decide(holder_id id, access_output& out) {
     if (const auto* next = who.request[who.decided];
         next != nullptr && next->second.now == entry::state::pending)
       return;
+  auto& owner = tokens_.at(who.token);
+  if (refusal == errc::none && !owner.ticket.empty() && who.requested_at > owner.confirmed_until
+      && std::ranges::any_of(who.request, [](entry_ptr asked) { return asked != nullptr; })) {
+    owner.unconfirmed.insert(id);
+    enqueue(owner, owner.first, who.requested_at);
+    return;
+  }
+  owner.unconfirmed.erase(id);
   // An earlier revocation must not hit the new watches.
   send_revocation(id, who, out);
   deadlines_.erase({who.deadline, id});
   who.decided = 0;
-  auto& owner = tokens_.at(who.token);
   access_update update;
   for (auto* asked : std::exchange(who.request, {})) {
-    update.verdicts.push_back(asked != nullptr ? asked->second.error : watch::range_not_served);
-    if (asked != nullptr && asked->second.error != errc::none)
+    auto& verdict = update.verdicts.emplace_back(watch::range_not_served);
+    if (asked == nullptr)
+      continue;
+    verdict = refusal != errc::none ? refusal : asked->second.error;
+    if (verdict != errc::none)
       drop_hold(owner, id, who, asked);
   }
   out.updates.emplace_back(id, std::move(update));
@@ -236,8 +263,8 @@ void access_core::deny(token& owner, entry_ptr denied, errc error, holder_set& w
     erase_entry(owner, denied);
 }
 
-// A member lets a watch outlive its token, because it knows the user. Here the permissions cannot
-// be checked any more. Clients give up on a canceled watch but resume a stream that has ended.
+// Without a valid token or ticket, the permissions cannot be checked any more. Clients give up on a
+// canceled watch but resume a stream that has ended.
 void access_core::reject_token(token& owner, errc error, access_output& out) {
   reset_checks(owner);
   holder_set waiting;
@@ -250,6 +277,15 @@ void access_core::reject_token(token& owner, errc error, access_output& out) {
     else
       try_to_decide(id, out);
   }
+}
+
+void access_core::refuse_requests(token& owner, errc error, access_output& out) {
+  owner.confirmed_until = time_point::min();
+  auto waiting = owner.unconfirmed;
+  while (!owner.pending.empty())
+    deny(owner, &*owner.entries.find(*owner.pending.begin()), error, waiting);
+  for (const auto id : waiting)
+    try_to_decide(id, out, error);
 }
 
 void access_core::end_streams(token& owner, const char* detail, access_output& out) {

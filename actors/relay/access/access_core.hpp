@@ -6,6 +6,7 @@
 #include "messages/clock.hpp"
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -26,7 +27,16 @@ struct access_check {
   check_id id = {};
   /// Empty: an anonymous caller.
   std::string token;
+  /// If empty, only the token is checked.
   std::vector<mvcc::key_range> ranges;
+  /// If not empty, it replaces the token at an upstream that has `Relay.CheckWatch`.
+  std::string ticket = {};
+};
+
+/// What a successful `Relay.CheckWatch` with a token returns.
+struct ticket_grant {
+  std::string ticket;
+  std::chrono::seconds token_ttl = {};
 };
 
 struct access_output {
@@ -42,6 +52,9 @@ struct access_output {
 /// once. A token with many ranges looks for the shortest key prefix that it may read, and then
 /// checks that prefix in their place. An anonymous caller may read everything or nothing, so all
 /// its ranges are one entry.
+///
+/// If the upstream issues a ticket for the token, rechecks use that, so watches outlive the token.
+/// A new watch then also needs a recent check of the token itself.
 ///
 /// An entry lives as long as a watch holds it. A few unused ones per token stay until the next
 /// round. A token has at most one first check and one recheck in flight.
@@ -62,7 +75,8 @@ public:
   /// Must be called once for each check.
   /// @param result none; permission_denied; user_empty, invalid_auth_token or auth_old_revision;
   /// too_many_ops if the check needs fewer ranges; any other error if there is no verdict.
-  void on_checked(check_id id, errc result, time_point now, access_output& out);
+  void on_checked(check_id id, errc result, time_point now, access_output& out,
+                  const ticket_grant& issued = {});
 
   /// Starts the checks that are due, enforces the time limits, and reports revoked ranges. Call it
   /// several times a second while there are tokens.
@@ -83,6 +97,7 @@ private:
     std::map<holder_id, std::uint32_t> holds;
   };
 
+  using holder_set = std::set<holder_id>;
   using entry_map = std::map<mvcc::key_range, entry, range_order>;
   using entry_ptr = entry_map::value_type*;
 
@@ -123,6 +138,10 @@ private:
   struct token {
     std::string text;
     std::uint64_t number = 0;
+    std::string ticket;
+    /// With a ticket: a request that arrives later waits in `unconfirmed` for a check of `text`.
+    time_point confirmed_until = time_point::min();
+    holder_set unconfirmed;
     entry_map entries;
     /// The entries that wait for a first check.
     ordered_ranges pending;
@@ -150,6 +169,7 @@ private:
     std::vector<entry_ptr> request;
     /// The entries of `request` before this index have had a verdict.
     std::size_t decided = 0;
+    time_point requested_at;
     time_point deadline;
     /// The revocation to send next, if its `error` is set.
     watch::access_update revoked = {.kind = watch::access_update::what::revoked};
@@ -162,6 +182,7 @@ private:
     bool is_search = false;
     time_point start;
     std::vector<mvcc::key_range> ranges;
+    bool by_ticket = false;
   };
 
   struct lane_state {
@@ -170,19 +191,20 @@ private:
     std::size_t in_flight = 0;
   };
 
-  using holder_set = std::set<holder_id>;
-
   // access_core.cpp: holders and entries.
   entry_ptr hold(token& owner, holder_id id, holder& who, const mvcc::key_range& range);
   void drop_hold(token& owner, holder_id id, holder& who, entry_ptr held);
   static void erase_entry(token& owner, entry_ptr erased);
-  /// Sends the verdicts if no entry of the holder's request is pending.
-  void try_to_decide(holder_id id, access_output& out);
+  /// Sends the verdicts if no entry of the holder's request is pending and its token is confirmed.
+  /// @param refusal if set, the verdict on all ranges.
+  void try_to_decide(holder_id id, access_output& out, errc refusal = errc::none);
   void send_revocation(holder_id id, holder& who, access_output& out);
   void end_holder(holder_id id, errc error, const char* detail, access_output& out);
   static void grant(token& owner, const mvcc::key_range& range, holder_set& waiting);
   void deny(token& owner, entry_ptr denied, errc error, holder_set& waiting);
   void reject_token(token& owner, errc error, access_output& out);
+  /// Refuses the undecided requests of a token, and keeps its watches.
+  void refuse_requests(token& owner, errc error, access_output& out);
   void end_streams(token& owner, const char* detail, access_output& out);
   token* find_token(const std::string& text);
   /// Erases the token if it has no holds, unless `keep_verified` and there is room to cache it.

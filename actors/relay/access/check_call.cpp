@@ -1,5 +1,7 @@
 #include "actors/relay/access/check_call.hpp"
 
+#include "messages/proto/relay.pb.h"
+
 #include <limits>
 #include <utility>
 
@@ -7,7 +9,8 @@ namespace troupe::relays {
 
 namespace {
 
-void set_keys(etcdserverpb::RangeRequest& request, const mvcc::key_range& range) {
+template <class Request>
+void set_keys(Request& request, const mvcc::key_range& range) {
   // A subscription may begin at the empty key, which requests cannot name and no event has.
   request.set_key(range.begin.empty() ? std::string(1, '\0') : range.begin);
   if (!range.single())
@@ -25,7 +28,7 @@ public:
       set_keys(*request.add_failure()->mutable_request_range(), range);
     call_ = upstream_.call(request, options_, [this](const auto& status, const auto&) {
       const auto error = auth_error_of(status);
-      if (error != errc::no_space)
+      if (error != errc::no_space || ranges_.empty())
         finish(error, status);
       else if (ranges_.size() > 1)
         finish(errc::too_many_ops, status);
@@ -66,6 +69,26 @@ clients::operation_ptr check_read_permission(clients::connection& upstream,
                                              clients::call_options options, check_handler done) {
   return std::make_unique<permission_check>(upstream, std::move(ranges), std::move(options),
                                             std::move(done));
+}
+
+clients::operation_ptr check_watch_permission(clients::connection& upstream,
+                                              const access_check& check,
+                                              clients::call_options options,
+                                              watch_check_handler done) {
+  troupepb::CheckWatchRequest request;
+  for (const auto& range : check.ranges)
+    set_keys(*request.add_ranges(), range);
+  request.set_ticket(check.ticket);
+  options.token = check.ticket.empty() ? check.token : "";
+  return upstream.call(
+    rpc_method::relay_check_watch, blob{request.SerializeAsString()}, std::move(options),
+    [done = std::move(done)](const clients::call_status& status, const blob& bytes) {
+      troupepb::CheckWatchResponse response;
+      if (clients::connection::parse(bytes, response) && response.token_ttl_seconds() >= 0)
+        done(status, {response.ticket(), std::chrono::seconds{response.token_ttl_seconds()}});
+      else
+        done(clients::connection::malformed_response(), {});
+    });
 }
 
 errc auth_error_of(const clients::call_status& status) {

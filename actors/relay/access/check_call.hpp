@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/client/transport/connection.hpp"
+#include "actors/relay/access/access_core.hpp"
 #include "messages/errc.hpp"
 #include "storage/mvcc/key_range.hpp"
 
@@ -21,6 +22,14 @@ using check_handler = std::function<void(errc, const clients::call_status&)>;
                                                            std::vector<mvcc::key_range> ranges,
                                                            clients::call_options options,
                                                            check_handler done);
+
+using watch_check_handler = std::function<void(const clients::call_status&, const ticket_grant&)>;
+
+/// Asks the same with `Relay.CheckWatch`, which etcd and older members and relays do not have.
+[[nodiscard]] clients::operation_ptr check_watch_permission(clients::connection& upstream,
+                                                            const access_check& check,
+                                                            clients::call_options options,
+                                                            watch_check_handler done);
 
 /// Returns the error of a check or a login; `errc::unhealthy` if it is none that matters here.
 errc auth_error_of(const clients::call_status& status);

@@ -12,10 +12,6 @@ bool range_order::operator()(const mvcc::key_range& x, const mvcc::key_range& y)
   return y.end && (!x.end || *x.end > *y.end);
 }
 
-bool contains(const mvcc::key_range& outer, const mvcc::key_range& inner) {
-  return outer.begin <= inner.begin && (!outer.end || (inner.end && *inner.end <= *outer.end));
-}
-
 mvcc::key_range range_of_prefix(const std::string& prefix) {
   // Requests cannot name the empty key.
   return mvcc::key_range::of(prefix.empty() ? std::string(1, '\0') : prefix,
@@ -33,7 +29,7 @@ void checked_ranges::add_cover(const mvcc::key_range& cover) {
   for (auto* ranges : {&all_, &covers_}) {
     auto next = ranges->lower_bound(cover);
     while (next != ranges->end() && cover.contains(next->begin))
-      next = contains(cover, *next) ? ranges->erase(next) : std::next(next);
+      next = cover.covers(*next) ? ranges->erase(next) : std::next(next);
     ranges->insert(cover);
   }
 }
@@ -49,7 +45,7 @@ bool checked_ranges::remove_cover(const mvcc::key_range& cover) {
 
 bool checked_ranges::is_covered(const mvcc::key_range& range) const {
   const auto after = covers_.upper_bound(range);
-  return after != covers_.begin() && contains(*std::prev(after), range);
+  return after != covers_.begin() && std::prev(after)->covers(range);
 }
 
 } // namespace troupe::relays

@@ -15,8 +15,6 @@ struct range_order {
 
 using ordered_ranges = std::set<mvcc::key_range, range_order>;
 
-bool contains(const mvcc::key_range& outer, const mvcc::key_range& inner);
-
 /// Returns the range of all keys with `prefix`.
 mvcc::key_range range_of_prefix(const std::string& prefix);
 

@@ -18,6 +18,7 @@ using range_list = std::vector<mvcc::key_range>;
 
 constexpr std::chrono::milliseconds access_tick{100};
 constexpr std::chrono::seconds failure_log_interval{10};
+constexpr std::chrono::seconds check_watch_retry_interval{1};
 /// Leaves room for the other metadata within gRPC's default limit of 8 KiB.
 constexpr std::size_t max_probe_token_bytes = 7 << 10;
 
@@ -140,12 +141,36 @@ private:
     listeners_.at(id)->notify({.kind = access_update::what::ended, .error = error});
   }
 
-  void on_checked(check_id id, errc result, const clients::call_status& status) {
+  void start_check(const access_check& check) {
+    // An anonymous caller gets no ticket.
+    if (check.token.empty() || (check.ticket.empty() && now() < unsupported_until_))
+      return check_with_transaction(check);
+    checks_[check.id] = check_watch_permission(
+      upstream_, check, options_for({}),
+      [this, check](const clients::call_status& status, const ticket_grant& issued) {
+        const auto result = auth_error_of(status);
+        if (result != errc::unhealthy || status.is_transient())
+          return on_checked(check.id, result, status, issued);
+        unsupported_until_ = now() + check_watch_retry_interval;
+        check_with_transaction(check);
+      });
+  }
+
+  void check_with_transaction(const access_check& check) {
+    checks_[check.id] =
+      check_read_permission(upstream_, check.ranges, options_for(check.token),
+                            [this, id = check.id](errc result, const auto& status) {
+                              on_checked(id, result, status, {});
+                            });
+  }
+
+  void on_checked(check_id id, errc result, const clients::call_status& status,
+                  const ticket_grant& issued) {
     const auto finished = checks_.extract(id);
     if (result == errc::unhealthy || result == errc::too_many_requests)
       report_failure(status);
     access_output out;
-    core_.on_checked(id, result, now(), out);
+    core_.on_checked(id, result, now(), out, issued);
     carry_out(out);
   }
 
@@ -168,12 +193,9 @@ private:
   }
 
   void carry_out(access_output& out) {
-    for (auto& check : out.checks) {
-      ++options_.counters->checks;
-      checks_[check.id] = check_read_permission(
-        upstream_, std::move(check.ranges), options_for(std::move(check.token)),
-        [this, id = check.id](errc result, const auto& status) { on_checked(id, result, status); });
-    }
+    options_.counters->checks += out.checks.size();
+    for (const auto& check : out.checks)
+      start_check(check);
     for (auto& [id, update] : out.updates)
       listeners_.at(id)->notify(std::move(update));
     options_.counters->tokens = core_.token_count();
@@ -190,6 +212,8 @@ private:
   std::map<check_id, clients::operation_ptr> checks_;
   clients::operation_ptr timer_;
   time_point next_log_ = time_point::min();
+  /// `Relay.CheckWatch` is tried only with a ticket until then.
+  time_point unsupported_until_ = time_point::min();
 };
 
 /// Posts work to a driver from any thread, and drops it once the driver is gone.

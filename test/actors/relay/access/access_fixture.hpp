@@ -92,10 +92,15 @@ protected:
   void answer(std::size_t index) {
     const auto check = std::move(in_flight[index]);
     in_flight.erase(in_flight.begin() + static_cast<std::ptrdiff_t>(index));
-    const auto result = judge(check.token, check.ranges);
+    const bool by_ticket = has_tickets && !check.ticket.empty();
+    const auto result = expired.contains(check.token) && !by_ticket
+                          ? errc::invalid_auth_token
+                          : judge(check.token, check.ranges);
+    const bool issues = has_tickets && auth_enabled && !by_ticket && result == errc::none;
     denials += result == errc::permission_denied ? 1 : 0;
     access_output out;
-    core.on_checked(check.id, result, now, out);
+    core.on_checked(check.id, result, now, out,
+                    issues ? ticket_grant{"ticket", token_ttl} : ticket_grant{});
     collect(out);
   }
 
@@ -139,6 +144,9 @@ protected:
     {"root", {range_of_prefix("")}}, {"alice", {range_of_prefix("a/"), range_of_prefix("b/")}}};
   bool auth_enabled = true;
   bool reachable = true;
+  bool has_tickets = false;
+  std::chrono::seconds token_ttl{300};
+  std::set<std::string> expired;
   std::size_t max_txn_ops = 128;
 
   access_core core;

@@ -41,6 +41,9 @@ protected:
 
   void change_permissions() {
     const auto token = random_token();
+    has_tickets = below(3) != 0;
+    token_ttl = std::chrono::seconds{below(3)};
+    expired = {random_token() + 't'};
     if (token.empty())
       auth_enabled = below(4) != 0;
     else if (below(5) == 0)
@@ -124,6 +127,7 @@ TEST_P(access_model_test, only_permitted_watches_outlive_a_recheck) {
   for (int phase = 0; phase < 5; ++phase) {
     run(true);
     reachable = true;
+    expired.clear();
     pass(std::chrono::seconds{6});
     handle_updates(false);
     for (const auto& [id, x] : streams) {

@@ -28,6 +28,7 @@ import grpc  # after etcd_api, which configures it
 DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 NO_USER = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
 BAD_TOKEN = "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token"
+OLD_TOKEN = "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old"
 OUTSIDE = "relay: the watch range is outside the prefixes that this relay serves"
 EXPIRED = "UNAVAILABLE relay: the auth token of this stream is no longer valid"
 UNCHECKED = "UNAVAILABLE relay: failed to check watch permissions: the upstream is unavailable or overloaded"
@@ -104,6 +105,31 @@ class AccessCase(unittest.TestCase):
 
     def expect_put(self, lines, value):
         self.assertEqual([lines.get(timeout=90) for _ in range(3)][::2], ["PUT", value])
+
+    def check_watches_outlive_their_tokens(self, anonymous, refusal, rounds=0):
+        """Changes roles after `rounds` of rechecks, behind two relays."""
+        anonymous.enable_auth()
+        users = "kept", "revoked", "deleted"
+        for user in users:
+            anonymous.login("root").add_user(user, prefix("READ", b"a/"))
+        self.start_relay(*AS_ROOT, upstream=self.start_relay(*AS_ROOT))
+        token = anonymous.login("kept").token
+        kept, subscriber = self.watch(token, b"a/1"), self.subscribe("a/1", token=token)
+        self.assertEqual(subscriber.next(), "started 1")
+        # Their tokens are younger, so their rechecks come later.
+        revoked, deleted = (self.watch(anonymous.login(user).token, b"a/1") for user in users[1:])
+        checks = self.relay.metric(CHECKS) + rounds * len(users)
+        wait_until(lambda: self.relay.metric(CHECKS) >= checks, "the rechecks")
+        root = anonymous.login("root")
+        root.call("Auth/RoleAdd", name="other")
+        root.call("Auth/UserRevokeRole", name="revoked", role="revoked")
+        root.call("Auth/UserDelete", name="deleted")
+        self.assertEqual([revoked.next(), deleted.next()], [DENIED, EXPIRED])
+        self.assertEqual([kept.create(b"a/2"), kept.create(b"a/1"), self.stream(token).create(b"a/1")], [refusal] * 3)
+        anonymous.login("root").call("KV/Put", key=b"a/1")
+        self.assertEqual(kept.next(), [b"a/1"])
+        self.assertIn("a/1", subscriber.next())
+        return kept
 
 
 class AnyUpstream:
@@ -192,6 +218,45 @@ class AnyUpstream:
         stream = self.watch(alice.token, b"a/1")
         self.assertEqual(stream.create(b"b/1"), DENIED)
 
+
+class OnTroupe(AnyUpstream, AccessCase):
+    def binary(self):
+        return TROUPE
+
+    def test_an_unrelated_role_change_ends_no_watch(self):
+        anonymous = self.start_member(TROUPE, jwt_flag(self.directory))
+        self.check_watches_outlive_their_tokens(anonymous, OLD_TOKEN)
+
+    def test_a_ticket_only_checks_the_permissions_of_its_own_user(self):
+        anonymous = self.start_member(TROUPE)
+        root = anonymous.enable_auth()
+        root.add_user("alice", prefix("READ", b"a/"))
+
+        def issue():
+            return anonymous.login("alice").call("Relay/CheckWatch").ticket
+
+        def check(ticket, key=b"a/1"):
+            return anonymous.status("Relay/CheckWatch", ticket=ticket, ranges=[{"key": key}]).split()[0]
+
+        ticket = issue()
+        self.assertEqual([check(ticket), check(ticket, b"b/1")], [OK, "PERMISSION_DENIED"])
+        self.assertEqual(anonymous.call("Relay/CheckWatch", ticket=ticket).ticket, b"")
+        for other in ticket[:32] + b"root", ticket[:32] + b"unknown", bytes(32) + b"alice", b"alice":
+            self.assertEqual(check(other), "UNAUTHENTICATED")
+        self.assertIn("too many operations", root.status("Relay/CheckWatch", ranges=[{"key": b"k"}] * 129))
+        root.call("Auth/UserDelete", name="alice")
+        root.call("Auth/UserAdd", name="alice", password=password_of("alice"))
+        self.assertEqual(check(ticket), "UNAUTHENTICATED")
+        ticket = issue()
+        root.call("Auth/AuthDisable")
+        anonymous.call("Auth/AuthEnable")
+        self.assertEqual(check(ticket), "UNAUTHENTICATED")
+
+
+class OnEtcd(AnyUpstream, AccessCase):
+    def binary(self):
+        return ETCD
+
     def test_etcdctl_resumes_when_its_jwt_is_outdated(self):
         anonymous = self.start_member(self.binary(), jwt_flag(self.directory))
         anonymous.enable_auth().add_user("alice", prefix("READ", b"a/"))
@@ -207,14 +272,19 @@ class AnyUpstream:
         self.expect_put(lines, "after")
 
 
-class OnTroupe(AnyUpstream, AccessCase):
-    def binary(self):
-        return TROUPE
+class Expiry(AccessCase):
+    def test_a_watch_outlives_its_jwt(self):
+        anonymous = self.start_member(TROUPE, jwt_flag(self.directory).replace("ttl=1h", "ttl=8s"))
+        self.check_watches_outlive_their_tokens(anonymous, BAD_TOKEN, rounds=2)
 
-
-class OnEtcd(AnyUpstream, AccessCase):
-    def binary(self):
-        return ETCD
+    def test_a_watch_outlives_its_simple_token_and_a_restart_of_the_member(self):
+        anonymous = self.start_member(TROUPE, "--auth-token-ttl=4")
+        kept = self.check_watches_outlive_their_tokens(anonymous, BAD_TOKEN, rounds=2)
+        self.member.kill()
+        self.member.start()
+        self.member.wait_ready()
+        self.enterContext(Caller(self.member)).login("root").call("Auth/RoleDelete", role="kept")
+        self.assertEqual(kept.next(), DENIED)
 
 
 class Outage(AccessCase):

@@ -1,4 +1,5 @@
 #include "actors/relay/access/upstream_authority.hpp"
+#include "messages/proto/relay.pb.h"
 #include "test/support/fake_transport.hpp"
 
 #include <gtest/gtest.h>
@@ -45,6 +46,7 @@ protected:
 TEST_F(upstream_authority_test, checks_with_a_transaction_that_executes_nothing) {
   const auto holder =
     ask({.token = "t"}, {{"a", "b"}, mvcc::key_range::of("k", ""), {"x", std::nullopt}});
+  fail(errc::unimplemented);
   EXPECT_EQ(last_call().headers.token, "t");
   EXPECT_EQ(last_call().request<etcdserverpb::TxnRequest>().ShortDebugString(),
             R"(failure { request_range { key: "a" range_end: "b" } } )"
@@ -53,11 +55,28 @@ TEST_F(upstream_authority_test, checks_with_a_transaction_that_executes_nothing)
   respond();
   EXPECT_EQ(updates.at(0).verdicts, std::vector(3, errc::none));
   cluster.loop->advance(std::chrono::seconds{5});
-  EXPECT_EQ(calls.size(), 2U);
+  EXPECT_EQ(calls.size(), 3U);
+}
+
+TEST_F(upstream_authority_test, rechecks_with_the_ticket_and_on_an_older_member_with_the_token) {
+  const auto holder = ask({.token = "t"});
+  troupepb::CheckWatchResponse issued;
+  issued.set_ticket("ticket");
+  respond(issued);
+  cluster.loop->advance(std::chrono::seconds{5});
+  EXPECT_EQ(last_call().headers.token, "");
+  EXPECT_EQ(last_call().request<troupepb::CheckWatchRequest>().ShortDebugString(),
+            R"(ranges { key: "a" range_end: "b" } ticket: "ticket")");
+  fail(errc::unimplemented);
+  EXPECT_EQ(last_call().headers.method, rpc_method::kv_txn);
+  EXPECT_EQ(last_call().headers.token, "t");
+  fail(errc::auth_old_revision);
+  EXPECT_EQ(updates.at(1).kind, watch::access_update::what::ended);
 }
 
 TEST_F(upstream_authority_test, checks_a_range_from_the_empty_key_from_the_least_valid_key) {
   const auto holder = ask({.token = "t"}, {{"", std::nullopt}, {"", "b"}});
+  fail(errc::unimplemented);
   EXPECT_EQ(last_call().request<etcdserverpb::TxnRequest>().ShortDebugString(),
             R"(failure { request_range { key: "\000" range_end: "\000" } } )"
             R"(failure { request_range { key: "\000" range_end: "b" } })");
@@ -85,6 +104,7 @@ TEST_F(upstream_authority_test, replaces_tokens_that_cannot_be_metadata) {
 
 TEST_F(upstream_authority_test, checks_with_a_range_if_transactions_exceed_the_quota) {
   const auto holder = ask({.token = "t"});
+  fail(errc::unimplemented);
   fail(errc::no_space);
   EXPECT_EQ(last_call().request<etcdserverpb::RangeRequest>().revision(), INT64_MAX);
   fail(errc::future_revision);
