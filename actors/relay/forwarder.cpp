@@ -13,8 +13,8 @@ namespace {
 namespace pb = etcdserverpb;
 using clients::connection;
 
-/// The memory of a running call beside its request, mostly in gRPC.
-constexpr std::size_t running_call_bytes = 20'480;
+/// The memory of a running call beside its request.
+constexpr std::size_t running_call_bytes = 10'240;
 /// The same for a call that has a window. The window accounts for it while it runs.
 constexpr std::size_t waiting_call_bytes = 2048;
 /// A backlog of this size, such as a few lease renewals, never ends a stream.
@@ -105,7 +105,7 @@ forwarder::forwarder(connection& upstream, endpoint_monitor& endpoints, forwarde
                      forwarder_handlers handlers)
     : upstream_(upstream), endpoints_(endpoints), config_(std::move(config)),
       handlers_(std::move(handlers)),
-      points_(std::clamp<std::size_t>(config_.max_response_bytes / 2 / running_call_bytes, 16, 512),
+      points_(std::clamp<std::size_t>(config_.max_response_bytes / 4 / running_call_bytes, 16, 512),
               config_.max_response_bytes / 2),
       lists_(8, config_.max_response_bytes / 2),
       transfers_(std::clamp<std::size_t>(config_.max_response_bytes / transfer_buffer_bytes, 2, 8),
