@@ -3,6 +3,7 @@
 #include "actors/node/wiring/embedded_client.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdlib>
 #include <mutex>
@@ -91,7 +92,13 @@ struct cluster::impl {
       members[i]->launch(std::move(configs[i]), members);
   }
 
+  void throw_if_closing() const {
+    if (closing)
+      throw cluster_error{"the cluster is being destroyed"};
+  }
+
   void throw_if_failed() const {
+    throw_if_closing();
     for (std::size_t i = 0; i < members.size(); ++i)
       if (const auto reason = members[i]->failure())
         throw cluster_error{"member " + std::to_string(i) + " has failed: " + *reason};
@@ -138,6 +145,8 @@ struct cluster::impl {
 
   const cluster_options options;
   const temporary_directory directory;
+  /// Only a callback that the destructor waits for can see it set.
+  std::atomic<bool> closing = false;
   /// Guards `group`, and of each member all but its attachments and its failure.
   mutable std::mutex mutex;
   std::vector<std::unique_ptr<clusters::cluster_member>> members;
@@ -168,7 +177,16 @@ std::unique_ptr<cluster> cluster::launch(cluster_options options) {
 
 cluster::cluster(std::unique_ptr<impl> state) : impl_(std::move(state)) {}
 
-cluster::~cluster() = default;
+cluster::~cluster() {
+  // All members stop first, so that a callback's request fails instead of waiting for a quorum.
+  std::vector<std::unique_ptr<node>> stopped;
+  const std::scoped_lock lock{impl_->mutex};
+  impl_->closing = true;
+  for (const auto& each : impl_->members) {
+    each->attachments().embedded_port->expect_successor(false);
+    stopped.push_back(each->stop());
+  }
+}
 
 std::size_t cluster::size() const {
   return impl_->members.size();
@@ -229,13 +247,16 @@ std::size_t cluster::leader() const {
 }
 
 void cluster::stop(std::size_t index) {
+  std::unique_ptr<node> stopped;
   const std::scoped_lock lock{impl_->mutex};
-  impl_->at(index).stop();
+  stopped = impl_->at(index).stop();
 }
 
 void cluster::restart(std::size_t index) {
+  std::unique_ptr<node> stopped;
   const std::scoped_lock lock{impl_->mutex};
-  impl_->at(index).stop();
+  stopped = impl_->at(index).stop();
+  impl_->throw_if_closing();
   impl_->at(index).launch(impl_->configure(index), impl_->members);
 }
 

@@ -36,10 +36,12 @@ std::string reserved_port::url(bool tls) const {
 cluster_member::cluster_member(std::size_t index, const std::filesystem::path& cluster_dir)
     : index_(index), name_("member-" + std::to_string(index)), data_dir_(cluster_dir / name_) {
   attachments_.embedded_port->expect_successor(true);
-}
-
-cluster_member::~cluster_member() {
-  attachments_.embedded_port->expect_successor(false);
+  attachments_.on_failure = [this](const std::string& reason) {
+    log::error("a member of the in-process cluster failed",
+               {{"member", index_}, {"error", reason}});
+    const std::scoped_lock lock{failure_mutex_};
+    failure_ = reason;
+  };
 }
 
 node_config cluster_member::default_config() const {
@@ -78,16 +80,6 @@ void cluster_member::launch(node_config config,
   for (const auto& each : founders)
     config.initial_cluster.push_back(
       {each.get() == this ? config.name : each->name_, {each->peer_port_.url(peer_tls)}});
-  config.on_fatal = [this, users = std::move(config.on_fatal)](const std::string& reason) {
-    log::error("a member of the in-process cluster failed",
-               {{"member", index_}, {"error", reason}});
-    {
-      const std::scoped_lock lock{failure_mutex_};
-      failure_ = reason;
-    }
-    if (users)
-      users(reason);
-  };
   try {
     node_ = node_internals::launch(std::move(config), attachments_);
   } catch (const launch_error& error) {
@@ -97,10 +89,12 @@ void cluster_member::launch(node_config config,
   id_ = node_->id();
 }
 
-void cluster_member::stop() {
-  node_.reset();
+std::unique_ptr<node> cluster_member::stop() {
+  if (node_)
+    node_internals::stop(*node_);
   const std::scoped_lock lock{failure_mutex_};
   failure_.reset();
+  return std::move(node_);
 }
 
 std::optional<std::string> cluster_member::failure() const {

@@ -33,7 +33,6 @@ private:
 class cluster_member {
 public:
   cluster_member(std::size_t index, const std::filesystem::path& cluster_dir);
-  ~cluster_member();
 
   /// Returns the configuration that the user's hook starts from.
   node_config default_config() const;
@@ -47,8 +46,9 @@ public:
   /// @throws std::invalid_argument if `config` has another directory or port; launch_error.
   void launch(node_config config, std::span<const std::unique_ptr<cluster_member>> founders);
 
-  /// Ends the node, if it runs, and forgets its failure.
-  void stop();
+  /// Stops the node, if it runs, and forgets its failure. Destroying the result waits for the
+  /// node's callbacks, which may call the cluster, so do that without a lock.
+  std::unique_ptr<node> stop();
 
   /// Null while the member is stopped.
   node* running() const {

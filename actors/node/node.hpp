@@ -39,6 +39,7 @@ public:
   /// If this member leads, hands leadership over first, within an election timeout. Takes no new
   /// connections, lets open calls end for at most `drain`, then ends every actor.
   /// Returns when nothing of the node runs any more; its data is flushed. May be called twice.
+  /// Ends the subscriptions as their destructors do.
   void shutdown(std::chrono::milliseconds drain);
 
   member_id id() const;
@@ -61,10 +62,10 @@ public:
   /// but no longer than `patience`. @returns whether that is so.
   bool await_ready(std::chrono::milliseconds patience) const;
 
-  /// Watches from inside this process, without a connection and without an encoding of its own: a
-  /// million of these on one key hear of a change in a second or two. @param start_revision in the
-  /// past or in the future; 0: from now on. @returns an empty one if the node has ended or has no
-  /// state (quarantine.hpp).
+  /// Watches from inside this process, without a connection. Never waits.
+  /// @param start_revision in the past or in the future. 0: from now on, which on a ready node
+  /// includes every write that starts after this call.
+  /// @returns an empty subscription if the node has stopped or failed, or has no state.
   watch::subscription subscribe(watch::watch_interest interest, std::int64_t start_revision,
                                 watch::subscriber_callbacks calls);
 

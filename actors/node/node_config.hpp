@@ -254,8 +254,8 @@ struct node_config {
   /// Null: the disk.
   std::shared_ptr<storage::file_system> files;
 
-  /// Called at most once, on any thread, when a broken invariant or a failed sync has ended the
-  /// node: it answers nothing any more. Must not wait for the node.
+  /// Called at most once, when a broken invariant or a failed sync has stopped the node. See
+  /// "Threads and callbacks" in docs/library.md.
   std::function<void(const std::string& reason)> on_fatal;
 
   /// Called at most once, on any thread: the cluster has removed this member for good. It answers

@@ -2,11 +2,11 @@
 #include "actors/relay/feed/prefix_set.hpp"
 #include "actors/relay/relay_parts.hpp"
 #include "actors/relay/relay_settings.hpp"
+#include "actors/runtime/callbacks/lifecycle_callbacks.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
 #include "actors/runtime/tls/tls_error.hpp"
 
-#include <atomic>
 #include <caf/logger.hpp>
 #include <future>
 #include <mutex>
@@ -36,7 +36,15 @@ std::string url_of(const listen_address& address) {
 } // namespace
 
 struct relay::parts {
-  explicit parts(const relay_config& config) : prefixes(config.prefixes) {}
+  /// Takes the host's `on_fatal` from `wanted`, and leaves one that never blocks.
+  explicit parts(relay_config& wanted)
+      : prefixes(wanted.prefixes),
+        lifecycle(std::make_shared<lifecycle_callbacks>(std::move(wanted.on_fatal))) {
+    wanted.on_fatal = [this](const std::string& reason) {
+      lifecycle->report_fatal(reason);
+      subscribers->fail();
+    };
+  }
 
   parts(const parts&) = delete;
   parts& operator=(const parts&) = delete;
@@ -54,25 +62,28 @@ struct relay::parts {
   }
 
   void stop(std::chrono::milliseconds drain) {
-    const std::scoped_lock lock{mutex};
-    if (stopped.exchange(true))
-      return;
-    if (running)
-      running->drain(drain);
-    release_actor_logger();
-    run_on_loop([this] { running.reset(); });
-    loop->stop();
+    const auto start = std::chrono::steady_clock::now();
+    if (const std::scoped_lock lock{mutex}; !std::exchange(stopped, true)) {
+      if (running)
+        running->drain(drain);
+      release_actor_logger();
+      run_on_loop([this] { running.reset(); });
+      loop->stop();
+    }
+    subscribers->close(start, drain);
+    lifecycle->finish();
   }
 
   const relays::prefix_set prefixes;
+  const std::shared_ptr<lifecycle_callbacks> lifecycle;
+  const std::shared_ptr<watch::subscriber_set> subscribers =
+    std::make_shared<watch::subscriber_set>();
   const std::shared_ptr<clients::event_loop> loop = clients::make_thread_loop();
-  /// With the chosen ports. Constant after the launch, as is `subscribers`.
+  /// With the chosen ports. Constant after the launch.
   relay_config config;
-  std::weak_ptr<relays::local_subscribers> subscribers;
-  std::atomic<std::uint64_t> last_subscription = 0;
-  std::atomic<bool> stopped = false;
-  /// Guards `running`.
+  /// Guards `stopped` and `running`.
   std::mutex mutex;
+  bool stopped = false;
   std::unique_ptr<relays::relay_parts> running;
 };
 
@@ -81,9 +92,9 @@ std::unique_ptr<relay> relay::launch(relay_config config) try {
   raise_descriptor_limit();
   auto parts = std::make_unique<relay::parts>(config);
   parts->run_on_loop([&] {
-    auto running = std::make_unique<relays::relay_parts>(std::move(config), parts->loop);
+    auto running =
+      std::make_unique<relays::relay_parts>(std::move(config), parts->loop, parts->subscribers);
     parts->config = running->start();
-    parts->subscribers = running->subscribers();
     parts->running = std::move(running);
   });
   return std::unique_ptr<relay>{new relay{std::move(parts)}};
@@ -96,6 +107,8 @@ std::unique_ptr<relay> relay::launch(relay_config config) try {
 relay::relay(std::unique_ptr<parts> parts) : parts_(std::move(parts)) {}
 
 relay::~relay() {
+  // A running callback may still call this relay.
+  parts_->stop(std::chrono::milliseconds{0});
   parts_.reset();
   // The program may now destroy what its log callback uses.
   log::flush();
@@ -142,20 +155,7 @@ watch::subscription relay::subscribe(watch::watch_interest interest, std::int64_
                                      watch::subscriber_callbacks calls) {
   if (!parts_->prefixes.covers(interest.keys))
     throw std::invalid_argument{"the keys are not within the prefixes of this relay"};
-  if (parts_->stopped)
-    return {};
-  const auto id = ++parts_->last_subscription;
-  relays::local_subscribers::request wanted{std::move(interest), start_revision, std::move(calls)};
-  parts_->loop->post([weak = parts_->subscribers, id, wanted = std::move(wanted)]() mutable {
-    if (const auto subscribers = weak.lock())
-      subscribers->add(id, std::move(wanted));
-  });
-  return watch::subscription{[loop = parts_->loop, weak = parts_->subscribers, id] {
-    loop->post([weak, id] {
-      if (const auto subscribers = weak.lock())
-        subscribers->remove(id);
-    });
-  }};
+  return parts_->subscribers->add(std::move(interest), start_revision, std::move(calls));
 }
 
 } // namespace troupe

@@ -1,9 +1,11 @@
 #include "actors/watch/remote_subscription.hpp"
 
+#include "actors/runtime/callbacks/callback_queue.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/port/random_node_id.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <caf/actor_cast.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -11,32 +13,130 @@
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
+#include <condition_variable>
 #include <limits>
+#include <mutex>
+#include <optional>
 #include <utility>
 
 namespace troupe::watch {
 
 namespace {
 
+using client_actor = remote_subscriber::extend<caf::reacts_to<progress_v1>,
+                                               // From the callback queue, for the node.
+                                               caf::reacts_to<credit_v1>>;
+
+/// The callbacks of a subscription. The node's flow-control window bounds the queue.
+class remote_callbacks final : public callback_queue {
+public:
+  explicit remote_callbacks(remote_calls calls) : calls_{std::move(calls)} {}
+
+  /// The actor sets its handle when it starts and clears it when it exits, so that other threads
+  /// never use an actor system that has ended. Returns false after `stop_actor`.
+  bool set_actor(client_actor actor) {
+    const std::scoped_lock lock{mutex_};
+    actor_ = std::move(actor);
+    return !stopped_;
+  }
+
+  void stop_actor() {
+    const std::scoped_lock lock{mutex_};
+    if (!std::exchange(stopped_, true) && actor_)
+      caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
+  }
+
+  /// Waits until the subscription has started or is lost.
+  void await_response(std::chrono::milliseconds timeout) {
+    std::unique_lock lock{mutex_};
+    responded_.wait_for(lock, timeout, [this] { return has_response_; });
+  }
+
+  void deliver(const started_v1& started) {
+    note_response();
+    post([this, started] {
+      if (calls_.on_started)
+        calls_.on_started(started);
+    });
+  }
+
+  void deliver(changes_v1 changes) {
+    post([this, changes = std::move(changes)] {
+      if (calls_.on_changes)
+        calls_.on_changes(changes);
+      const std::scoped_lock lock{mutex_};
+      if (actor_)
+        caf::anon_send(actor_, credit_v1{changes.number});
+    });
+  }
+
+  /// Progress has no flow control, so it is dropped while an earlier one is queued.
+  void deliver(const progress_v1& progress) {
+    if (!progress_queued_.exchange(true))
+      post([this, progress] {
+        progress_queued_ = false;
+        if (calls_.on_progress)
+          calls_.on_progress(progress);
+      });
+  }
+
+  void deliver(const lost_v1& lost) {
+    note_response();
+    post([this, lost] { finish(lost); });
+  }
+
+private:
+  void note_response() {
+    const std::scoped_lock lock{mutex_};
+    has_response_ = true;
+    responded_.notify_one();
+  }
+
+  void finish(const lost_v1& lost) {
+    close();
+    if (calls_.on_lost)
+      calls_.on_lost(lost);
+  }
+
+  void on_exception(const std::string&) override {
+    finish({loss::failed});
+  }
+
+  void on_closed() override {
+    stop_actor();
+    calls_ = {};
+  }
+
+  remote_calls calls_;
+  std::atomic<bool> progress_queued_ = false;
+  /// Guards the members below.
+  std::mutex mutex_;
+  std::condition_variable responded_;
+  client_actor actor_;
+  bool has_response_ = false;
+  bool stopped_ = false;
+};
+
 struct client_state {
   client_state() = default;
+
+  ~client_state() {
+    if (calls)
+      calls->set_actor({});
+  }
 
   static inline const char* name = "watch.remote_subscriber";
 
   subscription_face node;
-  remote_calls calls;
+  std::shared_ptr<remote_callbacks> calls;
   /// The node has responded to the `subscribe_v2` or `subscribe_v3`.
   bool received = false;
 };
 
-using client_actor = remote_subscriber::extend<caf::reacts_to<progress_v1>>;
 using client_pointer = client_actor::stateful_pointer<client_state>;
 
-void end(client_pointer self, const lost_v1& why) {
-  if (self->state.calls.on_lost)
-    self->state.calls.on_lost(why);
-  self->quit();
-}
+/// Empty: the subscriber wants no progress messages.
+using progress_interval = std::optional<std::chrono::milliseconds>;
 
 /// Sends a subscription that an older node does not know, and calls `unsupported` if so. CAF drops
 /// a message of an unknown type silently, so a request that all nodes know follows it. Responses
@@ -61,14 +161,13 @@ void subscribe_or(client_pointer self, const Subscribe& wanted, Handler unsuppor
 
 /// Uses the oldest message that can express the subscription.
 void send_subscription(client_pointer self, const subscribe_v1& wanted,
-                       const credentials_v1& credentials) {
-  const auto& calls = self->state.calls;
+                       const credentials_v1& credentials, progress_interval progress) {
   const auto send_v1 = [self, wanted] { self->send(self->state.node, wanted); };
-  if (calls.on_progress) {
-    const auto interval_ms = std::clamp<std::int64_t>(calls.progress_interval.count(), 0,
-                                                      std::numeric_limits<std::uint32_t>::max());
+  if (progress) {
+    const auto interval_ms =
+      std::clamp<std::int64_t>(progress->count(), 0, std::numeric_limits<std::uint32_t>::max());
     subscribe_or(self, subscribe_v3{wanted, credentials, static_cast<std::uint32_t>(interval_ms)},
-                 [self] { end(self, lost_v1{loss::malformed}); });
+                 [self] { self->state.calls->deliver(lost_v1{loss::malformed}); });
   } else if (credentials != credentials_v1{}) {
     // A node without `subscribe_v2` has no authentication, and so needs no credentials.
     subscribe_or(self, subscribe_v2{wanted, credentials}, send_v1);
@@ -78,8 +177,9 @@ void send_subscription(client_pointer self, const subscribe_v1& wanted,
 }
 
 client_actor::behavior_type client(client_pointer self, const subscription_face& node,
-                                   const subscribe_v1& wanted, const remote_calls& calls,
-                                   const credentials_v1& credentials) {
+                                   const subscribe_v1& wanted,
+                                   const std::shared_ptr<remote_callbacks>& calls,
+                                   const credentials_v1& credentials, progress_interval progress) {
   self->state.node = node;
   self->state.calls = calls;
   self->set_exception_handler(failure_of);
@@ -87,24 +187,21 @@ client_actor::behavior_type client(client_pointer self, const subscription_face&
     self->send(self->state.node, unsubscribe_v1{});
     self->quit(message.reason);
   });
-  self->set_down_handler([self](const caf::down_msg&) { end(self, lost_v1{loss::disconnected}); });
+  self->set_down_handler(
+    [self](const caf::down_msg&) { self->state.calls->deliver(lost_v1{loss::disconnected}); });
   self->monitor(node);
-  send_subscription(self, wanted, credentials);
+  self->set_error_handler(
+    [self](const caf::error&) { self->state.calls->deliver(lost_v1{loss::disconnected}); });
+  if (calls->set_actor(self))
+    send_subscription(self, wanted, credentials, progress);
+  else
+    self->send_exit(self->address(), caf::exit_reason::user_shutdown);
   return {
-    [=](const started_v1& started) {
-      if (self->state.calls.on_started)
-        self->state.calls.on_started(started);
-    },
-    [=](const changes_v1& changes) {
-      if (self->state.calls.on_changes)
-        self->state.calls.on_changes(changes);
-      self->send(self->state.node, credit_v1{changes.number});
-    },
-    [=](const lost_v1& lost) { end(self, lost); },
-    [=](const progress_v1& progress) {
-      if (self->state.calls.on_progress)
-        self->state.calls.on_progress(progress);
-    },
+    [=](const started_v1& started) { self->state.calls->deliver(started); },
+    [=](changes_v1& changes) { self->state.calls->deliver(std::move(changes)); },
+    [=](const lost_v1& lost) { self->state.calls->deliver(lost); },
+    [=](const progress_v1& reached) { self->state.calls->deliver(reached); },
+    [=](const credit_v1& credit) { self->send(self->state.node, credit); },
   };
 }
 
@@ -131,12 +228,16 @@ subscription subscribe(caf::actor_system& system, const subscription_face& node,
 
 subscription subscribe(caf::actor_system& system, const subscription_face& node,
                        subscribe_v1 wanted, remote_calls calls, credentials_v1 credentials) {
-  auto actor =
-    system.spawn(client, node, std::move(wanted), std::move(calls), std::move(credentials));
-  // Not to hold it: a handle must not outlive the actor system.
-  return subscription{[weak = caf::actor_cast<caf::weak_actor_ptr>(actor)] {
-    if (auto alive = weak.lock())
-      caf::anon_send_exit(alive, caf::exit_reason::user_shutdown);
+  const auto progress = calls.on_progress ? calls.progress_interval : progress_interval{};
+  const bool awaits_start = wanted.start_revision == 0 && node && node.node() != system.node();
+  const auto queue = std::make_shared<remote_callbacks>(std::move(calls));
+  system.spawn(client, node, std::move(wanted), queue, std::move(credentials), progress);
+  // The wait has a limit: the node may be stalled, or the caller may be the system's only worker.
+  if (awaits_start)
+    queue->await_response(std::chrono::seconds{1});
+  return subscription{[queue] {
+    queue->stop_actor();
+    queue->close();
   }};
 }
 

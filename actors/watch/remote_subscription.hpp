@@ -27,11 +27,9 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// What a subscription calls, on a thread of the program's actor system and one call at a time.
-/// The node is asked for more when a call has returned, so one that takes long slows down only its
-/// own subscription. If a call takes over 5 s while the node has no memory for other clients'
-/// output, the subscription ends with `disconnected`. An exception ends the subscription without
-/// another call. Each may be empty.
+/// Each may be empty. See "Threads and callbacks" in docs/library.md. If a call takes over 5 s
+/// while the node has no memory for other clients' output, the subscription ends with
+/// `disconnected`. An exception ends it with `failed`.
 struct remote_calls {
   /// Once, first: everything above this revision comes as it happens.
   std::function<void(const started_v1&)> on_started;
@@ -57,6 +55,7 @@ void prepare_subscriptions(caf::actor_system_config& config);
 subscription_face connect(caf::actor_system& system, const std::string& host, std::uint16_t port);
 
 /// Lasts until `on_lost` or until the result goes, which must be before `system` ends.
+/// With start revision 0, waits up to a second for the node to confirm the start.
 subscription subscribe(caf::actor_system& system, const subscription_face& node,
                        subscribe_v1 wanted, remote_calls calls);
 

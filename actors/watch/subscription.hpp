@@ -8,14 +8,14 @@
 
 namespace troupe::watch {
 
-/// What a subscriber calls, on a thread of the node and one call at a time. They must not wait, for
-/// other watchers share the thread, nor call the node, which waits for that thread when it ends or
-/// starts anew. An exception ends the watch without another call.
+/// Each may be empty. See "Threads and callbacks" in docs/library.md.
 struct subscriber_callbacks {
   /// Events of the interest, each once and in order; never empty. What one transaction changed
   /// comes together. May be kept: nobody changes a batch.
   std::function<void(const watch_events&)> on_events;
-  /// The last call: events were compacted before they could be read, or the history cannot be read.
+  /// The last call: events were compacted or cannot be read, the node or relay has failed or lost
+  /// its history (`errc::unhealthy`), or `on_events` threw (`errc::internal`, and
+  /// `std::current_exception()` returns the exception).
   std::function<void(const cursor_end&)> on_end;
 };
 
@@ -29,14 +29,20 @@ public:
   subscription(subscription&& other) noexcept : cancel_(std::exchange(other.cancel_, nullptr)) {}
 
   subscription& operator=(subscription&& other) noexcept {
-    std::swap(cancel_, other.cancel_);
+    subscription replaced{std::move(other)};
+    std::swap(cancel_, replaced.cancel_);
     return *this;
   }
 
-  /// No call begins once the node has taken note; one may be under way.
+  /// No callback starts afterwards. Waits for a running one, unless called from a callback.
   ~subscription() {
     if (cancel_)
       cancel_();
+  }
+
+  /// Returns false for an empty subscription, which makes no callback.
+  explicit operator bool() const {
+    return cancel_ != nullptr;
   }
 
 private:

@@ -26,7 +26,7 @@ struct cluster_options {
   /// Adjusts a member's configuration before each of its launches. It arrives with an election
   /// timeout of 500 ms and a memory budget of 64 MiB. The data directory and the first client and
   /// peer port must stay. The cluster then sets the advertised URLs and `initial_cluster`, with
-  /// https where TLS is configured. Do not call the cluster from here, or from `on_fatal`.
+  /// https where TLS is configured. Do not call the cluster from here.
   std::function<void(std::size_t member, node_config& config)> configure = {};
 };
 

@@ -177,7 +177,8 @@ struct watch {
 };
 
 /// Subscribes to the current state of keys and then to their changes, without a gap. The first
-/// update has `reset` set. So has a later one if a compaction makes the client read the keys again.
+/// update has `reset` set. So has a later one if a compaction or a restore of the cluster makes
+/// the client read the keys again.
 struct follow {
   using update = changes;
 

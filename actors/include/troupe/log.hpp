@@ -32,10 +32,9 @@ struct log_record {
 
 /// Sends the records of `level` and above to `callback` and nowhere else.
 ///
-/// The callback runs on a thread of the log, one call at a time. While it is slow or blocked,
-/// records are buffered up to a limit and then dropped. It must not call Troupe. Its exceptions are
-/// ignored. Once it is replaced, by any of the three functions that select a destination, it is no
-/// longer running and is not called again. Replace it before destroying anything that it uses.
+/// While the callback is slow or blocked, records are buffered up to a limit and then dropped. Any
+/// of the three functions that select a destination ends it; call one before destroying anything
+/// that it uses. See "Threads and callbacks" in docs/library.md.
 void log_to_callback(log_level level, std::function<void(const log_record&)> callback);
 
 /// `automatic` is `console` on a terminal and `json` elsewhere.

@@ -76,8 +76,8 @@ struct relay_config {
   /// I/O threads of the client port. At least 1.
   unsigned client_io_threads = default_threads().client_io_threads;
 
-  /// Called at most once, on any thread, when a broken invariant has stopped the relay. Must not
-  /// wait for the relay.
+  /// Called at most once, when a broken invariant has stopped the relay. See "Threads and
+  /// callbacks" in docs/library.md.
   std::function<void(const std::string& reason)> on_fatal = {};
 
   /// Time between reads of the member list, whose voters' client URLs are then used besides

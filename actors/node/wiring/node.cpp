@@ -12,7 +12,6 @@
 #include "actors/runtime/resources/thread_defaults.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
 #include "actors/watch/remote/remote_port.hpp"
-#include "actors/watch/watcher/subscriber.hpp"
 #include "messages/ensure.hpp"
 #include "messages/type_ids.hpp"
 #include "storage/checkpoint/state_files.hpp"
@@ -109,6 +108,10 @@ std::unique_ptr<node> node::launch(node_config config) {
   return node_internals::launch(std::move(config), {});
 }
 
+void node_internals::stop(node& member) {
+  member.parts_->end(std::chrono::milliseconds{0});
+}
+
 std::shared_ptr<const embedded::port> node_internals::port_of(const node& member) {
   return member.parts_->attachments.embedded_port;
 }
@@ -126,6 +129,7 @@ std::unique_ptr<node> node_internals::launch(node_config config, node_attachment
   parts->states = std::make_shared<storage::directory_state_files>(*parts->files);
   parts->jwt = load_jwt_codec(config.auth_token);
   parts->config = std::move(config);
+  parts->queue_callbacks();
   check_for_etcd(absolute_path(parts->config.data_dir));
   std::filesystem::create_directories(absolute_path(parts->config.data_dir).parent_path());
   warn_of_open_directory(parts->config.data_dir);
@@ -153,6 +157,8 @@ std::unique_ptr<node> node_internals::launch(node_config config, node_attachment
 node::node(std::unique_ptr<parts> parts) : parts_(std::move(parts)) {}
 
 node::~node() {
+  // A running callback may still call this node.
+  parts_->close(std::chrono::milliseconds{0});
   parts_.reset();
   // The program may now destroy what its log callback uses.
   log::flush();
@@ -160,7 +166,7 @@ node::~node() {
 
 void node::shutdown(std::chrono::milliseconds drain) {
   parts_->hand_over();
-  parts_->end(drain);
+  parts_->close(drain);
 }
 
 member_id node::id() const {
@@ -199,6 +205,8 @@ bool node::await_ready(std::chrono::milliseconds patience) const {
       self->request(parts_->actors.service, patience, service::get_readiness{})
         .receive([&](bool answer) { ready = answer; }, [](const caf::error&) {});
     }
+    if (ready)
+      parts_->may_replay = false;
     if (ready || waited >= patience)
       return ready;
     std::this_thread::sleep_for(between);
@@ -212,27 +220,7 @@ std::vector<listen_address> node::subscription_addresses() const {
 
 watch::subscription node::subscribe(watch::watch_interest interest, std::int64_t start_revision,
                                     watch::subscriber_callbacks calls) {
-  const std::scoped_lock lock{parts_->mutex};
-  const visit short_one;
-  if (!parts_->actors.hub || parts_->data.quarantine)
-    return {};
-  auto context = std::make_shared<watch::subscriber_context>();
-  context->hub = parts_->actors.hub;
-  context->history = parts_->actors.history;
-  context->calls = std::move(calls);
-  auto actor =
-    watch::spawn_subscriber(*parts_->core, std::move(context), std::move(interest), start_revision);
-  auto& known = parts_->subscribers;
-  if (known.size() >= 2 * parts_->subscribers_after_sweep + 1024) {
-    std::erase_if(known, [](const auto& weak) { return weak.lock() == nullptr; });
-    parts_->subscribers_after_sweep = known.size();
-  }
-  known.push_back(caf::actor_cast<caf::weak_actor_ptr>(actor));
-  // Not to hold it: a handle must not outlive the actor system.
-  return watch::subscription{[weak = caf::actor_cast<caf::weak_actor_ptr>(actor)] {
-    if (auto alive = weak.lock())
-      caf::anon_send_exit(alive, caf::exit_reason::user_shutdown);
-  }};
+  return parts_->subscribers->add(std::move(interest), start_revision, std::move(calls));
 }
 
 } // namespace troupe

@@ -4,7 +4,9 @@
 #include "actors/node/node.hpp"
 #include "actors/peer/link_filter.hpp"
 
+#include <functional>
 #include <memory>
+#include <string>
 
 namespace troupe {
 
@@ -14,12 +16,17 @@ struct node_attachments {
   std::shared_ptr<embedded::port> embedded_port = std::make_shared<embedded::port>();
   /// Null: the node connects to all peers.
   std::shared_ptr<peer::link_filter> link_filter = {};
+  /// Runs before `node_config::on_fatal`, on a thread of the node. Must not block. May be empty.
+  std::function<void(const std::string& reason)> on_failure = {};
 };
 
 /// Access to a node for other parts of the library.
 struct node_internals {
   /// As `node::launch`.
   static std::unique_ptr<node> launch(node_config config, node_attachments attachments);
+
+  /// Stops the node and frees its directory and ports, without waiting for its callbacks.
+  static void stop(node& member);
 
   static std::shared_ptr<const embedded::port> port_of(const node& member);
 };

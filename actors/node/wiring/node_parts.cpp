@@ -4,24 +4,22 @@
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/peer_families.hpp"
 #include "actors/api/metrics/tls_families.hpp"
+#include "actors/node/data/identity.hpp"
+#include "actors/node/data/log_directory.hpp"
+#include "actors/node/joining/joining.hpp"
+#include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/wiring/core_settings.hpp"
 #include "actors/node/wiring/embedded_edge.hpp"
-#include "actors/node/data/identity.hpp"
-#include "actors/node/joining/joining.hpp"
-#include "actors/node/data/log_directory.hpp"
-#include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/wiring/peering.hpp"
 #include "actors/node/wiring/v2_handler.hpp"
 #include "actors/runtime/inlining/scheduler.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/tls/tls_context.hpp"
-#include "actors/watch/watcher/subscriber.hpp"
 #include "messages/type_ids.hpp"
 #include "messages/version.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 
 #include <algorithm>
-#include <caf/actor_registry.hpp>
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 #include <exception>
@@ -48,17 +46,6 @@ struct core_system_config : caf::actor_system_config {
       inlining::use_scheduler(*this);
   }
 };
-
-/// Returns when no other actors of the system run than these.
-void await_all_but(caf::actor_system& system, const std::vector<caf::strong_actor_ptr>& those) {
-  auto running = [&] {
-    return static_cast<std::size_t>(std::ranges::count_if(those, [](const auto& x) {
-      return !x->get()->getf(caf::abstract_actor::is_terminated_flag);
-    }));
-  };
-  while (system.registry().running() > running())
-    std::this_thread::sleep_for(std::chrono::milliseconds{1});
-}
 
 void write_rocksdb(const storage::rocksdb_statistics& from, metrics::family_writer& to) {
   to.gauge("troupe_rocksdb_writes_delayed",
@@ -129,7 +116,19 @@ void start_console(const node_config& config, const core_actors& actors,
 } // namespace
 
 node::parts::~parts() {
-  end(std::chrono::milliseconds{0});
+  close(std::chrono::milliseconds{0});
+}
+
+void node::parts::queue_callbacks() {
+  lifecycle =
+    std::make_shared<lifecycle_callbacks>(std::move(config.on_fatal), std::move(config.on_removed));
+  config.on_removed = [this] { lifecycle->report_removal(); };
+  config.on_fatal = [this](const std::string& reason) {
+    if (attachments.on_failure)
+      attachments.on_failure(reason);
+    lifecycle->report_fatal(reason);
+    subscribers->fail();
+  };
 }
 
 void node::parts::start() {
@@ -157,10 +156,8 @@ void node::parts::start() {
     to.counter("troupe_state_quarantines_total",
                "Times that this member has quarantined its state as corrupt.", count);
   });
-  if (!core) {
-    core_config = std::make_unique<core_system_config>(config.threads);
-    core = std::make_unique<caf::actor_system>(*core_config);
-  }
+  core_config = std::make_unique<core_system_config>(config.threads);
+  core = std::make_unique<caf::actor_system>(*core_config);
   // It began to join, and its log does not reach so far yet.
   if (identity.joined && introduced.empty() && !in_force(data).contains(identity.member))
     introduced =
@@ -195,7 +192,13 @@ void node::parts::start() {
     };
   }
   around.jwt = jwt;
+  may_replay = is_launch && data.hard.boot > boot_count{1}
+               && data.store->applied().index < data.log->last().index;
   actors = spawn_core(*core, config, data, std::move(around));
+  if (data.quarantine)
+    subscribers->fail();
+  else
+    subscribers->attach({actors.hub, actors.history, [this] { return subscription_revision(); }});
   if (network) {
     caf::anon_send(actors.applier, apply::follow_members{peers});
     caf::anon_send(actors.applier, apply::follow_features{peers});
@@ -258,6 +261,11 @@ data_identity node::parts::new_identity() {
   return invited.identity;
 }
 
+std::int64_t node::parts::subscription_revision() const {
+  // The hub holds registrations back during a replay, so that old writes do not appear as new.
+  return may_replay ? 0 : data.store->snapshot()->revision();
+}
+
 void node::parts::take_subscriptions() {
   auto& addresses = config.listen_subscription;
   if (addresses.empty())
@@ -317,14 +325,10 @@ void node::parts::restart() {
   // The history of an outdated directory may not be the cluster's, so its watches end.
   const bool rejoins = rejoining;
   if (rejoins)
-    subscribers.clear();
-  // They live by the hub that is about to end.
-  std::vector<caf::strong_actor_ptr> watching;
-  for (const auto& weak : subscribers)
-    if (auto alive = weak.lock())
-      watching.push_back(std::move(alive));
+    subscribers->fail();
+  may_replay = false;
   end_v2_waits(actors.v2, v2_http::wait_ending::recovery);
-  end_core(std::chrono::milliseconds{0}, watching);
+  end_core(std::chrono::milliseconds{0});
   // What the old state has failed with at its end concerns nobody.
   failures = std::make_shared<failure_relay>();
   try {
@@ -340,32 +344,33 @@ void node::parts::restart() {
     if (!lock)
       lock.lock();
     const std::string reason = failure.what();
-    watching.clear();
     attachments.embedded_port->refuse(embedded::outage::stopped);
-    end_core(std::chrono::milliseconds{0}, {});
-    if (config.on_fatal && !stopping)
+    end_core(std::chrono::milliseconds{0});
+    if (!stopping)
       config.on_fatal("failed to restart the member: " + reason);
-    return;
   }
-  // Without a state there are no changes: they hear of those when there is one.
-  if (data.quarantine)
-    return;
-  for (const auto& watcher : watching)
-    caf::anon_send(caf::actor_cast<watch::subscriber_actor>(watcher),
-                   watch::hub_replaced{actors.hub, actors.history});
 }
 
 void node::parts::end(std::chrono::milliseconds drain) {
-  stopping = true;
-  restarts.stop();
-  const std::scoped_lock lock{mutex};
-  attachments.embedded_port->refuse(embedded::outage::stopped);
-  end_v2_waits(actors.v2, v2_http::wait_ending::shutdown);
-  end_core(drain, {});
+  std::call_once(ended, [&] {
+    stopping = true;
+    restarts.stop();
+    const std::scoped_lock lock{mutex};
+    attachments.embedded_port->refuse(embedded::outage::stopped);
+    end_v2_waits(actors.v2, v2_http::wait_ending::shutdown);
+    end_core(drain);
+  });
 }
 
-void node::parts::end_core(std::chrono::milliseconds drain,
-                           const std::vector<caf::strong_actor_ptr>& staying) {
+void node::parts::close(std::chrono::milliseconds drain) {
+  const auto start = std::chrono::steady_clock::now();
+  end(drain);
+  subscribers->close(start, drain);
+  if (lifecycle)
+    lifecycle->finish();
+}
+
+void node::parts::end_core(std::chrono::milliseconds drain) {
   if (actors.supervisor)
     caf::anon_send(actors.supervisor, stand_down{});
   subscriptions.reset();
@@ -378,16 +383,14 @@ void node::parts::end_core(std::chrono::milliseconds drain,
     data.engine->cancel_compactions();
   if (core)
     actors.end(*core);
+  subscribers->suspend();
   clients.release();
   peers = peer::peer_manager_actor{};
   network.reset();
   failures->connect({});
   // A detached actor keeps its thread as long as somebody holds its handle.
   actors = {};
-  if (staying.empty())
-    core.reset();
-  else
-    await_all_but(*core, staying);
+  core.reset();
   if (metrics)
     metrics->set_store({});
   // The store refers to its engine.

@@ -1,20 +1,22 @@
 #pragma once
 
 #include "actors/api/metrics/node_metrics.hpp"
-#include "actors/node/wiring/client_port.hpp"
-#include "actors/node/wiring/core_actors.hpp"
 #include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/opened_data.hpp"
 #include "actors/node/joining/rejoin_rules.hpp"
 #include "actors/node/node.hpp"
 #include "actors/node/node_config.hpp"
+#include "actors/node/wiring/client_port.hpp"
+#include "actors/node/wiring/core_actors.hpp"
 #include "actors/node/wiring/node_internals.hpp"
-#include "actors/node/data/opened_data.hpp"
 #include "actors/node/wiring/restarter.hpp"
 #include "actors/node/wiring/supervisor.hpp"
 #include "actors/peer/peer_counters.hpp"
 #include "actors/peer/peer_network.hpp"
+#include "actors/runtime/callbacks/lifecycle_callbacks.hpp"
 #include "actors/runtime/counters/counters.hpp"
 #include "actors/watch/remote/remote_port.hpp"
+#include "actors/watch/watcher/subscriber_set.hpp"
 #include "messages/clock.hpp"
 #include "messages/ids.hpp"
 #include "messages/membership.hpp"
@@ -51,6 +53,9 @@ struct visit {
 struct node::parts {
   ~parts();
 
+  /// Moves the host's callbacks from `config` to `lifecycle`, and leaves ones that never block.
+  void queue_callbacks();
+
   /// The first `start`. With `auto_rejoin`, it rejoins if the data directory is empty or unusable.
   void launch();
 
@@ -77,6 +82,9 @@ struct node::parts {
   /// Checks with the other members, and returns the identity for a new data directory.
   data_identity new_identity();
 
+  /// See `subscriber_source::revision`.
+  std::int64_t subscription_revision() const;
+
   /// Opens the ports for programs that watch as remote actors, if there are to be any.
   void take_subscriptions();
 
@@ -90,11 +98,16 @@ struct node::parts {
   /// Ends everything; nothing starts anew from then on. May be called twice.
   void end(std::chrono::milliseconds drain);
 
-  /// @param staying watches of this process that will go on.
-  void end_core(std::chrono::milliseconds drain, const std::vector<caf::strong_actor_ptr>& staying);
+  /// Calls `end`, and then ends the host's callbacks. The caller holds no lock.
+  void close(std::chrono::milliseconds drain);
+
+  void end_core(std::chrono::milliseconds drain);
 
   /// Set before the first start.
   node_attachments attachments;
+  std::shared_ptr<lifecycle_callbacks> lifecycle;
+  const std::shared_ptr<watch::subscriber_set> subscribers =
+    std::make_shared<watch::subscriber_set>();
   /// Guards everything from `data` on while a restart may come: whoever comes by it from outside
   /// waits until the node stands again.
   std::mutex mutex;
@@ -114,13 +127,15 @@ struct node::parts {
   /// The directory turned out to be outdated while the member ran: `restart` rejoins.
   std::atomic<bool> rejoining = false;
   std::atomic<bool> stopping = false;
+  std::once_flag ended;
+  /// The node was launched with log entries to replay, and has not been reported as ready yet.
+  std::atomic<bool> may_replay = false;
   /// See `rejoin_status_v1`.
   std::vector<std::uint64_t> founded_with;
   std::shared_ptr<failure_relay> failures = std::make_shared<failure_relay>();
   opened_data data;
   std::shared_ptr<metrics::node_metrics> metrics;
   std::unique_ptr<caf::actor_system_config> core_config;
-  /// Outlives a restart if there are watches of this process, which are actors in it.
   std::unique_ptr<caf::actor_system> core;
   core_actors actors;
   /// Whom this member was told of when it joined.
@@ -134,9 +149,6 @@ struct node::parts {
   client_port clients;
   /// None if the node takes no remote subscriptions.
   std::unique_ptr<watch::remote_port> subscriptions;
-  /// Watches of this process.
-  std::vector<caf::weak_actor_ptr> subscribers;
-  std::size_t subscribers_after_sweep = 0;
   restarter restarts{[this] { restart(); }};
 };
 

@@ -72,7 +72,7 @@ void node::parts::launch() {
       throw;
     log::error("the data directory is unusable; rejoining the cluster",
                {{"error", failure.what()}});
-    end_core(std::chrono::milliseconds{0}, {});
+    end_core(std::chrono::milliseconds{0});
     failures = std::make_shared<failure_relay>();
     rejoin();
     start();

@@ -1,7 +1,13 @@
+#include "actors/runtime/callback_scope.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/log_sink.hpp"
 #include "actors/runtime/log/protobuf_log.hpp"
+#include "actors/runtime/text/json_string.hpp"
 
+#include <caf/logger.hpp>
+#include <condition_variable>
+#include <cstdio>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <troupe/log.hpp>
@@ -11,12 +17,22 @@ namespace troupe {
 
 namespace {
 
+struct log_callback {
+  std::function<void(const log_record&)> function;
+  /// The last call threw.
+  bool is_failing = false;
+};
+
 struct host_callback {
   /// Serializes the functions that select a destination. Taken before `mutex`.
   std::mutex selecting;
-  /// Held during each call, so that replacing the callback waits for the running one.
+  /// Guards the members below. Not held during a call.
   std::mutex mutex;
-  std::function<void(const log_record&)> function;
+  std::condition_variable call_ended;
+  std::shared_ptr<log_callback> selected;
+  bool is_running = false;
+  /// The running callback is no longer the selected one.
+  bool runs_replaced = false;
 };
 
 /// Never destroyed: a node with static storage duration logs while the process exits.
@@ -58,25 +74,59 @@ log::format internal_format(log_format format) {
   }
 }
 
+/// The log cannot report its own failure, so the first of a series goes to standard error.
+bool try_call(log_callback& callback, const log_record& record) {
+  try {
+    callback.function(record);
+    callback.is_failing = false;
+  } catch (...) {
+    if (!std::exchange(callback.is_failing, true))
+      std::fprintf(stderr, "troupe: the log callback threw an exception: %s\n",
+                   json_string(current_exception_text()).c_str());
+  }
+  return !callback.is_failing;
+}
+
 bool call_host(const log::line& line) {
   log_record record{.level = public_level(line.at), .message = line.text};
   for (const auto& [name, value] : line.fields)
     record.fields.push_back({name, value});
-  auto& callback = current_callback();
-  const std::scoped_lock lock{callback.mutex};
-  if (!callback.function)
+  const callback_scope scope;
+  auto& host = current_callback();
+  std::unique_lock lock{host.mutex};
+  // The thread of an earlier destination may still be in a call.
+  host.call_ended.wait(lock, [&] { return !host.is_running; });
+  auto callback = host.selected;
+  if (!callback)
     return false;
-  try {
-    callback.function(record);
-  } catch (...) { // NOLINT(bugprone-empty-catch): a failed log call must not stop a node.
-  }
-  return true;
+  host.is_running = true;
+  lock.unlock();
+  const bool succeeded = try_call(*callback, record);
+  callback.reset();
+  // As after a task of a `callback_queue`.
+  caf::logger::set_current_actor_system(nullptr);
+  lock.lock();
+  host.is_running = false;
+  host.runs_replaced = false;
+  host.call_ended.notify_all();
+  return succeeded;
 }
 
-void replace_callback(std::function<void(const log_record&)> function) {
-  auto& callback = current_callback();
-  const std::scoped_lock lock{callback.mutex};
-  callback.function = std::move(function);
+/// Returns the previous callback, which the caller destroys without a lock.
+std::shared_ptr<log_callback> replace_callback(std::function<void(const log_record&)> function) {
+  auto next =
+    function ? std::make_shared<log_callback>(log_callback{std::move(function)}) : nullptr;
+  auto& host = current_callback();
+  const std::scoped_lock lock{host.mutex};
+  host.runs_replaced = host.is_running;
+  return std::exchange(host.selected, std::move(next));
+}
+
+void await_replaced_callback() {
+  auto& host = current_callback();
+  std::unique_lock lock{host.mutex};
+  if (!callback_scope::is_active())
+    host.call_ended.wait(lock, [&] { return !host.runs_replaced; });
 }
 
 } // namespace
@@ -97,18 +147,22 @@ std::string_view to_string(log_level level) {
 }
 
 void log_to_callback(log_level level, std::function<void(const log_record&)> callback) {
-  const std::scoped_lock lock{current_callback().selecting};
+  std::unique_lock lock{current_callback().selecting};
   log::flush();
-  replace_callback(std::move(callback));
+  const auto previous = replace_callback(std::move(callback));
   log::configure_sink(internal_level(level), call_host);
+  lock.unlock();
+  await_replaced_callback();
 }
 
 void log_to_outputs(log_level level, std::vector<std::string> outputs, log_format format) {
-  const std::scoped_lock lock{current_callback().selecting};
+  std::unique_lock lock{current_callback().selecting};
   log::configure({.least = internal_level(level),
                   .shape = internal_format(format),
                   .outputs = std::move(outputs)});
-  replace_callback(nullptr);
+  const auto previous = replace_callback(nullptr);
+  lock.unlock();
+  await_replaced_callback();
 }
 
 void disable_log() {

@@ -27,6 +27,7 @@ constexpr std::uint64_t lines_per_report = 1000;
 constexpr std::size_t overtaken_bytes = std::size_t{64} << 10;
 
 std::atomic<std::uint64_t> all_dropped_lines = 0;
+thread_local bool is_queue_thread = false;
 
 std::size_t bytes_of(const line& one) {
   auto bytes = sizeof one + one.text.size();
@@ -94,6 +95,7 @@ struct line_queue::state {
 
   void run(const sink& write, const drop_report& report) {
     name_this_thread("troupe-logger");
+    is_queue_thread = true;
     // A callback that uses Protobuf or gRPC can cause a record of its own.
     const thread_mute mute;
     std::unique_lock lock{mutex};
@@ -124,7 +126,8 @@ std::uint64_t dropped_lines() {
   return all_dropped_lines;
 }
 
-line_queue::line_queue(sink write, drop_report report) : state_(std::make_shared<state>()) {
+line_queue::line_queue(sink write, drop_report report, bool awaits_writes)
+    : state_(std::make_shared<state>()), awaits_writes_(awaits_writes) {
   const blocked_signals inherited;
   std::thread{&state::run, state_, std::move(write), std::move(report)}.detach();
 }
@@ -145,7 +148,7 @@ void line_queue::push(line next) {
   const auto start = steady_clock::now();
   const auto earned = (start - std::exchange(queue.refilled, start)) / time_per_wait;
   queue.allowance = std::min(max_line_wait, queue.allowance + earned);
-  if (queue.is_behind || queue.allowance.count() <= 0)
+  if (!awaits_writes_ || queue.is_behind || queue.allowance.count() <= 0)
     return;
   const auto is_written = [&, own = queue.queued] { return queue.finished >= own; };
   if (!queue.has_progress.wait_until(lock, start + queue.allowance, is_written))
@@ -157,7 +160,7 @@ void line_queue::flush(steady_clock::time_point deadline) {
   auto& queue = *state_;
   std::unique_lock lock{queue.mutex};
   const auto is_empty = [&] { return queue.finished == queue.queued; };
-  if (!queue.is_stuck)
+  if (!queue.is_stuck && !is_queue_thread)
     queue.is_stuck = !queue.has_progress.wait_until(lock, deadline, is_empty);
 }
 

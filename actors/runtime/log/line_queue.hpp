@@ -24,8 +24,8 @@ public:
   static constexpr std::size_t max_bytes = std::size_t{1} << 20;
 
   /// Both functions run on the queue's thread, which may outlive this object. `report` may be
-  /// empty.
-  line_queue(sink write, drop_report report);
+  /// empty. Unless `awaits_writes` is set, `push` never waits.
+  line_queue(sink write, drop_report report, bool awaits_writes);
 
   /// Does not wait. The thread ends when it has written the remaining lines.
   ~line_queue();
@@ -38,13 +38,14 @@ public:
   void push(line next);
 
   /// Waits until the queue is empty, or until `deadline`. Does not wait again for a write that has
-  /// outlasted an earlier flush.
+  /// outlasted an earlier flush, or on the thread of any queue.
   void flush(std::chrono::steady_clock::time_point deadline);
 
 private:
   struct state;
 
   std::shared_ptr<state> state_;
+  bool awaits_writes_;
 };
 
 } // namespace troupe::log

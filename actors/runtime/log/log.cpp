@@ -108,7 +108,9 @@ struct outputs {
                          "dropped log lines: the output was blocked or failed",
                          {{"dropped-lines", dropped}}, place::current());
       };
-    queues.emplace_back(layout, std::make_unique<line_queue>(std::move(to), std::move(report)));
+    const bool calls_host = layout == line_layout::unformatted;
+    queues.emplace_back(
+      layout, std::make_unique<line_queue>(std::move(to), std::move(report), !calls_host));
   }
 
   void write(level at, std::string_view message, const std::vector<field>& with, const place& from,

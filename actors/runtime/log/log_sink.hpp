@@ -23,7 +23,7 @@ struct line {
 /// from one thread.
 using sink = std::function<bool(const line&)>;
 
-/// Replaces the outputs with `to`, until the next `configure`.
+/// Replaces the outputs with `to`, until the next `configure`. Logging never waits for it.
 void configure_sink(level least, sink to);
 
 /// Returns text and durations without quotes, and other values as JSON.

@@ -2,61 +2,87 @@
 
 #include "actors/runtime/failure/failure.hpp"
 
+#include <algorithm>
 #include <caf/actor_system.hpp>
 #include <caf/send.hpp>
+#include <caf/stateful_actor.hpp>
+#include <caf/typed_event_based_actor.hpp>
+#include <optional>
 #include <utility>
 
 namespace troupe::watch {
 
 namespace {
 
+struct subscriber_state {
+  subscriber_state() = default;
+
+  static inline const char* name = "watch.subscriber";
+
+  hub_actor hub;
+  history_actor history;
+  std::shared_ptr<subscriber_sink> sink;
+  watch_interest interest;
+  cursor position;
+  /// These wait for `sink_drained`: the first revision that was left out (0: none), or a read.
+  std::int64_t paused_at = 0;
+  std::optional<cursor_output::reading> deferred_read;
+};
+
 using subscriber_pointer = subscriber_actor::stateful_pointer<subscriber_state>;
 
 void drop(subscriber_pointer self) {
-  caf::anon_send(self->state.context->hub, drop_watches{{self}, {}});
+  caf::anon_send(self->state.hub, drop_watches{{self}, {}});
 }
 
 void carry_out(subscriber_pointer self, const cursor_output& out) {
-  const auto& [context, interest, position] = self->state;
+  auto& state = self->state;
   for (const auto& x : out.events)
-    context->calls.on_events(x.events);
+    state.sink->deliver(x.events);
   if (out.drop)
     drop(self);
   if (out.enroll)
-    caf::anon_send(context->hub, register_watches{{{interest, self}}, self});
-  if (out.read)
-    caf::anon_send(context->history, read_history{out.read->request, interest, out.read->first,
-                                                  out.read->last, context->history_bytes, self});
+    caf::anon_send(state.hub, register_watches{{{state.interest, self}}, self});
+  if (out.read && state.sink->must_wait(/*for_history=*/true))
+    state.deferred_read = out.read;
+  else if (out.read)
+    caf::anon_send(state.history, read_history{.request = out.read->request,
+                                               .interest = state.interest,
+                                               .first = out.read->first,
+                                               .last = out.read->last,
+                                               .reply_to = self});
   if (out.ended) {
-    if (context->calls.on_end)
-      context->calls.on_end(*out.ended);
+    state.sink->end(*out.ended);
     self->quit();
   }
 }
 
-subscriber_actor::behavior_type subscriber(subscriber_pointer self,
-                                           const std::shared_ptr<const subscriber_context>& context,
-                                           const watch_interest& interest,
-                                           std::int64_t start_revision) {
+void deliver_or_pause(subscriber_pointer self, const watch_events& events) {
+  auto& state = self->state;
+  cursor_output out;
+  if (state.position.live() && state.sink->must_wait(/*for_history=*/false)) {
+    state.paused_at = std::max(state.position.next(), events.batch->first);
+    state.position.pause(out);
+  } else {
+    state.position.on_live(events, out);
+  }
+  carry_out(self, out);
+}
+
+subscriber_actor::behavior_type subscriber(subscriber_pointer self, subscriber_state initial) {
+  self->state = std::move(initial);
   self->set_exception_handler([self](std::exception_ptr& thrown) {
     drop(self);
+    self->state.sink->end({.error = errc::internal});
     return failure_of(thrown);
   });
   self->set_exit_handler([self](const caf::exit_msg& message) {
     drop(self);
+    self->state.sink->on_exit(std::max(self->state.position.next(), self->state.paused_at));
     self->quit(message.reason);
   });
-  self->state.context = context;
-  self->state.interest = interest;
-  cursor_output out;
-  self->state.position.resume(start_revision, out);
-  carry_out(self, out);
   return {
-    [=](const watch_events& events) {
-      cursor_output out;
-      self->state.position.on_live(events, out);
-      carry_out(self, out);
-    },
+    [=](const watch_events& events) { deliver_or_pause(self, events); },
     [=](const history_part& part) {
       cursor_output out;
       self->state.position.on_history(part.request, part.events, part.last, part.error, part.floor,
@@ -68,15 +94,12 @@ subscriber_actor::behavior_type subscriber(subscriber_pointer self,
       self->state.position.on_registered(done.published, done.floor, out);
       carry_out(self, out);
     },
-    [=](const hub_replaced& now) {
+    [=](sink_drained) {
       auto& state = self->state;
-      auto context = *state.context;
-      context.hub = now.hub;
-      context.history = now.history;
-      state.context = std::make_shared<const subscriber_context>(std::move(context));
-      const auto next = std::exchange(state.position, {}).next();
       cursor_output out;
-      state.position.resume(next, out);
+      out.read = std::exchange(state.deferred_read, std::nullopt);
+      if (state.paused_at > 0)
+        state.position.resume(std::exchange(state.paused_at, 0), out);
       carry_out(self, out);
     },
   };
@@ -84,10 +107,19 @@ subscriber_actor::behavior_type subscriber(subscriber_pointer self,
 
 } // namespace
 
-subscriber_actor spawn_subscriber(caf::actor_system& system,
-                                  std::shared_ptr<const subscriber_context> context,
-                                  watch_interest interest, std::int64_t start_revision) {
-  return system.spawn(subscriber, std::move(context), std::move(interest), start_revision);
+subscriber_actor spawn_subscriber(const hub_actor& hub, const history_actor& history,
+                                  std::shared_ptr<subscriber_sink> sink, watch_interest interest,
+                                  std::int64_t start_revision) {
+  subscriber_state state;
+  state.hub = hub;
+  state.history = history;
+  state.sink = std::move(sink);
+  state.interest = interest;
+  cursor_output registration;
+  state.position.resume(start_revision, registration);
+  auto actor = hub->home_system().spawn<caf::lazy_init>(subscriber, std::move(state));
+  caf::anon_send(hub, register_watches{{{std::move(interest), actor}}, actor});
+  return actor;
 }
 
 } // namespace troupe::watch

@@ -2,51 +2,47 @@
 
 #include "actors/watch/cursor.hpp"
 #include "actors/watch/events/handles.hpp"
-#include "actors/watch/subscription.hpp"
 
-#include <caf/stateful_actor.hpp>
-#include <caf/typed_event_based_actor.hpp>
 #include <cstdint>
 #include <memory>
 
 namespace troupe::watch {
 
-/// From the node, after its core has started anew.
-struct hub_replaced {
-  hub_actor hub;
-  history_actor history;
+/// Takes the events of a subscriber. The actor calls it, so no method may block.
+class subscriber_sink {
+public:
+  virtual ~subscriber_sink() = default;
+
+  /// Takes each event once and in order.
+  virtual void deliver(const watch_events& events) = 0;
+
+  /// No event follows.
+  virtual void end(const cursor_end& reason) = 0;
+
+  /// Returns true if there is no room for more live events, or for a part of the history. The sink
+  /// then sends `sink_drained` once there is.
+  virtual bool must_wait(bool /*for_history*/) {
+    return false;
+  }
+
+  /// The actor got an exit message. Another one can continue with `next` as its start revision.
+  virtual void on_exit(std::int64_t /*next*/) {}
 };
 
-/// A watch of a program in this process: the hub's messages come to it directly, without a session.
-/// Ends by an exit message, or with the hub if nobody else holds its handle.
+struct sink_drained {};
+
+/// A watch of a program in this process. It gets the hub's messages directly, without a session.
+/// While its sink is full it is paused, and afterwards it catches up from the history.
 using subscriber_actor = watcher_face::extend<
-  // Hub and history have ended, and these are in their place: the watch goes on there, where it is.
-  caf::reacts_to<hub_replaced>>;
+  // From the sink, after `must_wait` has returned true.
+  caf::reacts_to<sink_drained>>;
 
-/// What subscribers may share.
-struct subscriber_context {
-  hub_actor hub;
-  history_actor history;
-  subscriber_callbacks calls;
-  /// Of one part of the history.
-  std::size_t history_bytes = std::size_t{1} << 20;
-};
-
-struct subscriber_state {
-  subscriber_state() = default;
-
-  static inline const char* name = "watch.subscriber";
-
-  std::shared_ptr<const subscriber_context> context;
-  watch_interest interest;
-  cursor position;
-};
-
-/// @param start_revision in the past or in the future; 0: from now on.
-subscriber_actor spawn_subscriber(caf::actor_system& system,
-                                  std::shared_ptr<const subscriber_context> context,
-                                  watch_interest interest, std::int64_t start_revision);
+/// Spawns a subscriber in the hub's system. Its registration is in the hub's mailbox on return.
+/// @param start_revision in the past or in the future; 0: after the registration.
+subscriber_actor spawn_subscriber(const hub_actor& hub, const history_actor& history,
+                                  std::shared_ptr<subscriber_sink> sink, watch_interest interest,
+                                  std::int64_t start_revision);
 
 } // namespace troupe::watch
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::hub_replaced)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::sink_drained)

@@ -1,1 +1,1 @@
-troupe_test(cluster_test SOURCES *_test.cpp LINKS troupe_cluster ISOLATED WAITS)
+troupe_test(cluster_test ACTORS SOURCES *_test.cpp LINKS troupe_node ISOLATED WAITS)

@@ -3,6 +3,7 @@
 #include "messages/proto/rpc.pb.h"
 #include "test/actors/watch/auth_states.hpp"
 #include "test/support/actor_fixture.hpp"
+#include "test/support/gate.hpp"
 #include "test/support/recorder.hpp"
 
 #include <gtest/gtest.h>
@@ -171,11 +172,20 @@ subscription_face::behavior_type older_node(subscription_face::pointer self, std
 TEST_F(remote_auth_test, a_client_that_needs_progress_ends_on_an_older_node) {
   std::string subscribed_key;
   std::vector<lost_v1> losses;
+  // The test scheduler is not thread-safe, so the callback waits until it is idle.
+  test::gate idle, lost;
   const auto subscribed =
     subscribe(system, own(system.spawn(older_node, &subscribed_key)), {.key = "k"},
-              {.on_lost = [&](const lost_v1& x) { losses.push_back(x); },
+              {.on_lost =
+                 [&](const lost_v1& x) {
+                   idle.wait();
+                   losses.push_back(x);
+                   lost.open();
+                 },
                .on_progress = [](const progress_v1&) {}});
   run();
+  idle.open();
+  ASSERT_TRUE(lost.wait());
   EXPECT_EQ(losses, std::vector{lost_v1{loss::malformed}});
   EXPECT_EQ(subscribed_key, "");
 }

@@ -16,16 +16,28 @@ protected:
     history.all<read_history>().clear();
   }
 
-  subscriber_actor subscribe(std::int64_t start) {
-    auto context = std::make_shared<subscriber_context>();
-    context->hub = hub.actor;
-    context->history = history.actor;
-    context->calls.on_events = [this](const watch_events& events) {
+  struct sink : subscriber_sink {
+    explicit sink(subscriber_test& test) : test{test} {}
+
+    void deliver(const watch_events& events) override {
       for (std::size_t i = 0; i < events.size(); ++i)
-        seen.push_back(events[i].change.at.main);
-    };
-    context->calls.on_end = [this](const cursor_end& why) { end = why; };
-    auto result = own(spawn_subscriber(system, context, {mvcc::key_range::of("k", "")}, start));
+        test.seen.push_back(events[i].change.at.main);
+    }
+
+    void end(const cursor_end& why) override {
+      test.end = why;
+    }
+
+    bool must_wait(bool) override {
+      return test.is_full;
+    }
+
+    subscriber_test& test;
+  };
+
+  subscriber_actor subscribe(std::int64_t start) {
+    auto result = own(spawn_subscriber(hub.actor, history.actor, std::make_shared<sink>(*this),
+                                       {mvcc::key_range::of("k", "")}, start));
     run();
     return result;
   }
@@ -42,6 +54,7 @@ protected:
   test::recorder<read_history, fill_previous> history{system};
   std::vector<std::int64_t> seen;
   std::optional<cursor_end> end;
+  bool is_full = false;
 };
 
 TEST_F(subscriber_test, it_reads_the_past_and_goes_on_with_what_happens) {
@@ -57,6 +70,26 @@ TEST_F(subscriber_test, it_reads_the_past_and_goes_on_with_what_happens) {
   send(read->reply_to, history_part{.request = read->request, .events = one_event(7), .last = 10});
   run();
   EXPECT_EQ(seen, (std::vector<std::int64_t>{7, 11}));
+}
+
+TEST_F(subscriber_test, pauses_for_a_full_sink_and_resumes_at_the_first_event_left_out) {
+  auto actor = subscribe(0);
+  send(hub.take<register_watches>().value().reply_to, watches_registered{10, -1, {}});
+  is_full = true;
+  send(actor, one_event(20));
+  send(actor, one_event(21));
+  run();
+  EXPECT_TRUE(hub.take<drop_watches>());
+  EXPECT_TRUE(seen.empty());
+  send(actor, sink_drained{});
+  run();
+  send(hub.take<register_watches>().value().reply_to, watches_registered{30, 15, {}});
+  run();
+  EXPECT_FALSE(history.take<read_history>());
+  is_full = false;
+  send(actor, sink_drained{});
+  run();
+  EXPECT_EQ(history.take<read_history>().value().first, 20);
 }
 
 TEST_F(subscriber_test, when_it_ends_the_hub_forgets_it) {

@@ -1,6 +1,7 @@
 #include "actors/runtime/log/line_queue.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
+#include "test/support/gate.hpp"
 
 #include <array>
 #include <csignal>
@@ -64,6 +65,7 @@ TEST_F(host_log, callback_runs_one_call_at_a_time) {
 
 TEST_F(host_log, callback_may_throw_or_cause_a_record) {
   int calls = 0;
+  testing::internal::CaptureStderr();
   log_to_callback(log_level::info, [&](const log_record&) {
     ++calls;
     log::info("nested");
@@ -73,6 +75,37 @@ TEST_F(host_log, callback_may_throw_or_cause_a_record) {
   log::info("second");
   disable_log();
   EXPECT_EQ(calls, 2);
+  EXPECT_EQ(testing::internal::GetCapturedStderr(),
+            "troupe: the log callback threw an exception: \"disk full\"\n");
+}
+
+TEST_F(host_log, callback_may_replace_itself) {
+  test::gate replaced;
+  log_to_callback(log_level::info, [&, kept = std::string(100, 'x')](const log_record&) {
+    disable_log();
+    record_from(log_level::info);
+    EXPECT_EQ(kept, std::string(100, 'x'));
+    replaced.open();
+  });
+  log::info("first");
+  ASSERT_TRUE(replaced.wait());
+  log::info("second");
+  EXPECT_THAT(flushed_lines(), testing::ElementsAre("info second"));
+}
+
+TEST_F(host_log, replacing_waits_for_a_callback_that_has_replaced_itself) {
+  test::gate entered, returned, finished;
+  log_to_callback(log_level::info, [&](const log_record&) {
+    disable_log();
+    entered.open();
+    EXPECT_FALSE(returned.wait(std::chrono::milliseconds{30}));
+    finished.open();
+  });
+  log::info("first");
+  ASSERT_TRUE(entered.wait());
+  disable_log();
+  returned.open();
+  EXPECT_TRUE(finished.wait({}));
 }
 
 TEST_F(host_log, blocked_callback_drops_and_counts_records_but_keeps_audit_and_fatal_ones) {
