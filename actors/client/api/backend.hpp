@@ -2,7 +2,9 @@
 
 #include "actors/client/transport/channel.hpp"
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <troupe/client.hpp>
 
 namespace troupe::clients {
@@ -12,6 +14,8 @@ struct backend {
   std::shared_ptr<event_loop> loop;
   /// One per endpoint, on `loop`. Not empty.
   channel_list channels;
+  /// See `connection_options`.
+  std::optional<std::uint32_t> spread = {};
 };
 
 /// Returns a client that owns `parts` and stops the loop when its last copy is destroyed. The

@@ -1,4 +1,5 @@
 #include "actors/client/api/client_runtime.hpp"
+#include "actors/runtime/log/log.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/actor_system.hpp>
@@ -6,6 +7,7 @@
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
+#include <fmt/format.h>
 #include <functional>
 #include <map>
 #include <memory>
@@ -67,6 +69,7 @@ public:
   explicit client_host(client_service::pointer self) : self_{self} {}
 
   ~client_host() {
+    exiting_ = true;
     inbox_->set_receiver({});
     const kv::error stopped{kv::error_code::canceled, "the client actor has exited",
                             kv::outcome::unknown};
@@ -213,9 +216,9 @@ private:
   /// Ends an operation that its owner no longer needs.
   void abandon(operation_id id) {
     if (const auto& it = entries_.at(id); it.what == kind::hold) {
-      // The new entry keeps the actor, and so the connection, until the lease is revoked.
+      // The new entry keeps the actor, and so the connection, while the revocation is awaited.
       const auto revocation = add(entry{kind::call, {}});
-      runtime->release(id, it.lease, respond_to<kv::done>(revocation));
+      runtime->abandon(id, it.lease, respond_to<kv::done>(revocation));
     } else {
       runtime->cancel(id);
     }
@@ -255,14 +258,37 @@ private:
     });
   }
 
-  static void report_end(operation_id id, entry& it, const kv::error& reason) {
-    const auto owner = caf::actor_cast<caf::actor>(it.owner);
+  void report_end(operation_id id, entry& it, const kv::error& reason) {
     if (it.promise.pending())
       take_promise(it).deliver(to_caf_error(reason));
     else if (it.what == kind::subscription)
-      caf::anon_send(owner, kv::subscription_ended{{id.value}, reason});
+      notify(it, kv::subscription_ended{{id.value}, reason},
+             fmt::format("kv::subscription_ended for subscription {}", id.value));
     else if (it.what == kind::hold)
-      caf::anon_send(owner, kv::lease_lost{it.lease, reason});
+      notify(it, kv::lease_lost{it.lease, reason},
+             fmt::format("kv::lease_lost for lease {:016x}", it.lease.value));
+  }
+
+  /// Terminates an owner that has no handler for `notice`: it would rely on what it has lost.
+  template <class Notice>
+  void notify(const entry& it, const Notice& notice, const std::string& description) {
+    if (exiting_) {
+      log::warn("a client actor exited while in use", {{"notification", description}});
+      // CAF returns `unexpected_message` to the sender, and by default that error terminates it.
+      const auto owner = caf::actor_cast<caf::actor>(it.owner);
+      return caf::send_as(owner, owner, notice);
+    }
+    const auto owner = caf::actor_cast<caf::typed_actor<caf::reacts_to<Notice>>>(it.owner);
+    const kv::error unhandled{notice.reason.code(),
+                              "unhandled " + description + ": " + notice.reason.what()};
+    const auto on_error = [self = self_, owner, unhandled](const caf::error& failure) {
+      if (failure != caf::sec::unexpected_message)
+        return;
+      log::error("terminating an actor that has no handler for a notification",
+                 {{"actor-id", owner.id()}, {"error", unhandled.what()}});
+      self->send_exit(owner, to_caf_error(unhandled));
+    };
+    self_->request(owner, caf::infinite, notice).then([] {}, on_error);
   }
 
   template <class Update>
@@ -287,6 +313,7 @@ private:
   std::map<operation_id, entry> entries_;
   std::map<caf::actor_addr, std::set<operation_id>> owned_;
   std::map<lease_id, operation_id> holds_;
+  bool exiting_ = false;
 };
 
 client_service::behavior_type client_behavior(client_service::stateful_pointer<client_host> self,

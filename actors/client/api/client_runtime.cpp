@@ -5,8 +5,10 @@ namespace troupe::clients {
 client_runtime::client_runtime(backend parts, const client_options& options)
     : loop_{std::move(parts.loop)}, timeout_{bounded(options.timeout)} {
   // Connecting gives up a little earlier, so that a subscription's timeout can name the cause.
-  connection_options settings{
-    .user = options.user, .password = options.password, .connect_timeout = timeout_ * 9 / 10};
+  connection_options settings{.user = options.user,
+                              .password = options.password,
+                              .connect_timeout = timeout_ * 9 / 10,
+                              .spread = parts.spread};
   loop_->post([this, channels = std::make_shared<channel_list>(std::move(parts.channels)),
                settings = std::move(settings)] {
     connection_ = std::make_unique<connection>(loop_, std::move(*channels), settings);
@@ -40,6 +42,13 @@ void client_runtime::acknowledge(operation_id id) {
   });
 }
 
+void client_runtime::request_progress(operation_id id) {
+  loop_->post([this, id] {
+    if (const auto found = feeds_.find(id); found != feeds_.end())
+      found->second->request_progress();
+  });
+}
+
 void client_runtime::hold(operation_id id, hold_request request, hold_handlers handlers) {
   handlers.on_end = [this, id, on_end = std::move(handlers.on_end)](const kv::error& reason,
                                                                     bool contended) {
@@ -55,14 +64,35 @@ void client_runtime::hold(operation_id id, hold_request request, hold_handlers h
 }
 
 void client_runtime::release(operation_id id, lease_id lease, completion<kv::done> done) {
-  loop_->post([this, id, lease, done = std::move(done)]() mutable {
-    if (const auto held = holds_.extract(id))
-      lease = held.mapped().lease();
-    if (lease == lease_id{})
+  loop_->post(
+    [this, id, lease, done = std::move(done)]() mutable { revoke(id, lease, std::move(done)); });
+}
+
+void client_runtime::abandon(operation_id id, lease_id lease, completion<kv::done> done) {
+  loop_->post([this, id, lease, done = std::move(done)] {
+    const auto timer = new_id();
+    const std::chrono::seconds max_wait{overdue_revocations_ == 0 ? 1 : 0};
+    calls_[timer] = context().start_timer(max_wait, [this, timer, done] {
+      ++overdue_revocations_;
       done(kv::done{});
-    else
-      start_call(new_id(), kv::release{lease}, std::move(done));
+      calls_.erase(operation_id{timer});
+    });
+    revoke(id, lease, [this, timer, done](const auto&) {
+      if (calls_.erase(timer) > 0)
+        done(kv::done{});
+      else
+        --overdue_revocations_;
+    });
   });
+}
+
+void client_runtime::revoke(operation_id id, lease_id lease, completion<kv::done> done) {
+  if (const auto held = holds_.extract(id))
+    lease = held.mapped().lease();
+  if (lease == lease_id{})
+    done(kv::done{});
+  else
+    start_call(new_id(), kv::release{lease}, std::move(done));
 }
 
 void client_runtime::end_hold_of(lease_id lease) {

@@ -23,7 +23,7 @@ template <class State>
 const std::shared_ptr<State>& checked(const std::shared_ptr<State>& state) {
   if (state == nullptr)
     throw kv::error{kv::error_code::invalid_argument,
-                    "this client, subscription or lease has been moved from"};
+                    "this client, cache, subscription or lease has been moved from"};
   return state; // NOLINT(bugprone-return-const-ref-from-parameter): always a member of the handle.
 }
 
@@ -48,6 +48,10 @@ public:
 
   operation_id new_id() {
     return {++last_id_};
+  }
+
+  std::chrono::milliseconds timeout() const {
+    return timeout_;
   }
 
   time_point now() const {
@@ -83,10 +87,17 @@ public:
   /// Lets a subscription deliver its next update.
   void acknowledge(operation_id id);
 
+  /// See `update_feed::request_progress`.
+  void request_progress(operation_id id);
+
   void hold(operation_id id, hold_request request, hold_handlers handlers);
 
   /// Ends a hold and revokes its lease, or `lease` if the hold has ended already.
   void release(operation_id id, lease_id lease, completion<kv::done> done);
+
+  /// `release` for destructors: calls `done` after a second at most, and at once while an earlier
+  /// revocation is overdue. The revocation continues for as long as the runtime exists.
+  void abandon(operation_id id, lease_id lease, completion<kv::done> done);
 
   /// Ends any operation without a callback. The lease of a hold is left to expire.
   void cancel(operation_id id);
@@ -98,6 +109,9 @@ private:
   call_context context() {
     return {*connection_, timeout_};
   }
+
+  /// `release` on the loop.
+  void revoke(operation_id id, lease_id lease, completion<kv::done> done);
 
   /// Reports the loss of `lease` to its holder, if this client has one.
   void end_hold_of(lease_id lease);
@@ -123,6 +137,8 @@ private:
   std::map<operation_id, operation_ptr> calls_;
   std::map<operation_id, feed_ptr> feeds_;
   std::map<operation_id, lease_holder> holds_;
+  /// The revocations of `abandon` that have outlasted their wait.
+  std::size_t overdue_revocations_ = 0;
 };
 
 } // namespace troupe::clients

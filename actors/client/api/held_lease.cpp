@@ -49,11 +49,9 @@ public:
   }
 
   ~held_lease() {
-    try {
-      if (alive())
-        release();
-    } catch (const kv::error&) { // NOLINT(bugprone-empty-catch): the lease then expires.
-    }
+    if (alive())
+      wait_for_result<kv::done>(
+        [&](completion<kv::done> done) { runtime_->abandon(id_, place().lease, std::move(done)); });
   }
 
   held_lease(const held_lease&) = delete;

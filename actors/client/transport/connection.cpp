@@ -4,7 +4,9 @@
 #include "actors/client/transport/pending_request.hpp"
 #include "actors/client/transport/retry_rules.hpp"
 
+#include <atomic>
 #include <limits>
+#include <random>
 #include <stdexcept>
 
 namespace troupe::clients {
@@ -203,6 +205,11 @@ private:
 struct connection::impl : connection_state {
   using connection_state::connection_state;
 };
+
+std::uint32_t next_spread() {
+  static std::atomic<std::uint32_t> next = std::random_device{}();
+  return next++;
+}
 
 connection::connection(std::shared_ptr<event_loop> loop, channel_list channels,
                        connection_options options) {

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,7 +29,14 @@ struct connection_options {
   /// or for `connect_timeout` if it has none. If false, a single endpoint gets one attempt, and a
   /// read that was interrupted gets one per endpoint.
   bool ride_out_outages = true;
+  /// From `next_spread`: selects the preferred endpoint and the order of failover. Empty: the first
+  /// endpoint that is ready.
+  std::optional<std::uint32_t> spread = {};
 };
+
+/// Returns consecutive numbers from a random start. So the connections of one process take the
+/// endpoints in turn, and processes with the same list differ. Thread-safe.
+std::uint32_t next_spread();
 
 struct call_options {
   /// On the loop's clock. Covers connecting, the login and all attempts.

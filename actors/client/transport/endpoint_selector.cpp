@@ -1,15 +1,21 @@
 #include "actors/client/transport/endpoint_selector.hpp"
 
 #include <algorithm>
+#include <random>
 
 namespace troupe::clients {
 
 using namespace std::chrono_literals;
 
-endpoint_selector::endpoint_selector(event_loop& loop, channel_list channels)
-    : loop_{loop}, endpoints_(channels.size()) {
-  for (std::size_t i = 0; i < size(); ++i)
-    endpoints_[i].transport = std::move(channels[i]);
+endpoint_selector::endpoint_selector(event_loop& loop, channel_list channels) : loop_{loop} {
+  for (auto& transport : channels)
+    add(std::move(transport));
+}
+
+void endpoint_selector::spread(std::uint32_t number, std::chrono::nanoseconds grace) {
+  std::swap(order_.front(), order_[number % size()]);
+  std::shuffle(order_.begin() + 1, order_.end(), std::mt19937{number});
+  grace_ = grace;
 }
 
 std::optional<std::size_t> endpoint_selector::ready(pin only) {
@@ -31,14 +37,19 @@ std::optional<std::size_t> endpoint_selector::search() {
   const auto now = loop_.now();
   if (left_ && !skip_left_until_)
     skip_left_until_ = now + 500ms;
-  const auto first = left_ ? *left_ + 1 : 0;
+  if (!grace_ends_)
+    grace_ends_ = now + grace_;
+  const auto first = left_ ? std::ranges::find(order_, *left_) - order_.begin() + 1 : 0;
   bool others_connecting = false;
   for (std::size_t i = 0; i < size(); ++i) {
-    const auto index = (first + i) % size();
+    const auto index = order_[(static_cast<std::size_t>(first) + i) % size()];
     const auto state = at(index).connect();
-    const bool skip = index == left_ && others_connecting && now < *skip_left_until_;
-    if (state == channel::state::ready && !skip)
+    const bool skip =
+      others_connecting && now < (index == left_ ? *skip_left_until_ : *grace_ends_);
+    if (state == channel::state::ready && !skip) {
+      grace_ends_.reset();
       return index;
+    }
     others_connecting |= state == channel::state::connecting;
   }
   return std::nullopt;

@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <optional>
+#include <vector>
 
 namespace troupe::clients {
 
@@ -17,8 +18,13 @@ public:
   endpoint_selector(event_loop& loop, channel_list channels);
 
   void add(std::unique_ptr<channel> transport) {
+    order_.push_back(size());
     endpoints_.emplace_back().transport = std::move(transport);
   }
+
+  /// Searches from endpoint `number` modulo their count, and then in a random order. A search gives
+  /// an endpoint `grace` to connect before it takes a later one: the nearest must not always win.
+  void spread(std::uint32_t number, std::chrono::nanoseconds grace);
 
   std::size_t size() const {
     return endpoints_.size();
@@ -64,6 +70,11 @@ private:
 
   event_loop& loop_;
   std::deque<endpoint> endpoints_; // references survive `add`
+  /// The indexes of the endpoints, in the order of a search.
+  std::vector<std::size_t> order_;
+  std::chrono::nanoseconds grace_{};
+  /// Set from the start of a search until it finds an endpoint.
+  std::optional<time_point> grace_ends_;
   std::optional<std::size_t> chosen_;
   /// The endpoint that failed last. A search starts after it.
   std::optional<std::size_t> left_;

@@ -11,6 +11,9 @@ namespace {
 /// A password check is slow by design, so a short `connect_timeout` must not limit it.
 constexpr std::chrono::nanoseconds min_login_timeout = std::chrono::seconds{5};
 
+/// How long a request waits for the preferred endpoint although another one is ready.
+constexpr std::chrono::nanoseconds max_preference_wait = std::chrono::milliseconds{250};
+
 /// How long a failed request waits for the reason why its endpoints are unreachable.
 constexpr std::chrono::seconds diagnosis_timeout{2};
 
@@ -26,7 +29,10 @@ connection_state::connection_state(connection& self, std::shared_ptr<event_loop>
                                    channel_list channels, connection_options options)
     : self{self}, loop{std::move(loop)}, connect_timeout{options.connect_timeout},
       ride_out_outages{options.ride_out_outages}, session{session_for(options)},
-      endpoints{*this->loop, std::move(channels)} {}
+      endpoints{*this->loop, std::move(channels)} {
+  if (options.spread)
+    endpoints.spread(*options.spread, std::min(max_preference_wait, connect_timeout / 4));
+}
 
 time_point connection_state::after(std::chrono::nanoseconds span) const {
   const auto now = loop->now();

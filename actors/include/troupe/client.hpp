@@ -27,7 +27,7 @@ class update_slot;
 
 struct client_options {
   /// Members of one Troupe or etcd cluster, or relays: "host:port", or an http, https, unix or
-  /// unixs URL. The client uses one at a time and fails over to the others.
+  /// unixs URL. Clients spread over them. Each uses one at a time and fails over to the others.
   std::vector<std::string> endpoints = {};
   /// Limit for one request, including the time to connect, log in and fail over.
   std::chrono::milliseconds timeout{10'000};
@@ -66,8 +66,8 @@ private:
   std::shared_ptr<clients::update_slot<Update>> slot_;
 };
 
-/// A lease that the client keeps alive. Thread-safe. Destroying the last copy releases it, and
-/// ignores a failure.
+/// A lease that the client keeps alive. Thread-safe. Destroying the last copy releases it, but
+/// waits at most a second and ignores a failure.
 class lease {
 public:
   lease_id id() const;

@@ -47,7 +47,8 @@ using subscribe_signature = typename caf::replies_to<Request>::template with<sub
 /// the same time may be executed in any order.
 ///
 /// The sender of a request owns what it starts. When the sender exits, its subscriptions end, and
-/// its leases and locks are released.
+/// its leases and locks are released. An owner that has no handler for a `kv::lease_lost` or
+/// `kv::subscription_ended` gets an exit message with the reason.
 using client_actor = caf::typed_actor<
   // Keys.
   kv::call_signature<kv::put>, kv::call_signature<kv::get>, kv::call_signature<kv::range>,

@@ -1,3 +1,4 @@
+#include "actors/client/api/client_runtime.hpp"
 #include "actors/client/api/lease_holder.hpp"
 #include "actors/client/api/requests.hpp"
 #include "test/support/fake_transport.hpp"
@@ -43,6 +44,34 @@ protected:
   time_point valid_until;
   std::optional<kv::error> end;
 };
+
+TEST(abandoned_leases, wait_one_second_in_total_while_the_cluster_does_not_respond) {
+  const auto loop = std::make_shared<fake::manual_loop>();
+  auto transport = std::make_unique<fake::scripted_channel>(*loop);
+  const auto& calls = transport->calls;
+  backend parts{.loop = loop};
+  parts.channels.push_back(std::move(transport));
+  client_runtime runtime{std::move(parts), {}};
+  int returned = 0;
+  const auto abandon = [&] {
+    runtime.abandon(runtime.new_id(), lease_id{7}, [&](const auto&) { ++returned; });
+    loop->run();
+  };
+  abandon();
+  EXPECT_EQ(returned, 0);
+  loop->advance(1s);
+  abandon();
+  EXPECT_EQ(returned, 2);
+  ASSERT_EQ(calls.size(), 2U);
+  for (const auto& call : calls)
+    call->respond(pb::LeaseRevokeResponse{});
+  loop->run();
+  abandon();
+  EXPECT_EQ(returned, 2) << "it waits again once the cluster responds";
+  calls.back()->respond(pb::LeaseRevokeResponse{});
+  loop->run();
+  EXPECT_EQ(returned, 3);
+}
 
 TEST_F(holder, counts_the_ttl_from_the_request_and_reports_the_loss_by_then) {
   const auto sent = cluster.loop->now();

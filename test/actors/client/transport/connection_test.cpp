@@ -22,6 +22,32 @@ TEST(connection, stays_on_the_first_ready_endpoint) {
   EXPECT_EQ(c.loop->timer_count(), 0U);
 }
 
+TEST(connection, spreads_over_the_endpoints_that_are_up) {
+  std::vector<std::size_t> calls(3);
+  for (std::uint32_t number = 0; number < 300; ++number) {
+    test_cluster c{3, {.spread = number}};
+    c.members[0]->current_state = channel::state::failed;
+    c.start();
+    for (std::size_t i = 0; i < 3; ++i)
+      calls[i] += c.calls(i).size();
+  }
+  EXPECT_GT(calls[1], 130U);
+  EXPECT_GT(calls[2], 130U);
+}
+
+TEST(connection, waits_briefly_for_its_preferred_endpoint) {
+  for (const bool connects : {true, false}) {
+    test_cluster c{2, {.spread = 1}};
+    c.members[1]->current_state = channel::state::connecting;
+    c.start();
+    c.loop->advance(100ms);
+    if (connects)
+      c.members[1]->current_state = channel::state::ready;
+    c.loop->advance(200ms);
+    EXPECT_EQ(c.calls(connects ? 1 : 0).size(), 1U);
+  }
+}
+
 TEST(connection, never_repeats_a_write_whose_outcome_is_unknown) {
   std::vector<call_status> unknown{
     fake::broken_connection(),
