@@ -3,8 +3,8 @@
 #include "actors/api/service/auth_requests.hpp"
 #include "actors/api/service/rpc_table.hpp"
 #include "actors/api/service/service_core.hpp"
+#include "actors/api/service/watch_ticket.hpp"
 #include "actors/auth/audit_log.hpp"
-#include "actors/auth/watch_ticket.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/proto/relay.pb.h"
@@ -190,7 +190,7 @@ rpc_answer service_core::check_watch(const admission& attempt) const {
   const bool by_ticket = !request.ticket().empty();
   if (by_ticket) {
     // Like a certificate, a ticket proves a name and has no auth revision.
-    sender.user = auth::user_of_watch_ticket(*auth_, request.ticket());
+    sender.user = user_of_watch_ticket(*auth_, request.ticket());
     sender.proven_by =
       sender.user.empty() ? caller::proof::invalid_token : caller::proof::certificate;
   }
@@ -205,7 +205,7 @@ rpc_answer service_core::check_watch(const admission& attempt) const {
   }
   troupepb::CheckWatchResponse response;
   if (auth_->enabled && !by_ticket && call.metadata && !call.metadata->token.empty()) {
-    response.set_ticket(auth::make_watch_ticket(*auth_, sender.user));
+    response.set_ticket(make_watch_ticket(*auth_, sender.user));
     response.set_token_ttl_seconds(callers_.time_to_live(call.metadata->token).count());
   }
   return reply_with(call.call, blob{response.SerializeAsString()});

@@ -1,4 +1,4 @@
-#include "actors/auth/watch_ticket.hpp"
+#include "actors/api/service/watch_ticket.hpp"
 
 #include "actors/auth/password.hpp"
 #include "messages/ensure.hpp"
@@ -7,15 +7,15 @@
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
-namespace troupe::auth {
+namespace troupe::service {
 
-std::string make_watch_ticket(const auth_state& state, std::string_view name) {
+std::string make_watch_ticket(const auth::auth_state& state, std::string_view name) {
   const auto* owner = state.find_user(name);
   // A hash that was imported from etcd may be any text, and so be guessable.
   constexpr std::uint32_t any_cost = 31;
   std::string key;
-  for (const auto* signer : {owner, state.find_user(root_user)})
-    if (key.empty() && signer != nullptr && is_bcrypt_hash(signer->password_hash, any_cost))
+  for (const auto* signer : {owner, state.find_user(auth::root_user)})
+    if (key.empty() && signer != nullptr && auth::is_bcrypt_hash(signer->password_hash, any_cost))
       key = signer->password_hash;
   // Also computed for an unknown user, so that the response time does not reveal user names.
   const auto text = "watch ticket 1 " + std::to_string(state.disabled_revision) + ' '
@@ -31,7 +31,7 @@ std::string make_watch_ticket(const auth_state& state, std::string_view name) {
   return owner == nullptr || key.empty() ? std::string{} : ticket;
 }
 
-std::string user_of_watch_ticket(const auth_state& state, std::string_view ticket) {
+std::string user_of_watch_ticket(const auth::auth_state& state, std::string_view ticket) {
   if (ticket.size() <= SHA256_DIGEST_LENGTH)
     return {};
   const auto name = ticket.substr(SHA256_DIGEST_LENGTH);
@@ -41,4 +41,4 @@ std::string user_of_watch_ticket(const auth_state& state, std::string_view ticke
            : std::string{};
 }
 
-} // namespace troupe::auth
+} // namespace troupe::service
