@@ -12,13 +12,17 @@ using cache_pointer = cache_actor::stateful_pointer<cache_actor_state>;
 
 void finish_cache_step(cache_pointer self, cache_output& out) {
   auto& state = self->state;
-  const auto again = state.core->advance(state.host->time->now(), out);
+  // The mailbox comes first: with a step for each message, a burst of reads would starve the
+  // events.
+  const auto again =
+    state.will_continue ? std::nullopt : state.core->advance(state.host->time->now(), out);
   if (!out.calls.checks.empty() || !out.calls.pages.empty())
     state.host->call(std::move(out.calls));
   if (!out.forwarded.empty())
     state.host->forward(std::move(out.forwarded));
   state.router.send(std::move(out.answers));
-  if (again && !std::exchange(state.will_continue, true))
+  state.will_continue |= again.has_value();
+  if (again)
     self->delayed_send(cache_actor{self}, *again, continue_cached_reads{});
 }
 

@@ -19,7 +19,8 @@ constexpr std::size_t max_cached_request_bytes = 4096;
 
 constexpr int max_checks_per_read = 3;
 
-/// Events and new calls are handled between steps.
+/// Events and new calls are handled between steps. A large response ends its step.
+constexpr std::size_t large_cached_response_bytes = std::size_t{256} << 10;
 constexpr std::size_t cached_reads_per_step = 32;
 
 } // namespace
@@ -140,7 +141,9 @@ void cache_core::on_tick(time_point now, cache_output& out) {
 std::optional<std::chrono::milliseconds> cache_core::advance(time_point now, cache_output& out) {
   std::optional<std::chrono::milliseconds> again;
   for (std::size_t steps = 0; state_ == feed_state::following && !again; ++steps) {
-    if (steps == cached_reads_per_step)
+    if (steps == cached_reads_per_step
+        || (!out.answers.empty()
+            && out.answers.back().message.size() >= large_cached_response_bytes))
       again = std::chrono::milliseconds{0};
     else if (!open_.empty() && !responses_.has_room())
       again = response_room_poll;

@@ -35,8 +35,8 @@ public:
 
   void on_tick(time_point now, cache_output& out);
 
-  /// Begins checks and answers some reads. Call it after the functions above, and again after the
-  /// delay that it returns.
+  /// Begins checks and answers some reads. Call it after the delay that it last returned, or else
+  /// after the functions above.
   std::optional<std::chrono::milliseconds> advance(time_point now, cache_output& out);
 
 private:
