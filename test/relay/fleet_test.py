@@ -31,8 +31,9 @@ class FleetClient:
 
     def __init__(self, lease):
         self.lease = lease
-        self.listed_keys = self.listed_revision = self.renewals = 0
+        self.listed_bytes = self.listed_revision = self.renewals = 0
         self.revisions = []
+        self._list_head = b""
         self._writer = self._timer = None
 
     async def run(self, relays):
@@ -43,6 +44,9 @@ class FleetClient:
             if self._timer:
                 self._timer.cancel()
         raise ConnectionError("no relay is left")
+
+    def register(self):
+        self._send(GRANT, API.LeaseGrantRequest(ID=self.lease, TTL=TTL_SECONDS), "Lease/LeaseGrant")
 
     async def _serve(self, reader):
         settings = struct.pack(">HI", INITIAL_WINDOW_SIZE, WINDOW_BYTES)
@@ -58,19 +62,26 @@ class FleetClient:
             payload = await reader.readexactly(length)
             if kind == h2.RST_STREAM or (kind == h2.HEADERS and flags & h2.END_STREAM and stream not in answered):
                 raise AssertionError(f"stream {stream} of client {self.lease} ended")
+            if kind == h2.DATA and stream == LIST:
+                self._receive_list(payload)
+                answered.add(LIST)
+                continue
             data = buffers[stream]
             data += payload if kind == h2.DATA else b""
             while len(data) >= (end := 5 + int.from_bytes(data[1:5], "big")):
                 self._receive(stream, bytes(data[5:end]))
-                answered |= {stream} & {LIST, GRANT}
+                answered |= {stream} & {GRANT}
                 del data[:end]
 
+    def _receive_list(self, part):
+        """Keeps only the gRPC prefix and the response header: all lists together are gigabytes."""
+        head = self._list_head = (self._list_head + part[:64])[:64]
+        self.listed_bytes += len(part)
+        if self.listed_bytes == 5 + int.from_bytes(head[1:5], "big"):
+            self.listed_revision = API.ResponseHeader.FromString(head[7:7 + head[6]]).revision
+
     def _receive(self, stream, message):
-        if stream == LIST:
-            response = API.RangeResponse.FromString(message)
-            self.listed_keys, self.listed_revision = len(response.kvs), response.header.revision
-            self._send(GRANT, API.LeaseGrantRequest(ID=self.lease, TTL=TTL_SECONDS), "Lease/LeaseGrant")
-        elif stream == GRANT:
+        if stream == GRANT:
             self._subscribe()
         elif stream == WATCH:
             self.revisions += [event.kv.mod_revision for event in API.WatchResponse.FromString(message).events]
@@ -119,6 +130,10 @@ class Fleet(RelayCase):
 
         await until(lambda: any(client.listed_revision for client in fleet), "the first list")
         write(3)
+        # While this process receives the lists, it is too busy to renew leases in time.
+        await until(lambda: all(client.listed_revision for client in fleet), "all lists")
+        for client in fleet:
+            client.register()
         await until(lambda: all(client.renewals for client in fleet), "all clients hold a lease")
         write(3)
         relays[0].kill()
@@ -134,7 +149,7 @@ class Fleet(RelayCase):
         self.assertLess(copies, 10)
         self.assertEqual(len(direct.call("Lease/LeaseLeases").leases), clients)
         for client in fleet:
-            self.assertEqual(client.listed_keys, keys)
+            self.assertGreater(client.listed_bytes, keys * VALUE_BYTES)
             self.assertEqual(client.revisions, list(range(client.listed_revision + 1, last + 1)))
 
 
