@@ -99,7 +99,9 @@ hub_link::hub_link(caf::actor_system& system, std::shared_ptr<clients::event_loo
   const auto receiver = system.spawn(inbox_behavior, inbox_);
   history_ = receiver;
   flush_listener_ = receiver;
-  const auto host = std::make_shared<watch::hub_host>(start, history_, std::move(meter));
+  // A relay has no Raft actors that a long fan-out could delay, so its slices stay large.
+  const watch::hub_limits limits{.slice_of_long_run = watch::hub_limits{}.slice};
+  const auto host = std::make_shared<watch::hub_host>(start, history_, std::move(meter), limits);
   host->acknowledged_revision = [acknowledged = std::move(acknowledged)] {
     return acknowledged->load();
   };
