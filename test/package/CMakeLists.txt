@@ -17,7 +17,7 @@ foreach(example IN LISTS examples)
   target_link_options(${example} PRIVATE -Wl,--as-needed) # the default, except under sanitizers
   troupe_python_test(lab_example_${example} SCRIPT lab_examples_test.py ARGUMENTS $<TARGET_FILE:${example}>)
   troupe_python_test(lab_example_${example}_sweeps SCRIPT lab_examples_test.py
-    ARGUMENTS $<TARGET_FILE:${example}> -k correct_variant LABELS long)
+    ARGUMENTS $<TARGET_FILE:${example}> LABELS long)
   set_tests_properties(lab_example_${example}_sweeps PROPERTIES ENVIRONMENT TROUPE_FULL_SWEEPS=1)
 endforeach()
 
