@@ -37,8 +37,8 @@ inline void set_class(caf::abstract_actor* self, actor_class value) {
   self->setf(static_cast<int>(value));
 }
 
-/// Base class by which a `caf::resumable` that is not an actor opts in. It counts as a `client`
-/// actor, and never runs on the peer I/O thread.
+/// Base class by which a `caf::resumable` that is not a `scheduled_actor` opts in. It counts as a
+/// `client` actor, and never runs on the peer I/O thread.
 class inline_job {
 public:
   virtual ~inline_job() = default;

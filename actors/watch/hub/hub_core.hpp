@@ -22,7 +22,7 @@ struct hub_limits {
   /// After so many woken without a pause they are a load that lasts: from then on a slice is
   /// `slice_of_long_run`, which costs a quarter of the rate and leaves the others their time.
   std::size_t long_run = 16'000;
-  std::size_t slice_of_long_run = 128;
+  std::size_t slice_of_long_run = 250;
   /// Changes compared with the watches at a time; the next ones when a tick comes. Many wait when
   /// a change before them had many watchers. A publication is never cut for it.
   std::size_t compared = 1000;

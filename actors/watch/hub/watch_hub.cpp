@@ -19,7 +19,18 @@ namespace {
 
 /// Watchers of one job: long enough that its queue costs little, short enough that the others
 /// behind it wait a fraction of a millisecond and, on the scheduler, several workers share a slice.
-constexpr std::size_t train_length = 64;
+constexpr std::size_t train_length = 250;
+
+/// The watchers of a large fan-out do not fit the CPU's cache, so each is fetched this many ahead.
+constexpr std::ptrdiff_t prefetch_distance = 3;
+
+// Always inlined, because g++ may drop the call to a function that has no other effect.
+[[gnu::always_inline]] inline void prefetch(const watcher_face& watcher) {
+  const auto* first =
+    reinterpret_cast<const char*>(caf::actor_cast<caf::actor_control_block*>(watcher));
+  for (std::size_t i = 0; i < max_watcher_bytes; i += CAF_CACHE_LINE_SIZE)
+    __builtin_prefetch(first + i, 1);
+}
 
 hub_pending pending_of(const publish& news) {
   hub_pending result{.first = news.first, .last = news.last, .term = news.term};
@@ -59,12 +70,15 @@ void hub_host::wake(const hub_core<watcher_face>::output& out, caf::execution_un
   caf::intrusive_ptr<job_train> train;
   std::size_t aboard = 0;
   const auto* next = out.watchers.data();
+  const auto* const end = next + out.watchers.size();
   for (const auto& [what, watchers] : out.wake_ups) {
     const auto message = caf::make_message(what);
     for (std::size_t i = 0; i < watchers; ++i) {
       if (!train)
         train = caf::make_counted<job_train>(where.system(), slice);
-      (**next++)->enqueue(nullptr, caf::make_message_id(), message, train.get());
+      if (end - next > prefetch_distance)
+        prefetch(*next[prefetch_distance]);
+      train->send(caf::actor_cast<caf::abstract_actor*>(**next++), message);
       if (++aboard % train_length == 0)
         std::exchange(train, nullptr)->leave(where);
     }

@@ -51,31 +51,9 @@ struct session_config {
   metrics::meter meter;
 };
 
-struct session_host {
-  explicit session_host(const session_config& config)
-      : core(config.call, config.identity, config.limits, config.meter), config(config) {}
-
-  session_core core;
-  session_config config;
-  std::shared_ptr<const watcher_context> context;
-  /// By slot.
-  std::vector<watcher_actor> watchers;
-  /// Its answers wait for the next `flush_session`.
-  session_output out;
-  /// Null until the first `request_access`.
-  std::unique_ptr<access_holder> access;
-};
-
-struct session_state {
-  session_state() = default;
-
-  static inline const char* name = "watch.session";
-
-  std::unique_ptr<session_host> host;
-};
-
-session_actor::behavior_type session_behavior(session_actor::stateful_pointer<session_state> self,
-                                              const session_config& config);
+/// Spawns a session, which is a `compact_actor`. It lives until its stream ends or it gets an exit
+/// message.
+session_actor spawn_session(caf::actor_system& system, const session_config& config);
 
 } // namespace troupe::watch
 

@@ -138,7 +138,8 @@ void session_core::create(const etcdserverpb::WatchCreateRequest& request, const
           .epoch = ++next_epoch_,
           .from = request.start_revision()};
   if (free_slots_.empty()) {
-    x.slot = slots_++;
+    x.slot = static_cast<watcher_slot>(slots_.size());
+    slots_.emplace_back();
   } else {
     x.slot = free_slots_.back();
     free_slots_.pop_back();
@@ -146,12 +147,12 @@ void session_core::create(const etcdserverpb::WatchCreateRequest& request, const
   if (limits_.authority)
     out.released.pop_back(); // The watch keeps the grant from `take_verdict`.
   if (sender || limits_.authority) {
-    ranges_.resize(slots_);
+    ranges_.resize(slots_.size());
     ranges_[x.slot] = packed_interest{interest};
   }
   collected_creations_.push_back({id, x.epoch, x.from});
   collected_.watches.push_back({x.slot, id, x.epoch, std::move(interest), x.fragment, x.from == 0});
-  watches_.emplace(id, x);
+  slots_[x.slot] = &watches_.emplace(id, x).first->second;
   meter_->watches.watches.add(1);
 }
 
@@ -197,6 +198,7 @@ void session_core::forget(std::int64_t id, session_output& out, bool confirm, co
     ended_.insert(id);
   move_to(x, state::live);
   auto was_marked = x.marked;
+  slots_[x.slot] = nullptr;
   free_slots_.push_back(x.slot);
   if (limits_.authority)
     out.released.push_back(ranges_[x.slot].unpack().keys);
@@ -273,8 +275,9 @@ session_core::watch* session_core::current(std::int64_t id, std::uint64_t epoch)
 }
 
 void session_core::deliver(watch_delivery&& delivery, session_output& out) {
-  auto* x = current(delivery.watch, delivery.epoch);
-  if (x == nullptr)
+  auto* x = delivery.slot < slots_.size() ? slots_[delivery.slot] : nullptr;
+  // Epochs are unique in a stream, so this also detects a slot that has been reused.
+  if (x == nullptr || x->epoch != delivery.epoch)
     return;
   ensure(x->now == state::live || x->now == state::catching_up,
          "events follow the watch's created response");
@@ -374,6 +377,7 @@ void session_core::end(session_output& out) {
   }
   meter_->watches.watches.add(-static_cast<std::int64_t>(watches_.size()));
   watches_.clear();
+  slots_.clear();
   round_.aligned = false;
   later_.clear();
   hold(-static_cast<std::int64_t>(held_bytes_));

@@ -15,7 +15,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -211,6 +211,10 @@ public:
     return watches_.size();
   }
 
+  const session_limits& limits() const {
+    return limits_;
+  }
+
 private:
   enum class state : std::uint8_t { creating, live, queued, catching_up };
 
@@ -343,7 +347,8 @@ private:
   /// What the server assigns next.
   std::int64_t next_id_ = 0;
   std::uint64_t next_epoch_ = 0;
-  watcher_slot slots_ = 0;
+  /// Points into `watches_`; null for a free slot.
+  std::vector<watch*> slots_;
   std::vector<watcher_slot> free_slots_;
 
   /// The sender of the last create request that was authorized; all watches run with its
@@ -359,10 +364,11 @@ private:
   /// Creations since the last step, not sent to the hub yet.
   enroll_watches collected_;
   std::vector<creation> collected_creations_;
-  std::deque<awaited> awaited_;
+  // The queues are lists because they are usually empty, and an empty deque takes 600 bytes.
+  std::list<awaited> awaited_;
 
   /// Watches to resume, oldest first; one that has gone or moved on meanwhile is passed over.
-  std::deque<std::pair<std::int64_t, std::uint64_t>> queue_;
+  std::list<std::pair<std::int64_t, std::uint64_t>> queue_;
   std::size_t catching_up_ = 0;
   /// Queued or catching up.
   std::size_t behind_ = 0;
@@ -387,7 +393,7 @@ private:
   };
 
   /// In order, behind what was sent.
-  std::deque<held_answer> held_;
+  std::list<held_answer> held_;
   std::size_t held_bytes_ = 0;
   /// Since the last answer that was sent, messages were taken that have none.
   bool silent_ = false;

@@ -68,7 +68,7 @@ void open_session(service_pointer self, const call_event& opening) {
                         .keeper = self,
                         .meter = host.meter};
   config.limits.sends_json = call.edge == host.config.gateway_edge;
-  auto session = self->spawn(session_behavior, config);
+  auto session = spawn_session(self->home_system(), config);
   host.streams[call] = {session, host.timers.emplace(next_progress(host), call),
                         opening.metadata && opening.metadata->require_leader};
   host.meter->watches.streams.add(1);

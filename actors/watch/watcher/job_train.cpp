@@ -1,9 +1,11 @@
 #include "actors/watch/watcher/job_train.hpp"
 
+#include "actors/runtime/inlining/run_queue.hpp"
+#include "actors/watch/watcher/compact_actor.hpp"
+
 #include <algorithm>
 #include <caf/actor_cast.hpp>
 #include <caf/logger.hpp>
-#include <caf/scheduled_actor.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
 #include <thread>
 #include <utility>
@@ -21,7 +23,17 @@ job_train::job_train(caf::actor_system& system, std::shared_ptr<const void> toke
 
 job_train::~job_train() {
   for (; done_ < jobs_.size(); ++done_)
-    caf::scheduler::abstract_coordinator::cleanup_and_release(jobs_[done_]);
+    caf::scheduler::abstract_coordinator::cleanup_and_release(jobs_[done_].job);
+}
+
+void job_train::send(caf::abstract_actor* receiver, const caf::message& message) {
+  auto* claimed = compact_actor::try_claim(receiver);
+  if (claimed == nullptr)
+    return receiver->enqueue(nullptr, caf::make_message_id(), message, this);
+  const auto* content = message.cvals().get();
+  if (messages_.empty() || messages_.back().cvals().get() != content)
+    messages_.push_back(message);
+  jobs_.push_back({claimed, content});
 }
 
 void job_train::leave(caf::execution_unit& context) {
@@ -33,9 +45,8 @@ void job_train::leave(caf::execution_unit& context) {
 
 bool job_train::may_run_inline() const {
   constexpr std::size_t max_inline_jobs = 8;
-  return jobs_.size() <= max_inline_jobs && std::ranges::all_of(jobs_, [](caf::resumable* job) {
-           return inlining::class_of(*static_cast<caf::scheduled_actor*>(job))
-                  != inlining::actor_class::scheduled;
+  return jobs_.size() <= max_inline_jobs && std::ranges::all_of(jobs_, [](const entry& x) {
+           return inlining::class_of_job(*x.job) != inlining::actor_class::scheduled;
          });
 }
 
@@ -43,7 +54,7 @@ void job_train::exec_later(caf::resumable* job) {
   if (beyond_)
     beyond_->exec_later(job);
   else
-    jobs_.push_back(job);
+    jobs_.push_back({job});
 }
 
 caf::resumable::resume_result job_train::resume(caf::execution_unit* context,
@@ -76,7 +87,7 @@ job_train* job_train::running() {
 // must come behind it. What is added overtakes nothing that the same watcher has said: that was all
 // before the train left.
 void job_train::deliver(const delivery_sink& session, watch_delivery&& what) {
-  if (session == session_ && batch_->add(std::move(what)))
+  if (session_ && session.id() == session_.id() && batch_->add(std::move(what)))
     return;
   session_ = session;
   batch_ = std::make_shared<delivery_batch>(std::move(what), token_);
@@ -84,9 +95,13 @@ void job_train::deliver(const delivery_sink& session, watch_delivery&& what) {
                                                           watch_deliveries{batch_});
 }
 
-void job_train::run(caf::resumable* job, caf::execution_unit& context, std::size_t max_throughput) {
+void job_train::run(entry next, caf::execution_unit& context, std::size_t max_throughput) {
+  const auto [job, content] = next;
+  const auto result = content != nullptr
+                        ? static_cast<compact_actor*>(job)->resume_with(*content, this)
+                        : job->resume(this, max_throughput);
   // The scheduler's own reference to the job goes on to it, or ends here.
-  if (job->resume(this, max_throughput) == resume_later)
+  if (result == resume_later)
     context.exec_later(job);
   else
     caf::intrusive_ptr_release(job);

@@ -31,6 +31,9 @@ public:
   /// Jobs that have not run are given up as the scheduler gives up its own.
   ~job_train() override;
 
+  /// Sends `message`. An idle receiver will run in this train.
+  void send(caf::abstract_actor* receiver, const caf::message& message);
+
   /// Hands the train to `context`. Nothing is added from outside afterwards.
   void leave(caf::execution_unit& context);
 
@@ -40,10 +43,9 @@ public:
   /// For these actors.
   void deliver(const delivery_sink& session, watch_delivery&& what);
 
-  /// True for a few actors that have all opted in. Subscribers never do: they call a user's code.
+  /// True for a few actors that have all opted in.
   bool may_run_inline() const override;
 
-  /// @param job a `caf::scheduled_actor`.
   void exec_later(caf::resumable* job) override;
 
   resume_result resume(caf::execution_unit* context, std::size_t max_throughput) override;
@@ -57,11 +59,18 @@ public:
   }
 
 private:
-  void run(caf::resumable* job, caf::execution_unit& context, std::size_t max_throughput);
+  struct entry {
+    caf::resumable* job = nullptr;
+    /// If set, `job` is a `compact_actor` that was claimed for this one of `messages_`.
+    const caf::type_erased_tuple* content = nullptr;
+  };
+
+  void run(entry next, caf::execution_unit& context, std::size_t max_throughput);
 
   std::shared_ptr<const void> token_;
   /// Each holds a reference.
-  std::vector<caf::resumable*> jobs_;
+  std::vector<entry> jobs_;
+  std::vector<caf::message> messages_;
   std::size_t done_ = 0;
   /// Whoever had the last delivery, and the message that brought it.
   delivery_sink session_;

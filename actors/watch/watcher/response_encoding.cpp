@@ -14,8 +14,6 @@ namespace troupe::watch {
 
 namespace {
 
-/// One event is what a wake-up of very many is mostly about: it needs no memory here, and of what
-/// all watchers share it touches the reference count only for what goes out.
 using encodings = boost::container::small_vector<const blob*, 4>;
 
 constexpr std::size_t max_response_bytes = std::size_t{64} << 10;
@@ -146,6 +144,12 @@ event_span next_response(const watch_events& events, const packed_interest& inte
 bool encode_events(const watch_events& events, const packed_interest& interest,
                    const response_identity& identity, const response_frame& frame,
                    std::size_t fragment_bytes, watch_delivery& to, event_span span) {
+  if (events.size() == 1) {
+    const auto* only = encoding_of(events[0], interest);
+    if (only != nullptr)
+      to.piece = {frame, *only};
+    return only != nullptr;
+  }
   auto all = encodings_of(events, interest, span);
   if (all.empty())
     return false;

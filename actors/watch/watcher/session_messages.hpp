@@ -63,6 +63,8 @@ struct watch_delivery {
   watch_piece piece;
   /// What follows it, if fragments were asked for.
   std::vector<watch_piece> more;
+  /// The watch's slot in its session, which saves a search by id.
+  std::uint32_t slot = 0;
 };
 
 /// What several watchers deliver to their session at once. Any thread.

@@ -52,25 +52,17 @@ struct watcher_config {
   bool fragment = false;
   /// The session registers it with the hub; else it waits for an order to resume.
   bool registered = true;
+  /// For `watch_delivery::slot`.
+  std::uint32_t slot = 0;
 };
 
-struct watcher_state {
-  watcher_state() = default;
+/// Bounds the size of a watcher actor with its control block and state.
+inline constexpr std::size_t max_watcher_bytes = 512;
 
-  static inline const char* name = "watch.watcher";
-
-  std::shared_ptr<const watcher_context> context;
-  watcher_config config;
-  cursor position;
-  /// As last heard.
-  term_t term;
-  /// The session waits to hear that it is among the live events.
-  bool catching_up = false;
-};
-
-watcher_actor::behavior_type watcher_behavior(watcher_actor::stateful_pointer<watcher_state> self,
-                                              const std::shared_ptr<const watcher_context>& context,
-                                              const watcher_config& config);
+/// Spawns a watcher, which is a `compact_actor`.
+watcher_actor spawn_watcher(caf::actor_system& system,
+                            const std::shared_ptr<const watcher_context>& context,
+                            watcher_config config);
 
 } // namespace troupe::watch
 

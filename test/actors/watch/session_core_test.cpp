@@ -114,6 +114,16 @@ TEST_F(session, a_cancelled_watch_is_dropped_and_then_answered) {
   EXPECT_EQ(counters->watches.watches.value(), 0);
 }
 
+TEST_F(session, drops_a_delivery_whose_slot_has_been_reused) {
+  const auto canceled = open(create(0, 9));
+  send(cancel(9));
+  take<end_watches>();
+  core.on_dropped(100, {}, out);
+  ASSERT_EQ(open(create(0, 9)).slot, canceled.slot);
+  deliver(canceled, 105, 1);
+  nothing_more();
+}
+
 TEST_F(session, who_cancels_an_unknown_watch_hears_nothing) {
   open(create());
   send(cancel(5));

@@ -114,7 +114,8 @@ protected:
        .epoch = epoch.value_or(x.epoch),
        .first = revision,
        .events = 1,
-       .piece = {response_frame{x.watch, revision}, blob{events.SerializeAsString()}}},
+       .piece = {response_frame{x.watch, revision}, blob{events.SerializeAsString()}},
+       .slot = x.slot},
       out);
   }
 

@@ -114,7 +114,8 @@ TEST_F(session_progress, a_watch_that_catches_up_meanwhile_makes_for_another_rou
                     .epoch = epoch,
                     .first = 100,
                     .events = 1,
-                    .piece = {response_frame{b.watch, 130}, blob{}}},
+                    .piece = {response_frame{b.watch, 130}, blob{}},
+                    .slot = b.slot},
                    out);
   core.on_notice({.kind = watch_notice::what::caught_up, .watch = b.watch, .epoch = epoch}, out);
   EXPECT_EQ(answer()->header().revision(), 130);
