@@ -13,6 +13,7 @@
 #include <caf/send.hpp>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <span>
 #include <sys/socket.h>
 #include <utility>
 
@@ -24,17 +25,27 @@ client_sockets::client_sockets(caf::io::abstract_broker& broker, edge_rounds& ro
       real_(dynamic_cast<caf::io::network::default_multiplexer*>(&broker.backend()) != nullptr),
       handshakes_(config) {}
 
-/// Calls `append` with the socket's write buffer, and sends what it adds.
+/// Calls `append` with a buffer, and sends what it adds. CAF gets only the bytes that the socket
+/// does not take at once: its writes cost two `epoll_ctl` calls, and buffers per connection.
 template <class Append>
 void client_sockets::send(accepted_client& c, time_point now, Append append) {
-  auto& buffer = broker_.wr_buf(c.handle);
-  const auto before = buffer.size();
-  append(buffer);
-  if (buffer.size() == before)
-    return;
-  if (c.unsent == 0)
+  to_send_.clear();
+  append(to_send_);
+  std::span<const char> rest{to_send_};
+  if (!rest.empty() && c.unsent == 0) {
     c.last_progress = now;
-  c.unsent += buffer.size() - before;
+    // After an error CAF tries again, and reports it.
+    const auto written =
+      real_ ? ::send(static_cast<int>(c.handle.id()), rest.data(), rest.size(), MSG_NOSIGNAL) : 0;
+    if (written > 0) {
+      rest = rest.subspan(static_cast<std::size_t>(written));
+      on_written(c, static_cast<std::size_t>(written));
+    }
+  }
+  if (rest.empty())
+    return;
+  c.unsent += rest.size();
+  broker_.write(c.handle, rest.size(), rest.data());
   broker_.flush(c.handle);
 }
 
@@ -46,6 +57,9 @@ void client_sockets::add(caf::io::connection_handle handle, const listener_mode&
                         .serves_http = mode.serves_http,
                         .serves_console = mode.serves_console});
   c.handshaking = mode.tls;
+  // The buffer does not grow during a handshake, and should hold a ClientHello.
+  if (mode.tls)
+    c.read_bytes = std::min(c.read_bytes * 8, config_.max_read_bytes);
   if (mode.tls && !draining_)
     handshakes_.add(c.number,
                     {.remote = c.link.remote(),
@@ -186,14 +200,18 @@ void client_sockets::on(const caf::io::data_transferred_msg& msg, time_point now
   auto* c = clients_.find(msg.handle);
   if (c == nullptr)
     return;
-  if (c->link.is_grpc())
-    counters_.bytes_sent.add(msg.written);
   c->unsent = msg.remaining;
   c->last_progress = now;
-  if (c->unsent > config_.write_chunk_bytes / 2)
+  on_written(*c, msg.written);
+}
+
+void client_sockets::on_written(accepted_client& c, std::size_t bytes) {
+  if (c.link.is_grpc())
+    counters_.bytes_sent.add(bytes);
+  if (c.unsent > config_.write_chunk_bytes / 2)
     return;
-  if (c->link.wants_write() || is_finished(*c) || may_have_gone(*c)) {
-    touch(*c);
+  if (c.link.wants_write() || is_finished(c) || may_have_gone(c)) {
+    touch(c);
     rounds_.end_later();
   }
 }
@@ -217,7 +235,7 @@ void client_sockets::touch(accepted_client& c) {
 }
 
 void client_sockets::pump_touched(time_point now, heard& out) {
-  // Nothing that pumping does touches further connections.
+  // A connection that has more to write is touched again, for the next round.
   for (auto number : std::exchange(touched_, {})) {
     auto* c = clients_.find(number);
     if (c == nullptr)
@@ -236,7 +254,7 @@ void client_sockets::pump(accepted_client& c, time_point now, heard& out) {
     const auto room = config_.write_chunk_bytes - c.unsent;
     send(c, now, [&](auto& buffer) {
       if (!c.encryption)
-        return c.link.write(buffer, buffer.size() + room, now, out);
+        return c.link.write(buffer, room, now, out);
       // The whole chunk at once, so that many small responses share one TLS record.
       to_encrypt_.clear();
       c.link.write(to_encrypt_, room, now, out);

@@ -99,6 +99,7 @@ private:
   void pump(accepted_client& c, time_point now, heard& out);
   template <class Append>
   void send(accepted_client& c, time_point now, Append append);
+  void on_written(accepted_client& c, std::size_t bytes);
   void schedule(accepted_client& c, time_point now);
   void check(accepted_client& c, time_point now, heard& out);
   void close(accepted_client& c, time_point now);
@@ -127,6 +128,8 @@ private:
   /// Plaintext of the TLS connection that is being read or written, shared by all of them.
   std::vector<char> decrypted_;
   std::vector<char> to_encrypt_;
+  /// The bytes of the current `send`.
+  std::vector<char> to_send_;
   std::vector<std::uint64_t> touched_;
   /// Those that are to be read from the end of this round on, or no more.
   std::vector<std::uint64_t> switching_;

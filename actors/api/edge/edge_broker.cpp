@@ -214,8 +214,11 @@ void edge_host::on(rpc_answers& msg) {
     c->link.answer(std::move(answer), now, heard_);
     sockets_.touch(*c);
   }
-  sockets_.pump_touched(now, heard_);
-  if (!heard_.empty())
+  // Responses that are waiting in the mailbox share one write per connection with these.
+  const bool has_mail = !self_->mailbox().empty();
+  if (!has_mail)
+    sockets_.pump_touched(now, heard_);
+  if (has_mail || !heard_.empty())
     rounds_.end_later();
 }
 

@@ -54,7 +54,7 @@ struct edge_config {
   /// Bytes handed to the socket at a time; the next piece follows when the last is nearly sent.
   std::size_t write_chunk_bytes = 32'768;
   /// Smallest and largest read buffer of a connection; it grows while reads fill it.
-  std::size_t min_read_bytes = 4'096;
+  std::size_t min_read_bytes = 512;
   std::size_t max_read_bytes = 65'536;
   /// A client that takes none of the bytes offered for so long is cut off.
   std::chrono::nanoseconds write_stall_timeout = std::chrono::seconds{30};

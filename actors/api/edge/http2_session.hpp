@@ -4,6 +4,7 @@
 #include "actors/api/edge/edge_shared.hpp"
 #include "actors/api/edge/eviction.hpp"
 #include "actors/api/edge/heard.hpp"
+#include "actors/api/edge/http2_arena.hpp"
 #include "actors/api/edge/http2_stream.hpp"
 #include "actors/api/edge/transport_info.hpp"
 #include "messages/clock.hpp"
@@ -198,6 +199,7 @@ private:
   call_id origin_;
   std::string remote_;
   transport_info transport_;
+  http2_arena arena_;
   nghttp2_session* session_ = nullptr;
 
   /// Set while one of the public functions runs.
