@@ -7,5 +7,5 @@ set_source_files_properties(histogram.cpp PROPERTIES COMPILE_OPTIONS -Wno-maybe-
 
 add_executable(troupe-bench main.cpp)
 target_compile_options(troupe-bench PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(troupe-bench PRIVATE troupe_bench_parts)
+target_link_libraries(troupe-bench PRIVATE troupe_bench_parts troupe_node_allocator)
 install(TARGETS troupe-bench)

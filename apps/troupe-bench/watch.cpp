@@ -123,10 +123,14 @@ private:
     return space_.key(watcher < on_key_ ? hot_number : watcher);
   }
 
-  /// Of the watchers of the key, those whose stream is read.
+  /// Of the watchers of the key, those whose stream is read. Events arrive stream by stream, so the
+  /// watchers of a stream are neighbors in the ledger.
   void number_watchers() {
-    for (std::uint32_t watcher = 0; watcher < on_key_; ++watcher)
-      places_.push_back(swarm_.is_stalled(watcher) ? none : read_++);
+    for (std::uint32_t stream = 0; stream < std::min(streams_, on_key_); ++stream) {
+      first_places_.push_back(swarm_.is_stalled(stream) ? none : read_);
+      if (first_places_.back() != none)
+        read_ += (on_key_ - stream + streams_ - 1) / streams_;
+    }
     ledger_ = delivery_ledger{read_};
   }
 
@@ -135,14 +139,15 @@ private:
       ++strays_;
       return;
     }
-    if (places_[watcher] == none) {
+    const auto first_place = first_places_[watcher % streams_];
+    if (first_place == none) {
       ++stalled_;
       return;
     }
     ++received_;
     if (!first_event_)
       first_event_ = at;
-    if (ledger_.event(places_[watcher], event.mod_revision))
+    if (ledger_.event(first_place + watcher / streams_, event.mod_revision))
       last_event_ = at;
   }
 
@@ -197,7 +202,8 @@ private:
   watch_swarm swarm_;
   hot_put put_;
   std::vector<connection*> putter_;
-  std::vector<std::uint32_t> places_; // in the ledger, by watcher
+  std::uint32_t streams_ = shape_of(chosen_).streams;
+  std::vector<std::uint32_t> first_places_; // in the ledger, by stream
   std::uint32_t read_ = 0;
   delivery_ledger ledger_{0};
   std::optional<instant> first_event_, last_event_;

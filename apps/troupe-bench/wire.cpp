@@ -1,6 +1,7 @@
 #include "apps/troupe-bench/wire.hpp"
 
 #include "messages/proto/rpc.pb.h"
+#include "storage/etcd/wire_reader.hpp"
 
 namespace troupe::bench {
 
@@ -11,6 +12,25 @@ using namespace etcdserverpb;
 template <class Message>
 bool parse(Message& to, std::string_view bytes) {
   return to.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
+}
+
+bool read_event(std::string_view bytes, watch_event& to) {
+  etcd::wire_reader event{bytes};
+  std::string_view kv_bytes;
+  while (event.next()) {
+    if (event.field() == mvccpb::Event::kTypeFieldNumber)
+      to.deleted = event.number() == mvccpb::Event::DELETE;
+    else if (event.field() == mvccpb::Event::kKvFieldNumber)
+      kv_bytes = event.bytes();
+  }
+  etcd::wire_reader kv{kv_bytes};
+  while (kv.next()) {
+    if (kv.field() == mvccpb::KeyValue::kKeyFieldNumber)
+      to.key = kv.bytes();
+    else if (kv.field() == mvccpb::KeyValue::kModRevisionFieldNumber)
+      to.mod_revision = kv.signed_number();
+  }
+  return !event.failed() && !kv.failed();
 }
 
 } // namespace
@@ -103,7 +123,6 @@ struct decoder::messages {
   LeaseGrantResponse grant;
   LeaseKeepAliveResponse keep_alive;
   LeaseLeasesResponse leases;
-  WatchResponse watch;
 
   range_answer range_seen;
   update_answer update_seen;
@@ -170,21 +189,27 @@ const std::vector<std::int64_t>* decoder::lease_leases(std::string_view bytes) {
   return &seen;
 }
 
-const watch_answer* decoder::watch(std::string_view bytes) {
-  auto& message = messages_->watch;
+// The generated parser allocates for every event, and would limit the rate of a fan-out.
+[[gnu::flatten]] const watch_answer* decoder::watch(std::string_view bytes) {
   auto& seen = messages_->watch_seen;
-  if (!parse(message, bytes))
-    return nullptr;
-  seen.watch_id = message.watch_id();
-  seen.created = message.created();
-  seen.canceled = message.canceled();
-  seen.cancel_reason = message.cancel_reason();
+  seen = {.events = std::move(seen.events)};
   seen.events.clear();
-  for (const auto& each : message.events())
-    seen.events.push_back({.key = each.kv().key(),
-                           .mod_revision = each.kv().mod_revision(),
-                           .deleted = each.type() == mvccpb::Event::DELETE});
-  return &seen;
+  etcd::wire_reader response{bytes};
+  while (response.next()) {
+    const auto field = response.field();
+    if (field == WatchResponse::kWatchIdFieldNumber)
+      seen.watch_id = response.signed_number();
+    else if (field == WatchResponse::kCreatedFieldNumber)
+      seen.created = response.number() != 0;
+    else if (field == WatchResponse::kCanceledFieldNumber)
+      seen.canceled = response.number() != 0;
+    else if (field == WatchResponse::kCancelReasonFieldNumber)
+      seen.cancel_reason = response.bytes();
+    else if (field == WatchResponse::kEventsFieldNumber
+             && !read_event(response.bytes(), seen.events.emplace_back()))
+      return nullptr;
+  }
+  return response.failed() ? nullptr : &seen;
 }
 
 } // namespace troupe::bench

@@ -68,7 +68,7 @@ struct watch_answer {
 };
 
 /// Reads answers into messages that it uses again, so that an event costs no allocation. What it
-/// returns is valid until the next call.
+/// returns is valid until the next call, and may refer to `bytes`.
 class decoder {
 public:
   decoder();
