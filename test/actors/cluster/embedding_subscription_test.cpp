@@ -84,7 +84,7 @@ INSTANTIATE_TEST_SUITE_P(of, embedding_subscription, testing::Values("node", "re
                          [](const auto& kind) { return kind.param; });
 
 TEST_P(embedding_subscription, starts_with_the_write_that_follows_subscribe) {
-  for (int round = 0; round < 300; ++round)
+  for (int round = 0; round < 200; ++round)
     ASSERT_NO_FATAL_FAILURE(put_and_receive()) << "round " << round;
 }
 

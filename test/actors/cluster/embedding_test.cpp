@@ -115,6 +115,25 @@ TEST_F(embedding, subscriptions_share_threads_and_get_their_events_during_the_dr
   EXPECT_EQ(end, errc::none);
 }
 
+TEST_F(embedding, long_blocked_fleet_of_100000_subscriptions_catches_up) {
+  const auto members = cluster::launch(1);
+  std::vector<watch::subscription> subscriptions(100'000);
+  const auto count = [&](const watch::watch_events& batch) {
+    released.wait();
+    events += batch.size();
+  };
+  for (auto& each : subscriptions)
+    each = members->member(0).subscribe(keys_from_k, 0, {.on_events = count});
+  const auto store = members->connect(patient);
+  auto changes = store.watch("k");
+  for (int i = 0; i < 3; ++i) {
+    store.put("k", std::string(1000, 'v'));
+    changes.next();
+  }
+  released.open();
+  EXPECT_TRUE(eventually([&] { return events == 3 * subscriptions.size(); }));
+}
+
 TEST_F(embedding, stop_waits_for_a_callback_that_has_unsubscribed_and_calls_the_cluster) {
   const auto members = cluster::launch(1);
   auto& member = members->member(0);
