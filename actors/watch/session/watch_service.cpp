@@ -70,7 +70,8 @@ void open_session(service_pointer self, const call_event& opening) {
   config.limits.sends_json = call.edge == host.config.gateway_edge;
   auto session = spawn_session(self->home_system(), config);
   host.streams[call] = {session, host.timers.emplace(next_progress(host), call),
-                        opening.metadata && opening.metadata->require_leader};
+                        opening.metadata && opening.metadata->require_leader,
+                        opening.metadata && !opening.metadata->relay_path.empty()};
   host.meter->watches.streams.add(1);
 }
 
@@ -180,14 +181,14 @@ void on_status(watch_service_host& host, const raft_status& status) {
     host.leaderless_since = host.time->now();
 }
 
-/// Ends each stream for which `error_of(require_leader)` is an error.
+/// Ends each stream for which `error_of(stream)` is an error.
 template <class ErrorOf>
-void end_streams(service_pointer self, ErrorOf error_of) {
+void end_streams(service_pointer self, ErrorOf error_of, const std::string& detail = {}) {
   auto& host = *self->state.host;
   std::vector<rpc_answer> ends;
   for (const auto& [call, stream] : host.streams)
-    if (const errc error = error_of(stream.require_leader); error != errc::none)
-      ends.push_back(refuse_with(call, error));
+    if (const errc error = error_of(stream); error != errc::none)
+      ends.push_back(refuse_with(call, error, detail));
   for (const auto& end : ends) {
     call_event cancel{
       .kind = call_event::what::cancel, .call = end.call, .method = rpc_method::watch_watch};
@@ -202,7 +203,7 @@ void end_streams_without_leader(service_pointer self) {
   const auto& host = *self->state.host;
   if (host.leaderless_since && host.time->now() - *host.leaderless_since >= host.config.leader_loss)
     end_streams(self,
-                [](bool require_leader) { return require_leader ? errc::no_leader : errc::none; });
+                [](const auto& x) { return x.require_leader ? errc::no_leader : errc::none; });
 }
 
 void notify_progress(watch_service_host& host) {
@@ -256,11 +257,16 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
     // A broken invariant of a watch ends the node (DESIGN 5).
     [=](const watch_failed& failed) { end(self, failed.reason); },
     [=](const end_service& request) { end_with_status(self, request.status); },
+    [=](end_relay_streams) {
+      end_streams(
+        self, [](const auto& x) { return x.from_relay ? errc::unhealthy : errc::none; },
+        "relay: the upstream watch was interrupted");
+    },
     [=](const service::edge_joined& edge) { self->state.host->edges[edge.edge] = edge.handle; },
     [=](const raft_status& status) { on_status(*self->state.host, status); },
     [=](const auth_update& update) { on_auth_update(*self->state.host, update.state); },
     [=](const member_health& health) {
-      end_streams(self, [&](bool require_leader) { return refusal_for(health, require_leader); });
+      end_streams(self, [&](const auto& x) { return refusal_for(health, x.require_leader); });
     },
     [=](const tick&) {
       notify_progress(*self->state.host);

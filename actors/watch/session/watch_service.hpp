@@ -24,6 +24,10 @@ struct end_service {
   rpc_answer status;
 };
 
+/// Ends the streams that other relays have opened, with UNAVAILABLE. They resume, and reload their
+/// caches.
+struct end_relay_streams {};
+
 /// Takes the calls of `Watch`: one session each. All answers of sessions leave through it, so that
 /// a thousand of them that answer at once wake an edge a few times and not a thousand.
 using watch_service_actor = caf::typed_actor<
@@ -39,6 +43,8 @@ using watch_service_actor = caf::typed_actor<
   caf::reacts_to<session_answers>, caf::reacts_to<watch_failed>,
   // From a relay whose upstream has another history.
   caf::reacts_to<end_service>,
+  // From a relay that may miss events.
+  caf::reacts_to<end_relay_streams>,
   // Introduces an edge.
   caf::reacts_to<service::edge_joined>,
   // Looks after the progress notifications, and streams without a leader.
@@ -72,6 +78,7 @@ struct watch_service_host {
     session_actor session;
     std::multimap<time_point, call_id>::iterator timer;
     bool require_leader = false;
+    bool from_relay = false;
     /// The last sender of a message that was known by name; null if there was none.
     caller_ptr user = {};
     /// A message has come without credentials, or with an invalid token.
@@ -109,5 +116,6 @@ watch_service_behavior(watch_service_actor::stateful_pointer<watch_service_state
 
 } // namespace troupe::watch
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::end_relay_streams)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::end_service)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::flush_answers)
