@@ -154,14 +154,14 @@ void relay_parts::connect_upstream() {
   const auto feeding = feed_config_of(config_);
   feed_ = std::make_unique<feed>(
     *system_, loop_, *own_connection_, feeding,
-    feed_handlers{
-      .on_ready = [this](const feed_actors& source) { on_ready(source); },
-      .on_reset = [this](const std::string& reason) { on_reset(reason); },
-      .on_leader =
-        [this](bool has_leader) {
-          caf::anon_send(service_, raft_status{.leader = has_leader ? some_leader : member_id{}});
-        },
-      .on_update = [this](feed_update&& next) { cache_link_->on_feed(std::move(next)); }},
+    feed_handlers{.on_ready = [this](const feed_actors& source) { on_ready(source); },
+                  .on_reset = [this](const std::string& reason) { on_reset(reason); },
+                  .on_leader =
+                    [this](bool has_leader) {
+                      caf::anon_send(service_,
+                                     raft_status{.leader = has_leader ? some_leader : member_id{}});
+                    },
+                  .on_update = [this](feed_update&& next) { on_update(std::move(next)); }},
     metrics::meter{time_, metrics_->counters()});
   cache_link_ = std::make_shared<cache_link>(*own_connection_, *callers_connection_, *feed_);
 
@@ -292,6 +292,15 @@ void relay_parts::on_ready(const feed_actors& source) {
   host->time = time_;
   host->meter = {time_, metrics_->counters()};
   caf::anon_send(service_, start_watches{std::move(host)});
+}
+
+// An interruption can hide a restore or an event, also from the caches of the relays behind this
+// one. They may load keys while it lasts, so their streams end again when it is over.
+void relay_parts::on_update(feed_update update) {
+  const bool is_following = update.state == feed_state::following;
+  if (std::exchange(was_following_, is_following) != is_following)
+    caf::anon_send(service_, watch::end_relay_streams{});
+  cache_link_->on_feed(std::move(update));
 }
 
 void relay_parts::on_reset(const std::string& reason) {

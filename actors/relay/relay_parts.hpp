@@ -56,6 +56,7 @@ private:
   void spawn_actors();
   void introduce(const service::edge_joined& edge);
   void on_ready(const feed_actors& source);
+  void on_update(feed_update update);
   void on_reset(const std::string& reason);
   void open_subscription_port(const feed_actors& source);
 
@@ -77,6 +78,7 @@ private:
   std::unique_ptr<clients::connection> callers_connection_;
   std::unique_ptr<endpoint_sync> sync_;
   std::unique_ptr<feed> feed_;
+  bool was_following_ = false;
   std::shared_ptr<cache_link> cache_link_;
   std::unique_ptr<upstream_authority> authority_;
   std::shared_ptr<forwarder> forwarder_;

@@ -82,6 +82,10 @@ relay_service_behavior(relay_service_pointer self,
     },
     [=](const start_watches& start) { on_start(self, start); },
     [=](const end_watches& end) { on_end(self, end); },
+    [=](watch::end_relay_streams end) {
+      if (self->state.watches)
+        self->send(self->state.watches, end);
+    },
     [=](const raft_status& status) {
       self->state.leadership = status;
       if (self->state.watches)

@@ -33,6 +33,7 @@ using relay_service_actor = caf::typed_actor<
   caf::reacts_to<call_batch>,
   // From the feed.
   caf::reacts_to<start_watches>, caf::reacts_to<end_watches>,
+  caf::reacts_to<watch::end_relay_streams>,
   // From the feed: whether it follows an upstream that has a leader.
   caf::reacts_to<raft_status>,
   // Updates the health, and drives the watch service.

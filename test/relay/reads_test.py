@@ -25,8 +25,8 @@ class Reads(RelayCase):
         self.direct = self.connect(self.cluster)
         self.direct.call("KV/Txn", success=[{"request_put": {"key": key, "value": b"first"}} for key in KEYS])
 
-    def start(self, *flags):
-        self.subject = self.ready_relay("relay", [self.cluster], *flags)
+    def start(self, *flags, behind=None):
+        self.subject = self.ready_relay("relay", [behind or self.cluster], *flags)
         self.relayed = self.connect(self.subject).with_token(self.direct.token)
         self.compare(cached=True, **FOLDER)
 
@@ -109,8 +109,8 @@ class Reads(RelayCase):
         self.compare(cached=True, **FOLDER)
         self.assertEqual(self.subject.metric("troupe_relay_cache_loads_total"), 2)
 
-    def test_cluster_with_the_same_id_and_revision_but_other_keys_is_loaded_again(self):
-        self.start()
+    def test_cluster_with_the_same_id_and_revision_but_other_keys_is_loaded_again_by_stacked_relays(self):
+        self.start(behind=self.ready_relay("upper", [self.cluster]))
         self.cluster.kill()
         shutil.rmtree(self.cluster.data_dir)
         self.cluster.start()
