@@ -8,6 +8,7 @@ import collections
 import contextlib
 import os
 import struct
+import subprocess
 import unittest
 
 from relay_case import RelayCase
@@ -15,7 +16,7 @@ from relay_case import RelayCase
 # isort: split
 import raw_grpc as h2
 from auth_client import API
-from server_process import wait_until
+from server_process import DIE_WITH_PARENT, wait_until
 
 FOLDER = {"key": b"s/", "range_end": b"s0"}
 VALUE_BYTES = 1000
@@ -111,12 +112,21 @@ class Fleet(RelayCase):
     def test_full_size(self):
         asyncio.run(self.check(clients=2000, keys=1000, outlast_ttl=True))
 
+    def hold_lease_in_another_process(self, direct, relay):
+        lease = direct.call("Lease/LeaseGrant", TTL=TTL_SECONDS).ID
+        command = [*DIE_WITH_PARENT, "etcdctl", f"--endpoints={relay.address}", "lease", "keep-alive", f"{lease:x}"]
+        holder = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE))
+        self.addCleanup(holder.kill)
+        self.assertIn(b"keepalived", holder.stdout.readline())
+
     async def check(self, clients, keys, outlast_ttl):
         member = self.member(f"--max-txn-ops={keys}")
         direct = self.connect(member)
         direct.call("KV/Txn", success=[{"request_put": {"key": b"s/%d" % number, "value": os.urandom(VALUE_BYTES)}}
                                        for number in range(keys)])
         relays = [self.ready_relay(name, [member]) for name in ("r1", "r2")]
+        # While this process receives the lists, it is too busy to renew leases in time.
+        self.hold_lease_in_another_process(direct, relays[1])
         fleet = [FleetClient(lease) for lease in range(1, clients + 1)]
         tasks = [asyncio.create_task(client.run(relays[client.lease % 2:])) for client in fleet]
 
@@ -130,7 +140,6 @@ class Fleet(RelayCase):
 
         await until(lambda: any(client.listed_revision for client in fleet), "the first list")
         write(3)
-        # While this process receives the lists, it is too busy to renew leases in time.
         await until(lambda: all(client.listed_revision for client in fleet), "all lists")
         for client in fleet:
             client.register()
@@ -147,9 +156,11 @@ class Fleet(RelayCase):
         copies = member.metric(SENT) / (keys * VALUE_BYTES)
         print(f"for {clients} clients of two relays, the cluster sent {copies:.1f} times the size of the prefix")
         self.assertLess(copies, 10)
-        self.assertEqual(len(direct.call("Lease/LeaseLeases").leases), clients)
+        self.assertEqual(len(direct.call("Lease/LeaseLeases").leases), clients + 1)
+        sizes = {revision: direct.call("KV/Range", **FOLDER, revision=revision).ByteSize()
+                 for revision in {client.listed_revision for client in fleet}}
         for client in fleet:
-            self.assertGreater(client.listed_bytes, keys * VALUE_BYTES)
+            self.assertEqual(client.listed_bytes, 5 + sizes[client.listed_revision])
             self.assertEqual(client.revisions, list(range(client.listed_revision + 1, last + 1)))
 
 

@@ -3,6 +3,9 @@
 Usage: relay_access_test.py TROUPE PRINT_SUBSCRIPTION [unittest arguments]
 """
 
+import base64
+import hmac
+import json
 import os
 import pathlib
 import queue
@@ -251,6 +254,25 @@ class OnTroupe(AnyUpstream, AccessCase):
         root.call("Auth/AuthDisable")
         anonymous.call("Auth/AuthEnable")
         self.assertEqual(check(ticket), "UNAUTHENTICATED")
+
+    def test_the_ticket_of_a_user_without_a_password_ends_with_roots_password(self):
+        def encode(data):
+            return base64.urlsafe_b64encode(data).rstrip(b"=")
+
+        secret = self.directory / "secret"
+        secret.write_text(os.urandom(32).hex())
+        anonymous = self.start_member(TROUPE, f"--auth-token=jwt,sign-method=HS256,priv-key={secret}")
+        root = anonymous.enable_auth()
+        root.call("Auth/UserAdd", name="bob", options={"no_password": True})
+        claims = {"username": "bob", "revision": root.call("Auth/AuthStatus").authRevision, "exp": 1 << 32}
+        signed = b".".join(encode(json.dumps(part).encode()) for part in ({"alg": "HS256"}, claims))
+        token = signed + b"." + encode(hmac.digest(secret.read_bytes(), signed, "sha256"))
+        ticket = anonymous.with_token(token.decode()).call("Relay/CheckWatch").ticket
+        self.assertEqual(anonymous.status("Relay/CheckWatch", ticket=ticket), OK)
+        self.assertIn("PERMISSION_DENIED", anonymous.status("Relay/CheckWatch", ticket=ticket, ranges=[{"key": b"k"}]))
+        self.assertIn("UNAUTHENTICATED", anonymous.status("Relay/CheckWatch", ticket=ticket[:32] + b"root"))
+        root.call("Auth/UserChangePassword", name="root", password="new")
+        self.assertIn("UNAUTHENTICATED", anonymous.status("Relay/CheckWatch", ticket=ticket))
 
 
 class OnEtcd(AnyUpstream, AccessCase):
