@@ -32,7 +32,6 @@ std::string event_summary(const sim::timeline& run, const sim::trace_event& even
 } // namespace
 
 std::vector<std::string> events_before(const sim::timeline& run, sim::sim_time time) {
-  constexpr std::size_t shown = 12;
   std::multimap<sim::sim_time, std::string> last;
   for (const auto& event : run.events) {
     const auto at = event.kind == event_type::fault ? event.sent : event.at;
@@ -40,7 +39,7 @@ std::vector<std::string> events_before(const sim::timeline& run, sim::sim_time t
       continue;
     if (auto text = event_summary(run, event); !text.empty())
       last.emplace(at, std::move(text));
-    if (last.size() > shown)
+    if (last.size() > sim::timeline::reported_events)
       last.erase(last.begin());
   }
   std::vector<std::string> result;

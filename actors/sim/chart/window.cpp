@@ -31,6 +31,10 @@ constexpr cost familiar_weight = 18;
 /// Enough for the start, the effect and the end of five faults.
 constexpr std::size_t kept_fault_rows = 16;
 
+/// Besides the events that a report lists: so many notes, with a few of each wording.
+constexpr std::size_t kept_notes = 8;
+constexpr unsigned kept_similar_notes = 3;
+
 constexpr std::size_t max_rows_to_cause = 16;
 constexpr std::chrono::microseconds max_time_to_cause{100};
 
@@ -131,6 +135,30 @@ std::vector<rank> rank_rows(const std::vector<row>& rows) {
   return ranks;
 }
 
+/// Keeps the rows that explain a violation, however long before it they are.
+void keep_milestones(const std::vector<row>& rows, std::size_t focus, std::vector<cost>& costs) {
+  std::size_t reported = 0;
+  std::size_t notes = 0;
+  std::map<std::string, unsigned> similar;
+  for (auto i = rows.size(); i-- > 0 && notes < kept_notes;) {
+    const auto& each = rows[i];
+    const bool is_note = each.is(event_type::note);
+    const bool is_milestone =
+      is_note || (each.ends ? each.is(event_type::operation) : each.is_fault());
+    if (!is_milestone || each.event->background || each.at > rows[focus].at)
+      continue;
+    auto wording = each.event->text;
+    std::erase_if(wording, [](char c) { return c >= '0' && c <= '9'; });
+    const bool is_distinct = is_note && ++similar[wording] <= kept_similar_notes;
+    if (++reported <= timeline::reported_events) {
+      costs[i] = 0;
+    } else if (is_distinct) {
+      costs[i] = milestone_weight;
+      ++notes;
+    }
+  }
+}
+
 std::vector<cost> costs_of(const std::vector<row>& rows, std::size_t focus) {
   const auto ranks = rank_rows(rows);
   const bool violated = rows[focus].is(event_type::violation);
@@ -165,6 +193,8 @@ std::vector<cost> costs_of(const std::vector<row>& rows, std::size_t focus) {
   }
   for (const auto fault : faults)
     costs[fault] = 0;
+  if (violated)
+    keep_milestones(rows, focus, costs);
   costs[focus] = 0;
   return costs;
 }

@@ -28,7 +28,7 @@ struct window {
 };
 
 /// Folds repetitions, and then the rows that matter least until the window fits. A window on a
-/// violation keeps the last faults before it, however long ago they were.
+/// violation keeps the last faults and notes before it, however long ago they were.
 window choose_window(const sequence& run);
 
 } // namespace troupe::sim::chart

@@ -13,6 +13,9 @@ namespace troupe::sim {
 
 /// A run to draw as a message sequence chart. Its texts may hold any bytes.
 struct timeline {
+  /// A report lists so many notes, operations and faults before a violation. An image has them all.
+  static constexpr std::size_t reported_events = 12;
+
   std::string title;
   /// `lanes[n - 1]` names the node `n`. A node without a name is called "n1", "n2" and so on.
   std::vector<std::string> lanes;

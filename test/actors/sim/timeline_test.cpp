@@ -126,6 +126,28 @@ TEST_F(timeline_chart, thins_out_a_long_way_from_the_fault_to_the_violation) {
   EXPECT_GT(lines, window::max_lines - 15);
 }
 
+TEST_F(timeline_chart, keeps_the_only_note_long_before_a_violation) {
+  count(1, 10);
+  add(event_type::note, 1, "decisive");
+  count(11, 200);
+  add(event_type::violation, 2, "below 200");
+  EXPECT_THAT(draw().texts, IsSupersetOf({"decisive", "set(200)"}));
+}
+
+TEST_F(timeline_chart, keeps_the_reported_notes_and_a_distinct_one_before_them) {
+  add(event_type::note, 1, "decisive");
+  count(1, 200);
+  fault("slow disk", 1h);
+  for (int round = 10; round < 50; ++round) {
+    add(event_type::note, 1, "round " + std::to_string(round));
+    count(100 * round, 100 * round + 20);
+  }
+  add(event_type::violation, 2, "done");
+  EXPECT_THAT(draw().texts,
+              AllOf(IsSupersetOf({"decisive", "slow disk", "round 38", "round 49", "set(4920)"}),
+                    Not(Contains("round 25"))));
+}
+
 TEST_F(timeline_chart, shows_a_violation_at_its_own_time_with_the_states_of_that_time) {
   count(1, 500);
   const auto marked = now;
