@@ -3,6 +3,7 @@
 Usage: lab_examples_test.py PROGRAM [TEST...]
 """
 
+import hashlib
 import os
 import pathlib
 import re
@@ -25,13 +26,18 @@ class Bug(typing.NamedTuple):
     fault: str
     # The name of a message that the picture must show as an arrow.
     message: str
+    most_faults: int = 5
 
 
 class Example(typing.NamedTuple):
     correct_flags: str
     bugs: list[Bug]
+    # Without full sweeps, it runs fewer seeds and its bugs are not shrunk.
+    is_slow: bool = False
 
 
+FULL_SWEEPS = "TROUPE_FULL_SWEEPS" in os.environ
+SAVED_SCRIPTS = pathlib.Path(__file__).resolve().parents[1] / "actors/lab/faults/scripts_of_b4b2afb.txt"
 EXAMPLES = {
     "bully_election": Example("--faults none", [
         Bug("", "at most one leader", "partition", "elect"),
@@ -46,6 +52,10 @@ EXAMPLES = {
     "quorum_register": Example("", [
         Bug("--skip-write-back", "the register is linearizable", "", "query"),
     ]),
+    "raft": Example("", [
+        Bug("--commit-old-term", "committed entries never change", "", "append", most_faults=8),
+        Bug("--forget-vote", "one leader per term", "crash|torn_write", "vote", most_faults=8),
+    ], is_slow=True),
     "two_phase_commit": Example("", [
         Bug("--faults crash_stop", "no participant is in doubt", "crash_stop nodes=coordinator", "inquire"),
     ]),
@@ -65,15 +75,16 @@ def section(report, heading):
     return [line.strip() for line in re.search(rf"(?m)^{heading}.*:\n((?:  .*\n)+)", report)[1].splitlines()]
 
 
-def check_bug(test, program, bug, directory):
+def check_bug(test, program, bug, directory, shrink=True):
     """Checks that a bug is found, shrunk, drawn and replayed. Writes its files to `directory`."""
-    search = f"{shlex.quote(str(program))} {bug.flags} --seeds 1-1000"
+    search = f"{shlex.quote(str(program))} {bug.flags} --seeds 1-1000 {'' if shrink else '--no-shrink'}"
     report = run(f"{search} --jobs 1 --trace found.txt --timeline found.svg", 1, directory)
     verdict = report.splitlines()[0]
     test.assertRegex(verdict, rf'^FAILED .*: "{re.escape(bug.violates)}" with seed \d+ ')
 
     faults = section(report, "Faults")
-    test.assertLessEqual(len(faults), 5, report)
+    if shrink:
+        test.assertLessEqual(len(faults), bug.most_faults, report)
     test.assertRegex("\n".join(faults), bug.fault or ".", report)
 
     picture = ElementTree.parse(directory / "found.svg").getroot()
@@ -98,13 +109,23 @@ class LabExample(unittest.TestCase):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def test_correct_variant_passes(self):
-        seeds = 1000 if "TROUPE_FULL_SWEEPS" in os.environ else 200
+        seeds = 1000 if FULL_SWEEPS else 30 if self.example.is_slow else 200
         self.assertRegex(run(f"{self.correct} --seeds 1-{seeds}", 0), rf"^PASSED .*: {seeds} runs,")
 
     def test_each_bug_is_found_shrunk_drawn_and_replayed(self):
         for bug in self.example.bugs:
             with self.subTest(bug.flags):
-                check_bug(self, PROGRAM, bug, self.directory)
+                check_bug(self, PROGRAM, bug, self.directory, shrink=FULL_SWEEPS or not self.example.is_slow)
+
+    def test_saved_scripts_replay_as_before(self):
+        for status, digest, flags in re.findall(rf"(?m)^(\d) (\w+) {PROGRAM.name} (.*)", SAVED_SCRIPTS.read_text()):
+            with self.subTest(flags):
+                report = run(f"{shlex.quote(str(PROGRAM))} {flags} --trace trace.txt", int(status), self.directory)
+                if digest == "any":
+                    self.assertIn(f'"{self.example.bugs[0].violates}" with seed', report)
+                else:
+                    trace = (self.directory / "trace.txt").read_bytes()
+                    self.assertEqual(hashlib.sha256(trace).hexdigest()[:16], digest)
 
     def test_loads_rocksdb_only_for_a_store(self):
         self.assertEqual("rocksdb" in run(f"ldd {shlex.quote(str(PROGRAM))}", 0), PROGRAM.name == "lease_lock")

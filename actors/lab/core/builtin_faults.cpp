@@ -38,6 +38,7 @@ constexpr amount_rule percent_amount{"percent of the messages", 1, 100};
 constexpr amount_rule delay_amount{"milliseconds", 1, 600'000};
 constexpr amount_rule rate_amount{"percent of the true rate", 10, 500};
 constexpr amount_rule access_amount{"disk accesses that succeed first", 0, 1'000'000};
+constexpr amount_rule in_flight_amount{"1 also loses the messages in flight", 0, 1};
 
 auto checker_for(nodes_rule nodes, amount_rule amount = {}) {
   return [=](const fault& checked, node_id size) -> std::string {
@@ -68,7 +69,7 @@ bool draw_percent(fault& drawn, fault_source& source) {
   return true;
 }
 
-/// Delayed messages arrive within the fault period too, so they cannot spoil the recovery.
+/// Leaves time for the delayed messages to arrive. `fault_schedule` handles overlapping delays.
 bool draw_delay(fault& drawn, fault_source& source) {
   const auto left_ms = (source.period - drawn.at).count();
   if (left_ms < 2)
@@ -85,7 +86,15 @@ bool draw_side(fault& drawn, fault_source& source, std::int64_t largest) {
   if (source.nodes.size() < 2)
     return false;
   drawn.nodes = source.choose(source.nodes, static_cast<std::size_t>(source.between(1, largest)));
+  drawn.amount = source.between(0, 3) == 0 ? 0 : 1;
   return true;
+}
+
+/// Holds a message for no longer than `draw_delay` delays one.
+bool draw_hold(fault& drawn, fault_source& source) {
+  drawn.nodes = source.choose(source.nodes, 1);
+  drawn.lasts = std::min({drawn.lasts, source.period / 2, std::chrono::milliseconds{2000}});
+  return source.nodes.size() > 1 && drawn.lasts.count() > 0;
 }
 
 bool draw_one_node(fault& drawn, fault_source& source) {
@@ -171,8 +180,13 @@ void add_reordering(link_condition& link, std::int64_t jitter_ms) {
   link.jitter += std::chrono::milliseconds{jitter_ms};
 }
 
-void cut_link(link_condition& link, std::int64_t /*amount*/) {
+void cut_link(link_condition& link, std::int64_t in_flight) {
   link.cut = true;
+  link.lose_arrivals = link.lose_arrivals || in_flight != 0;
+}
+
+void hold_link(link_condition& link, std::int64_t /*amount*/) {
+  link.hold_arrivals = true;
 }
 
 void take_down(node_condition& node, std::int64_t /*amount*/) {
@@ -225,26 +239,29 @@ std::vector<fault_kind> builtin_fault_kinds() {
      .check = checker_for(nodes_rule::optional, delay_amount),
      .label = label_with_amount("reordering by up to {} ms")},
     {.name = "partition",
-     .description = "Cuts the links between NODES and the other nodes.",
+     .description = "Cuts NODES off from the others. AMOUNT 1 also loses the messages in flight.",
      .draw =
        [](fault& drawn, fault_source& source) {
          return draw_side(drawn, source, std::ssize(source.nodes) / 2);
        },
      .apply = on_links(crosses_sides, cut_link),
-     .check = checker_for(nodes_rule::one_side)},
+     .check = checker_for(nodes_rule::one_side, in_flight_amount),
+     .outage = true},
     {.name = "one_way_partition",
-     .description = "Loses the messages from NODES to the other nodes.",
+     .description = "The same, but only for the messages from NODES.",
      .draw =
        [](fault& drawn, fault_source& source) {
          return draw_side(drawn, source, std::ssize(source.nodes) - 1);
        },
      .apply = on_links(leaves_side, cut_link),
-     .check = checker_for(nodes_rule::one_side)},
+     .check = checker_for(nodes_rule::one_side, in_flight_amount),
+     .outage = true},
     {.name = "crash",
      .description = "Crashes NODES, which restart with their disks when the fault ends.",
      .draw = draw_crash,
      .apply = on_nodes(take_down),
-     .check = checker_for(nodes_rule::required)},
+     .check = checker_for(nodes_rule::required),
+     .outage = true},
     {.name = "crash_stop",
      .description = "Crashes NODES, which never restart.",
      .draw = draw_one_node,
@@ -255,7 +272,8 @@ std::vector<fault_kind> builtin_fault_kinds() {
      .description = "Pauses NODES while their clocks run on.",
      .draw = draw_one_node,
      .apply = on_nodes(pause_node),
-     .check = checker_for(nodes_rule::required)},
+     .check = checker_for(nodes_rule::required),
+     .outage = true},
     {.name = "clock_drift",
      .description = "Runs the clocks of NODES at AMOUNT % of the true rate.",
      .draw = draw_drift,
@@ -269,7 +287,14 @@ std::vector<fault_kind> builtin_fault_kinds() {
      .description = "Crashes NODES within a disk access, after AMOUNT more, until the fault ends.",
      .draw = draw_tear,
      .apply = on_nodes(arm_tear),
-     .check = checker_for(nodes_rule::required, access_amount)},
+     .check = checker_for(nodes_rule::required, access_amount),
+     .outage = true},
+    {.name = "hold",
+     .description = "Holds back the messages from NODES, also those in flight, until it ends.",
+     .draw = draw_hold,
+     .apply = on_links(leaves_side, hold_link),
+     .check = checker_for(nodes_rule::one_side),
+     .outage = true},
   };
 }
 

@@ -70,6 +70,10 @@ void experiment::add_group(std::string name, unsigned count, detail::node_type t
 
 void experiment::add_fault(fault_kind kind) {
   check_name("fault", kind.name, '_');
+  // Programs could use this name before it was built in, so their kind replaces the lab's.
+  if (kind.name == "hold" && kind.apply)
+    std::erase_if(definition_->fault_kinds,
+                  [](const fault_kind& x) { return x.name == "hold" && x.outage; });
   if (definition_->find_fault_kind(kind.name) != nullptr)
     throw std::invalid_argument{"there is a fault called '" + kind.name + "' already"};
   if (!kind.apply)
@@ -77,6 +81,13 @@ void experiment::add_fault(fault_kind kind) {
   if (auto& drawn = definition_->options.faults; std::ranges::count(drawn, kind.name) == 0)
     drawn.push_back(kind.name);
   definition_->fault_kinds.push_back(std::move(kind));
+}
+
+void experiment::aim(std::string kind, node_predicate holds) {
+  if (definition_->find_fault_kind(kind) == nullptr || !holds)
+    throw std::invalid_argument{"cannot aim '" + kind
+                                + "': aim needs a built-in or added kind of fault, and a function"};
+  definition_->aims.push_back({std::move(kind), std::move(holds)});
 }
 
 void experiment::add_switch(std::string name, std::string help) {

@@ -46,6 +46,9 @@ public:
   virtual storage::file_system& files() = 0;
   virtual std::string directory() const = 0;
 
+  /// Called for each write, before it is synced.
+  virtual void disk_written() {}
+
   /// Called when a disk access has failed, before the exception leaves it. The node must crash.
   virtual void disk_failed(const std::string& reason) = 0;
 

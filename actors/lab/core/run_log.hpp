@@ -1,10 +1,12 @@
 #pragma once
 
+#include "actors/lab/core/node_runtime.hpp"
 #include "actors/lab/core/simulation.hpp"
 
 #include <any>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,6 +40,16 @@ public:
 
   /// Keeps the first violation, and records nothing after it. `node` may be 0.
   void violate(violation found, node_id node);
+
+  /// Runs a user's function that is not part of a node. An exception is a violation.
+  template <class Work>
+  void guard(const Work& work) {
+    try {
+      work();
+    } catch (...) {
+      violate({"error in a checker or fault", exception_text(std::current_exception()), now_}, 0);
+    }
+  }
 
   /// Records nothing from now on.
   void close() {

@@ -60,6 +60,7 @@ void simulated_node::start() {
   if (std::exchange(has_started_, true))
     log_.add(event_kind::restarted, id_, "restarted");
   is_up_ = is_starting_ = true;
+  step_ = {};
   stage_.spawn_for(machine_, [this] { return runtime_.start(); });
 }
 
@@ -136,6 +137,7 @@ void simulated_node::record(sim::trace_event::type kind, const std::string& text
   if (!is_up())
     return;
   log_.mark(id_, text);
+  step_.noted = step_.noted || kind == event_kind::note;
   if (log_.is_traced())
     log_.add(kind, id_, text);
 }
@@ -146,6 +148,10 @@ storage::file_system& simulated_node::files() {
 
 std::string simulated_node::directory() const {
   return "/data";
+}
+
+void simulated_node::disk_written() {
+  step_.wrote = true;
 }
 
 void simulated_node::disk_failed(const std::string& reason) {
@@ -170,6 +176,7 @@ std::size_t simulated_node::invoke(operation invoked) {
 }
 
 void simulated_node::complete(std::size_t index, std::any output, const std::string& text) {
+  step_.noted = true;
   if (is_up())
     log_.complete(index, std::move(output), text);
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/lab/core/fault_strategy.hpp"
 #include "actors/lab/core/node_runtime.hpp"
 #include "actors/lab/core/run_log.hpp"
 #include "actors/sim/core/node_clock.hpp"
@@ -57,11 +58,17 @@ public:
     return runtime_;
   }
 
+  /// What the node has done since the run last reset this.
+  step_summary& step() {
+    return step_;
+  }
+
   void send(packet outgoing, const caf::message& content) override;
   void fail(std::string reason) override;
   void record(sim::trace_event::type kind, const std::string& text) override;
   storage::file_system& files() override;
   std::string directory() const override;
+  void disk_written() override;
   void disk_failed(const std::string& reason) override;
   caf::strong_actor_ptr connect_store(std::chrono::milliseconds timeout) override;
   std::size_t invoke(operation invoked) override;
@@ -85,6 +92,7 @@ private:
   std::optional<duration> next_wakeup_;
   node_runtime runtime_;
   node_condition condition_;
+  step_summary step_;
   std::string recorded_state_;
   bool has_started_ = false;
   bool is_up_ = false;

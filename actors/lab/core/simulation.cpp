@@ -1,14 +1,15 @@
 #include "actors/lab/core/simulation.hpp"
 
+#include "actors/lab/core/fault_schedule.hpp"
 #include "actors/lab/core/simulated_node.hpp"
 #include "actors/lab/core/state_checker.hpp"
+#include "actors/lab/core/step_progress.hpp"
 #include "actors/lab/core/thread_trap.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <exception>
 #include <fmt/format.h>
-#include <map>
 #include <memory>
 #include <utility>
 
@@ -27,11 +28,31 @@ std::uint64_t seed_of_node(std::uint64_t seed, node_id id) {
   return mixed ^ (mixed >> 29);
 }
 
+/// The search for a linearization is bounded, but can take minutes without optimization.
+constexpr unsigned history_check_timeouts = 30;
+
+/// Tells messages apart by their first atom or type. Never 0.
+std::uint64_t type_hash(const caf::message& content) {
+  if (content.empty())
+    return 1;
+  if (content.match_element<caf::atom_value>(0))
+    return static_cast<std::uint64_t>(content.get_as<caf::atom_value>(0));
+  const auto [number, type] = content.type(0);
+  return type != nullptr ? type->hash_code() | 1 : number + 1U;
+}
+
+struct packet_in_flight {
+  packet content;
+  sim::trace_event event;
+  std::uint64_t type = 0;
+};
+
 /// One run: the user's nodes and the Troupe cluster on one stage and network, under a fault script.
 class simulation final : node_surroundings {
 public:
-  simulation(const definition& experiment, const run_plan& plan, sim::trace& trace)
-      : experiment_{experiment}, plan_{plan}, trace_{trace},
+  simulation(const definition& experiment, const run_plan& plan, sim::trace& trace,
+             fault_strategy* strategy)
+      : experiment_{experiment}, plan_{plan}, trace_{trace}, strategy_{strategy},
         stage_{plan.seed, [this](auto& config) { configure(config); }}, network_{~plan.seed},
         log_{experiment, trace, stage_.now()}, checker_{experiment, log_},
         conditions_{experiment.size()} {
@@ -60,18 +81,26 @@ public:
 
   run_result run() {
     const auto& options = experiment_.options;
-    for (std::size_t index = 0; index < plan_.faults.size(); ++index)
-      stage_.at(plan_.faults[index].at, [this, index] { guarded([&] { begin_fault(index); }); });
+    faults_.emplace(experiment_, stage_, log_,
+                    fault_schedule::hooks{[this] { return states(); }, [this] { apply_faults(); }},
+                    strategy_ != nullptr);
+    for (const auto& planned : plan_.faults)
+      faults_->add(planned);
     stage_.at(options.fault_period, [this] { log_.add(event_kind::healed, 0, "the faults stop"); });
     stage_.at(checker_.recovery_check_begin(), [this] { check_states(0); });
     apply_faults();
     run_until(options.fault_period + options.recovery_period);
+    if (strategy_error_)
+      std::rethrow_exception(strategy_error_);
     for (node_id id = 1; id <= nodes_.size(); ++id)
-      guarded([&] { log_.mark(id, node(id).runtime().describe_state()); });
+      log_.guard([&] { log_.mark(id, node(id).runtime().describe_state()); });
+    step_progress::begin_step(history_check_timeouts);
     if (!log_.found())
-      guarded([this] { log_.check_history(); });
+      log_.guard([this] { log_.check_history(); });
+    step_progress::begin_step();
     checker_.finish(stage_.now());
-    return {log_.found(), checker_.reached(), trace_.hash(), stage_.steps(), messages_};
+    return {log_.found(),      checker_.reached(),        trace_.hash(), stage_.steps(), messages_,
+            faults_->script(), faults_->has_late_delays()};
   }
 
 private:
@@ -91,7 +120,7 @@ private:
   }
 
   void run_until(duration end) {
-    const auto has_failed = [this] { return log_.found().has_value(); };
+    const auto has_failed = [this] { return log_.found() || strategy_error_; };
     if (!store_)
       return stage_.run_until(end, has_failed);
     store_->run_until(end, has_failed);
@@ -99,21 +128,11 @@ private:
       log_.violate({"error in the Troupe cluster", std::move(failure), stage_.now()}, 0);
   }
 
-  /// Runs a user's function that is not part of a node.
-  template <class Work>
-  void guarded(Work work) {
-    try {
-      work();
-    } catch (...) {
-      log_.violate(
-        {"error in a checker or fault", exception_text(std::current_exception()), stage_.now()}, 0);
-    }
-  }
-
   // -- Steps
 
   void hook_steps() {
     stage_.before_step = [this](sim::node_number machine, caf::scheduled_actor* actor) {
+      step_progress::begin_step();
       if (const auto id = node_on(machine))
         enter(id, actor);
     };
@@ -123,6 +142,7 @@ private:
         leave(id);
         count_work();
         check_states(id);
+        consult_strategy(id);
       } else if (of_members) {
         of_members(machine, actor);
       }
@@ -147,7 +167,7 @@ private:
   }
 
   void leave(node_id id) {
-    guarded([&] { node(id).after_step(); });
+    log_.guard([&] { node(id).after_step(); });
     if (const auto receiver = fetch_messages_of_others())
       report_bypass("sent a message straight to an actor of " + experiment_.at(receiver).name);
     // In this order: the trap sets the flag before it lowers the count.
@@ -208,7 +228,7 @@ private:
     if (is_over_ || is_applying_faults_ || log_.found()
         || std::ranges::any_of(nodes_, &simulated_node::is_starting))
       return;
-    guarded([&] { checker_.check(states(), stepped); });
+    log_.guard([&] { checker_.check(states(), stepped); });
   }
 
   // -- The network
@@ -224,6 +244,11 @@ private:
       return report_bypass("used a link of " + experiment_.at(from).name);
     ++messages_;
     count_work();
+    // A handler that sends without end must not exhaust the memory.
+    if (log_.found())
+      return;
+    const auto type = node(from).step().sent = type_hash(content);
+    node(from).step().receivers |= std::uint64_t{1} << (to - 1);
     log_.mark(to, {outgoing.payload.data(), outgoing.payload.size()});
     const auto& link = conditions_.link(from, to);
     sim::trace_event event{.sent = stage_.now(), .at = stage_.now(), .from = from, .to = to};
@@ -238,72 +263,51 @@ private:
       event.detail = link.cut ? "partition" : "dropped";
       return log_.add(std::move(event));
     }
-    const auto shared = std::make_shared<const std::pair<packet, sim::trace_event>>(
-      std::move(outgoing), std::move(event));
+    const auto shared = std::make_shared<const packet_in_flight>(
+      packet_in_flight{std::move(outgoing), std::move(event), type});
     for (const auto arrival : arrivals)
-      stage_.at(arrival, [this, shared] { deliver(shared->first, shared->second); });
+      stage_.at(arrival, [this, shared] { deliver(shared); });
   }
 
-  void deliver(const packet& incoming, const sim::trace_event& sent) {
+  void deliver(const std::shared_ptr<const packet_in_flight>& arrived) {
+    const auto& incoming = arrived->content;
+    const auto& link = conditions_.link(incoming.from, incoming.to);
+    if (link.hold_arrivals)
+      return held_.push_back(arrived);
     auto& receiver = node(incoming.to);
+    const bool is_lost = link.lose_arrivals || !receiver.is_up();
     if (log_.is_traced()) {
-      auto event = sent;
+      auto event = arrived->event;
       event.at = stage_.now();
-      if (!receiver.is_up()) {
+      if (is_lost) {
         event.kind = event_kind::lost;
-        event.detail = "receiver is down";
+        event.detail = link.lose_arrivals ? "partition" : "receiver is down";
       }
       log_.add(std::move(event));
     }
-    if (receiver.is_up())
-      receiver.runtime().receive(incoming);
+    if (is_lost)
+      return;
+    receiver.step().sender = incoming.from;
+    receiver.step().received = arrived->type;
+    receiver.runtime().receive(incoming);
   }
 
   // -- Faults
 
-  void begin_fault(std::size_t index) {
-    auto started = plan_.faults[index];
-    const auto& kind = *experiment_.find_fault_kind(started.kind);
-    if (kind.target && started.nodes.empty())
-      started.nodes = kind.target(states());
-    const auto& options = experiment_.options;
-    const auto end = started.lasts == fault::forever
-                       ? options.fault_period + options.recovery_period
-                       : started.at + std::min(started.lasts, options.fault_period - started.at);
-    if (log_.is_traced())
-      log_.add(event_of(kind, started, end));
-    if (started.lasts != fault::forever)
-      stage_.at(end, [this, index] {
-        active_.erase(index);
-        guarded([this] { apply_faults(); });
-      });
-    active_[index] = std::move(started);
-    apply_faults();
-  }
-
-  sim::trace_event event_of(const fault_kind& kind, const fault& started, duration end) const {
-    sim::trace_event event{.kind = event_kind::fault,
-                           .sent = stage_.now(),
-                           .at = end,
-                           .from = started.nodes.size() == 1 ? started.nodes.front() : 0,
-                           .text = kind.label ? kind.label(started) : kind.name};
-    const char* separator = kind.label ? " on " : " ";
-    for (const auto id : started.nodes)
-      event.text += std::exchange(separator, ", ") + experiment_.at(id).name;
-    conditions alone{experiment_.size()};
-    kind.apply(started, alone);
-    for (node_id from = 1; from <= alone.size(); ++from)
-      for (node_id to = 1; to <= alone.size(); ++to)
-        if (from != to && alone.link(from, to).cut)
-          event.cut.emplace_back(from, to);
-    return event;
+  void consult_strategy(node_id id) {
+    const auto step = std::exchange(node(id).step(), {});
+    if (strategy_ == nullptr || is_over_ || is_applying_faults_ || log_.found() || !node(id).is_up()
+        || stage_.now() >= experiment_.options.fault_period)
+      return;
+    try {
+      strategy_->after_step(id, step, states(), *faults_);
+    } catch (...) {
+      strategy_error_ = std::current_exception();
+    }
   }
 
   void apply_faults() {
-    conditions next{experiment_.size()};
-    for (const auto& [index, active] : active_)
-      experiment_.find_fault_kind(active.kind)->apply(active, next);
-    conditions_ = std::move(next);
+    conditions_ = faults_->current();
     for (node_id from = 1; from <= conditions_.size(); ++from) {
       conditions_.link(from, from) = {};
       for (node_id to = 1; to <= conditions_.size(); ++to) {
@@ -324,12 +328,16 @@ private:
       else
         store_->set_condition(experiment_.machine_of(id), conditions_.node(id));
     is_applying_faults_ = false;
+    for (const auto& waiting : std::exchange(held_, {}))
+      deliver(waiting);
     check_states(0);
   }
 
   const definition& experiment_;
   const run_plan& plan_;
   sim::trace& trace_;
+  fault_strategy* strategy_;
+  std::exception_ptr strategy_error_;
   std::atomic<bool> has_trapped_thread_ = false;
   sim::stage stage_;
   sim::network network_;
@@ -339,8 +347,10 @@ private:
   std::unique_ptr<simulated_store> store_;
   std::vector<std::unique_ptr<simulated_node>> nodes_;
   std::vector<world::slot> slots_;
-  /// By their index in the plan.
-  std::map<std::size_t, fault> active_;
+  /// Made after the cluster, whose first events run before simultaneous faults.
+  std::optional<fault_schedule> faults_;
+  /// In the order of arrival. `max_work_per_second` bounds it.
+  std::vector<std::shared_ptr<const packet_in_flight>> held_;
   /// The node whose code is running, or 0.
   node_id running_ = 0;
   std::uint64_t messages_ = 0;
@@ -352,8 +362,9 @@ private:
 
 } // namespace
 
-run_result simulate(const definition& experiment, const run_plan& plan, sim::trace& trace) {
-  return simulation{experiment, plan, trace}.run();
+run_result simulate(const definition& experiment, const run_plan& plan, sim::trace& trace,
+                    fault_strategy* strategy) {
+  return simulation{experiment, plan, trace, strategy}.run();
 }
 
 } // namespace troupe::lab::detail

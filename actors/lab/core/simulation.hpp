@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/lab/core/definition.hpp"
+#include "actors/lab/core/fault_strategy.hpp"
 #include "actors/sim/core/trace.hpp"
 
 #include <cstdint>
@@ -33,10 +34,16 @@ struct run_result {
   std::uint64_t hash = 0;
   std::uint64_t steps = 0;
   std::uint64_t messages = 0;
+  /// The faults that started. As the faults of a plan, they give the same run.
+  std::vector<fault> faults = {};
+  /// The plan's faults could delay a message beyond the fault period.
+  bool has_late_delays = false;
 };
 
 /// Simulates one run on the calling thread, until the first violation. Events in `trace` use
-/// `definition::machine_of`.
-run_result simulate(const definition& experiment, const run_plan& plan, sim::trace& trace);
+/// `definition::machine_of`. A `strategy` adds faults to those of the plan, and all of them are
+/// then cut so that no message is delayed beyond the fault period.
+run_result simulate(const definition& experiment, const run_plan& plan, sim::trace& trace,
+                    fault_strategy* strategy = nullptr);
 
 } // namespace troupe::lab::detail

@@ -177,6 +177,7 @@ void disk::save_with(const std::string& name,
     throw std::invalid_argument{"cannot serialize the value \"" + name
                                 + "\": " + node_->system().render(error)};
   disk_cache::of(*node_)->save(name, {bytes.begin(), bytes.end()});
+  node_->host().disk_written();
 }
 
 bool disk::load_with(const std::string& name,
@@ -201,6 +202,7 @@ void disk::write(const std::string& name, std::size_t offset, std::string_view b
                                 + std::to_string(file.bytes.size()) + " bytes"};
   if (bytes.empty())
     return;
+  node_->host().disk_written();
   file.bytes.replace(offset, bytes.size(), bytes);
   if (!file.written.empty() && file.written.back().second == offset)
     file.written.back().second += bytes.size();
@@ -216,6 +218,7 @@ void disk::append(const std::string& name, std::string_view bytes) const {
 void disk::truncate(const std::string& name, std::size_t size) const {
   const auto cache = disk_cache::of(*node_);
   auto& file = cache->file(name);
+  node_->host().disk_written();
   file.bytes.resize(std::min(size, file.bytes.size()));
   file.least_size = std::min(size, file.least_size);
 }

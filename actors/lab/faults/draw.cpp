@@ -50,6 +50,29 @@ milliseconds draw_start(const std::vector<fault>& earlier, milliseconds scale,
 
 } // namespace
 
+fault_source make_fault_source(const definition& experiment, std::mt19937_64& random) {
+  fault_source source{
+    .random = random, .nodes = {}, .unreliable = {}, .period = experiment.options.fault_period};
+  for (node_id id = 1; id <= experiment.size(); ++id) {
+    source.nodes.push_back(id);
+    if (!experiment.at(id).reliable)
+      source.unreliable.push_back(id);
+  }
+  return source;
+}
+
+bool complete_fault(const definition& experiment, const fault_kind& kind, fault_source& source,
+                    fault& drawn) {
+  if (kind.draw && !kind.draw(drawn, source))
+    return false;
+  if (const auto error = fault_error(experiment, drawn); !error.empty())
+    throw std::invalid_argument{"the draw function of '" + kind.name
+                                + "' made an invalid fault: " + error};
+  if (drawn.lasts != fault::forever)
+    drawn.lasts = std::min(drawn.lasts, source.period - drawn.at);
+  return true;
+}
+
 std::vector<fault> draw_faults(const definition& experiment, const std::vector<std::string>& kinds,
                                std::uint64_t seed) {
   for (const auto& name : kinds)
@@ -64,31 +87,19 @@ std::vector<fault> draw_faults(const definition& experiment, const std::vector<s
 
   // The constant separates this sequence from the simulation's, which has the same seed.
   std::mt19937_64 random{seed ^ 0x6661756c7473};
-  fault_source source{.random = random, .nodes = {}, .unreliable = {}, .period = period};
-  for (node_id id = 1; id <= experiment.size(); ++id) {
-    source.nodes.push_back(id);
-    if (!experiment.at(id).reliable)
-      source.unreliable.push_back(id);
-  }
-
+  auto source = make_fault_source(experiment, random);
   enabled = draw_subset(std::move(enabled), source);
   const auto scale = draw_scale(source);
   std::vector<fault> script;
-  for (auto count = source.between(1, experiment.options.max_faults); count > 0; --count) {
+  for (auto count = source.between(1, experiment.max_timed_faults()); count > 0; --count) {
     const auto& kind =
       *enabled.at(static_cast<std::size_t>(source.between(0, std::ssize(enabled) - 1)));
     fault drawn{.at = draw_start(script, scale, source), .kind = kind.name};
     const auto longest = std::min(draw_scale(source), period - drawn.at);
     drawn.lasts =
       kind.permanent ? fault::forever : milliseconds{source.between(1, longest.count())};
-    if (kind.draw && !kind.draw(drawn, source))
-      continue;
-    if (const auto error = fault_error(experiment, drawn); !error.empty())
-      throw std::invalid_argument{"the draw function of '" + kind.name
-                                  + "' made an invalid fault: " + error};
-    if (drawn.lasts != fault::forever)
-      drawn.lasts = std::min(drawn.lasts, period - drawn.at);
-    script.push_back(std::move(drawn));
+    if (complete_fault(experiment, kind, source, drawn))
+      script.push_back(std::move(drawn));
   }
   std::ranges::stable_sort(script, {}, &fault::at);
   return script;

@@ -2,16 +2,20 @@
 
 #include "actors/cli/progress_bar.hpp"
 #include "actors/lab/core/simulation.hpp"
-#include "actors/lab/faults/draw.hpp"
 #include "actors/lab/faults/script.hpp"
+#include "actors/lab/faults/search.hpp"
 #include "actors/lab/faults/shrink.hpp"
+#include "actors/lab/run/crash_reporter.hpp"
 #include "actors/lab/run/determinism.hpp"
 #include "actors/lab/run/failure_context.hpp"
+#include "actors/lab/run/printable_text.hpp"
 #include "actors/lab/run/replay.hpp"
 #include "actors/sim/core/seed_loop.hpp"
 #include "actors/sim/core/timeline.hpp"
 
+#include <algorithm>
 #include <cerrno>
+#include <filesystem>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <fstream>
@@ -28,6 +32,15 @@ namespace {
 constexpr std::uint64_t repeated_first_seeds = 8;
 constexpr std::uint64_t repeated_seed_interval = 32;
 
+/// Dropping an early fault shifts the steps that the later ones were aimed at. So if a script stays
+/// longer than this, the seed is searched again with ever lower limits.
+constexpr std::size_t short_script = 3;
+constexpr std::uint64_t search_variants = 300;
+/// A run with fewer steps is cheap enough to search for a single fault.
+constexpr std::uint64_t cheap_run_steps = 50;
+
+using activity = crash_reporter::activity;
+
 [[noreturn]] void throw_write_error(const std::string& path) {
   throw std::system_error{errno, std::generic_category(), "cannot write " + path};
 }
@@ -36,6 +49,8 @@ void check_options(const definition& experiment, const run_options& options) {
   if (options.last_seed < options.first_seed)
     throw std::invalid_argument{fmt::format("the last seed, {}, is lower than the first, {}",
                                             options.last_seed, options.first_seed)};
+  if (options.time.count() < 0 || options.step_timeout.count() < 0)
+    throw std::invalid_argument{"time and step_timeout must not be negative"};
   if (experiment.nodes.empty())
     throw std::invalid_argument{"the experiment has no nodes; call add_nodes"};
   for (const auto& name : options.switches)
@@ -72,8 +87,12 @@ public:
   campaign(const definition& experiment, const run_options& options,
            const replay_printer& print_replay)
       : experiment_{experiment}, options_{options}, print_replay_{print_replay},
-        kinds_{options.faults.value_or(experiment.options.faults)},
-        reached_(experiment.sometimes.size()) {
+        jobs_{options.jobs != 0 ? options.jobs : std::max(std::thread::hardware_concurrency(), 1U)},
+        crashes_{printable_text(experiment.name),
+                 [this](std::uint64_t seed) { return replay_of(seed, seed); }, jobs_,
+                 options.step_timeout} {
+    for (const auto& each : experiment.sometimes)
+      totals_.reached.push_back({each.name});
     check_options(experiment, options);
     if (options.script)
       script_ = parse_script(experiment, *options.script);
@@ -81,13 +100,14 @@ public:
   }
 
   report run() {
+    trace_single_seed();
     run_seeds();
     if (failed_)
       return {.name = experiment_.name,
               .runs = failed_->plan.seed - options_.first_seed + 1,
               .failure = examine(*failed_)};
     if (!options_.trace.empty() || !options_.timelines.empty())
-      record(plan_of(options_.last_seed));
+      record(last_plan_);
     judge_sometimes();
     return totals_;
   }
@@ -105,10 +125,26 @@ private:
     sim::timeline timeline;
   };
 
-  run_plan plan_of(std::uint64_t seed) const {
-    return {.seed = seed,
-            .faults = script_ ? *script_ : draw_faults(experiment_, kinds_, seed),
-            .switches = options_.switches};
+  std::string replay_of(std::uint64_t first_seed, std::uint64_t last_seed) const {
+    auto replayed = options_;
+    replayed.first_seed = first_seed;
+    replayed.last_seed = last_seed;
+    return print_replay_(replayed);
+  }
+
+  run_result run_seed(std::uint64_t seed, sim::trace trace = {}) const {
+    return script_ ? simulate(experiment_, {seed, *script_, options_.switches}, trace)
+                   : search_seed(experiment_, options_, seed, trace);
+  }
+
+  /// Writes an unbuffered trace first, which remains if the run crashes or hangs.
+  void trace_single_seed() {
+    if (options_.first_seed != options_.last_seed
+        || !std::filesystem::is_regular_file(options_.trace))
+      return;
+    const crash_reporter::scope watched{crashes_, options_.first_seed, activity::running};
+    std::ofstream file{options_.trace};
+    run_seed(options_.first_seed, sim::trace{&(file << std::unitbuf), false});
   }
 
   run_result run_untraced(const run_plan& plan) const {
@@ -120,12 +156,16 @@ private:
     const sim::seed_range seeds{options_.first_seed, options_.last_seed};
     cli::progress_bar bar;
     std::mutex mutex;
-    sim::for_each_seed(seeds, options_.jobs, [&](std::uint64_t seed) {
-      auto plan = plan_of(seed);
-      auto result = run_untraced(plan);
+    const auto limit_s = std::chrono::duration<double>{options_.time}.count();
+    sim::for_each_seed(seeds, jobs_, [&](std::uint64_t seed) {
+      std::optional<crash_reporter::scope> watched{std::in_place, crashes_, seed,
+                                                   activity::running};
+      auto result = run_seed(seed);
+      run_plan plan{seed, script_.value_or(result.faults), options_.switches};
       const bool repeat = result.violation || seed - seeds.first < repeated_first_seeds
                           || seed % repeated_seed_interval == 0;
       const bool deterministic = !repeat || same_result(result, run_untraced(plan));
+      watched.reset();
       const std::lock_guard lock{mutex};
       if (result.violation || !deterministic) {
         if (!failed_ || seed < failed_->plan.seed)
@@ -133,8 +173,13 @@ private:
         return false;
       }
       count(plan, result);
-      bar.show(totals_.runs, seeds.size());
-      return true;
+      if (seed >= last_plan_.seed)
+        last_plan_ = std::move(plan);
+      if (limit_s == 0)
+        bar.show(totals_.runs, seeds.size());
+      else
+        bar.show(fmt::format("{:.0f} of {} s, {} runs", bar.seconds(), limit_s, totals_.runs));
+      return limit_s == 0 || bar.seconds() < limit_s;
     });
   }
 
@@ -145,32 +190,63 @@ private:
     totals_.steps += result.steps;
     for (std::size_t i = 0; i < result.reached.size(); ++i)
       if (result.reached[i])
-        reached_.at(i) = true;
+        ++totals_.reached.at(i).runs;
   }
 
   /// Replaces the run by one with fewer faults in which the same property fails.
-  void shrink(failed_run& failed) const {
+  void shrink(failed_run& failed) {
     cli::progress_bar bar;
+    const auto seed = failed.plan.seed;
     const auto property = failed.result.violation->property;
-    auto attempt = failed.plan;
-    const auto fails = [&](const std::vector<fault>& faults) {
-      bar.show(fmt::format("shrinking seed {}: {} faults", attempt.seed, faults.size()));
-      attempt.faults = faults;
-      const auto found = run_untraced(attempt).violation;
-      return found && found->property == property;
+    const auto attempt = [&](std::size_t faults, const auto& run) {
+      bar.show(fmt::format("shrinking seed {}: {} faults", seed, faults));
+      const crash_reporter::scope watched{crashes_, seed, activity::shrinking};
+      return run();
     };
-    failed.plan.faults = shrink_faults(experiment_, failed.plan.faults, fails);
-    failed.result = run_untraced(failed.plan);
+    const auto run_script = [&](const std::vector<fault>& faults) {
+      return attempt(faults.size(),
+                     [&] { return run_untraced({seed, faults, options_.switches}); });
+    };
+    // A delay that reaches into the recovery period could fail a correct protocol.
+    const auto fails = [&](const run_result& result) {
+      return result.violation && result.violation->property == property
+             && (!result.has_late_delays || failed.result.has_late_delays);
+    };
+    const auto shrunk = [&](const std::vector<fault>& faults) {
+      return shrink_faults(experiment_, faults,
+                           [&](const auto& fewer) { return fails(run_script(fewer)); });
+    };
+    auto& faults = failed.plan.faults;
+    const auto goal = failed.result.steps < cheap_run_steps ? 1 : short_script;
+    auto other = std::exchange(faults, shrunk(faults));
+    if (!script_ && faults.size() > goal) {
+      for (std::uint64_t n = 1; n <= search_variants && other.size() > goal; ++n) {
+        sim::trace none;
+        auto result = attempt(faults.size(), [&] {
+          return search_seed(experiment_, options_, seed, none, {n, other.size() - 1});
+        });
+        if (fails(result))
+          other = std::move(result.faults);
+      }
+      if (other != failed.result.faults)
+        faults = std::ranges::min(faults, shrunk(other), {}, std::ranges::size);
+    }
+    failed.result = run_script(faults);
     failed.deterministic = failed.result.violation && failed.result.violation->property == property;
   }
 
   /// Traces a run and writes the files.
-  recorded_run record(const run_plan& plan) const {
+  recorded_run record(const run_plan& plan) {
+    const bool may_block =
+      !options_.trace.empty() && !std::filesystem::is_regular_file(options_.trace);
+    std::optional<crash_reporter::scope> watched{
+      std::in_place, crashes_, plan.seed, may_block ? activity::writing_files : activity::running};
     std::ofstream file;
     if (!options_.trace.empty())
       file.open(options_.trace);
     sim::trace trace{file.is_open() ? &file : nullptr};
     recorded_run recorded{.result = simulate(experiment_, plan, trace)};
+    watched.reset();
     if (!options_.trace.empty()) {
       file.close();
       if (!file)
@@ -187,12 +263,13 @@ private:
     return recorded;
   }
 
-  failure examine(failed_run failed) const {
+  failure examine(failed_run failed) {
     failure result{.seed = failed.plan.seed, .original_faults = failed.plan.faults.size()};
     if (options_.shrink && failed.deterministic)
       shrink(failed);
     const auto recorded = record(failed.plan);
     const bool deterministic = failed.deterministic && same_result(failed.result, recorded.result);
+    const crash_reporter::scope watched{crashes_, result.seed, activity::running};
     // The simulation detects some causes itself, and then names them.
     const auto& first = failed.result.violation;
     const auto found = deterministic || (first && first->property == nondeterminism)
@@ -212,16 +289,19 @@ private:
                                    .last_seed = result.seed,
                                    .switches = options_.switches,
                                    .script = fmt::to_string(fmt::join(result.faults, "; ")),
-                                   .shrink = result.faults.empty()});
+                                   .shrink = result.faults.empty(),
+                                   .step_timeout = options_.step_timeout});
     return result;
   }
 
   void judge_sometimes() {
     std::vector<std::string> missed;
-    for (std::size_t i = 0; i < reached_.size(); ++i)
-      if (!reached_[i])
-        missed.push_back(experiment_.sometimes[i].name);
-    if (missed.empty() || script_ || totals_.runs == 1) {
+    for (const auto& [property, runs] : totals_.reached)
+      if (runs == 0)
+        missed.push_back(property);
+    // The verdict must not depend on the speed of the machine.
+    const bool is_cut_short = last_plan_.seed < options_.last_seed;
+    if (missed.empty() || script_ || totals_.runs == 1 || is_cut_short) {
       totals_.not_judged = std::move(missed);
       return;
     }
@@ -232,19 +312,20 @@ private:
       explanation += fmt::format("\nNo run reached \"{}\" either.", name);
     totals_.failure = {.property = missed.front(),
                        .explanation = explanation,
-                       .seed = options_.last_seed,
-                       .replay = print_replay_(options_),
+                       .seed = last_plan_.seed,
+                       .replay = replay_of(options_.first_seed, last_plan_.seed),
                        .unreached = true};
   }
 
   const definition& experiment_;
   const run_options& options_;
   const replay_printer& print_replay_;
-  std::vector<std::string> kinds_;
+  const unsigned jobs_;
+  crash_reporter crashes_;
   std::optional<std::vector<fault>> script_;
   report totals_{.name = experiment_.name};
-  /// For each of `definition::sometimes`.
-  std::vector<bool> reached_;
+  /// Of the highest seed that has passed.
+  run_plan last_plan_{.seed = 0};
   /// The lowest seed that has failed so far.
   std::optional<failed_run> failed_;
 };

@@ -3,6 +3,7 @@
 #include "actors/lab/network/serve.hpp"
 #include "actors/lab/run/campaign.hpp"
 #include "actors/lab/run/replay.hpp"
+#include "actors/runtime/text/go_duration.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -47,6 +48,14 @@ flag_groups flags_of(const definition& experiment) {
      "Draw that run as an image (FILE.svg) or an interactive page (FILE.html). Repeatable.", "",
      true},
   };
+  // Programs could use these names before they were built in, so their switches take precedence.
+  for (const cli::flag& limit :
+       {cli::flag{"time", "DURATION",
+                  "Run seeds for this long, such as 60s or 5m, or until --seeds ends."},
+        cli::flag{"step-timeout", "DURATION",
+                  "Report a handler that takes longer as a hang. 0: never. Default: 10s."}})
+    if (!experiment.switches.contains(limit.name))
+      flags.simulation.push_back(limit);
   const auto peers = fmt::format("Addresses of all nodes in id order. Default: 127.0.0.1, with "
                                  "ports from {}.",
                                  first_default_port);
@@ -92,8 +101,8 @@ Usage: {1} [flags]
 Examples:
   # Run 1000 seeds, and draw the first failure
   {1} --timeline run.html
-  # Run more seeds, with crashes and partitions only
-  {1} --seeds 1-10000 --faults crash,partition
+  # Search for a minute, with crashes and partitions only
+  {1} --time 60s --faults crash,partition
   # Run one seed with a fault of your choice, and write its trace
   {1} --seed 7 --script '100 crash nodes={2} lasts=500' --trace run.txt
   # Run one node as a real process; start the others in the same way
@@ -130,7 +139,7 @@ Newlines or ';' separate the faults of a script:
 Exit status: 0 if all runs passed, 1 if a property or the served node failed, 2 on a usage or I/O
 error.
 )",
-                     options.max_faults, options.fault_period.count(),
+                     experiment.max_faults(), options.fault_period.count(),
                      options.recovery_period.count());
 }
 
@@ -191,6 +200,14 @@ std::string read_script_file(const std::string& path) {
   return text;
 }
 
+std::chrono::milliseconds flag_duration(const flag_values& values, const std::string& flag,
+                                        duration least) {
+  const auto parsed = parse_duration(values.text(flag));
+  if (!parsed || *parsed < least)
+    throw usage_error{"--" + flag + " must be a positive duration with a unit, such as 60s or 5m"};
+  return std::chrono::ceil<std::chrono::milliseconds>(*parsed);
+}
+
 run_options read_run_options(const definition& experiment, const flag_values& values) {
   reject_both(values, "seed", "seeds");
   reject_both(values, "script", "script-file");
@@ -199,6 +216,12 @@ run_options read_run_options(const definition& experiment, const flag_values& va
   run_options result{.switches = read_switches(experiment, values),
                      .shrink = !values.given("no-shrink"),
                      .trace = flag_text(values, "trace")};
+  if (values.given("time") && !result.switches.contains("time")) {
+    result.time = flag_duration(values, "time", duration{1});
+    result.last_seed = std::numeric_limits<std::uint64_t>::max();
+  }
+  if (values.given("step-timeout") && !result.switches.contains("step-timeout"))
+    result.step_timeout = flag_duration(values, "step-timeout", duration{0});
   if (values.given("seeds"))
     std::tie(result.first_seed, result.last_seed) = values.range("seeds");
   if (values.given("seed"))

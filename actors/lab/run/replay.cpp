@@ -57,6 +57,8 @@ std::string replay_command(std::string_view program, const run_options& options)
     result += " --faults " + shell_word(fmt::to_string(fmt::join(*options.faults, ",")));
   if (!options.shrink)
     result += " --no-shrink";
+  if (options.step_timeout != run_options{}.step_timeout)
+    result += fmt::format(" --step-timeout {}ms", options.step_timeout.count());
   return result;
 }
 
@@ -71,6 +73,9 @@ std::string replay_call(const run_options& options) {
     fields += ", .script = " + string_literal(*options.script);
   if (!options.shrink)
     fields += ", .shrink = false";
+  if (options.step_timeout != run_options{}.step_timeout)
+    fields += fmt::format(", .step_timeout = std::chrono::milliseconds{{{}}}",
+                          options.step_timeout.count());
   return "run({" + fields + "})";
 }
 

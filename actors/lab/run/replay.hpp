@@ -4,7 +4,8 @@
 #include <string_view>
 #include <troupe/lab/report.hpp>
 
-/// Writes run options as text that a user can paste. Leaves out the jobs and the files.
+/// Writes run options as text that a user can paste. Leaves out the jobs, the time limit and the
+/// files.
 namespace troupe::lab::detail {
 
 /// Returns a command for a POSIX shell.

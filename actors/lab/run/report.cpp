@@ -1,14 +1,12 @@
+#include "actors/lab/run/printable_text.hpp"
+
 #include <fmt/format.h>
 #include <ostream>
 #include <troupe/lab/report.hpp>
 
 namespace troupe::lab {
 
-namespace {
-
-/// Escapes control characters and indents further lines, so that a user's text can neither drive
-/// the terminal nor pass for a heading.
-std::string printable_text(std::string_view text) {
+std::string detail::printable_text(std::string_view text) {
   std::string result;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
@@ -21,6 +19,10 @@ std::string printable_text(std::string_view text) {
   }
   return result;
 }
+
+namespace {
+
+using detail::printable_text;
 
 std::string counted(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
@@ -39,12 +41,16 @@ void print_passed(std::ostream& out, const report& result) {
   out << fmt::format("PASSED {}: {}, {}, {}, {}", printable_text(result.name),
                      counted(result.runs, "run"), counted(result.faults, "fault"),
                      counted(result.messages, "message"), counted(result.steps, "step"));
-  std::string_view separator = "; with one seed or a script, not judged: ";
+  std::string_view separator = "; with one seed, a script or a time limit, not judged: ";
   for (const auto& name : result.not_judged) {
     out << separator << '"' << printable_text(name) << '"';
     separator = ", ";
   }
   out << '\n';
+  for (const auto& [property, runs] : result.reached)
+    if (runs != 0)
+      out << fmt::format("  reached \"{}\" in {}\n", printable_text(property),
+                         counted(runs, "run"));
 }
 
 void print_failed(std::ostream& out, const report& result, const failure& found) {

@@ -45,8 +45,9 @@ stage::~stage() {
 }
 
 node_number stage::owner(caf::resumable* job, const caf::scheduled_actor* actor) {
-  if (actor)
-    return actor->id() < owners_.size() ? owners_[actor->id()] : 0;
+  // Watchers and their sessions are actors of another class.
+  if (const caf::abstract_actor* any = actor ? actor : dynamic_cast<caf::abstract_actor*>(job))
+    return any->id() < owners_.size() ? owners_[any->id()] : 0;
   auto found = trains_.find(job);
   return found == trains_.end() ? 0 : found->second;
 }

@@ -61,6 +61,15 @@ public:
     events_.at(when, std::move(what));
   }
 
+  /// See `event_queue`.
+  void at(sim_time when, std::uint64_t rank, std::function<void()> what) {
+    events_.at(when, rank, std::move(what));
+  }
+
+  std::uint64_t reserve_rank() {
+    return events_.reserve_rank();
+  }
+
   void after(sim_time span, std::function<void()> what) {
     events_.at(now_ + span, std::move(what));
   }

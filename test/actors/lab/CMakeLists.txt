@@ -5,6 +5,8 @@ if(TROUPE_SANITIZE MATCHES undefined)
     COMPILE_OPTIONS -fno-sanitize=null)
 endif()
 
+troupe_python_test(lab_bugs_short SCRIPT ../../bench/lab_bugs ARGUMENTS $<TARGET_FILE_DIR:raft> --blocks 1 LABELS long)
+
 add_subdirectory(network)
 add_subdirectory(store)
 add_subdirectory(timeline)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -22,12 +23,15 @@ struct definition;
 } // namespace detail
 
 struct experiment_options {
+  /// For `max_faults`: up to 100, of which at most 8 are not outages (see `fault_kind::outage`).
+  static constexpr unsigned automatic = ~0U;
+
   /// The kinds of faults to draw from.
-  std::vector<std::string> faults = {"loss",        "delay",     "duplication",       "reordering",
-                                     "partition",   "crash",     "one_way_partition", "pause",
-                                     "clock_drift", "torn_write"};
+  std::vector<std::string> faults = {
+    "loss",  "delay",       "duplication", "reordering", "partition", "crash", "one_way_partition",
+    "pause", "clock_drift", "torn_write",  "hold"};
   /// A run has up to this many faults.
-  unsigned max_faults = 8;
+  unsigned max_faults = automatic;
   /// Simulated time with faults, and then without. At most 10 minutes each.
   std::chrono::milliseconds fault_period{5000};
   std::chrono::milliseconds recovery_period{5000};
@@ -46,6 +50,7 @@ struct node_options {
 class experiment {
 public:
   using predicate = std::function<bool(const world&)>;
+  using node_predicate = std::function<bool(const world&, node_id)>;
   using history_checker = std::function<std::optional<history_violation>(const history&)>;
 
   explicit experiment(std::string name, experiment_options options = {});
@@ -68,13 +73,27 @@ public:
   /// Adds a kind of fault, and draws from it too.
   void add_fault(fault_kind kind);
 
+  /// In half of the runs, aims faults of a built-in or added kind at a node, soon after a step of
+  /// that node has made `holds` true. The kind need not be in `experiment_options::faults`.
+  /// Reliable nodes are spared as by other random faults.
+  void aim(std::string kind, node_predicate holds);
+
+  /// The same for the node's own state: `aim<server>("crash", &server::leading)`.
+  template <class State>
+  void aim(std::string kind, std::function<bool(const State&)> holds) {
+    aim(std::move(kind), [holds = std::move(holds)](const world& w, node_id id) {
+      return std::ranges::any_of(
+        w.states<State>(), [&](const auto& each) { return each.id == id && holds(each.state); });
+    });
+  }
+
   /// Adds the flag --NAME, which nodes read with `enabled(name)`.
   void add_switch(std::string name, std::string help);
 
   /// `holds` must be true after every step of every run.
   void always(std::string name, predicate holds);
 
-  /// `holds` must be true at some step of at least one run.
+  /// `holds` must be true at some step of at least one run. The report counts those runs.
   void sometimes(std::string name, predicate holds);
 
   /// `holds` must be true at some time in the second half of every run's recovery period. The first
@@ -94,7 +113,8 @@ public:
     sometimes(std::move(name) + ": an operation completes", &world::has_completed<Model>);
   }
 
-  /// Simulates the seeds, and shrinks the first failure.
+  /// Simulates the seeds, and shrinks the first failure. A run that crashes or hangs ends the
+  /// process, after its seed is written to standard error.
   /// @throws std::invalid_argument for bad options, std::runtime_error if a file cannot be written.
   report run(const run_options& options = {}) const;
 

@@ -25,6 +25,10 @@ struct link_condition {
   bool reorder = false;
   /// Messages with these names are lost. A name is a label up to its parenthesis.
   std::set<std::string> drop = {};
+  /// Messages are lost when they arrive. Unlike `cut`, this hits those that were already in flight.
+  bool lose_arrivals = false;
+  /// Messages that arrive wait, in order, until this is false again.
+  bool hold_arrivals = false;
 };
 
 struct node_condition {
@@ -119,6 +123,9 @@ struct fault_kind {
   std::function<std::string(const fault&)> label = {};
   /// Faults of this kind last `fault::forever`.
   bool permanent = false;
+  /// The kind stops nodes or links for a while, like a crash or a partition. The search injects
+  /// outages more often than other faults and may end them early, so `apply` must not read `lasts`.
+  bool outage = false;
 };
 
 } // namespace troupe::lab

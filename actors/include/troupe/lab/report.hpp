@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <iosfwd>
@@ -30,6 +31,11 @@ struct run_options {
   /// in .svg or .html.
   std::string trace = {};
   std::vector<std::string> timelines = {};
+  /// No further seed starts after this much real time; raise `last_seed` too. 0: no limit.
+  std::chrono::milliseconds time{0};
+  /// A handler or checker that takes more real time is a hang. The history checkers of a run get 30
+  /// times as long. 0: no limit.
+  std::chrono::milliseconds step_timeout{10'000};
 };
 
 struct failure {
@@ -56,7 +62,13 @@ struct failure {
   bool unreached = false;
 };
 
-/// The result of `experiment::run`. It does not depend on the number of jobs.
+struct sometimes_count {
+  std::string property = {};
+  /// The number of runs in which it held.
+  std::uint64_t runs = 0;
+};
+
+/// The result of `experiment::run`. Without a time limit, it does not depend on the number of jobs.
 /// In GoogleTest: `EXPECT_TRUE(result.passed()) << result;`
 struct report {
   /// The name of the experiment.
@@ -69,15 +81,18 @@ struct report {
   std::uint64_t steps = 0;
   /// Of the lowest seed that failed.
   std::optional<lab::failure> failure = {};
-  /// The `sometimes` properties that a single seed or a script did not reach, which is no failure.
+  /// The `sometimes` properties that a single seed, a script or a search that ran out of time did
+  /// not reach, which is no failure.
   std::vector<std::string> not_judged = {};
+  /// For each `sometimes` property. Empty if a run failed.
+  std::vector<sometimes_count> reached = {};
 
   bool passed() const {
     return !failure;
   }
 };
 
-/// Prints one line for a report that passed, and several for a failure. Ends with a newline.
+/// Prints the verdict, and then the `sometimes` counts or the failure. Ends with a newline.
 std::ostream& operator<<(std::ostream& out, const report& result);
 
 } // namespace troupe::lab

@@ -28,7 +28,7 @@ TEST(lab_draw, gives_ordered_scripts_that_survive_printing_and_parsing) {
   const auto e = idle_nodes();
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     const auto script = detail::draw_faults(e.definition(), all_kinds_of(e), seed);
-    EXPECT_LE(script.size(), e.definition().options.max_faults);
+    EXPECT_LE(script.size(), 8U);
     ASSERT_EQ(detail::parse_script(e.definition(), script_text(e, script)), script) << seed;
   }
 }

@@ -132,6 +132,28 @@ TEST(lab_fault_effects, overlapping_faults_add_up) {
   EXPECT_EQ(all.node(1).tear_after, 2U);
 }
 
+TEST(lab_fault_effects, hold_delivers_in_order_when_it_ends) {
+  const auto run = run_script("101 hold nodes=n1 lasts=200");
+  const auto arrivals = arrivals_at_n2(run);
+  EXPECT_LT(arrivals[8], 100);
+  EXPECT_EQ(arrivals[9], 301) << "it was in flight";
+  EXPECT_EQ(arrivals[28], 301);
+  EXPECT_LT(run.trace.find("n1 -> n2 ping(number=10)"), run.trace.find("n1 -> n2 ping(number=11)"));
+  EXPECT_LT(run.times_of("n2 -> n1 ping(number=15)").at(0), 160);
+}
+
+TEST(lab_fault_effects, a_partition_loses_messages_in_flight_only_with_amount_1) {
+  EXPECT_THAT(run_script("101 partition nodes=n1 lasts=8").times_of(" -x "), IsEmpty());
+  EXPECT_THAT(run_script("101 partition nodes=n1 lasts=8 amount=1").times_of(" -x "), SizeIs(4));
+}
+
+TEST(lab_fault_effects, a_users_kind_may_be_called_hold) {
+  auto e = pinging();
+  e.add_fault(
+    {.name = "hold", .apply = [](const fault&, conditions& all) { all.node(1).down = true; }});
+  EXPECT_THAT(run_script("50 hold", e).times_of("n1: crashed"), ElementsAre(50));
+}
+
 TEST(lab_fault_effects, a_users_kind_drops_named_messages_of_the_nodes_it_targets) {
   auto e = probes([](probe_pointer self, probe_node me) {
     self->state.value = me.id() == 2 ? 7 : 0;

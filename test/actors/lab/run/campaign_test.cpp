@@ -187,6 +187,32 @@ TEST_F(lab_run, sometimes_is_not_judged_for_one_seed_or_a_script) {
   }
 }
 
+TEST_F(lab_run, a_pass_counts_the_runs_that_reached_each_sometimes) {
+  auto tickers = make_tickers();
+  tickers.sometimes("starts", [](const world&) { return true; });
+  tickers.sometimes("lags",
+                    [](const world& w) { return w.values(&ticker_state::last) == std::set{5, 7}; });
+  std::uint64_t lagging = 0;
+  for (std::uint64_t seed = 1; seed <= 30; ++seed)
+    lagging += tickers.run({.first_seed = seed, .last_seed = seed}).not_judged.empty() ? 1 : 0;
+  EXPECT_LT(lagging, 30U);
+  EXPECT_THAT(text_of(tickers.run({.last_seed = 30})),
+              HasSubstr("steps\n  reached \"starts\" in 30 runs\n  reached \"lags\" in "
+                        + std::to_string(lagging) + " run"));
+}
+
+TEST_F(lab_run, a_time_limit_ends_the_search_without_failing_a_sometimes) {
+  auto tickers = make_tickers();
+  tickers.sometimes("impossible", never);
+  const auto result =
+    tickers.run({.last_seed = ~0ULL, .jobs = 3, .timelines = {path("a.svg")}, .time = 5ms});
+  EXPECT_TRUE(result.passed()) << result;
+  EXPECT_THAT(result.not_judged, ElementsAre("impossible"));
+  EXPECT_EQ(result.steps, tickers.run({.last_seed = result.runs}).steps);
+  EXPECT_THAT(contents_of(path("a.svg")), HasSubstr("seed " + std::to_string(result.runs)));
+  EXPECT_FALSE(tickers.run({.last_seed = 3, .time = 1h}).passed());
+}
+
 TEST_F(lab_run, rejects_bad_options_before_any_run) {
   auto sent = std::make_shared<std::atomic<int>>(0);
   const auto tickers = make_tickers([sent](int) { return ++*sent; });

@@ -72,6 +72,18 @@ TEST_F(lab_main, replays_a_failure_that_needs_no_fault) {
   EXPECT_EQ(first_line(run_main(replay_in(found.out), tickers).out), first_line(found.out));
 }
 
+TEST_F(lab_main, time_runs_until_the_limit_a_failure_or_the_last_seed) {
+  EXPECT_THAT(run_main("t --time 10ms").out, StartsWith("PASSED"));
+  EXPECT_EQ(run_main("t --time 1h --strict").out, run_main("t --strict").out);
+  EXPECT_THAT(run_main("t --time 1h --seeds 1-3 --step-timeout 0").out, HasSubstr(": 3 runs"));
+}
+
+TEST_F(lab_main, a_switch_may_be_called_time) {
+  auto tickers = make_tickers();
+  tickers.add_switch("time", "");
+  EXPECT_EQ(run_main("t --time --seed 1", tickers).status, 0);
+}
+
 TEST_F(lab_main, draws_only_the_chosen_faults) {
   EXPECT_THAT(run_main("t --strict --seeds 1-5 --faults none").out, HasSubstr("5 runs, 0 faults"));
   EXPECT_EQ(run_main("t --strict --seeds 1-20 --faults delay,pause").status, 0);
@@ -115,6 +127,9 @@ TEST_F(lab_main, usage_and_io_errors_exit_with_2) {
     {"--seed 1 --seed 2", "--seed is given twice"},
     {"--seed 1 --seeds 1-2", "--seed cannot be used with --seeds"},
     {"--jobs -1", "--jobs must be an integer from 0 to 256"},
+    {"--time 60", "--time must be a positive duration with a unit"},
+    {"--time 0s", "--time must be a positive duration"},
+    {"--step-timeout=-1s", "--step-timeout must be a positive duration"},
     {"--faults rain", "rain"},
     {"--faults loss,", "without empty items"},
     {"--faults loss --script ''", "--faults cannot be used with --script"},

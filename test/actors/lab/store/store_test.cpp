@@ -1,5 +1,5 @@
-#include "actors/lab/faults/draw.hpp"
 #include "actors/lab/faults/script.hpp"
+#include "actors/lab/faults/search.hpp"
 #include "test/actors/lab/core/probe.hpp"
 
 #include <algorithm>
@@ -351,13 +351,9 @@ void put_under_lock(const session& s) {
     .then(on_locked, [=](const caf::error&) { next(); });
 }
 
-detail::run_plan random_plan(const experiment& e, std::uint64_t seed) {
-  return {seed, detail::draw_faults(e.definition(), experiment_options{}.faults, seed)};
-}
-
 detail::run_result run_untraced(const experiment& e, std::uint64_t seed) {
   sim::trace trace;
-  return detail::simulate(e.definition(), random_plan(e, seed), trace);
+  return detail::search_seed(e.definition(), {}, seed, trace);
 }
 
 void expect_to_pass(const experiment& e, std::uint64_t seeds) {
@@ -395,11 +391,12 @@ TEST(lab_store, serializable_reads_are_not_linearizable) {
 TEST(lab_store, a_seed_has_one_trace_on_any_thread) {
   const auto e = register_on_troupe(false);
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
-    const auto traced = [&] { return run_once(e, random_plan(e, seed).faults, seed); };
+    const auto searched = run_untraced(e, seed);
+    const auto traced = [&] { return run_once(e, searched.faults, seed); };
     auto in_parallel = std::async(std::launch::async, traced);
     const auto run = traced();
     EXPECT_EQ(run.trace, in_parallel.get().trace);
-    EXPECT_EQ(run.result.hash, run_untraced(e, seed).hash);
+    EXPECT_EQ(run.result.hash, searched.hash);
     EXPECT_NE(run.result.hash, run_untraced(e, seed + 1).hash);
   }
 }
