@@ -253,11 +253,17 @@ void cluster::stop(std::size_t index) {
 }
 
 void cluster::restart(std::size_t index) {
+  std::unique_ptr<node> failed;
   std::unique_ptr<node> stopped;
   const std::scoped_lock lock{impl_->mutex};
   stopped = impl_->at(index).stop();
   impl_->throw_if_closing();
-  impl_->at(index).launch(impl_->configure(index), impl_->members);
+  try {
+    impl_->at(index).launch(impl_->configure(index), impl_->members);
+  } catch (...) {
+    failed = impl_->at(index).stop();
+    throw;
+  }
 }
 
 void cluster::partition(const std::vector<std::size_t>& group) {

@@ -81,9 +81,8 @@ void cluster_member::launch(node_config config,
     config.initial_cluster.push_back(
       {each.get() == this ? config.name : each->name_, {each->peer_port_.url(peer_tls)}});
   try {
-    node_ = node_internals::launch(std::move(config), attachments_);
+    node_internals::launch(std::move(config), attachments_, node_);
   } catch (const launch_error& error) {
-    stop();
     throw launch_error{"failed to launch member " + std::to_string(index_) + ": " + error.what()};
   }
   id_ = node_->id();

@@ -17,6 +17,7 @@
 #include <limits>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace troupe::watch {
@@ -26,6 +27,42 @@ namespace {
 using client_actor = remote_subscriber::extend<caf::reacts_to<progress_v1>,
                                                // From the callback queue, for the node.
                                                caf::reacts_to<credit_v1>>;
+
+/// Lets `subscribe` wait for the node's first response. Thread-safe.
+class start_waiter {
+public:
+  /// Waits a second at most, and not at all while an earlier start on `node` is overdue: the node
+  /// may be stalled, or the caller may be the actor system's only worker.
+  void wait(const subscription_face& node) {
+    const auto* key = caf::actor_cast<caf::actor_control_block*>(node);
+    std::unique_lock lock{mutex};
+    if (!overdue_nodes().contains(key)
+        && !changed_.wait_for(lock, std::chrono::seconds{1}, [this] { return finished_; })
+        && overdue_nodes().insert(key).second)
+      overdue_ = key;
+  }
+
+  /// The subscription has started or ended. Call it before dropping the node's handle.
+  void finish() {
+    const std::scoped_lock lock{mutex};
+    finished_ = true;
+    overdue_nodes().erase(std::exchange(overdue_, nullptr));
+    changed_.notify_one();
+  }
+
+private:
+  /// Never destroyed: a subscription may have static storage duration.
+  static std::set<const void*>& overdue_nodes() {
+    static auto& nodes = *new std::set<const void*>;
+    return nodes;
+  }
+
+  static inline std::mutex mutex;
+
+  std::condition_variable changed_;
+  const void* overdue_ = nullptr;
+  bool finished_ = false;
+};
 
 /// The callbacks of a subscription. The node's flow-control window bounds the queue.
 class remote_callbacks final : public callback_queue {
@@ -46,14 +83,8 @@ public:
       caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
   }
 
-  /// Waits until the subscription has started or is lost.
-  void await_response(std::chrono::milliseconds timeout) {
-    std::unique_lock lock{mutex_};
-    responded_.wait_for(lock, timeout, [this] { return has_response_; });
-  }
-
   void deliver(const started_v1& started) {
-    note_response();
+    start.finish();
     post([this, started] {
       if (calls_.on_started)
         calls_.on_started(started);
@@ -81,17 +112,13 @@ public:
   }
 
   void deliver(const lost_v1& lost) {
-    note_response();
+    start.finish();
     post([this, lost] { finish(lost); });
   }
 
-private:
-  void note_response() {
-    const std::scoped_lock lock{mutex_};
-    has_response_ = true;
-    responded_.notify_one();
-  }
+  start_waiter start;
 
+private:
   void finish(const lost_v1& lost) {
     close();
     if (calls_.on_lost)
@@ -111,9 +138,7 @@ private:
   std::atomic<bool> progress_queued_ = false;
   /// Guards the members below.
   std::mutex mutex_;
-  std::condition_variable responded_;
   client_actor actor_;
-  bool has_response_ = false;
   bool stopped_ = false;
 };
 
@@ -121,8 +146,10 @@ struct client_state {
   client_state() = default;
 
   ~client_state() {
-    if (calls)
+    if (calls) {
       calls->set_actor({});
+      calls->start.finish();
+    }
   }
 
   static inline const char* name = "watch.remote_subscriber";
@@ -232,9 +259,8 @@ subscription subscribe(caf::actor_system& system, const subscription_face& node,
   const bool awaits_start = wanted.start_revision == 0 && node && node.node() != system.node();
   const auto queue = std::make_shared<remote_callbacks>(std::move(calls));
   system.spawn(client, node, std::move(wanted), queue, std::move(credentials), progress);
-  // The wait has a limit: the node may be stalled, or the caller may be the system's only worker.
   if (awaits_start)
-    queue->await_response(std::chrono::seconds{1});
+    queue->start.wait(node);
   return subscription{[queue] {
     queue->stop_actor();
     queue->close();

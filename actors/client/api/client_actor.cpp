@@ -84,11 +84,10 @@ public:
 
   template <class Request>
   caf::delegated<typename Request::result> call(Request& request) {
-    const auto id = add(kind::call);
-    // Any other call ends within the client's timeout.
-    if constexpr (std::is_same_v<Request, kv::wait_barrier>)
-      if (!assign_to_sender(id))
-        return {};
+    constexpr bool is_wait = std::is_same_v<Request, kv::wait_barrier>;
+    const auto id = is_wait ? add(kind::wait) : add_call();
+    if (is_wait && !assign_to_sender(id))
+      return {};
     runtime->call(id, std::move(request), respond_to<typename Request::result>(id));
     return {};
   }
@@ -138,7 +137,7 @@ public:
     if (found == holds_.end())
       return call(request);
     const auto held = found->second;
-    const auto id = add(kind::call);
+    const auto id = add_call();
     if (auto& it = entries_.at(held); it.owner != entries_.at(id).promise.source())
       report_end(held, it, kv::error{kv::error_code::canceled, "another actor released the lease"});
     remove(held);
@@ -147,9 +146,11 @@ public:
   }
 
   void on_owner_exit(const caf::actor_addr& owner) {
-    if (const auto found = owned_.find(owner); found != owned_.end())
-      for (const auto id : std::set{found->second})
+    if (const auto exited = owned_.extract(owner))
+      for (const auto id : exited.mapped()) {
+        entries_.at(id).owner = nullptr;
         abandon(id);
+      }
   }
 
   std::shared_ptr<client_runtime> runtime;
@@ -157,7 +158,7 @@ public:
   static inline const char* name = "troupe.client";
 
 private:
-  enum class kind : std::uint8_t { call, subscription, hold };
+  enum class kind : std::uint8_t { call, wait, subscription, hold };
 
   struct entry {
     kind what;
@@ -180,6 +181,15 @@ private:
       inbox_->set_receiver(caf::actor_cast<progress_sink>(self_));
     const auto id = runtime->new_id();
     entries_.emplace(id, std::move(it));
+    return id;
+  }
+
+  operation_id add_call() {
+    const auto id = add(kind::call);
+    if (entries_.at(id).promise.source())
+      assign_to_sender(id);
+    else
+      abandon(id);
     return id;
   }
 
@@ -215,7 +225,12 @@ private:
 
   /// Ends an operation that its owner no longer needs.
   void abandon(operation_id id) {
-    if (const auto& it = entries_.at(id); it.what == kind::hold) {
+    const auto& it = entries_.at(id);
+    // A call is not canceled, because an actor may send a write and exit. It only stops keeping
+    // this actor alive.
+    if (it.what == kind::call)
+      return runtime->after_grace_period(in_actor<>(id, [this, id](entry&) { remove(id); }));
+    if (it.what == kind::hold) {
       // The new entry keeps the actor, and so the connection, while the revocation is awaited.
       const auto revocation = add(entry{kind::call, {}});
       runtime->abandon(id, it.lease, respond_to<kv::done>(revocation));

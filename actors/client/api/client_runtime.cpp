@@ -18,6 +18,7 @@ client_runtime::client_runtime(backend parts, const client_options& options)
 client_runtime::~client_runtime() {
   loop_->post([this] {
     calls_.clear();
+    grace_timers_.clear();
     feeds_.clear();
     holds_.clear();
     connection_.reset();
@@ -71,7 +72,7 @@ void client_runtime::release(operation_id id, lease_id lease, completion<kv::don
 void client_runtime::abandon(operation_id id, lease_id lease, completion<kv::done> done) {
   loop_->post([this, id, lease, done = std::move(done)] {
     const auto timer = new_id();
-    const std::chrono::seconds max_wait{overdue_revocations_ == 0 ? 1 : 0};
+    const auto max_wait = overdue_revocations_ == 0 ? grace_period : std::chrono::seconds{0};
     calls_[timer] = context().start_timer(max_wait, [this, timer, done] {
       ++overdue_revocations_;
       done(kv::done{});
@@ -82,6 +83,15 @@ void client_runtime::abandon(operation_id id, lease_id lease, completion<kv::don
         done(kv::done{});
       else
         --overdue_revocations_;
+    });
+  });
+}
+
+void client_runtime::after_grace_period(std::function<void()> done) {
+  loop_->post([this, id = new_id(), done = std::move(done)] {
+    grace_timers_[id] = context().start_timer(grace_period, [this, id, done] {
+      done();
+      grace_timers_.erase(operation_id{id});
     });
   });
 }

@@ -99,12 +99,16 @@ public:
   /// revocation is overdue. The revocation continues for as long as the runtime exists.
   void abandon(operation_id id, lease_id lease, completion<kv::done> done);
 
+  /// Calls `done` once a call without a requester has been awaited long enough.
+  void after_grace_period(std::function<void()> done);
+
   /// Ends any operation without a callback. The lease of a hold is left to expire.
   void cancel(operation_id id);
 
 private:
   /// Further calls fail as overloaded.
   static constexpr std::size_t max_calls = 100'000;
+  static constexpr std::chrono::seconds grace_period{1};
 
   call_context context() {
     return {*connection_, timeout_};
@@ -135,6 +139,7 @@ private:
   // Used only on the loop.
   std::unique_ptr<connection> connection_;
   std::map<operation_id, operation_ptr> calls_;
+  std::map<operation_id, operation_ptr> grace_timers_;
   std::map<operation_id, feed_ptr> feeds_;
   std::map<operation_id, lease_holder> holds_;
   /// The revocations of `abandon` that have outlasted their wait.

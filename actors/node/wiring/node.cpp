@@ -105,7 +105,9 @@ void prepare_auto_tls(storage::file_system& files, const std::filesystem::path& 
 } // namespace
 
 std::unique_ptr<node> node::launch(node_config config) {
-  return node_internals::launch(std::move(config), {});
+  std::unique_ptr<node> result;
+  node_internals::launch(std::move(config), {}, result);
+  return result;
 }
 
 void node_internals::stop(node& member) {
@@ -116,12 +118,14 @@ std::shared_ptr<const embedded::port> node_internals::port_of(const node& member
   return member.parts_->attachments.embedded_port;
 }
 
-std::unique_ptr<node> node_internals::launch(node_config config, node_attachments attachments) try {
+void node_internals::launch(node_config config, node_attachments attachments,
+                            std::unique_ptr<node>& result) try {
   check_config(config);
   default_peer_listeners_to_tls(config);
   resolve_threads(config.threads);
   raise_descriptor_limit();
-  auto parts = std::make_unique<node::parts>();
+  result = std::unique_ptr<node>{new node{std::make_unique<node::parts>()}};
+  const auto& parts = result->parts_;
   parts->attachments = std::move(attachments);
   parts->time = config.time ? config.time : std::make_shared<monotonic_clock>();
   parts->files = config.files ? config.files : std::make_shared<storage::posix_file_system>();
@@ -135,13 +139,10 @@ std::unique_ptr<node> node_internals::launch(node_config config, node_attachment
   warn_of_open_directory(parts->config.data_dir);
   prepare_auto_tls(*parts->files, parts->config.data_dir, "client", parts->config.client_tls);
   prepare_auto_tls(*parts->files, parts->config.data_dir, "peer", parts->config.peer_tls);
-  {
-    // A restart may be asked for at once.
-    const std::scoped_lock lock{parts->mutex};
-    const visit short_one;
-    parts->launch();
-  }
-  return std::unique_ptr<node>{new node{std::move(parts)}};
+  // A restart may be asked for at once.
+  const std::scoped_lock lock{parts->mutex};
+  const visit short_one;
+  parts->launch();
 } catch (const storage::storage_error& failure) {
   throw launch_error{failure.what()};
 } catch (const tls::tls_error& failure) {

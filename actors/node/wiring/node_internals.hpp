@@ -22,8 +22,10 @@ struct node_attachments {
 
 /// Access to a node for other parts of the library.
 struct node_internals {
-  /// As `node::launch`.
-  static std::unique_ptr<node> launch(node_config config, node_attachments attachments);
+  /// As `node::launch`. After an exception, `result` may hold a node that can only be stopped and
+  /// destroyed, so that the caller chooses when to wait for its callbacks.
+  static void launch(node_config config, node_attachments attachments,
+                     std::unique_ptr<node>& result);
 
   /// Stops the node and frees its directory and ports, without waiting for its callbacks.
   static void stop(node& member);

@@ -196,7 +196,7 @@ void node::parts::start() {
                && data.store->applied().index < data.log->last().index;
   actors = spawn_core(*core, config, data, std::move(around));
   if (data.quarantine)
-    subscribers->fail();
+    subscribers->refuse();
   else
     subscribers->attach({actors.hub, actors.history, [this] { return subscription_revision(); }});
   if (network) {
@@ -325,7 +325,7 @@ void node::parts::restart() {
   // The history of an outdated directory may not be the cluster's, so its watches end.
   const bool rejoins = rejoining;
   if (rejoins)
-    subscribers->fail();
+    subscribers->refuse();
   may_replay = false;
   end_v2_waits(actors.v2, v2_http::wait_ending::recovery);
   end_core(std::chrono::milliseconds{0});

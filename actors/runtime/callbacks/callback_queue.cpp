@@ -22,6 +22,7 @@ namespace troupe {
 class callback_queue::thread_pool {
 public:
   /// Never destroyed: a handle may have static storage duration.
+  template <pool_kind Kind>
   static thread_pool& instance() {
     static auto& pool = *new thread_pool;
     return pool;
@@ -144,52 +145,58 @@ private:
   bool standby_sleeps_ = false;
 };
 
-callback_queue::callback_queue() {
-  thread_pool::instance();
-}
+callback_queue::callback_queue(pool_kind kind)
+    : pool_{kind == pool_kind::lifecycle ? thread_pool::instance<pool_kind::lifecycle>()
+                                         : thread_pool::instance<pool_kind::subscribers>()} {}
 
 void callback_queue::post(std::function<void()> task) {
-  auto& pool = thread_pool::instance();
-  const std::scoped_lock lock{pool.mutex};
+  const std::scoped_lock lock{pool_.mutex};
   if (canceled_)
     return;
   tasks_.push_back(std::move(task));
   if (tasks_.size() == 1 && !running_)
-    pool.schedule(shared_from_this());
+    pool_.schedule(shared_from_this());
 }
 
 void callback_queue::flush() {
   if (callback_scope::is_active())
     return;
-  auto& pool = thread_pool::instance();
-  std::unique_lock lock{pool.mutex};
-  pool.task_ended.wait(lock, [this] { return tasks_.empty() && !running_; });
+  std::unique_lock lock{pool_.mutex};
+  pool_.task_ended.wait(lock, [this] { return tasks_.empty() && !running_; });
 }
 
 void callback_queue::cancel() {
   decltype(tasks_) dropped;
-  auto& pool = thread_pool::instance();
-  const std::scoped_lock lock{pool.mutex};
+  const std::scoped_lock lock{pool_.mutex};
   canceled_ = true;
   dropped.swap(tasks_);
-  pool.task_ended.notify_all();
+  pool_.task_ended.notify_all();
 }
 
 void callback_queue::close() {
   // The callbacks may own the handle that owns this queue.
   const auto keep_alive = shared_from_this();
   cancel();
-  auto& pool = thread_pool::instance();
-  std::unique_lock lock{pool.mutex};
+  std::unique_lock lock{pool_.mutex};
   const bool is_first = !std::exchange(closed_, true);
   if (running_ && callback_scope::is_active()) {
     close_deferred_ |= is_first;
     return;
   }
-  pool.task_ended.wait(lock, [this] { return !running_; });
+  // The destructor of a capture may close a queue too, and must not wait for itself.
+  static thread_local unsigned nesting = 0;
+  const bool awaits_first = !is_first && nesting == 0 && !callback_scope::is_active();
+  closing_ |= is_first;
+  pool_.task_ended.wait(lock, [&] { return !running_ && (!awaits_first || !closing_); });
+  if (!is_first)
+    return;
   lock.unlock();
-  if (is_first)
-    on_closed();
+  ++nesting;
+  on_closed();
+  --nesting;
+  lock.lock();
+  closing_ = false;
+  pool_.task_ended.notify_all();
 }
 
 void callback_queue::run(const std::function<void()>& task) {
@@ -202,7 +209,7 @@ void callback_queue::run(const std::function<void()>& task) {
     task();
   } catch (...) {
     const auto text = log_exception();
-    if (const std::scoped_lock lock{thread_pool::instance().mutex}; canceled_)
+    if (const std::scoped_lock lock{pool_.mutex}; canceled_)
       return;
     try {
       on_exception(text);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <list>
 #include <memory>
@@ -8,7 +9,7 @@
 namespace troupe {
 
 /// Runs the host program's callbacks for one handle, in order and one at a time, on threads that
-/// all queues share and that run nothing else. It implements the rules in docs/library.md.
+/// queues share and that run nothing else. It implements the rules in docs/library.md.
 ///
 /// A subclass holds the callbacks, and is created with `std::make_shared`. A queue stays alive
 /// while it has tasks, so they may capture `this`. Thread-safe.
@@ -17,8 +18,11 @@ public:
   /// Blocked callbacks delay other queues only once they occupy this many threads.
   static constexpr unsigned max_threads = 64;
 
+  /// Each has its own threads, so that blocked subscribers cannot delay the report of a failure.
+  enum class pool_kind : std::uint8_t { subscribers, lifecycle };
+
   /// @throws std::system_error if the first thread cannot be started.
-  callback_queue();
+  explicit callback_queue(pool_kind kind = pool_kind::subscribers);
   virtual ~callback_queue() = default;
 
   callback_queue(const callback_queue&) = delete;
@@ -34,8 +38,8 @@ public:
   /// Drops the queued tasks and all later ones, without waiting. `close` must follow.
   void cancel();
 
-  /// Cancels, and waits for the running task unless the caller is itself a callback. The caller
-  /// must hold no lock that a callback could need. May be called twice.
+  /// Cancels, and waits for the running task and `on_closed` unless the caller is a callback. The
+  /// caller must hold no lock that a callback could need. May be called twice.
   void close();
 
 protected:
@@ -52,11 +56,14 @@ private:
 
   void run(const std::function<void()>& task);
 
+  thread_pool& pool_;
   // Guarded by the pool's mutex.
   std::list<std::function<void()>> tasks_;
   bool running_ = false;
   bool canceled_ = false;
   bool closed_ = false;
+  /// The first caller of `close` has yet to return from `on_closed`.
+  bool closing_ = false;
   /// The thread of the running task has to call `on_closed`.
   bool close_deferred_ = false;
 };

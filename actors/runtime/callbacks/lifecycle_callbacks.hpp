@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/runtime/callbacks/callback_queue.hpp"
+#include "actors/runtime/log/log.hpp"
 
 #include <functional>
 #include <string>
@@ -9,14 +10,17 @@
 namespace troupe {
 
 /// Calls the `on_fatal` and `on_removed` of a node or relay. Each may be empty. Thread-safe.
+/// They may end the process, so the log is flushed first.
 class lifecycle_callbacks final : public callback_queue {
 public:
   explicit lifecycle_callbacks(std::function<void(const std::string&)> on_fatal,
                                std::function<void()> on_removed = {})
-      : on_fatal_{std::move(on_fatal)}, on_removed_{std::move(on_removed)} {}
+      : callback_queue{pool_kind::lifecycle}, on_fatal_{std::move(on_fatal)},
+        on_removed_{std::move(on_removed)} {}
 
   void report_fatal(const std::string& reason) {
     post([this, reason] {
+      log::flush();
       if (on_fatal_)
         on_fatal_(reason);
     });
@@ -24,6 +28,7 @@ public:
 
   void report_removal() {
     post([this] {
+      log::flush();
       if (on_removed_)
         on_removed_();
     });

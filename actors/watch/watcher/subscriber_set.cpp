@@ -15,6 +15,9 @@ namespace troupe::watch {
 
 namespace {
 
+/// The memory of a queued callback, without its batch.
+constexpr std::size_t queued_task_bytes = 128;
+
 /// Estimates the memory of queued events. They keep their whole batch, which others share.
 std::size_t backlog_cost(const watch_events& events) {
   std::size_t bytes = 0;
@@ -38,7 +41,7 @@ public:
         next_{start_revision} {}
 
   ~entry() override {
-    owner_->backlog_bytes_ -= backlog_bytes_;
+    owner_->backlog_bytes_ -= queued_tasks_ * queued_task_bytes;
   }
 
   /// Fixes the start of a subscription "from now on", unless `revision` is 0.
@@ -71,11 +74,14 @@ public:
   void deliver(const watch_events& events) override {
     const auto bytes = backlog_cost(events);
     backlog_bytes_ += bytes;
-    owner_->backlog_bytes_ += bytes;
-    post([this, events, bytes] {
+    ++queued_tasks_;
+    owner_->backlog_bytes_ += queued_task_bytes;
+    auto batch_charge = owner_->charge(events.batch, std::max(bytes, events.batch->change_bytes));
+    post([this, events, bytes, batch_charge = std::move(batch_charge)] {
       // Only waiting events count, so that a subscriber that keeps up is never paused.
       backlog_bytes_ -= bytes;
-      owner_->backlog_bytes_ -= bytes;
+      --queued_tasks_;
+      owner_->backlog_bytes_ -= queued_task_bytes;
       if (calls_.on_events)
         calls_.on_events(events);
     });
@@ -129,17 +135,35 @@ private:
   /// The start revision of the next actor.
   std::atomic<std::int64_t> next_;
   std::atomic<std::size_t> backlog_bytes_ = 0;
+  std::atomic<std::size_t> queued_tasks_ = 0;
   // Guarded by the set's mutex.
   subscriber_actor actor_;
   bool aborted_ = false;
 };
+
+std::shared_ptr<const void> subscriber_set::charge(const std::shared_ptr<const event_batch>& batch,
+                                                   std::size_t bytes) {
+  const std::scoped_lock lock{charges_mutex_};
+  auto& known = charges_[batch.get()];
+  auto result = known.lock();
+  if (!result) {
+    backlog_bytes_ += bytes;
+    result.reset(batch.get(), [this, batch, bytes](const void*) {
+      backlog_bytes_ -= bytes;
+      const std::scoped_lock erasing{charges_mutex_};
+      charges_.erase(batch.get());
+    });
+    known = result;
+  }
+  return result;
+}
 
 subscription subscriber_set::add(watch_interest interest, std::int64_t start_revision,
                                  subscriber_callbacks calls) {
   const auto added = std::make_shared<entry>(shared_from_this(), std::move(interest),
                                              start_revision, std::move(calls));
   const std::scoped_lock lock{mutex_};
-  if (refusing_)
+  if (refusing_ || ended_)
     return {};
   added->place = entries_.insert(entries_.end(), added);
   if (source_.hub)
@@ -154,6 +178,8 @@ subscription subscriber_set::add(watch_interest interest, std::int64_t start_rev
 
 void subscriber_set::attach(subscriber_source source) {
   const std::scoped_lock lock{mutex_};
+  if (ended_)
+    return;
   source_ = std::move(source);
   refusing_ = false;
   for (const auto& each : entries_)
@@ -179,6 +205,14 @@ void subscriber_set::reset() {
 void subscriber_set::fail() {
   {
     const std::scoped_lock lock{mutex_};
+    ended_ = true;
+  }
+  reset();
+}
+
+void subscriber_set::refuse() {
+  {
+    const std::scoped_lock lock{mutex_};
     refusing_ = true;
   }
   reset();
@@ -191,7 +225,7 @@ void subscriber_set::close(std::chrono::steady_clock::time_point start,
          && floor<milliseconds>(steady_clock::now() - start) < drain)
     std::this_thread::sleep_for(1ms);
   std::unique_lock lock{mutex_};
-  refusing_ = true;
+  ended_ = true;
   const std::vector closing(entries_.begin(), entries_.end());
   lock.unlock();
   for (const auto& each : closing)

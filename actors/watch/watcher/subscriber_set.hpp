@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 
@@ -45,6 +46,9 @@ public:
   void reset();
 
   /// The same, and until the next `attach`, `add` returns empty subscriptions.
+  void refuse();
+
+  /// The same, but permanently: a later `attach` does nothing.
   void fail();
 
   /// Delivers queued events until `drain` after `start`, and then ends all subscriptions as their
@@ -54,7 +58,13 @@ public:
 private:
   class entry;
 
+  /// Counts `batch` in `backlog_bytes_`, once, for as long as any result for it exists.
+  std::shared_ptr<const void> charge(const std::shared_ptr<const event_batch>& batch,
+                                     std::size_t bytes);
+
   std::atomic<std::size_t> backlog_bytes_ = 0;
+  std::mutex charges_mutex_;
+  std::map<const void*, std::weak_ptr<const void>> charges_;
   /// Guards the members below. Actor handles are used only under it, so none outlives its system.
   std::mutex mutex_;
   std::list<std::shared_ptr<entry>> entries_;
@@ -62,6 +72,7 @@ private:
   /// The last revision of a suspended source; 0 if there is none.
   std::int64_t suspended_at_ = 0;
   bool refusing_ = false;
+  bool ended_ = false;
 };
 
 } // namespace troupe::watch

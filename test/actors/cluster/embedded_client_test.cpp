@@ -232,6 +232,7 @@ TEST_F(embedded_client, is_refused_by_a_quarantined_member) {
   member = node::launch(config);
   const auto error = error_of([&] { member->connect({.timeout = 200ms}).put("key", "value"); });
   EXPECT_THAT(error.what(), testing::HasSubstr("quarantined"));
+  EXPECT_FALSE(member->subscribe({.keys = {"k", "l"}}, 0, {}));
   EXPECT_EQ(error.outcome(), kv::outcome::not_executed);
 }
 

@@ -1,10 +1,14 @@
 /// The threading rules of docs/library.md, for nodes, relays, clusters and clients.
 
+#include "actors/node/data/data_directory.hpp"
+#include "actors/watch/remote_subscription.hpp"
+#include "actors/watch/watcher/subscriber_set.hpp"
 #include "test/actors/cluster/embedding_fixture.hpp"
 
 #include <caf/all.hpp>
 #include <filesystem>
 #include <fmt/format.h>
+#include <fstream>
 #include <troupe/client_actor.hpp>
 
 namespace troupe::test {
@@ -98,6 +102,53 @@ TEST_F(embedding, blocked_subscriber_has_a_bounded_backlog) {
   EXPECT_LT(events, 20U);
 }
 
+TEST_F(embedding, shared_value_counts_once_in_the_total_backlog) {
+  const auto members = cluster::launch(1);
+  const auto store = members->connect(patient);
+  auto calls = counting();
+  calls.on_events = [&](const watch::watch_events& batch) {
+    released.wait();
+    events += batch.size();
+  };
+  std::vector<watch::subscription> subscriptions(300);
+  for (auto& each : subscriptions)
+    each = members->member(0).subscribe(keys_from_k, 0, calls);
+  auto changes = store.watch("k");
+  for (const std::size_t size : {400'000U, 1U, 1U}) {
+    store.put("k", std::string(size, 'v'));
+    changes.next();
+  }
+  // A subscriber that was paused cannot resume after this.
+  store.call(kv::compact{store.put("other", "v")});
+  released.open();
+  EXPECT_TRUE(eventually([&] { return events == 3 * subscriptions.size() || end != errc::none; }));
+  EXPECT_EQ(end, errc::none);
+}
+
+// A wait of a second in each call would miss the deadline.
+TEST_F(embedding, only_worker_of_a_system_starts_many_remote_subscriptions) {
+  const auto members = cluster::launch({.members = 1, .configure = [](auto, node_config& config) {
+                                          config.listen_subscription = {{"127.0.0.1", 0}};
+                                        }});
+  caf::actor_system_config config;
+  watch::prepare_subscriptions(config);
+  config.set("scheduler.max-threads", std::size_t{1});
+  caf::actor_system system{config};
+  const auto face =
+    watch::connect(system, "127.0.0.1", members->member(0).subscription_addresses()[0].port);
+  std::array<watch::subscription, 100> subscriptions;
+  system.spawn(
+    [&](caf::event_based_actor*, gate* done) {
+      for (auto& each : subscriptions)
+        each =
+          watch::subscribe(system, face, {.key = "a"}, {.on_started = [&](auto&) { ++events; }});
+      done->open();
+    },
+    &entered);
+  EXPECT_TRUE(entered.wait());
+  EXPECT_TRUE(eventually([&] { return events == subscriptions.size(); }));
+}
+
 TEST_F(embedding, subscriptions_share_threads_and_get_their_events_during_the_drain) {
   const auto threads = [] {
     return std::distance(std::filesystem::directory_iterator{"/proc/self/task"}, {});
@@ -176,6 +227,69 @@ TEST_F(embedding, fatal_failure_ends_subscriptions_and_on_fatal_may_destroy_the_
   EXPECT_TRUE(errors.gets("thrown by on_fatal"));
 }
 
+TEST_F(embedding, new_source_ends_a_refusal_but_not_a_fatal_failure) {
+  const auto subscribers = std::make_shared<watch::subscriber_set>();
+  subscribers->refuse();
+  EXPECT_FALSE(subscribers->add(keys_from_k, 0, {}));
+  subscribers->attach({});
+  EXPECT_TRUE(subscribers->add(keys_from_k, 0, {}));
+  subscribers->fail();
+  subscribers->attach({});
+  EXPECT_FALSE(subscribers->add(keys_from_k, 0, {}));
+}
+
+TEST_F(embedding, rejoin_ends_subscriptions) {
+  // Blocks the rejoin, whose failure would also end them.
+  struct blocking_disk : faulty_file_system {
+    void make_directory(const std::string& path) override {
+      if (failing) {
+        rejoining.open();
+        unblocked.wait(120s);
+      }
+      faulty_file_system::make_directory(path);
+    }
+
+    gate rejoining, unblocked;
+  };
+
+  const auto disk = std::make_shared<blocking_disk>();
+  std::filesystem::path data_dir;
+  const auto members = cluster::launch({.members = 1, .configure = [&](auto, node_config& config) {
+                                          config.files = disk;
+                                          config.auto_rejoin = true;
+                                          data_dir = config.data_dir;
+                                        }});
+  auto& member = members->member(0);
+  const auto subscription = member.subscribe(keys_from_k, 0, counting());
+  const auto store = members->connect(patient);
+  std::ofstream{data_dir / data_directory::disowned_name} << "a test";
+  disk->failing = true;
+  EXPECT_THROW(store.put("k", "v"), kv::error);
+  EXPECT_TRUE(disk->rejoining.wait());
+  EXPECT_TRUE(eventually([&] { return end == errc::unhealthy; }));
+  EXPECT_FALSE(member.subscribe(keys_from_k, 0, counting()));
+  disk->unblocked.open();
+}
+
+TEST_F(embedding, failed_restart_closes_the_callbacks_without_the_lock_of_the_cluster) {
+  const auto disk = std::make_shared<faulty_file_system>();
+  std::unique_ptr<cluster> members;
+  const auto destroy = [&](void*) {
+    EXPECT_FALSE(members->is_running(0));
+    finished.open();
+  };
+  const auto configure = [&](std::size_t, node_config& config) {
+    config.files = disk;
+    if (disk->failing)
+      config.on_fatal = [capture = std::shared_ptr<void>{nullptr, destroy}](auto&) {};
+  };
+  members = cluster::launch({.members = 1, .configure = configure});
+  members->stop(0);
+  disk->failing = true;
+  EXPECT_THROW(members->restart(0), launch_error);
+  EXPECT_TRUE(finished.wait(0ms));
+}
+
 TEST_F(embedding, clients_spread_over_the_endpoints) {
   const auto members = cluster::launch(3);
   for (int i = 0; i < 60; ++i)
@@ -203,6 +317,22 @@ TEST_F(embedding, no_destructor_waits_for_an_absent_cluster) {
   owner->request(spawn_client(system, store), 60s, kv::grant{600s})
     .receive([](const kv::granted&) {}, [](const caf::error&) { ADD_FAILURE(); });
   members->stop(0);
+}
+
+TEST_F(embedding, writes_without_a_requester_outlive_their_actor_system) {
+  const auto members = cluster::launch(1);
+  members->stop(0);
+  const auto store = members->connect({.timeout = kv::forever});
+  {
+    caf::actor_system_config config;
+    caf::actor_system system{config};
+    const auto handle = spawn_client(system, store);
+    caf::anon_send(handle, kv::put{"anonymous", "v"});
+    const caf::scoped_actor sender{system};
+    sender->send(handle, kv::put{"exited", "v"});
+  }
+  members->restart(0);
+  EXPECT_TRUE(eventually([&] { return store.get("anonymous") && store.get("exited"); }));
 }
 
 struct embedding_actor : embedding {

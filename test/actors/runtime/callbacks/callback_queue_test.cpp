@@ -1,4 +1,5 @@
 #include "actors/runtime/callbacks/callback_queue.hpp"
+#include "actors/runtime/callbacks/lifecycle_callbacks.hpp"
 #include "test/support/gate.hpp"
 
 #include <array>
@@ -7,6 +8,7 @@
 #include <gtest/gtest.h>
 #include <stdexcept>
 #include <thread>
+#include <troupe/log.hpp>
 #include <vector>
 
 namespace troupe {
@@ -78,7 +80,37 @@ TEST(callback_queues, make_no_call_after_a_concurrent_close) {
   }
 }
 
-TEST(callback_queues, add_threads_for_blocked_callbacks_up_to_the_limit) {
+TEST(callback_queues, second_close_waits_until_the_captures_are_destroyed) {
+  test::gate entered, returned;
+  std::shared_ptr<lifecycle_callbacks> queue;
+  const auto destroy = [&](void*) {
+    queue->close();
+    entered.open();
+    EXPECT_FALSE(returned.wait(std::chrono::milliseconds{50}));
+  };
+  queue = std::make_shared<lifecycle_callbacks>(
+    [capture = std::shared_ptr<void>{nullptr, destroy}](auto&) {});
+  const std::jthread first{[&] { queue->close(); }};
+  EXPECT_TRUE(entered.wait());
+  queue->close();
+  returned.open();
+}
+
+TEST(callback_queues, flush_the_log_before_on_fatal_and_on_removed) {
+  for (const bool is_fatal : {true, false}) {
+    test::gate reported;
+    log_to_callback(log_level::error,
+                    [&](auto&) { EXPECT_FALSE(reported.wait(std::chrono::milliseconds{30})); });
+    const auto queue = std::make_shared<lifecycle_callbacks>([&](auto&) { reported.open(); },
+                                                             [&] { reported.open(); });
+    log::error("the last record");
+    is_fatal ? queue->report_fatal("a test") : queue->report_removal();
+    queue->finish();
+    log_to_outputs(log_level::info);
+  }
+}
+
+TEST(callback_queues, add_threads_up_to_the_limit_which_does_not_delay_on_fatal) {
   test::gate full, exceeded, released;
   std::atomic<unsigned> started = 0;
   std::vector<std::shared_ptr<callback_queue>> queues(1000);
@@ -92,7 +124,11 @@ TEST(callback_queues, add_threads_for_blocked_callbacks_up_to_the_limit) {
   }
   EXPECT_TRUE(full.wait());
   EXPECT_FALSE(exceeded.wait(std::chrono::milliseconds{50}));
+  const auto lifecycle = std::make_shared<lifecycle_callbacks>([&](auto&) { released.open(); });
+  lifecycle->report_fatal("a test");
+  EXPECT_TRUE(released.wait(std::chrono::seconds{30}));
   released.open();
+  lifecycle->finish();
   for (const auto& queue : queues)
     queue->flush();
   EXPECT_EQ(started, queues.size());
