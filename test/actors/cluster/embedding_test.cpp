@@ -177,12 +177,13 @@ TEST_F(embedding, long_blocked_fleet_of_100000_subscriptions_catches_up) {
     each = members->member(0).subscribe(keys_from_k, 0, {.on_events = count});
   const auto store = members->connect(patient);
   auto changes = store.watch("k");
-  for (int i = 0; i < 3; ++i) {
+  // Enough queued callbacks to exceed the node's total backlog.
+  for (int i = 0; i < 7; ++i) {
     store.put("k", std::string(1000, 'v'));
     changes.next();
   }
   released.open();
-  EXPECT_TRUE(eventually([&] { return events == 3 * subscriptions.size(); }));
+  EXPECT_TRUE(eventually([&] { return events == 7 * subscriptions.size(); }));
 }
 
 TEST_F(embedding, stop_waits_for_a_callback_that_has_unsubscribed_and_calls_the_cluster) {
