@@ -464,7 +464,7 @@ void client_sockets::check(accepted_client& c, time_point now, heard& out) {
     shrink(c);
 }
 
-// Also comes by some time after the last large answer, because that write was due for a check.
+// Runs some time after the last write through CAF's buffer, because that write scheduled a check.
 void client_sockets::shrink(accepted_client& c) {
   auto& buffer = broker_.wr_buf(c.handle);
   if (buffer.empty() && buffer.capacity() > config_.min_read_bytes)

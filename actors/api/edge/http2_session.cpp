@@ -52,6 +52,9 @@ http2_session::http2_session(const connection_limits& limits, edge_shared& share
   nghttp2_option_set_no_http_messaging(option, 1);
   // `on_reset` limits them instead: nghttp2 would queue its GOAWAY without notice.
   nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
+#ifdef __SANITIZE_ADDRESS__
+  arena_.seal(); // The sanitizer cannot see overflows inside the arena.
+#endif
   auto allocator = arena_.allocator();
   auto created =
     nghttp2_session_server_new3(&session_, http2_callbacks::table(), this, option, &allocator);

@@ -23,11 +23,21 @@ TEST(http2_arena, packs_allocations_until_it_is_sealed) {
     memory.free(each, &arena);
 }
 
-TEST(http2_arena, starts_the_frame_buffer_on_the_first_page) {
+TEST(http2_arena, puts_the_frames_of_nghttp2_on_the_page_of_its_session) {
   http2_arena arena;
-  const auto memory = arena.allocator();
-  auto* session = static_cast<char*>(memory.malloc(4000, &arena));
-  EXPECT_EQ(memory.realloc(nullptr, 16'394, &arena), session + 4000);
+  auto memory = arena.allocator();
+  nghttp2_session_callbacks* callbacks = nullptr;
+  ASSERT_EQ(nghttp2_session_callbacks_new(&callbacks), 0);
+  nghttp2_session* session = nullptr;
+  ASSERT_EQ(nghttp2_session_server_new3(&session, callbacks, nullptr, nullptr, &memory), 0);
+  arena.seal();
+  nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, nullptr, 0);
+  const std::uint8_t* frame = nullptr;
+  EXPECT_GT(nghttp2_session_mem_send(session, &frame), 0);
+  EXPECT_EQ(reinterpret_cast<std::uintptr_t>(frame) / 4096,
+            reinterpret_cast<std::uintptr_t>(session) / 4096);
+  nghttp2_session_del(session);
+  nghttp2_session_callbacks_del(callbacks);
 }
 
 TEST(http2_arena, realloc_keeps_the_content) {
