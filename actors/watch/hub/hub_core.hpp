@@ -20,7 +20,7 @@ struct hub_limits {
   /// delays the other actors on the scheduler, and so Raft's heartbeats.
   std::size_t slice = 1000;
   /// After so many woken without a pause they are a load that lasts: from then on a slice is
-  /// `slice_of_long_run`, which costs a quarter of the rate and leaves the others their time.
+  /// `slice_of_long_run`, which lowers the rate, but delays the other actors less.
   std::size_t long_run = 16'000;
   std::size_t slice_of_long_run = 250;
   /// Changes compared with the watches at a time; the next ones when a tick comes. Many wait when

@@ -17,8 +17,8 @@ namespace troupe::watch {
 
 namespace {
 
-/// Watchers of one job: long enough that its queue costs little, short enough that the others
-/// behind it wait a fraction of a millisecond and, on the scheduler, several workers share a slice.
+/// Watchers per scheduler job: enough to make queueing it cheap, few enough that the next job waits
+/// under a millisecond and that four workers can share a full slice.
 constexpr std::size_t train_length = 250;
 
 /// The watchers of a large fan-out do not fit the CPU's cache, so each is fetched this many ahead.
