@@ -47,13 +47,9 @@ struct definition {
   /// Each has the name of its kind of fault.
   std::vector<property<experiment::node_predicate>> aims = {};
 
-  unsigned max_faults() const {
-    return options.max_faults == experiment_options::automatic ? 100 : options.max_faults;
-  }
-
   /// The limit for faults at fixed times. It also counts the others, unless they are outages.
   unsigned max_timed_faults() const {
-    return options.max_faults == experiment_options::automatic ? 8 : options.max_faults;
+    return options.max_faults == experiment_options::default_max_faults ? 8 : options.max_faults;
   }
 
   /// The highest id, including members.

@@ -65,7 +65,7 @@ public:
                 search_variant variant)
       : experiment_{experiment}, seed_{seed}, random_{seed ^ 0x72756c6573},
         source_{make_fault_source(experiment, random_)},
-        faults_left_{std::min<std::size_t>(experiment.max_faults(), variant.max_faults)},
+        faults_left_{std::min<std::size_t>(experiment.options.max_faults, variant.max_faults)},
         timed_kinds_left_{experiment.max_timed_faults()} {
     // Rules keep a protocol under stress, so they stop early and leave it time to catch up.
     end_ = source_.period - source_.period / 10;
@@ -80,7 +80,7 @@ public:
       add_rules();
     if (rules_.empty() || chance(15))
       timed_ = draw_faults(experiment, kinds, seed);
-    else if (experiment.max_faults() > 1 && chance(30))
+    else if (experiment.options.max_faults > 1 && chance(30))
       add_slow_network();
     if (variant.number != 0) {
       random_.seed(random_() + variant.number);
@@ -91,7 +91,7 @@ public:
     faults_left_ -= timed_.size();
     timed_kinds_left_ -= timed_.size();
     // Otherwise a low limit would always be used up by the first steps.
-    if (chance(experiment.max_faults() <= 16 ? 60 : 15))
+    if (chance(experiment.options.max_faults <= 16 ? 60 : 15))
       begin_ = milliseconds{source_.between(0, end_.count())};
   }
 

@@ -139,7 +139,7 @@ Newlines or ';' separate the faults of a script:
 Exit status: 0 if all runs passed, 1 if a property or the served node failed, 2 on a usage or I/O
 error.
 )",
-                     experiment.max_faults(), options.fault_period.count(),
+                     experiment.options.max_faults, options.fault_period.count(),
                      options.recovery_period.count());
 }
 

@@ -57,6 +57,7 @@ struct server : durable {
   std::set<lab::node_id> votes; // Empty unless it is a candidate.
   std::map<lab::node_id, unsigned> next_index, match_index;
   bool has_truncated = false;
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): traces show other fields.
   TROUPE_LAB_FIELDS(server, term, voted_for, leading, commit);
 
   unsigned last_index() const {
@@ -152,7 +153,8 @@ void on_append(server& s, node me, const append& request) {
   if (me.enabled("always-truncate"))
     s.log.resize(std::max(index, s.commit) + 1);
   for (const auto& received : request.entries) {
-    if (++index <= s.last_index() && s.log[index].term != received.term) {
+    ++index;
+    if (index <= s.last_index() && s.log[index].term != received.term) {
       me.note("drops its entries from " + std::to_string(index));
       s.log.resize(index);
       s.has_truncated = true;

@@ -23,15 +23,14 @@ struct definition;
 } // namespace detail
 
 struct experiment_options {
-  /// For `max_faults`: up to 100, of which at most 8 are not outages (see `fault_kind::outage`).
-  static constexpr unsigned automatic = ~0U;
-
   /// The kinds of faults to draw from.
   std::vector<std::string> faults = {
     "loss",  "delay",       "duplication", "reordering", "partition", "crash", "one_way_partition",
     "pause", "clock_drift", "torn_write",  "hold"};
-  /// A run has up to this many faults.
-  unsigned max_faults = automatic;
+  /// A run has up to this many faults. With the default, at most 8 of them are not outages (see
+  /// `fault_kind::outage`).
+  unsigned max_faults = default_max_faults;
+  static constexpr unsigned default_max_faults = 100;
   /// Simulated time with faults, and then without. At most 10 minutes each.
   std::chrono::milliseconds fault_period{5000};
   std::chrono::milliseconds recovery_period{5000};

@@ -95,7 +95,7 @@ TEST(lab_search, the_printed_script_replays_the_run) {
 }
 
 TEST(lab_search, keeps_to_the_limit_the_kinds_and_the_period_and_spares_reliable_nodes) {
-  for (const unsigned limit : {0U, 1U, 8U, experiment_options::automatic}) {
+  for (const unsigned limit : {0U, 1U, 8U, experiment_options::default_max_faults}) {
     const auto e = busy_nodes({.faults = {"crash", "clock_drift"}, .max_faults = limit});
     std::size_t most = 0;
     for (std::uint64_t seed = 1; seed <= 30; ++seed) {
@@ -108,7 +108,7 @@ TEST(lab_search, keeps_to_the_limit_the_kinds_and_the_period_and_spares_reliable
         EXPECT_EQ(std::ranges::count(each.nodes, 3), 0);
       }
     }
-    EXPECT_TRUE(limit == experiment_options::automatic ? most > 8 : most == limit) << most;
+    EXPECT_TRUE(limit == experiment_options::default_max_faults ? most > 8 : most == limit) << most;
   }
 }
 
