@@ -1,12 +1,9 @@
 #include "actors/watch/watcher/subscriber.hpp"
 
-#include "actors/runtime/failure/failure.hpp"
+#include "actors/watch/watcher/compact_actor.hpp"
 
 #include <algorithm>
-#include <caf/actor_system.hpp>
 #include <caf/send.hpp>
-#include <caf/stateful_actor.hpp>
-#include <caf/typed_event_based_actor.hpp>
 #include <optional>
 #include <utility>
 
@@ -14,110 +11,108 @@ namespace troupe::watch {
 
 namespace {
 
-struct subscriber_state {
-  subscriber_state() = default;
+class subscriber_state {
+public:
+  static constexpr const char* name = "watch.subscriber";
 
-  static inline const char* name = "watch.subscriber";
+  subscriber_state(compact_actor& self, hub_actor hub, history_actor history,
+                   std::shared_ptr<subscriber_sink> sink, watch_interest interest,
+                   std::int64_t start_revision)
+      : self_{self}, sink_{std::move(sink)}, hub_{std::move(hub)}, history_{std::move(history)},
+        interest_{std::move(interest)} {
+    cursor_output registration; // sent by `spawn_subscriber`
+    position_.resume(start_revision, registration);
+  }
 
-  hub_actor hub;
-  history_actor history;
-  std::shared_ptr<subscriber_sink> sink;
-  watch_interest interest;
-  cursor position;
+  void on(const watch_events& events) {
+    cursor_output out;
+    if (position_.live() && sink_->must_wait(/*for_history=*/false)) {
+      paused_at_ = std::max(position_.next(), events.batch->first);
+      position_.pause(out);
+    } else {
+      position_.on_live(events, out);
+    }
+    carry_out(out);
+  }
+
+  void on(const history_part& part) {
+    cursor_output out;
+    position_.on_history(part.request, part.events, part.last, part.error, part.floor, out);
+    carry_out(out);
+  }
+
+  void on(const watches_registered& done) {
+    cursor_output out;
+    position_.on_registered(done.published, done.floor, out);
+    carry_out(out);
+  }
+
+  void on(sink_drained) {
+    cursor_output out;
+    out.read = std::exchange(deferred_read_, std::nullopt);
+    if (paused_at_ > 0)
+      position_.resume(std::exchange(paused_at_, 0), out);
+    carry_out(out);
+  }
+
+  void on_exit_request() {
+    drop();
+    sink_->on_exit(std::max(position_.next(), paused_at_));
+  }
+
+  void on_failure(const caf::error&) {
+    drop();
+    sink_->end({.error = errc::internal});
+  }
+
+private:
+  watcher_face handle() {
+    return self_.handle<watcher_face>();
+  }
+
+  void drop() {
+    caf::anon_send(hub_, drop_watches{{handle()}, {}});
+  }
+
+  void carry_out(const cursor_output& out) {
+    for (const auto& x : out.events)
+      sink_->deliver(x.events);
+    if (out.drop)
+      drop();
+    if (out.enroll)
+      caf::anon_send(hub_, register_watches{{{interest_, handle()}}, handle()});
+    if (out.read && sink_->must_wait(/*for_history=*/true))
+      deferred_read_ = out.read;
+    else if (out.read)
+      caf::anon_send(history_, read_history{.request = out.read->request,
+                                            .interest = interest_,
+                                            .first = out.read->first,
+                                            .last = out.read->last,
+                                            .reply_to = handle()});
+    if (out.ended) {
+      sink_->end(*out.ended);
+      self_.quit();
+    }
+  }
+
+  compact_actor& self_;
+  std::shared_ptr<subscriber_sink> sink_;
+  cursor position_;
+  hub_actor hub_;
+  history_actor history_;
+  watch_interest interest_;
   /// These wait for `sink_drained`: the first revision that was left out (0: none), or a read.
-  std::int64_t paused_at = 0;
-  std::optional<cursor_output::reading> deferred_read;
+  std::int64_t paused_at_ = 0;
+  std::optional<cursor_output::reading> deferred_read_;
 };
-
-using subscriber_pointer = subscriber_actor::stateful_pointer<subscriber_state>;
-
-void drop(subscriber_pointer self) {
-  caf::anon_send(self->state.hub, drop_watches{{self}, {}});
-}
-
-void carry_out(subscriber_pointer self, const cursor_output& out) {
-  auto& state = self->state;
-  for (const auto& x : out.events)
-    state.sink->deliver(x.events);
-  if (out.drop)
-    drop(self);
-  if (out.enroll)
-    caf::anon_send(state.hub, register_watches{{{state.interest, self}}, self});
-  if (out.read && state.sink->must_wait(/*for_history=*/true))
-    state.deferred_read = out.read;
-  else if (out.read)
-    caf::anon_send(state.history, read_history{.request = out.read->request,
-                                               .interest = state.interest,
-                                               .first = out.read->first,
-                                               .last = out.read->last,
-                                               .reply_to = self});
-  if (out.ended) {
-    state.sink->end(*out.ended);
-    self->quit();
-  }
-}
-
-void deliver_or_pause(subscriber_pointer self, const watch_events& events) {
-  auto& state = self->state;
-  cursor_output out;
-  if (state.position.live() && state.sink->must_wait(/*for_history=*/false)) {
-    state.paused_at = std::max(state.position.next(), events.batch->first);
-    state.position.pause(out);
-  } else {
-    state.position.on_live(events, out);
-  }
-  carry_out(self, out);
-}
-
-subscriber_actor::behavior_type subscriber(subscriber_pointer self, subscriber_state initial) {
-  self->state = std::move(initial);
-  self->set_exception_handler([self](std::exception_ptr& thrown) {
-    drop(self);
-    self->state.sink->end({.error = errc::internal});
-    return failure_of(thrown);
-  });
-  self->set_exit_handler([self](const caf::exit_msg& message) {
-    drop(self);
-    self->state.sink->on_exit(std::max(self->state.position.next(), self->state.paused_at));
-    self->quit(message.reason);
-  });
-  return {
-    [=](const watch_events& events) { deliver_or_pause(self, events); },
-    [=](const history_part& part) {
-      cursor_output out;
-      self->state.position.on_history(part.request, part.events, part.last, part.error, part.floor,
-                                      out);
-      carry_out(self, out);
-    },
-    [=](const watches_registered& done) {
-      cursor_output out;
-      self->state.position.on_registered(done.published, done.floor, out);
-      carry_out(self, out);
-    },
-    [=](sink_drained) {
-      auto& state = self->state;
-      cursor_output out;
-      out.read = std::exchange(state.deferred_read, std::nullopt);
-      if (state.paused_at > 0)
-        state.position.resume(std::exchange(state.paused_at, 0), out);
-      carry_out(self, out);
-    },
-  };
-}
 
 } // namespace
 
 subscriber_actor spawn_subscriber(const hub_actor& hub, const history_actor& history,
                                   std::shared_ptr<subscriber_sink> sink, watch_interest interest,
                                   std::int64_t start_revision) {
-  subscriber_state state;
-  state.hub = hub;
-  state.history = history;
-  state.sink = std::move(sink);
-  state.interest = interest;
-  cursor_output registration;
-  state.position.resume(start_revision, registration);
-  auto actor = hub->home_system().spawn<caf::lazy_init>(subscriber, std::move(state));
+  auto actor = typed_compact_actor<subscriber_actor, subscriber_state>::spawn(
+    hub->home_system(), hub, history, std::move(sink), interest, start_revision);
   caf::anon_send(hub, register_watches{{{std::move(interest), actor}}, actor});
   return actor;
 }

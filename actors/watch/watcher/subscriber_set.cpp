@@ -5,7 +5,6 @@
 #include "actors/watch/watcher/subscriber.hpp"
 
 #include <algorithm>
-#include <caf/logger.hpp>
 #include <caf/send.hpp>
 #include <thread>
 #include <utility>
@@ -56,8 +55,6 @@ public:
     if (next_ == 0)
       start_after(source.revision());
     actor_ = spawn_subscriber(source.hub, source.history, *place, interest_, next_);
-    // A thread that has spawned holds the system's logger, which the system's destructor waits for.
-    caf::logger::set_current_actor_system(nullptr);
   }
 
   void stop() {
