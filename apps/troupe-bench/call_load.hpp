@@ -14,6 +14,7 @@ class call_source {
 public:
   virtual ~call_source() = default;
 
+  /// The method of the last request().
   virtual rpc_method method() const = 0;
 
   /// The message of call number `call`, in the place of `to`'s content.

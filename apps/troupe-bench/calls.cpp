@@ -22,6 +22,7 @@ std::unique_ptr<call_source> source_of(const settings& chosen) {
   return std::make_unique<range_source>(std::move(space),
                                         range_shape{.keys = chosen.keys,
                                                     .keys_per_range = chosen.keys_per_range,
+                                                    .from_prefix = chosen.from_prefix,
                                                     .serializable = chosen.serializable,
                                                     .verified = chosen.first + chosen.verify,
                                                     .value_size = chosen.value_size});
@@ -129,13 +130,8 @@ std::vector<granted_lease> grant(event_loop& loop, const settings& chosen,
                                  const std::vector<connection*>& over) {
   std::vector<granted_lease> leases;
   grant_source source{chosen.ttl_seconds, &leases};
-  call_load load{source, over, {.total = chosen.leases, .streams = chosen.streams}};
-  loop.add(load);
-  loop.finish([&] { return load.finished(); }, "grants");
-  const auto result = load.take(clock::now());
-  if (result.failed > 0)
-    throw run_failed("leases could not be granted: " + result.errors.begin()->first);
-  loop.remove(load);
+  prepare(loop, {source, over, {.total = chosen.leases, .streams = chosen.streams}},
+          "the lease grants");
   return leases;
 }
 

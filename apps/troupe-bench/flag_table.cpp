@@ -24,6 +24,7 @@ constexpr std::array all_flags{
   flag{"seed", &settings::seed, 0, "N", "Seed from which keys and values are generated."},
   flag{"serializable", &settings::serializable, 0, "", "Use serializable reads, which a member serves locally, instead of linearizable reads."},
   flag{"keys-per-range", &settings::keys_per_range, 1, "N", "Keys to read per call. Above 1, each call is a range read with this limit, within --prefix."},
+  flag{"from-prefix", &settings::from_prefix, 0, "", "Make every call a range read of the first --keys-per-range keys of --prefix."},
   flag{"verify", &settings::verify, 0, "N", "Check that the first N responses contain the values that 'put' writes with the same key and value flags."},
   flag{"watchers", &settings::watchers, 1, "N", "Number of watchers to create."},
   flag{"pipeline", &settings::pipeline, 1, "N", "Number of watch create requests in flight on each stream."},
@@ -38,6 +39,9 @@ constexpr std::array all_flags{
   flag{"attach", &settings::attach, 0, "", "Attach a key to each lease and detect expiry by watching for its deletion, instead of polling the lease list."},
   flag{"renewal-rate", &settings::renewal_rate, 0, "PER_SECOND", "Lease renewals per second."},
   flag{"page-rate", &settings::page_rate, 0, "PER_SECOND", "List pages per second. A page has up to --keys-per-range keys."},
+  flag{"nodes", &settings::nodes, 1, "N", "Number of Kubernetes nodes. Each has a node lease and 30 pods of --value-size bytes. The call rates grow with this number."},
+  flag{"items", &settings::total, 1, "N", "Number of items to pass through the queue. Each takes three calls."},
+  flag{"backlog", &settings::keys, 1, "N", "Number of items that wait in the queue."},
   flag{"calls-to", &settings::calls_to, 0, "FILE", "Write one line per call to FILE: its scheduled start (CLOCK_MONOTONIC) and its latency, both in nanoseconds."},
   flag{"endpoints", &settings::endpoint_list, 0, "HOST:PORT[,...]", "Comma-separated client addresses of the members, as host:port or as http, https, unix or unixs URLs. Any TLS flag turns TLS on for host:port and unix."},
   flag{"cacert", &settings::ca_file, 0, "FILE", "Path to the CA certificates that verify the server's TLS certificate. The default is the system's CAs."},
@@ -81,7 +85,7 @@ constexpr std::array range_flags{
   preset{"key-space", "10000"}, preset{"first", "0"},      preset{"key-size", "32"},
   preset{"value-size", "256"},  preset{"prefix", ""},      preset{"seed", "0"},
   preset{"serializable", ""},   preset{"verify", "0"},     preset{"keys-per-range", "1"},
-  preset{"calls-to", ""},
+  preset{"from-prefix", ""},    preset{"calls-to", ""},
 };
 
 constexpr std::array watch_create_flags{
@@ -123,6 +127,20 @@ constexpr std::array kubernetes_flags{
   preset{"leases", "100"},     preset{"ttl", "60"},          preset{"prefix", "bench/objects/"},
 };
 
+constexpr std::array kubernetes_nodes_flags{
+  preset{"nodes", "5000"},
+  preset{"duration", "300"},
+  preset{"value-size", "5000"},
+  preset{"prefix", "bench/registry/"},
+};
+
+constexpr std::array queue_flags{
+  preset{"items", "5000"},
+  preset{"backlog", "100"},
+  preset{"value-size", "256"},
+  preset{"prefix", "bench/queue/"},
+};
+
 constexpr std::array all_commands{
   command_entry{command::put, "put", "Measures put throughput and latency.", put_flags,
                 "  troupe-bench put --total 1000000 --key-space 1000000\n"
@@ -153,6 +171,13 @@ constexpr std::array all_commands{
   command_entry{command::kubernetes, "kubernetes",
                 "Measures a mix of watched compare-and-puts, lease renewals and paged lists.",
                 kubernetes_flags, "  troupe-bench kubernetes --rate 1000 --duration 30\n"},
+  command_entry{
+    command::kubernetes_nodes, "kubernetes-nodes",
+    "Measures a model of a Kubernetes cluster. Compacts the history of the whole store.",
+    kubernetes_nodes_flags, "  troupe-bench kubernetes-nodes --nodes 500 --duration 60\n"},
+  command_entry{command::queue, "queue",
+                "Measures a queue: one client appends a key, gets the first key and deletes it.",
+                queue_flags, "  troupe-bench queue --items 20000\n"},
 };
 
 } // namespace

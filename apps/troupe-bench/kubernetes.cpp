@@ -97,16 +97,6 @@ private:
   decoder decoder_;
 };
 
-/// Runs an unmeasured load to its end. @throws run_failed if a call fails.
-void prepare(event_loop& loop, call_load load, const std::string& what) {
-  loop.add(load);
-  loop.finish([&] { return load.finished(); }, what);
-  loop.remove(load);
-  const auto result = load.take(clock::now());
-  if (result.failed > 0)
-    throw run_failed(what + " failed: " + result.errors.begin()->first);
-}
-
 } // namespace
 
 outcome run_kubernetes(const settings& chosen) {
@@ -169,10 +159,9 @@ outcome run_kubernetes(const settings& chosen) {
   count("applied updates", applied);
   count("conflicts", updated.succeeded - applied);
   count("complete lists", pages.lists());
-  count("missing events", ledger.missing());
-  count("repeated events", ledger.repeated());
-  count("unexpected events", ledger.unexpected());
-  result.good = result.good && ledger.exact();
+  add_faults(result, "checks", "missing events", ledger.missing());
+  add_faults(result, "checks", "repeated events", ledger.repeated());
+  add_faults(result, "checks", "unexpected events", ledger.unexpected());
   usage.add_to(result.figures);
   return result;
 }

@@ -31,6 +31,10 @@ outcome run(const settings& chosen) {
     return run_expiry(chosen);
   case command::kubernetes:
     return run_kubernetes(chosen);
+  case command::kubernetes_nodes:
+    return run_kubernetes_nodes(chosen);
+  case command::queue:
+    return run_queue(chosen);
   case command::help:
     break;
   }
@@ -52,6 +56,21 @@ std::vector<connection*> connect_all(event_loop& loop, const settings& chosen, s
     result.push_back(&loop.connect(chosen.endpoints[i % chosen.endpoints.size()], stream_window));
   loop.log_in(*result.front());
   return result;
+}
+
+void prepare(event_loop& loop, call_load load, const std::string& what) {
+  loop.add(load);
+  loop.finish([&] { return load.finished(); }, what);
+  loop.remove(load);
+  const auto result = load.take(clock::now());
+  if (result.failed > 0)
+    throw run_failed(what + " failed: " + result.errors.begin()->first);
+}
+
+void add_faults(outcome& to, const std::string& section, const std::string& name,
+                std::uint64_t count) {
+  to.figures.add(section, name, unit::count, static_cast<double>(count));
+  to.good = to.good && count == 0;
 }
 
 void add_load(outcome& to, const std::string& section, const load_result& load) {

@@ -20,6 +20,8 @@ outcome run_watch_create(const settings& chosen);
 outcome run_fanout(const settings& chosen);
 outcome run_expiry(const settings& chosen);
 outcome run_kubernetes(const settings& chosen);
+outcome run_kubernetes_nodes(const settings& chosen);
+outcome run_queue(const settings& chosen);
 
 /// With --handshake, prints `word` and blocks until standard input has a line or ends.
 void handshake(const settings& chosen, const char* word);
@@ -31,6 +33,13 @@ constexpr std::int32_t usual_window = 65'535, large_window = 1 << 24;
 /// Opens `count` connections, at least one, to the endpoints in turn, and then logs in.
 std::vector<connection*> connect_all(event_loop& loop, const settings& chosen, std::uint64_t count,
                                      std::int32_t stream_window);
+
+/// Runs an unmeasured load to its end. @throws run_failed if a call fails.
+void prepare(event_loop& loop, call_load load, const std::string& what);
+
+/// Adds a figure that fails the run unless it is 0.
+void add_faults(outcome& to, const std::string& section, const std::string& name,
+                std::uint64_t count);
 
 /// Adds the load under the name `section`.
 void add_load(outcome& to, const std::string& section, const load_result& load);

@@ -187,15 +187,19 @@ void check_watch(const settings& chosen) {
            + ", so that one stream that watches the key is still read");
 }
 
-void check_kubernetes(const settings& chosen) {
-  if (chosen.duration_seconds == 0)
+void check_scenario(const settings& chosen) {
+  const bool mix = chosen.wanted == command::kubernetes;
+  const bool timed = mix || chosen.wanted == command::kubernetes_nodes;
+  if (timed && chosen.duration_seconds == 0)
     refuse("--duration must be greater than 0");
-  if (chosen.renewal_rate == 0)
+  if (mix && chosen.renewal_rate == 0)
     refuse("--renewal-rate must be greater than 0");
-  if (chosen.page_rate == 0)
+  if (mix && chosen.page_rate == 0)
     refuse("--page-rate must be greater than 0");
-  if (chosen.prefix.empty())
+  if ((timed || chosen.wanted == command::queue || chosen.from_prefix) && chosen.prefix.empty())
     refuse("--prefix must not be empty");
+  if (chosen.from_prefix && chosen.verify > 0 && chosen.keys > 1)
+    refuse("--verify with --from-prefix requires --key-space 1");
 }
 
 /// What --total and --duration mean together: whichever was given, or both.
@@ -234,8 +238,7 @@ settings read_settings(std::span<const std::string> arguments) {
     refuse("--timeout must be greater than 0");
   check_load(result);
   check_watch(result);
-  if (result.wanted == command::kubernetes)
-    check_kubernetes(result);
+  check_scenario(result);
   if (std::ranges::count(entry.flags, "total", &preset::name) != 0)
     settle_end(result, values.given("total"));
   return result;

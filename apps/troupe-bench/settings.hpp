@@ -21,6 +21,8 @@ enum class command : std::uint8_t {
   lease_keepalive,
   lease_expire,
   kubernetes,
+  kubernetes_nodes,
+  queue,
 };
 
 using endpoint = dial::address;
@@ -59,6 +61,7 @@ struct settings {
   std::uint64_t seed = 0;
   bool serializable = false;
   std::uint64_t keys_per_range = 1;
+  bool from_prefix = false;
   std::uint64_t verify = 0;
 
   std::uint64_t watchers = 0;
@@ -77,6 +80,7 @@ struct settings {
 
   double renewal_rate = 0; // per second
   double page_rate = 0;    // per second
+  std::uint64_t nodes = 0;
 
   bool handshake = false;
   std::string calls_to; // empty: nowhere

@@ -30,8 +30,8 @@ rpc_method range_source::method() const {
 }
 
 void range_source::request(std::uint64_t call, std::string& to) {
-  const auto key = space_.key(call % shape_.keys);
-  if (shape_.keys_per_range == 1)
+  const auto key = shape_.from_prefix ? space_.prefix() : space_.key(call % shape_.keys);
+  if (shape_.keys_per_range == 1 && !shape_.from_prefix)
     encode_range(key, "", 0, shape_.serializable, to);
   else
     encode_range(key, mvcc::prefix_end(space_.prefix()), shape_.keys_per_range, shape_.serializable,

@@ -23,6 +23,7 @@ private:
 struct range_shape {
   std::uint64_t keys = 1;
   std::uint64_t keys_per_range = 1;
+  bool from_prefix = false; // every range starts at the prefix
   bool serializable = false;
   /// Answers to calls below this must hold the value of `value_size` that put_source puts.
   std::uint64_t verified = 0;

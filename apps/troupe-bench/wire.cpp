@@ -16,12 +16,14 @@ bool parse(Message& to, std::string_view bytes) {
 
 bool read_event(std::string_view bytes, watch_event& to) {
   etcd::wire_reader event{bytes};
-  std::string_view kv_bytes;
+  std::string_view kv_bytes, prev_bytes;
   while (event.next()) {
     if (event.field() == mvccpb::Event::kTypeFieldNumber)
       to.deleted = event.number() == mvccpb::Event::DELETE;
     else if (event.field() == mvccpb::Event::kKvFieldNumber)
       kv_bytes = event.bytes();
+    else if (event.field() == mvccpb::Event::kPrevKvFieldNumber)
+      prev_bytes = event.bytes();
   }
   etcd::wire_reader kv{kv_bytes};
   while (kv.next()) {
@@ -30,7 +32,11 @@ bool read_event(std::string_view bytes, watch_event& to) {
     else if (kv.field() == mvccpb::KeyValue::kModRevisionFieldNumber)
       to.mod_revision = kv.signed_number();
   }
-  return !event.failed() && !kv.failed();
+  etcd::wire_reader prev{prev_bytes};
+  while (prev.next())
+    if (prev.field() == mvccpb::KeyValue::kModRevisionFieldNumber)
+      to.prev_mod_revision = prev.signed_number();
+  return !event.failed() && !kv.failed() && !prev.failed();
 }
 
 } // namespace
@@ -63,17 +69,41 @@ void encode_page(std::string_view key, std::string_view range_end, std::uint64_t
   request.SerializeToString(&to);
 }
 
-void encode_compare_and_put(std::string_view key, std::int64_t mod_revision, std::string_view value,
-                            std::string& to) {
+void encode_count(std::string_view key, std::string_view range_end, std::string& to) {
+  RangeRequest request;
+  request.set_key(key.data(), key.size());
+  request.set_range_end(range_end.data(), range_end.size());
+  request.set_count_only(true);
+  request.SerializeToString(&to);
+}
+
+void encode_delete(std::string_view key, std::string& to) {
+  DeleteRangeRequest request;
+  request.set_key(key.data(), key.size());
+  request.SerializeToString(&to);
+}
+
+void encode_compact(std::int64_t revision, std::string& to) {
+  CompactionRequest request;
+  request.set_revision(revision);
+  request.SerializeToString(&to);
+}
+
+void encode_compare_and_put(std::string_view key, std::int64_t mod_revision,
+                            std::optional<std::string_view> value, std::string& to) {
   TxnRequest request;
   auto& compare = *request.add_compare();
   compare.set_key(key.data(), key.size());
   compare.set_target(Compare::MOD);
   compare.set_result(Compare::EQUAL);
   compare.set_mod_revision(mod_revision);
-  auto& put = *request.add_success()->mutable_request_put();
-  put.set_key(key.data(), key.size());
-  put.set_value(value.data(), value.size());
+  if (value) {
+    auto& put = *request.add_success()->mutable_request_put();
+    put.set_key(key.data(), key.size());
+    put.set_value(value->data(), value->size());
+  } else {
+    request.add_success()->mutable_request_delete_range()->set_key(key.data(), key.size());
+  }
   request.add_failure()->mutable_request_range()->set_key(key.data(), key.size());
   request.SerializeToString(&to);
 }
@@ -142,11 +172,20 @@ const range_answer* decoder::range(std::string_view bytes) {
     return nullptr;
   seen.kvs.clear();
   for (const auto& each : message.kvs())
-    seen.kvs.push_back({each.key(), each.value()});
+    seen.kvs.push_back({each.key(), each.value(), each.mod_revision(), each.version()});
   seen.revision = message.header().revision();
   seen.count = message.count();
   seen.more = message.more();
   return &seen;
+}
+
+const range_answer* decoder::range_chunk(std::string_view bytes) {
+  etcd::wire_reader chunk{bytes};
+  std::string_view response;
+  while (chunk.next())
+    if (chunk.field() == RangeStreamResponse::kRangeResponseFieldNumber)
+      response = chunk.bytes();
+  return chunk.failed() ? nullptr : range(response);
 }
 
 const update_answer* decoder::compare_and_put(std::string_view bytes) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,9 +18,13 @@ void encode_range(std::string_view key, std::string_view range_end, std::uint64_
 /// A linearizable range at `revision`; 0 is the newest.
 void encode_page(std::string_view key, std::string_view range_end, std::uint64_t limit,
                  std::int64_t revision, std::string& to);
-/// A transaction that puts the key if it has `mod_revision`, and otherwise reads it.
-void encode_compare_and_put(std::string_view key, std::int64_t mod_revision, std::string_view value,
-                            std::string& to);
+void encode_count(std::string_view key, std::string_view range_end, std::string& to);
+void encode_delete(std::string_view key, std::string& to);
+void encode_compact(std::int64_t revision, std::string& to);
+/// A transaction that puts the key if it has `mod_revision`, and otherwise reads it. Without a
+/// value it deletes the key instead of putting it.
+void encode_compare_and_put(std::string_view key, std::int64_t mod_revision,
+                            std::optional<std::string_view> value, std::string& to);
 void encode_watch_create(std::string_view key, std::string_view range_end, std::int64_t watch_id,
                          bool prev_kv, std::string& to);
 /// The server chooses the id.
@@ -33,6 +38,7 @@ std::string decode_token(std::string_view bytes);
 
 struct key_value {
   std::string_view key, value;
+  std::int64_t mod_revision = 0, version = 0;
 };
 
 struct range_answer {
@@ -56,6 +62,7 @@ struct lease_answer {
 struct watch_event {
   std::string_view key;
   std::int64_t mod_revision = 0;
+  std::int64_t prev_mod_revision = 0; // 0 without a previous value
   bool deleted = false;
 };
 
@@ -78,6 +85,7 @@ public:
 
   // Null if the bytes are no such message.
   const range_answer* range(std::string_view bytes);
+  const range_answer* range_chunk(std::string_view bytes); // of a RangeStream
   const update_answer* compare_and_put(std::string_view bytes);
   const lease_answer* lease_grant(std::string_view bytes);
   const lease_answer* lease_keep_alive(std::string_view bytes);

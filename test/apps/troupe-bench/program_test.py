@@ -16,6 +16,7 @@ import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from auth_client import Caller  # noqa: E402
 from etcd_api import Client, EtcdApi  # noqa: E402
 from server_process import Server, free_port, wait_until  # noqa: E402
 
@@ -178,6 +179,45 @@ class WatchAndLease(Load):
             self.assertEqual(result["checks"], {"applied_updates": updates, "conflicts": 0,
                                                 "complete_lists": pages // 3, "missing_events": 0,
                                                 "repeated_events": 0, "unexpected_events": 0})
+
+    def run_with_lost_keys(self, prefix, *arguments):
+        """Deletes the load's keys right before its measured phase. The run must fail; returns its report."""
+        line = [BENCH, *map(str, arguments), "--prefix", f"{prefix}/", "--handshake", "--output", "json",
+                "--endpoints", self.server.address]
+        with subprocess.Popen(line, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+            self.assertEqual(process.stdout.readline(), "begin\n")
+            with Caller(self.server) as caller:
+                caller.call("KV/DeleteRange", key=f"{prefix}/".encode(), range_end=f"{prefix}0".encode())
+            output = process.communicate()[0]
+        self.assertEqual(process.returncode, 1)
+        return json.loads(output.removeprefix("end\n"))
+
+    def test_range_from_prefix_returns_the_first_key(self):
+        for prefix, status in (("first/", 0), ("first/-", 1)):
+            self.run_bench("put", "--total", 1, "--prefix", prefix)
+            self.run_bench("range", "--from-prefix", "--prefix", "first/", "--key-space", 1, "--total", 1,
+                           "--verify", 1, status=status)
+
+    def test_queue_makes_three_calls_per_item_and_refuses_a_used_prefix(self):
+        self.assertEqual(self.run_bench("queue", "--items", 20, "--backlog", 3)["queue"]["calls"], 60)
+        done = bench("queue", "--endpoints", self.server.address)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("keys with the prefix bench/queue/ exist", done.stderr)
+
+    def test_queue_detects_lost_items(self):
+        self.assertEqual(self.run_with_lost_keys("lost-items", "queue", "--items", 5)["queue"]["failed"], 5)
+
+    def test_node_model_makes_every_scheduled_call(self):
+        result = self.run_bench("kubernetes-nodes", "--nodes", 400, "--value-size", 10, "--duration", 0.5)
+        self.assertEqual((result["pods"]["calls"], result["watches_of_pods"]["writes"]), (8, 6))
+        self.assertEqual((result["leases"]["calls"], result["checks"]["lists"]), (20, 6))
+        if self.program == TROUPE:
+            self.assertIn("streamed_list", result)
+
+    def test_node_model_detects_lost_objects(self):
+        result = self.run_with_lost_keys("lost-objects", "kubernetes-nodes", "--nodes", 2, "--duration", 0.1)
+        self.assertEqual((result["checks"]["wrong_lists"], result["checks"]["wrong_counts"]), (6, 3))
+        self.assertEqual((result["leases"]["failed"], result["watches_of_pods"]["wrong_final_states"]), (1, 3))
 
     def test_handshake_brackets_the_measured_phase(self):
         def puts():
