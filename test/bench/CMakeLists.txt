@@ -15,7 +15,7 @@ troupe_test_program(embedded_puts OPTIMIZED LONG SOURCES embedded_puts.cpp LINKS
 set(on_disk --directory ${CMAKE_CURRENT_BINARY_DIR})
 set(programs --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>)
 troupe_python_test(compare_etcd_short SCRIPT compare_etcd
-  ARGUMENTS ${programs} --short --results ${CMAKE_CURRENT_BINARY_DIR}/compare_etcd.json LABELS long TIMEOUT 600)
+  ARGUMENTS ${programs} --short --results ${CMAKE_CURRENT_BINARY_DIR}/compare_etcd.json LABELS long TIMEOUT 1200)
 troupe_python_test(compare_etcd_self_test SCRIPT matrix_test.py LABELS long)
 troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${programs} --calls 2000 --rounds 1
   LABELS long)

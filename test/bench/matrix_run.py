@@ -3,27 +3,32 @@
 import contextlib
 import json
 import shlex
+import statistics
 import subprocess
 import time
 from collections.abc import Callable, Iterator
 
+import api_server_load
 import measure
 from matrix_rows import Calls, Report, Row
-from process_usage import Usage, usage_of
+from pki import Authority
+from process_usage import Usage, usage_of, wait_for_compactions
 from server_process import DIE_WITH_PARENT, Cluster, Server, founding
+from store_steps import Step
 
 Sample = dict[str, float | None]
 
 # The large puts exceed the default quota of 2 GiB on a fast disk.
 SERVER_FLAGS = ("--quota-backend-bytes", str(8 << 30))
-WARM_UP = "put --prefix warm-up/ --total 500 --connections 1 --streams 16"
 
 
 @contextlib.contextmanager
-def cluster(command: str, size: int, parent: str | None) -> Iterator[Cluster]:
-    """Starts a cluster on empty directories and yields its members once one of them leads."""
+def cluster(
+    command: str, size: int, parent: str | None, flags: tuple[str, ...] = (), ca: Authority | None = None
+) -> Iterator[Cluster]:
+    """Starts a cluster on empty directories and yields its members once one of them leads. `ca` enables mutual TLS."""
     with measure.work_directory(parent) as work, contextlib.ExitStack() as stack:
-        members = stack.enter_context(founding(size, shlex.split(command), work, SERVER_FLAGS))
+        members = stack.enter_context(founding(size, shlex.split(command), work, SERVER_FLAGS + flags, authority=ca))
         members.leader()
         yield members
 
@@ -53,19 +58,52 @@ def bench(
     return json.loads(output)
 
 
+def run_steps(load: str, steps: tuple[Step, ...], target: Server) -> None:
+    for step in steps:
+        if isinstance(step, str):
+            bench(load, step, target)
+        else:
+            step(target)
+
+
+def kubeadm_flags(server: str) -> tuple[str, ...]:
+    """Returns the progress interval that kubeadm sets. Before etcd 3.6 the flag has a prefix."""
+    usage = subprocess.run([*shlex.split(server), "--help"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+    name = "watch-progress-notify-interval"
+    return (f"--{name}=5s" if f"--{name}".encode() in usage else f"--experimental-{name}=5s",)
+
+
+def percentiles(latencies: list[float]) -> tuple[int, ...]:
+    """Returns p50 and p99, or nothing if there are too few latencies."""
+    if len(latencies) < 2:
+        return ()
+    cuts = statistics.quantiles(latencies, n=100, method="inclusive")
+    return round(cuts[49]), round(cuts[98])
+
+
 def run_row(row: Row, server: str, load: str, directory: str | None, seconds: float) -> Sample:
     """Measures the row on a new cluster. Costs are sums over the members."""
-    with cluster(server, row.members, directory) as members:
+    with contextlib.ExitStack() as stack:
+        flags, ca = (), None
+        if row.api_server:
+            flags, ca = kubeadm_flags(server), Authority(stack.enter_context(measure.work_directory(directory)) / "pki")
+        members = stack.enter_context(cluster(server, row.members, directory, flags, ca))
         leader = members.leaders()
         target = next(member for member in members if (member in leader) != row.at_follower)
         snapshots: list[list[Usage]] = []
 
         def snapshot() -> None:
+            if row.long or (row.aged and not snapshots):
+                for member in members:
+                    wait_for_compactions(member, min(seconds, 2))
             snapshots.append([usage_of(member.pid) for member in members])
 
-        bench(load, row.prepare or WARM_UP, target)
+        run_steps(load, row.prepare, target)
         if row.command:
             calls = row.read(bench(load, row.command, target, snapshot))
+        elif row.api_server:
+            latencies = api_server_load.run(members, ca, *row.api_server, snapshot)
+            calls = Calls(row.api_server.seconds, None, *percentiles(latencies))
         else:
             time.sleep(seconds / 2)  # lets the work that follows the start and the warm-up finish
             begin = time.monotonic()
@@ -73,6 +111,7 @@ def run_row(row: Row, server: str, load: str, directory: str | None, seconds: fl
             time.sleep(2 * seconds)
             snapshot()
             calls = Calls(time.monotonic() - begin)
+        run_steps(load, row.check, target)
         if members.leaders() != leader:
             raise measure.LoadFailed("the leader changed during the load")
     if calls.count == 0:
@@ -87,4 +126,5 @@ def run_row(row: Row, server: str, load: str, directory: str | None, seconds: fl
         "switches": round(sum(each.switches for each in used) / calls.count, 5),
         "written_bytes": round(sum(each.written_bytes for each in used) / calls.count, 1),
         "peak_rss_bytes": sum(each.peak_rss_bytes for each in used),
+        **(calls.details or {}),
     }

@@ -13,12 +13,31 @@ Results = dict[str, Any]
 BEGIN = "<!-- compare_etcd: begin -->"
 END = "<!-- compare_etcd: end -->"
 NONE = "–"
+# Latencies that only some rows have.
+DETAILS = {
+    "pod_p99_us": "read or write of a pod, p99",
+    "paged_list_us": "paged list of all pods, median",
+    "streamed_list_us": "`RangeStream` of all pods, median",
+    "count_us": "count of all pods, median",
+}
+# The README's table: (text, row, figure, unit).
+HEADLINES = (
+    ("durable puts per second, 1,000 requests in flight", "put-1000", "rate", 1),
+    ("durable puts per second, one client", "put-1", "rate", 1),
+    ("linearizable gets per second, one client", "get-1", "rate", 1),
+    ("lists per second of 500 keys with 30 old versions each", "list-500-aged", "rate", 1),
+    ("KiB written per put of 64 KiB, with compactions", "fill-64k", "written_bytes", 1 << 10),
+    ("one put delivered to 10,000 watchers, median in ms", "watch-10000", "p50_us", 1000),
+    ("10,000 leases expire together: delay after the deadline, p99 in ms", "lease-expire", "p99_us", 1000),
+    ("three members under kube-apiserver, % of a core", "apiserver-busy", "cpu_us", 10_000),
+    ("model of a Kubernetes cluster with 5,000 nodes, % of a core", "nodes-5000", "cpu_us", 10_000),
+)
 
 
 def medians(row: dict[str, Any], figure: str) -> list[float] | None:
     """Returns the median over the rounds for each of the two servers, or None if the row lacks the figure."""
-    sides = [[sample[figure] for sample in samples] for samples in row["samples"]]
-    return None if None in sides[0] else [statistics.median(side) for side in sides]
+    sides = [[sample.get(figure) for sample in samples] for samples in row["samples"]]
+    return None if None in sides[0] + sides[1] else [statistics.median(side) for side in sides]
 
 
 def ratio(row: dict[str, Any], figure: str) -> float | None:
@@ -68,10 +87,28 @@ def cost_table(results: Results) -> str:
     return table(lines)
 
 
-def noise(results: Results) -> str:
+def detail_tables(results: Results) -> list[str]:
+    tables = []
+    for name, row in results["rows"].items():
+        lines = [
+            [text, both(row, key, 1000), factor(ratio(row, key))] for key, text in DETAILS.items() if ratio(row, key)
+        ]
+        if lines:
+            tables.append(table([[f"in `{name}`", "latency, ms", "ratio"], *lines]))
+    return tables
+
+
+def headline_table(results: Results) -> str:
+    lines = [["", "Troupe", results["setup"]["servers"][1]["version"]]]
+    for text, name, figure, unit in HEADLINES:
+        lines.append([text, *(number(value / unit) for value in medians(results["rows"][name], figure))])
+    return table(lines)
+
+
+def noise(rows: dict[str, Any]) -> str:
     """Describes how far the rounds of one server differ in CPU per call."""
     spreads = []
-    for name, row in results["rows"].items():
+    for name, row in rows.items():
         for samples in row["samples"]:
             values = [sample["cpu_us"] for sample in samples]
             spreads.append((100 * (max(values) - min(values)) / statistics.median(values), name))
@@ -80,22 +117,29 @@ def noise(results: Results) -> str:
     return f"Between rounds, CPU per call typically varied by {typical:.0f} %, at most by {widest:.0f} % (`{name}`)."
 
 
+def describe_rounds(results: Results) -> str:
+    repeated = {name: row for name, row in results["rows"].items() if len(row["samples"][0]) > 1}
+    if not repeated:
+        return "One round."
+    once = ", ".join(f"`{name}`" for name in results["rows"] if name not in repeated)
+    return f"Medians of {results['setup']['rounds']} rounds{once and f'; one round of {once}'}.\n{noise(repeated)}"
+
+
 def markdown(results: Results, chart: str | None = None) -> str:
-    """Returns the description of the run and both tables. `chart` is the path of an image to show above them."""
+    """Returns the description of the run and the tables. `chart` is the path of an image to show above them."""
     setup = results["setup"]
     ours, theirs = setup["servers"]
-    rounds = f"Medians of {setup['rounds']} rounds." if setup["rounds"] > 1 else "One round."
-    if setup["rounds"] > 1:
-        rounds += f" {noise(results)}"
+    client = f", with the kube-apiserver of {setup['kubernetes']}" if setup.get("kubernetes") else ""
     parts = [
-        f"{ours['version']} beside {theirs['version']}.\nMachine: {setup['machine']}.\n{rounds}\n"
+        f"{ours['version']} beside {theirs['version']}{client}.\n"
+        f"Machine: {setup['machine']}.\n{describe_rounds(results)}\n"
         f"Each cell is {ours['name']} / {theirs['name']}, and a ratio is the first divided by the second."
     ]
     if setup["short"]:
         parts.append("This was a smoke run with reduced loads. Its figures mean nothing.")
     if chart:
         parts.append(f"![The ratios of rate, p99 latency and CPU per call for each row]({chart})")
-    return "\n\n".join([*parts, speed_table(results), cost_table(results)])
+    return "\n\n".join([*parts, speed_table(results), cost_table(results), *detail_tables(results)])
 
 
 def replace_marked(page: str, text: str) -> str:

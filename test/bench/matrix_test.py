@@ -1,6 +1,7 @@
 """Tests compare_etcd without servers: its reports from saved results, and its usage sampling."""
 
 import json
+import os
 import pathlib
 import subprocess
 import sys
@@ -37,10 +38,13 @@ def results(**setup):
 
 class SavedResults(unittest.TestCase):
     def setUp(self):
-        self.docs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.docs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "docs")
+        self.docs.mkdir()
+        self.readme = self.docs.parent / "README.md"
         self.page = self.docs / "performance.md"
         self.original = f"before\n{matrix_table.BEGIN}\nstale\n{matrix_table.END}\nafter\n"
         self.page.write_text(self.original)
+        self.readme.write_text(self.original)
 
     def report(self, content, *arguments, status=0):
         saved = self.docs / "saved.json"
@@ -57,6 +61,24 @@ class SavedResults(unittest.TestCase):
         self.assertIn("idle, per second | – | – |", output)
         self.assertNotIn("put-16", output)
 
+    def test_names_rows_of_one_round_and_shows_the_details_that_both_servers_have(self):
+        content = results()
+        (sample,) = samples([None], 50)
+        content["rows"]["nodes-5000"]["samples"] = [
+            [sample | {"count_us": 3000, "streamed_list_us": 5}],
+            [sample | {"count_us": 1000, "streamed_list_us": None}],
+        ]
+        output = self.report(content)
+        self.assertIn("Medians of 3 rounds; one round of `nodes-5000`.", output)
+        self.assertIn("| count of all pods, median | 3.00 / 1.00 | 3.00× |", output)
+        self.assertNotIn("RangeStream", output)
+
+    def test_publishing_without_kube_apiserver_fails_before_the_first_row(self):
+        line = [sys.executable, "-B", SCRIPT, "--publish", self.docs]
+        done = subprocess.run(line, capture_output=True, text=True, env=os.environ | {"KUBE_APISERVER": "/nowhere"})
+        self.assertEqual(done.returncode, 2)
+        self.assertRegex(done.stderr, r"\Acompare_etcd: .*cannot find kube-apiserver")
+
     def test_cpu_limit_names_the_rows_above_it(self):
         self.assertIn("CPU per call: get-1\n", self.report(results(), "--cpu-limit", "25", status=1))
         self.assertIn("CPU per call: none\n", self.report(results(), "--cpu-limit", "35"))
@@ -66,6 +88,7 @@ class SavedResults(unittest.TestCase):
         page = self.page.read_text()
         self.assertRegex(page, r"(?s)\Abefore\n.*\(performance\.svg\).*`cluster-idle`.*\nafter\n\Z")
         self.assertNotIn("stale", page)
+        self.assertIn("| durable puts per second, one client | 2,000 | 1,000 |", self.readme.read_text())
         self.report(json.loads((self.docs / "performance.json").read_text()), "--publish", self.docs)
         self.assertEqual(self.page.read_text(), page)
 
@@ -90,9 +113,10 @@ class SavedResults(unittest.TestCase):
         self.assertEqual(float(gain.get("x")), parity)
         self.assertAlmostEqual(float(loss.get("x")) + float(loss.get("width")), parity, delta=0.2)
 
-    def test_the_manual_has_the_markers(self):
-        page = (measure.ROOT / "docs/performance.md").read_text()
-        self.assertIn("\nnew tables\n", matrix_table.replace_marked(page, "new tables"))
+    def test_the_manual_and_the_readme_have_the_markers(self):
+        for path in ("docs/performance.md", "README.md"):
+            page = (measure.ROOT / path).read_text()
+            self.assertIn("\nnew tables\n", matrix_table.replace_marked(page, "new tables"))
 
 
 CHILD = """

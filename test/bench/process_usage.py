@@ -5,10 +5,11 @@ import os
 import pathlib
 import re
 import signal
+import time
 from typing import NamedTuple
 
 import measure
-from server_process import CLOCK_TICKS
+from server_process import CLOCK_TICKS, Server, wait_until
 
 
 class Usage(NamedTuple):
@@ -70,3 +71,17 @@ def threads_of(pid: int) -> list[Thread]:
             fields = rest.split()
             result.append(Thread(name, fields[0], (int(fields[11]) + int(fields[12])) / CLOCK_TICKS))
     return result
+
+
+def wait_for_compactions(server: Server, quiet_seconds: float = 2) -> None:
+    """Waits until Troupe or etcd has written next to nothing, and used under a tenth of a core, for `quiet_seconds`."""
+
+    def is_idle() -> bool:
+        written, cpu = server.written_bytes(), server.cpu_seconds()
+        time.sleep(quiet_seconds)
+        # A compaction writes nothing while it waits for the disk or deletes its inputs.
+        if any(thread.name.startswith("rocksdb:") and thread.state != "S" for thread in threads_of(server.pid)):
+            return False
+        return server.written_bytes() - written < measure.MIB and server.cpu_seconds() - cpu < quiet_seconds / 10
+
+    wait_until(is_idle, "the end of the compactions", 3600)
