@@ -26,6 +26,10 @@ void parse(google::protobuf::MessageLite& message, const blob& body) {
   ensure(service::parse_accepted(message, body.view()), "a validated request can be parsed");
 }
 
+bool needs_values(const etcdserverpb::RangeRequest& request) {
+  return !request.keys_only() || request.sort_target() == etcdserverpb::RangeRequest::VALUE;
+}
+
 bool is_hash(rpc_method method) {
   return method == rpc_method::maintenance_hash || method == rpc_method::maintenance_hash_kv;
 }
@@ -160,7 +164,8 @@ rpc_answer read_core::answer_newest(const read_call& call,
     // The floor stands where it stood: the call itself names what is gone.
     if (newer->compacted() == source->compacted())
       break;
-    source = std::move(newer);
+    // Frequent compactions could interrupt a long list through the cache every time.
+    source = again == 0 ? std::move(newer) : newer->with(mvcc::scan_mode::uncached);
     result = answer(call, source);
   }
   return result;
@@ -232,7 +237,9 @@ rpc_answer read_core::range(const read_call& call, const mvcc::snapshot& source)
     return deny(call, denial);
   range_response_.Clear();
   auto start = meter_.now();
-  const brief_source brief{source, longest_};
+  const auto keys =
+    needs_values(range_request_) ? nullptr : source.with(mvcc::scan_mode::keys_only);
+  const brief_source brief{keys ? *keys : source, longest_};
   // A range returns each key once, so from a store below the limit it needs no measuring. Only the
   // reader of long lists gets far enough for that to matter.
   const bool fits = !range_request_.range_end().empty() && longest_.bytes > unmeasured_bytes
@@ -281,8 +288,7 @@ rpc_answer read_core::transaction(const read_call& call, const mvcc::snapshot& s
       denial != errc::none)
     return deny(call, denial);
   const auto start = meter_.now();
-  const auto cached = source.with_scan_cache();
-  const brief_source brief{*cached, longest_};
+  const brief_source brief{source, longest_};
   // Each pass over the transaction starts with the whole limit.
   std::optional<brief_source> reads;
   const auto next_pass = [&]() -> const brief_source& {
@@ -326,6 +332,8 @@ rpc_answer read_core::open_stream(const read_call& call,
   if (const auto denial = auth::check_request(*auth_, caller_of(call.sender), range_request_);
       denial != errc::none)
     return deny(call, denial);
+  if (!needs_values(range_request_))
+    source = source->with(mvcc::scan_mode::keys_only);
   range_stream stream{std::move(source), range_request_, stream_part_bytes};
   auto first = next_part(call.call, stream);
   if (!first.ends)

@@ -64,6 +64,15 @@ std::string_view name(family which) {
   return "unknown";
 }
 
+read_view::found read_view::visit_known(std::span<const std::string_view> keys, std::int64_t at,
+                                        bool, const shower& show) const {
+  std::string value;
+  for (const auto key : keys)
+    if (const auto result = get_version(key, at, value); result != found::yes || !show(key, value))
+      return result;
+  return found::yes;
+}
+
 std::uint32_t read_feature_level(const read_view& view) {
   return read_number(view, feature_level_key);
 }

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -87,6 +88,13 @@ public:
                                std::int64_t at, const shower& show) const {
     return visit_versions(begin, end, at, show);
   }
+
+  /// Shows the versions of `keys`, which ascend, as of `at`, until `show` returns false. Its cost
+  /// does not depend on the old versions and tombstones between them.
+  /// @param fill_cache whether what it reads enters the engine's cache.
+  /// @returns no at the first key that does not exist; below_floor, possibly after some keys.
+  virtual found visit_known(std::span<const std::string_view> keys, std::int64_t at,
+                            bool fill_cache, const shower& show) const;
 
   /// @param at the revision of the version; may be 0 if that is at or below the floor.
   /// @param value none for a deletion.

@@ -50,10 +50,11 @@ inline std::string_view text(const rocksdb::Slice& slice) {
 /// In every plain family; not shown by visits. See `rocksdb_engine::write_to_all_families`.
 inline constexpr std::string_view marker_key{"\0marker", 7};
 
-/// RocksDB counts in memory of the thread how many keys it compares and the like, for whoever asks;
-/// nobody does, and on a write that is a tenth of its time.
+/// Turns off RocksDB's per-thread counters, which are on by default and take a tenth of a write's
+/// time. A thread that has chosen a higher level, to count its steps, keeps it.
 inline void count_nothing() {
-  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+  if (rocksdb::GetPerfLevel() == rocksdb::PerfLevel::kEnableCount)
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
 }
 
 struct rocksdb_database {

@@ -100,6 +100,44 @@ read_view::found rocksdb_view::visit_uncached(std::string_view begin,
   return scan(options, family::data, begin, end, at, show);
 }
 
+/// `Next` costs a fraction of `Seek`, but only if little lies between two keys. So it may skip a
+/// few entries, and each time that it misses the key, it is tried half as often.
+read_view::found rocksdb_view::visit_known(std::span<const std::string_view> keys, std::int64_t at,
+                                           bool fill_cache, const shower& show) const {
+  count_nothing();
+  const auto stamp = db_.seen_from(at);
+  const auto version = stamp.slice();
+  auto options = read_options();
+  options.timestamp = &version;
+  options.fill_cache = fill_cache;
+  options.max_skippable_internal_keys = 4;
+  const auto entry = make_iterator(options, family::data);
+  if (at < db_.floor)
+    return found::below_floor;
+  const auto is_at = [&](std::string_view key) {
+    if (!entry->Valid() && !entry->status().IsIncomplete())
+      check(entry->status(), db_, "scan", family::data);
+    return entry->Valid() && text(entry->key()) == key;
+  };
+  std::size_t seeks_left = 1;
+  std::size_t backoff = 0;
+  for (const auto key : keys) {
+    if (seeks_left == 0) {
+      entry->Next();
+      seeks_left = backoff = is_at(key) ? 0 : (2 * backoff) + 1;
+    }
+    if (seeks_left > 0) {
+      --seeks_left;
+      entry->Seek(slice(key));
+      if (!is_at(key))
+        return found::no;
+    }
+    if (!show(key, text(entry->value())))
+      break;
+  }
+  return found::yes;
+}
+
 void rocksdb_view::visit_all_versions(const version_visitor& visitor) const {
   const timestamp first{0};
   const timestamp last{UINT64_MAX};

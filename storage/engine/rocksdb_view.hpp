@@ -28,6 +28,8 @@ public:
                                           std::size_t max_bytes, std::string& value) const override;
   found visit_versions(std::string_view begin, std::optional<std::string_view> end, std::int64_t at,
                        const shower& show) const override;
+  found visit_known(std::span<const std::string_view> keys, std::int64_t at, bool fill_cache,
+                    const shower& show) const override;
   bool get(family where, std::string_view key, std::string& value) const override;
   void visit(family where, std::string_view begin, std::optional<std::string_view> end,
              const shower& show) const override;

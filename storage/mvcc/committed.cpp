@@ -52,22 +52,23 @@ std::optional<errc> committed::get_cached(std::string_view key, std::int64_t at,
 
 errc committed::visit(const key_range& range, std::int64_t at,
                       const std::function<bool(const key_value_view&)>& show) const {
-  if (!scans_)
-    return scan(range, at, show);
-  return scans_->visit(range, at, show, [this, at](const key_range& part, const auto& take) {
-    return scan(part, at, take);
-  });
+  return scan(range, at,
+              mode_ == scan_mode::keys_only ? scan_fields::key_and_head : scan_fields::all, show);
 }
 
-errc committed::scan(const key_range& range, std::int64_t at,
-                     const scan_cache::visitor& show) const {
-  key_head head;
-  return to_errc(view_.visit_versions(range.begin, end_of(range), at,
-                                      [&](std::string_view key, std::string_view record) {
-                                        const auto skip = decode_head(record, head);
-                                        return show({key, record.substr(skip), head.create_revision,
-                                                     head.mod_revision, head.version, head.lease});
-                                      }));
+errc committed::scan(const key_range& range, std::int64_t at, scan_fields fields,
+                     const range_scan::visitor& show) const {
+  if (range.single()) {
+    std::optional<key_value> found;
+    const auto error = get(range.begin, at, found);
+    if (found)
+      show(found->view());
+    return error;
+  }
+  if (at < engine_.floor())
+    return errc::compacted;
+  range_scan read{view_, ranges_, at, fields, show};
+  return mode_ == scan_mode::uncached ? read.run_uncached(range) : read.run(range);
 }
 
 errc committed::visit_keys(const key_range& range, std::int64_t at,
@@ -96,7 +97,7 @@ errc committed::count(const key_range& range, std::int64_t at, std::int64_t& key
 errc committed::walk(const key_range& range, std::int64_t at, std::int64_t& keys) const {
   if (range.empty())
     return errc::none;
-  return visit(range, at, [&](const key_value_view&) {
+  return scan(range, at, scan_fields::key, [&](const key_value_view&) {
     ++keys;
     return true;
   });

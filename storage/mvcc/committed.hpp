@@ -2,8 +2,8 @@
 
 #include "storage/engine/engine.hpp"
 #include "storage/mvcc/count_index.hpp"
-#include "storage/mvcc/scan_cache.hpp"
-#include "storage/mvcc/source.hpp"
+#include "storage/mvcc/range_scan.hpp"
+#include "storage/mvcc/snapshot.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -16,12 +16,13 @@ namespace troupe::mvcc {
 /// engine's floor.
 class committed {
 public:
-  committed(const storage::read_view& view, const count_index& counts)
-      : view_(view), counts_(counts) {}
+  committed(const storage::engine& engine, const count_index& counts, range_cache& ranges)
+      : engine_(engine), view_(engine.latest()), counts_(counts), ranges_(ranges) {}
 
-  /// Gives this object a new, empty `scan_cache`. From then on it is for one thread at a time.
-  void reset_scan_cache() {
-    scans_.emplace();
+  /// See `snapshot::with`.
+  void set_mode(scan_mode mode) {
+    if (mode_ != scan_mode::uncached)
+      mode_ = mode;
   }
 
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const;
@@ -36,12 +37,15 @@ public:
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
 private:
-  errc scan(const key_range& range, std::int64_t at, const scan_cache::visitor& show) const;
+  errc scan(const key_range& range, std::int64_t at, scan_fields fields,
+            const range_scan::visitor& show) const;
   errc walk(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
+  const storage::engine& engine_;
   const storage::read_view& view_;
   const count_index& counts_;
-  mutable std::optional<scan_cache> scans_;
+  range_cache& ranges_;
+  scan_mode mode_ = scan_mode::cached;
 };
 
 } // namespace troupe::mvcc

@@ -31,9 +31,7 @@ open_batch::open_batch(storage::engine& engine, const committed& below, store_st
                        std::size_t head_cache_bytes)
     : engine_(engine), below_(below), state_(opened), committed_revision_(opened.revision),
       feature_level_(storage::read_feature_level(engine.latest())), heads_(head_cache_bytes),
-      batch_(engine.make_batch()) {
-  below_.reset_scan_cache();
-}
+      batch_(engine.make_batch()) {}
 
 errc open_batch::get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const {
   found.reset();
@@ -124,6 +122,7 @@ void open_batch::erase(std::string_view key, std::int64_t sub) {
   move_attachment(key, head.head.lease, {});
   state_.digest->replace(head.hash, 0);
   obsoleted_ += {2, 2 * key.size() + head.value_bytes};
+  create_revisions_.push_back(head.head.create_revision);
   head = {head_cache::known::absent, {}, 0, 0};
   changes_.push_back({main, -1, e.kv.key});
   add(std::move(e), true);
@@ -312,9 +311,9 @@ open_batch::written open_batch::commit(entry_id applied) {
   batch_->put(family::meta, state_key, encode_state(state_));
   engine_.write(*batch_);
   batch_->clear();
-  below_.reset_scan_cache();
   committed_revision_ = state_.revision;
-  return {overlay_.take(), std::exchange(changes_, {}), std::exchange(obsoleted_, {})};
+  return {overlay_.take(), std::exchange(changes_, {}), std::exchange(obsoleted_, {}),
+          std::exchange(create_revisions_, {})};
 }
 
 } // namespace troupe::mvcc

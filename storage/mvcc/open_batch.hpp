@@ -78,6 +78,8 @@ public:
     std::vector<count_index::change> changes;
     /// Versions that the batch overwrote or deleted, and its tombstones.
     storage::version_totals obsoleted;
+    /// Of the deleted keys, in the order of their events.
+    std::vector<std::int64_t> create_revisions;
   };
 
   /// Writes the batch to the engine and starts the next.
@@ -105,8 +107,7 @@ private:
   void write_plain();
 
   storage::engine& engine_;
-  /// Its scan cache lasts for one batch.
-  committed below_;
+  const committed& below_;
   store_state state_;
   std::int64_t committed_revision_;
   std::uint32_t feature_level_;
@@ -115,6 +116,7 @@ private:
   overlay overlay_;
   std::array<plain_overlay, storage::family_count> plain_;
   std::vector<count_index::change> changes_;
+  std::vector<std::int64_t> create_revisions_;
   std::unique_ptr<storage::write_batch> batch_;
   /// Reused for every record.
   std::string record_;

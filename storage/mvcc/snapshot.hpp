@@ -10,6 +10,16 @@
 
 namespace troupe::mvcc {
 
+/// How a snapshot reads ranges.
+enum class scan_mode : std::uint8_t {
+  /// Through the `range_cache`. A visit can fail with errc::compacted after it has shown some keys.
+  cached,
+  /// The same, but `visit` may show empty values, which saves reading them.
+  keys_only,
+  /// From the engine alone. A visit that has shown a key completes despite any compaction.
+  uncached
+};
+
 /// What was committed when it was made: revision() and compacted() stay as they are, whatever is
 /// written meanwhile. For one thread at a time; must end before its store. It holds no resources:
 /// if history that it could read is removed while it is used, reads answer errc::compacted.
@@ -21,8 +31,8 @@ public:
                                          std::size_t max_bytes,
                                          std::optional<key_value>& found) const = 0;
 
-  /// Returns a copy with a `scan_cache`, for one request that may scan the same keys many times.
-  virtual std::unique_ptr<source> with_scan_cache() const = 0;
+  /// Returns a copy that reads ranges in `mode`. A copy of an uncached snapshot stays uncached.
+  virtual std::unique_ptr<snapshot> with(scan_mode mode) const = 0;
 
   /// Changes below it may be gone, and are for good soon: at least compacted(), and above it once a
   /// later compaction has begun.

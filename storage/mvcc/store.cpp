@@ -77,14 +77,16 @@ class store::state {
 public:
   state(storage::engine& on, const store_options& options)
       : engine(on), opened(open_state(on.latest())),
-        counts(options.count, opened.revision, !has_keys(on.latest())), below(on.latest(), counts),
-        batch(on, below, opened, options.head_cache_bytes), revision(opened.revision),
-        compacted(opened.compacted), events_floor(opened.compacted),
+        counts(options.count, opened.revision, !has_keys(on.latest())),
+        ranges(options.range_cache_bytes, options.range_page_keys, opened.revision),
+        below(on, counts, ranges), batch(on, below, opened, options.head_cache_bytes),
+        revision(opened.revision), compacted(opened.compacted), events_floor(opened.compacted),
         stored_at_open(on.stored_versions()) {}
 
   storage::engine& engine;
   const store_state opened; // with a digest
   count_index counts;
+  range_cache ranges;
   const committed below;
 
   // The applier's.
@@ -256,9 +258,9 @@ public:
     return readable == errc::none ? below_.get_cached(key, at, max_bytes, found) : readable;
   }
 
-  std::unique_ptr<source> with_scan_cache() const override {
+  std::unique_ptr<mvcc::snapshot> with(scan_mode mode) const override {
     auto copy = std::make_unique<reader>(*this);
-    copy->below_.reset_scan_cache();
+    copy->below_.set_mode(mode);
     return copy;
   }
 
@@ -431,6 +433,7 @@ std::vector<event> store::commit(entry_id applied) {
   ensure(!state_->txn_open, "no transaction is open");
   state_->events_floor = state_->batch.state().compacted;
   auto written = state_->batch.commit(applied);
+  state_->ranges.apply(written.events, written.create_revisions);
   state_->counts.add(std::move(written.changes));
   state_->obsolete.append({state_->revision, state_->batch.state().revision, written.obsoleted});
   state_->revision = state_->batch.state().revision;

@@ -43,6 +43,9 @@ struct store_options {
   /// For the heads of keys written last, so that a put need not read the engine.
   std::size_t head_cache_bytes = std::size_t{32} << 20;
   count_limits count;
+  /// The memory of the `range_cache`, and the most keys in one of its pages.
+  std::size_t range_cache_bytes = std::size_t{32} << 20;
+  std::size_t range_page_keys = 128;
 };
 
 /// The result of removing compacted history from the engine.

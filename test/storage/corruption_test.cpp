@@ -103,7 +103,7 @@ protected:
     for (int i = 1; i <= records; ++i) {
       const auto key = "r" + std::to_string(1000 + i);
       kv.put(family::lease, lease_key(lease_id{i}), "lease");
-      kv.begin()->put(key + noise(), "value", lease_id{i}, false);
+      kv.begin()->put(keys.emplace_back(key + noise()), "value", lease_id{i}, false);
       for (const auto where : {family::auth, family::member, family::meta, family::v2})
         kv.put(where, key, noise());
       commit(kv);
@@ -122,7 +122,7 @@ protected:
     return results;
   }
 
-  static void scan(storage::engine& engine, store& kv, std::map<std::string, std::string>& out) {
+  void scan(storage::engine& engine, store& kv, std::map<std::string, std::string>& out) const {
     std::string seen;
     const auto note = [&](std::string_view key, std::string_view value) {
       seen.append(key).append(value);
@@ -140,6 +140,10 @@ protected:
                            [&](const key_value_view& each) { return note(each.key, each.value); });
     };
     run("data", range);
+    run("known keys", [&] {
+      const std::vector<std::string_view> known{keys.begin(), keys.end()};
+      engine.latest().visit_known(known, kv.revision(), true, note);
+    });
     for (const auto where :
          {family::events, family::lease, family::auth, family::member, family::meta, family::v2})
       run(name(where), [&] { kv.visit(where, {}, std::nullopt, note); });
@@ -192,6 +196,7 @@ protected:
 
   storage::rocksdb_machine machine;
   std::vector<storage::table_file> files;
+  std::vector<std::string> keys;
 };
 
 TEST_P(corrupt_table, every_scan_is_complete_or_reports_corruption) {

@@ -96,7 +96,9 @@ private:
       *engine_, store_options{pick(2) ? 400 + pick(8000) : 0,
                               {.bucket_keys = 1 + pick(4),
                                .max_buckets = 1 + pick(30),
-                               .recent_bytes = pick(2) ? std::size_t{1} << 20 : pick(2000)}});
+                               .recent_bytes = pick(2) ? std::size_t{1} << 20 : pick(2000)},
+                              std::size_t{1000} << pick(10),
+                              1 + pick(8)});
     working_ = worlds_.back();
     dirty_ = false;
   }

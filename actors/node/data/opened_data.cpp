@@ -31,9 +31,10 @@ namespace troupe {
 
 namespace {
 
-/// Shares of the memory budget; what is left is for connections, messages and the log's tail.
+/// Shares of the memory budget; the rest is for unsent output and watch events.
 constexpr std::uint64_t engine_share = 2;
-constexpr std::uint64_t head_cache_share = 8;
+/// The head cache and the range cache each take so many 32nds.
+constexpr std::uint64_t key_cache_32nds = 3;
 
 std::vector<founding_member> founders(const node_config& config) {
   if (!config.initial_cluster.empty())
@@ -143,9 +144,10 @@ void read_entries(opened_data& data) {
 void open_state(opened_data& data, std::unique_ptr<storage::engine> engine,
                 const node_config& config) {
   data.engine = std::move(engine);
+  const auto cache_bytes = config.memory_budget_bytes / 32 * key_cache_32nds;
   data.store = std::make_unique<mvcc::store>(
     *data.engine,
-    mvcc::store_options{.head_cache_bytes = config.memory_budget_bytes / head_cache_share});
+    mvcc::store_options{.head_cache_bytes = cache_bytes, .range_cache_bytes = cache_bytes});
 }
 
 /// In place of the state that is not to be used.

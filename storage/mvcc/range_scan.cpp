@@ -1,0 +1,130 @@
+#include "storage/mvcc/range_scan.hpp"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace troupe::mvcc {
+
+namespace {
+
+/// A long scan passes its keys to the cache in portions of this size.
+constexpr std::size_t bytes_per_load = std::size_t{256} << 10;
+
+key_value_view decode_version(std::string_view key, std::string_view record) {
+  key_head head;
+  record.remove_prefix(decode_head(record, head));
+  return {key, record, head.create_revision, head.mod_revision, head.version, head.lease};
+}
+
+} // namespace
+
+errc range_scan::run(key_range range) {
+  while (!range.empty()) {
+    cache_.find(range, at_, part_);
+    auto error = errc::none;
+    if (part_.state == range_cache::part::cached)
+      error = show_cached();
+    else if (part_.state == range_cache::part::missing)
+      error = scan_and_load({range.begin, part_.end});
+    else
+      error = run_uncached({range.begin, part_.end});
+    if (error != errc::none || stopped_ || !part_.end)
+      return error;
+    range.begin = *part_.end;
+  }
+  return errc::none;
+}
+
+errc range_scan::run_uncached(const key_range& range) {
+  return scan_engine(range, [this](std::string_view key, std::string_view record) {
+    return show(decode_version(key, record));
+  });
+}
+
+errc range_scan::show_cached() {
+  const auto is_complete = [this](const cached_key& key) {
+    return fields_ == scan_fields::key
+           || (key.head.mod_revision <= at_ && (fields_ != scan_fields::all || key.has_value()));
+  };
+  auto next = part_.keys.begin();
+  const auto show_complete = [&] {
+    for (; !stopped_ && next != part_.keys.end() && is_complete(*next); ++next)
+      show(next->view());
+  };
+  show_complete();
+  if (stopped_)
+    return errc::none;
+  std::vector<std::string_view> incomplete;
+  for (const auto& key : part_.keys) {
+    key_bytes_ += key.memory_bytes() - key.value_bytes();
+    if (!is_complete(key))
+      incomplete.push_back(key.key());
+  }
+  if (incomplete.empty())
+    return errc::none;
+
+  storage::version_totals fetched;
+  std::vector<cached_key> wanted;
+  const auto result = view_.visit_known(
+    incomplete, at_, part_.fill_engine_cache, [&](std::string_view key, std::string_view record) {
+      const auto kv = decode_version(key, record);
+      fetched += {1, record.size()};
+      if (kv.value.size() < part_.wanted_value_bytes && next->head.mod_revision <= at_)
+        wanted.emplace_back(kv, true);
+      show(kv);
+      ++next;
+      show_complete();
+      return !stopped_;
+    });
+  if (result == storage::read_view::found::below_floor)
+    return errc::compacted;
+  if (result == storage::read_view::found::no)
+    throw storage::storage_error{errc::data_damaged,
+                                 "the database is corrupt: a key created at revision "
+                                   + std::to_string(next->head.create_revision)
+                                   + " is missing at revision " + std::to_string(at_)};
+  cache_.record_fetch(incomplete.front(), fetched, std::move(wanted));
+  return errc::none;
+}
+
+errc range_scan::scan_and_load(key_range gap) {
+  std::vector<cached_key> keys;
+  auto loaded_bytes = key_bytes_;
+  auto begin = gap.begin;
+  const auto has_room = [this] { return key_bytes_ < cache_.key_budget_bytes(); };
+  const auto load_until = [&](std::optional<std::string> end) {
+    auto portion = std::exchange(keys, {});
+    if (portion.size() >= part_.min_load_keys)
+      cache_.load({begin, std::move(end)}, at_, std::move(portion));
+    loaded_bytes = key_bytes_;
+  };
+  const auto error = scan_engine(gap, [&](std::string_view key, std::string_view record) {
+    const auto kv = decode_version(key, record);
+    const bool more = show(kv);
+    if (!has_room())
+      return more;
+    key_bytes_ += keys.emplace_back(kv, false).memory_bytes();
+    if (!more || !has_room() || key_bytes_ - loaded_bytes >= bytes_per_load) {
+      auto end = std::string{key} + '\0';
+      load_until(end);
+      begin = std::move(end);
+    }
+    return more;
+  });
+  if (error == errc::none && !stopped_ && has_room())
+    load_until(std::move(gap.end));
+  return error;
+}
+
+errc range_scan::scan_engine(const key_range& range, const storage::read_view::shower& take) const {
+  const auto result = view_.visit_versions(range.begin, range.end, at_, take);
+  return result == storage::read_view::found::below_floor ? errc::compacted : errc::none;
+}
+
+bool range_scan::show(const key_value_view& kv) {
+  stopped_ = !show_(kv);
+  return !stopped_;
+}
+
+} // namespace troupe::mvcc

@@ -1,0 +1,51 @@
+#pragma once
+
+#include "storage/engine/engine.hpp"
+#include "storage/mvcc/range_cache.hpp"
+#include "storage/mvcc/source.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+
+namespace troupe::mvcc {
+
+/// What a scan must show of each key. The other fields are unspecified.
+enum class scan_fields : std::uint8_t { key, key_and_head, all };
+
+/// One read of a range at a committed revision. It takes the keys from the `range_cache`, fetches
+/// the versions that are not there from the engine, and scans and loads the gaps.
+class range_scan {
+public:
+  using visitor = std::function<bool(const key_value_view&)>;
+
+  /// The references must outlive the scan. `show` runs without a lock, and may use the store.
+  range_scan(const storage::read_view& view, range_cache& cache, std::int64_t at,
+             scan_fields fields, const visitor& show)
+      : view_(view), cache_(cache), at_(at), fields_(fields), show_(show) {}
+
+  /// As `source::visit`. Returns errc::compacted after some keys if the engine's floor passes the
+  /// revision meanwhile. @throws storage_error data_damaged if the engine lacks a cached key.
+  errc run(key_range range);
+
+  /// Scans with one iterator of the engine, which a later compaction cannot interrupt.
+  errc run_uncached(const key_range& range);
+
+private:
+  errc show_cached();
+  errc scan_and_load(key_range gap);
+  errc scan_engine(const key_range& range, const storage::read_view::shower& take) const;
+  bool show(const key_value_view& kv);
+
+  const storage::read_view& view_;
+  range_cache& cache_;
+  const std::int64_t at_;
+  const scan_fields fields_;
+  const visitor& show_;
+  range_cache::part part_;
+  bool stopped_ = false;
+  /// The cache memory of the keys so far. Loading ends before the scan would evict its own start.
+  std::size_t key_bytes_ = 0;
+};
+
+} // namespace troupe::mvcc
