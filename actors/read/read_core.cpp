@@ -342,12 +342,14 @@ rpc_answer read_core::open_stream(const read_call& call,
 }
 
 rpc_answer read_core::next_part(call_id call, range_stream& stream) {
-  etcdserverpb::RangeStreamResponse response;
-  if (auto error = stream.next(response); error != errc::none)
+  etcdserverpb::RangeResponse response;
+  if (auto error = stream.next(range_keys_, response); error != errc::none) {
+    range_keys_.clear();
     return refuse_with(call, error);
+  }
   if (stream.done())
-    fill(*response.mutable_range_response()->mutable_header());
-  auto part = reply(call, response);
+    fill(*response.mutable_header());
+  auto part = reply_with(call, range_keys_.finish(response, true));
   part.ends = stream.done();
   return part;
 }

@@ -51,7 +51,7 @@ void range_encoder::unmapper::operator()(std::uint8_t* pages) const {
   ::munmap(pages, bytes);
 }
 
-void range_encoder::add(const mvcc::key_value_view& kv, bool with_value) {
+std::size_t range_encoder::add(const mvcc::key_value_view& kv, bool with_value) {
   using mvccpb::KeyValue;
   const auto value = with_value ? kv.value : std::string_view{};
   const auto size = field_size(kv.key) + field_size(kv.create_revision)
@@ -67,18 +67,28 @@ void range_encoder::add(const mvcc::key_value_view& kv, bool with_value) {
   to = write_field(to, KeyValue::kLeaseFieldNumber, kv.lease.value);
   end_ = static_cast<std::size_t>(to - buffer_.get());
   ++keys_;
+  return size;
 }
 
-blob range_encoder::finish(const etcdserverpb::RangeResponse& rest) {
+blob range_encoder::finish(const etcdserverpb::RangeResponse& rest, bool streamed) {
   using etcdserverpb::RangeResponse;
   auto* end = make_room(2 * max_number_field_bytes);
   end = write_field(end, RangeResponse::kMoreFieldNumber, rest.more() ? 1 : 0);
   end = write_field(end, RangeResponse::kCountFieldNumber, rest.count());
   const auto header_bytes = rest.header().ByteSizeLong();
-  ensure(2 + header_bytes <= header_room, "a response header fits its reserved space");
-  auto* begin = buffer_.get() + header_room - header_bytes - 2;
-  rest.header().SerializeWithCachedSizesToArray(
-    write_length(begin, RangeResponse::kHeaderFieldNumber, header_bytes));
+  ensure(max_number_field_bytes + 2 + header_bytes <= header_room,
+         "a response header fits its reserved space");
+  auto* begin = buffer_.get() + header_room;
+  if (rest.has_header()) {
+    begin -= 2 + header_bytes;
+    rest.header().SerializeWithCachedSizesToArray(
+      write_length(begin, RangeResponse::kHeaderFieldNumber, header_bytes));
+  }
+  if (streamed) {
+    const auto length = static_cast<std::size_t>(end - begin);
+    begin -= 1 + coded::VarintSize64(length);
+    write_length(begin, etcdserverpb::RangeStreamResponse::kRangeResponseFieldNumber, length);
+  }
   const std::string_view bytes{reinterpret_cast<const char*>(begin),
                                static_cast<std::size_t>(end - begin)};
   auto result = bytes.size() <= kept_bytes

@@ -17,8 +17,8 @@ public:
   /// A response up to this size is copied out, and the buffer is kept for the next one.
   static constexpr std::size_t kept_bytes = std::size_t{4} << 20;
 
-  /// @throws std::bad_alloc.
-  void add(const mvcc::key_value_view& kv, bool with_value);
+  /// Returns the size of the serialized KeyValue. @throws std::bad_alloc.
+  std::size_t add(const mvcc::key_value_view& kv, bool with_value);
 
   /// The number of keys added since the last `clear` or `finish`.
   std::int64_t keys() const {
@@ -26,8 +26,9 @@ public:
   }
 
   /// Returns the bytes that protobuf would write for `rest` with the added keys, and clears the
-  /// encoder. @pre `rest` has a header and no keys.
-  blob finish(const etcdserverpb::RangeResponse& rest);
+  /// encoder. @pre `rest` has no keys.
+  /// @param streamed wraps the response in a RangeStreamResponse.
+  blob finish(const etcdserverpb::RangeResponse& rest, bool streamed = false);
 
   void clear();
 

@@ -298,21 +298,4 @@ std::size_t measure(const mvcc::source& source, const RangeRequest& request, std
   return picks ? smallest * static_cast<std::size_t>(std::min(passed, wanted)) : bytes;
 }
 
-errc append_page(const mvcc::source& source, const key_range& range, std::int64_t at,
-                 const page_size& size, bool keys_only, key_value_list& kvs, bool& more) {
-  more = false;
-  std::int64_t taken = 0;
-  std::size_t bytes = 0;
-  return source.visit(range, at, [&](const key_value_view& kv) {
-    if (taken == size.keys || bytes >= size.bytes) {
-      more = true;
-      return false;
-    }
-    assign(*kvs.Add(), kv, !keys_only);
-    ++taken;
-    bytes += kvs.rbegin()->ByteSizeLong();
-    return true;
-  });
-}
-
 } // namespace troupe::read

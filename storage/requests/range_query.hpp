@@ -38,15 +38,4 @@ std::size_t measure(const mvcc::source& source, const etcdserverpb::RangeRequest
                     std::size_t enough,
                     const std::function<bool(std::string_view key)>& hidden = nullptr);
 
-/// Where a page ends: as soon as it has so many keys, or so many bytes.
-struct page_size {
-  std::int64_t keys = 0;
-  std::size_t bytes = 0;
-};
-
-/// Appends the first keys of `range` at revision `at`. @pre size.keys > 0, size.bytes > 0.
-/// @param more set if the range holds a further key.
-errc append_page(const mvcc::source& source, const mvcc::key_range& range, std::int64_t at,
-                 const page_size& size, bool keys_only, key_value_list& kvs, bool& more);
-
 } // namespace troupe::read

@@ -1,7 +1,6 @@
 #include "storage/requests/range_stream.hpp"
 
 #include "messages/ensure.hpp"
-#include "storage/requests/range_query.hpp"
 
 #include <limits>
 #include <utility>
@@ -19,13 +18,11 @@ range_stream::range_stream(std::shared_ptr<const mvcc::source> source,
       rest_(mvcc::key_range::of(request.key(), request.range_end())),
       limit_(request.limit() > 0 ? request.limit() : std::numeric_limits<std::int64_t>::max()) {}
 
-errc range_stream::next(etcdserverpb::RangeStreamResponse& response) {
+errc range_stream::next(range_encoder& keys, RangeResponse& response) {
   ensure(!done(), "a finished stream is not read again");
   auto error = source_->check(at_);
-  if (error == errc::none) {
-    auto& range = *response.mutable_range_response();
-    error = count_only_ ? count_only(range) : next_page(range);
-  }
+  if (error == errc::none)
+    error = count_only_ ? count_only(response) : next_page(keys, response);
   if (error != errc::none)
     source_.reset();
   return error;
@@ -40,17 +37,21 @@ errc range_stream::count_only(RangeResponse& response) {
   return error;
 }
 
-errc range_stream::next_page(RangeResponse& response) {
+errc range_stream::next_page(range_encoder& keys, RangeResponse& response) {
   bool more = false;
-  auto error = append_page(*source_, rest_, at_, {limit_ - sent_, target_bytes_}, keys_only_,
-                           *response.mutable_kvs(), more);
+  std::size_t bytes = 0;
+  auto error = source_->visit(mvcc::key_range{rest_}, at_, [&](const mvcc::key_value_view& kv) {
+    more = sent_ == limit_ || bytes >= target_bytes_;
+    if (more) {
+      rest_.begin = kv.key;
+      return false;
+    }
+    bytes += keys.add(kv, !keys_only_);
+    ++sent_;
+    return true;
+  });
   if (error != errc::none)
     return error;
-  sent_ += response.kvs_size();
-  if (more) {
-    rest_.begin = response.kvs().rbegin()->key();
-    rest_.begin.push_back('\0');
-  }
   if (more && sent_ < limit_)
     return errc::none;
   std::int64_t left = 0;

@@ -3,6 +3,7 @@
 #include "messages/errc.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "storage/mvcc/source.hpp"
+#include "storage/requests/range_encoder.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -21,10 +22,11 @@ public:
   range_stream(std::shared_ptr<const mvcc::source> source,
                const etcdserverpb::RangeRequest& request, std::size_t target_bytes);
 
-  /// Produces the next message into `response`, which is empty. @pre !done().
+  /// Produces the next message: its keys into `keys` and the rest into `response`.
+  /// @pre both are empty; !done().
   /// @returns errc::compacted or errc::future_revision by the request's revision; after any failure
   /// the stream is done and `response` unspecified.
-  errc next(etcdserverpb::RangeStreamResponse& response);
+  errc next(range_encoder& keys, etcdserverpb::RangeResponse& response);
 
   /// True once the last message was produced.
   bool done() const {
@@ -33,7 +35,7 @@ public:
 
 private:
   errc count_only(etcdserverpb::RangeResponse& response);
-  errc next_page(etcdserverpb::RangeResponse& response);
+  errc next_page(range_encoder& keys, etcdserverpb::RangeResponse& response);
 
   /// Empty once done.
   std::shared_ptr<const mvcc::source> source_;

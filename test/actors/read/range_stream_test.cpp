@@ -28,6 +28,16 @@ protected:
     backend->commit();
   }
 
+  static errc read_next(range_stream& stream, RangeStreamResponse& response) {
+    range_encoder keys;
+    RangeResponse rest;
+    const auto error = stream.next(keys, rest);
+    const std::string bytes{keys.finish(rest, true).view()};
+    EXPECT_TRUE(response.ParseFromString(bytes));
+    EXPECT_EQ(response.SerializeAsString(), bytes);
+    return error;
+  }
+
   std::vector<RangeResponse> messages(const std::string& text, std::size_t target_bytes = target) {
     auto request = parse<RangeRequest>(text);
     EXPECT_EQ(service::check_stream(request), errc::none);
@@ -35,7 +45,7 @@ protected:
     std::vector<RangeResponse> all;
     while (!stream.done()) {
       RangeStreamResponse response;
-      last_error = stream.next(response);
+      last_error = read_next(stream, response);
       if (last_error == errc::none)
         all.push_back(response.range_response());
     }
@@ -103,13 +113,13 @@ TEST_P(range_stream_test, later_writes_do_not_show) {
   range_stream stream{backend->snapshot(), parse<RangeRequest>(R"(key: "k" range_end: "l")"),
                       target};
   RangeStreamResponse first;
-  ASSERT_EQ(stream.next(first), errc::none);
+  ASSERT_EQ(read_next(stream, first), errc::none);
   put(R"(key: "k1024" value: "w")");
   delete_range(R"(key: "k1023")");
   RangeResponse rest;
   while (!stream.done()) {
     RangeStreamResponse next;
-    ASSERT_EQ(stream.next(next), errc::none);
+    ASSERT_EQ(read_next(stream, next), errc::none);
     rest.MergeFrom(next.range_response());
   }
   ASSERT_EQ(rest.kvs_size(), 15);
