@@ -9,6 +9,7 @@
 #include <caf/policy/tcp.hpp>
 #include <cerrno>
 #include <sys/socket.h>
+#include <utility>
 
 namespace troupe {
 
@@ -16,7 +17,8 @@ namespace {
 
 namespace network = caf::io::network;
 
-/// CAF's TCP policy, except that the end of the input is not a failure.
+/// CAF's TCP policy, except that the end of the input is not a failure, and that a short read ends
+/// the socket's turn.
 class half_close_policy : public caf::policy::tcp {
 public:
   half_close_policy(caf::io::scribe& owner, network::default_multiplexer& multiplexer)
@@ -24,8 +26,12 @@ public:
 
   // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): CAF binds policies statically.
   network::rw_state read_some(std::size_t& size, int socket, void* buffer, std::size_t capacity) {
+    // CAF reads until it gets nothing. Its epoll is level-triggered, so skipping that is safe.
+    if (std::exchange(drained_, false))
+      return network::rw_state::indeterminate;
     const auto result = ::recv(socket, buffer, capacity, 0);
     size = result > 0 ? static_cast<std::size_t>(result) : 0;
+    drained_ = size > 0 && size < capacity;
     if (result < 0 && errno != EAGAIN && errno != EINTR)
       return network::rw_state::failure;
     if (result == 0)
@@ -36,6 +42,7 @@ public:
 private:
   caf::io::scribe& owner_;
   network::default_multiplexer& multiplexer_;
+  bool drained_ = false;
 };
 
 /// CAF's own scribe has no parameter for the policy.

@@ -42,6 +42,24 @@ std::string_view number_of(grpc_code code) {
   return names[static_cast<std::size_t>(code)];
 }
 
+constexpr std::size_t frame_header_size = 9;
+constexpr std::size_t frame_flags_at = 4;
+
+/// Appends the HEADERS frame that ends a successful call, and moves END_STREAM to it from the DATA
+/// frame at `data_at`. This spares nghttp2 one of the three frames of a unary response. The field
+/// is an HPACK literal without indexing, so nghttp2's compression state stays valid.
+void append_ok_trailer(std::vector<char>& to, std::size_t data_at) {
+  using namespace std::string_view_literals;
+  constexpr auto block = "\0\013grpc-status\0010"sv;
+  constexpr auto stream_id_at = frame_flags_at + 1;
+  std::array<char, frame_header_size> header{0, 0, block.size(), NGHTTP2_HEADERS,
+                                             NGHTTP2_FLAG_END_HEADERS | NGHTTP2_FLAG_END_STREAM};
+  std::copy_n(&to[data_at + stream_id_at], sizeof(std::int32_t), &header[stream_id_at]);
+  to[data_at + frame_flags_at] = NGHTTP2_FLAG_NONE;
+  to.insert(to.end(), header.begin(), header.end());
+  to.insert(to.end(), block.begin(), block.end());
+}
+
 } // namespace
 
 // False if the stream holds too much already; one answer of any size may join an empty stream.
@@ -67,7 +85,7 @@ void http2_session::end(http2_stream& s, grpc_refusal status, std::string_view h
   s.ended = true;
   s.discarding = true;
   s.status = std::move(status);
-  if (const auto* shape = s.header.shape();
+  if (const auto* shape = s.shape;
       shape != nullptr && shape->method == rpc_method::auth_authenticate)
     make_login_retryable(s.status, s.metadata && s.metadata->require_leader);
   cut_status_text(s.status.text);
@@ -96,8 +114,8 @@ void http2_session::refuse_stream(http2_stream& s) {
 
 void http2_session::refuse_as_too_many(http2_stream& s, std::string_view cause) {
   shared_.warnings.push_back(
-    {client_warning::what::rejected_call, remote_, std::string{cause}, s.header.shape()});
-  const auto row = status_of(errc::too_many_requests, s.header.shape()->method);
+    {client_warning::what::rejected_call, remote_, std::string{cause}, s.shape});
+  const auto row = status_of(errc::too_many_requests, s.shape->method);
   abort(s, {row.code, std::string{row.text}});
 }
 
@@ -141,7 +159,10 @@ ssize_t http2_session::next_piece(http2_stream& s, std::size_t length, std::uint
     flags |= NGHTTP2_DATA_FLAG_NO_COPY;
   if (n == s.unsent.bytes() && s.ended) {
     flags |= NGHTTP2_DATA_FLAG_EOF;
-    if (!s.http) {
+    // After a resize, the next header block must announce the table's size (RFC 7541, 4.2).
+    const bool appends_trailer =
+      n > 0 && s.status.code == grpc_code::ok && s.status.text.empty() && !table_resized_;
+    if (!s.http && !appends_trailer) {
       flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
       submit_trailer(s);
     }
@@ -153,9 +174,11 @@ ssize_t http2_session::next_piece(http2_stream& s, std::size_t length, std::uint
 bool http2_session::append_piece(http2_stream& s, const std::uint8_t* header, std::size_t length) {
   if (to_->size() >= write_until_)
     return false;
-  constexpr std::size_t frame_header_size = 9;
+  const auto data_at = to_->size();
   to_->insert(to_->end(), header, header + frame_header_size);
   s.unsent.move_to(*to_, length);
+  if (!s.http && (header[frame_flags_at] & NGHTTP2_FLAG_END_STREAM) != 0)
+    append_ok_trailer(*to_, data_at);
   unsent_bytes_ -= length;
   s.last_progress = now_;
   report_writable(s);

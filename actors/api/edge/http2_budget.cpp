@@ -15,7 +15,7 @@ constexpr std::size_t min_postponed_bytes = 1024;
 /// Whether the response can be dropped and its request executed again. Snapshots are not repeated:
 /// the reader limits their number, and logs the start and the end of each.
 bool is_repeatable(const http2_stream& s, const rpc_answer& answer) {
-  const auto method = s.header.shape()->method;
+  const auto method = s.shape->method;
   return !s.responded && method != rpc_method::maintenance_snapshot
          && (answer.only_read || method == rpc_method::kv_range_stream);
 }
@@ -88,7 +88,7 @@ void http2_session::list_output(std::vector<output_holder>& to) const {
     output_holder holder{.connection = origin_.connection,
                          .stream = s->id,
                          .is_watch = s->http ? s->http->is_streamed
-                                             : s->header.shape()->method == rpc_method::watch_watch,
+                                             : s->shape->method == rpc_method::watch_watch,
                          .last_progress = s->unsent.empty() ? time_point::max() : s->last_progress};
     const auto add = [&](const output_charge& charge) {
       holder.oversized = holder.oversized || charge.is_oversized();

@@ -67,7 +67,7 @@ bool http2_session::may_send(http2_stream& s) {
   // The rest of the request may now arrive in one round trip. A window allocates nothing: bytes are
   // buffered and charged as they arrive. A client stream keeps its window, because its later
   // messages would use a larger one without a reservation.
-  if (s.http || !s.header.shape()->client_stream) {
+  if (s.http || !s.shape->client_stream) {
     grow_window(session_, s.id, announced + grpc_prefix_size);
     // Twice, because nghttp2 replenishes a window only when half of it is used.
     grow_window(session_, 0, 2 * reserved_ + limits_.connection_window_bytes);

@@ -41,7 +41,7 @@ void http2_session::on_http_header(http2_stream& s, bool has_body) {
   first_request_due_ = time_point::max();
   s.http = std::make_unique<http_stream_state>();
   const auto status = read_http_header(s);
-  s.header.reset();
+  s.shape = nullptr;
   if (status != 0)
     return refuse_http(s, status);
   if (over_budget())
@@ -61,7 +61,7 @@ void http2_session::on_http_header(http2_stream& s, bool has_body) {
 unsigned http2_session::read_http_header(http2_stream& s) {
   auto& http = *s.http;
   auto& request = http.request;
-  auto fields = s.header.http_fields();
+  auto fields = header_.http_fields();
   // Pseudo-header fields come first, so `:authority` wins over `host`.
   for (auto& [name, value] : fields) {
     if (name == ":method") {

@@ -3,6 +3,7 @@
 #include "actors/api/edge/http2_session.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace troupe {
@@ -23,6 +24,7 @@ constexpr std::string_view too_many_request_bytes = "too many bytes of requests 
 } // namespace
 
 void http2_session::on_header_block(const nghttp2_frame& frame) {
+  forget_header(); // of a block that was refused halfway
   // nghttp2 accepts streams until a queued GOAWAY is written, but that frame declares them
   // unprocessed, and the client sends them again.
   if (closing_ || draining_ == draining::final_notice)
@@ -30,16 +32,20 @@ void http2_session::on_header_block(const nghttp2_frame& frame) {
   header_due_ = later(now_, limits_.header_timeout);
   due(header_due_);
   if (frame.headers.cat == NGHTTP2_HCAT_REQUEST)
-    open_stream(frame.hd.stream_id);
+    header_stream_ = &open_stream(frame.hd.stream_id);
+}
+
+void http2_session::forget_header() {
+  if (std::exchange(header_stream_, nullptr) != nullptr)
+    header_.reset();
 }
 
 int http2_session::on_field(const nghttp2_frame& frame, std::string_view name,
                             std::string_view value) {
-  auto* found = stream(frame.hd.stream_id);
   // Fields behind the messages mean nothing in gRPC's requests.
-  if (found == nullptr || frame.headers.cat != NGHTTP2_HCAT_REQUEST)
+  if (header_stream_ == nullptr || header_stream_->id != frame.hd.stream_id)
     return 0;
-  auto& s = *found;
+  auto& s = *header_stream_;
   auto size = name.size() + value.size() + 32;
   s.header_bytes += size;
   charge(s, size);
@@ -54,14 +60,15 @@ int http2_session::on_field(const nghttp2_frame& frame, std::string_view name,
     break;
   }
   if (name != ":path") {
-    s.header.add(name, value);
+    header_.add(name, value);
     return 0;
   }
   if (value != last_path_) {
     last_path_.assign(value);
     last_shape_ = find_method(value);
   }
-  s.header.set_path(value, last_shape_);
+  s.shape = last_shape_;
+  header_.set_path(value, last_shape_);
   return 0;
 }
 
@@ -72,7 +79,7 @@ void http2_session::on_request_header(http2_stream& s, bool has_body) {
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id, NGHTTP2_PROTOCOL_ERROR);
     return;
   }
-  if (!s.header.is_grpc() && transport_.serves_http) {
+  if (!header_.is_grpc() && transport_.serves_http) {
     on_http_header(s, has_body);
   } else if (withholds_settings()) {
     s.discarding = true;
@@ -88,7 +95,7 @@ void http2_session::on_request_header(http2_stream& s, bool has_body) {
 
 void http2_session::on_call_header(http2_stream& s) {
   carried_grpc_ = true;
-  if (auto refused = s.header.refusal()) {
+  if (auto refused = header_.refusal()) {
     end(s, std::move(refused->status), refused->http_status);
     return;
   }
@@ -99,16 +106,15 @@ void http2_session::on_call_header(http2_stream& s) {
   const bool has_large_header = s.header_bytes > max_uncounted_header_bytes;
   if (has_large_header && shared_.refuses_request(under_way_, s.header_bytes))
     return refuse_as_too_many(s, too_many_request_bytes);
-  s.deadline = later(now_, s.header.timeout());
+  s.deadline = later(now_, header_.timeout());
   due(s.deadline);
-  last_metadata_ = s.header.metadata(std::move(last_metadata_), remote_, transport_.common_name);
+  last_metadata_ = header_.metadata(std::move(last_metadata_), remote_, transport_.common_name);
   s.metadata = last_metadata_;
   if (has_large_header)
     s.metadata = {keep_both(last_metadata_, under_way_.charge(s.header_bytes)),
                   last_metadata_.get()};
-  s.assembler.reset(limits_.max_message_bytes, s.header.gzip());
-  s.header.forget_fields();
-  if (s.header.shape()->client_stream) {
+  s.assembler.reset(limits_.max_message_bytes, header_.gzip());
+  if (s.shape->client_stream) {
     emit(s, call_event::what::open);
   } else {
     s.message_due = later(now_, limits_.body_timeout);
@@ -148,7 +154,7 @@ void http2_session::on_message(http2_stream& s) {
   partial_.remove(body.size());
   s.message_due = time_point::max();
   release_reservation(s);
-  if (s.header.shape()->client_stream) {
+  if (s.shape->client_stream) {
     s.unread += std::max(body.size() + grpc_prefix_size, least_message_cost);
     // More than the window lets through: it came packed.
     if (s.unread > limits_.max_unread_bytes + 2 * limits_.max_message_bytes)
@@ -174,7 +180,7 @@ void http2_session::on_half_close(http2_stream& s) {
     return;
   if (s.http)
     return on_http_half_close(s);
-  const auto& shape = *s.header.shape();
+  const auto& shape = *s.shape;
   auto unary = !shape.client_stream && !shape.server_stream;
   // What grpc-go's server makes of the end of the stream in each place.
   if (!s.assembler.at_boundary())
@@ -194,10 +200,12 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
     if (s == nullptr)
       return;
     const bool is_last = (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
-    if (frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST)
+    if (frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST) {
       on_request_header(*s, !is_last);
-    else
-      header_due_ = settings_received_ ? time_point::max() : header_due_;
+      forget_header();
+    } else if (settings_received_) {
+      header_due_ = time_point::max();
+    }
     if (is_last)
       on_half_close(*s);
     return;
@@ -206,6 +214,9 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
     if (!settings_received_) {
       settings_received_ = true;
       header_due_ = time_point::max();
+    } else {
+      for (const auto& setting : std::span{frame.settings.iv, frame.settings.niv})
+        table_resized_ |= setting.settings_id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE;
     }
     return;
   case NGHTTP2_RST_STREAM:

@@ -121,12 +121,11 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
   s->only_read = answer.only_read;
   s->unread = 0;
   if (shared_.calls && answer.has_message)
-    shared_.calls->sent(s->header.shape()->method, std::max(answer.bundled, 1U));
-  const auto method = s->header.shape()->method;
+    shared_.calls->sent(s->shape->method, std::max(answer.bundled, 1U));
+  const auto method = s->shape->method;
   if (answer.has_message && !push(*s, answer, std::move(*charge))) {
     const std::string cause = "too many unread responses on this stream";
-    shared_.warnings.push_back(
-      {client_warning::what::reset_stream, remote_, cause, s->header.shape()});
+    shared_.warnings.push_back({client_warning::what::reset_stream, remote_, cause, s->shape});
     abort(*s, {is_resumable(method) ? grpc_code::unavailable : grpc_code::resource_exhausted,
                "etcdserver: " + cause});
   } else if (answer.error == errc::not_serving && is_resumable(method) && !s->responded
@@ -135,7 +134,7 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
   } else if (answer.ends) {
     end(*s, status_of(answer, method));
   } else if (answer.has_message) {
-    s->owes_writable |= answer.wants_writable && s->header.shape()->server_stream;
+    s->owes_writable |= answer.wants_writable && s->shape->server_stream;
     respond(*s);
   }
   s->request = {};
@@ -226,6 +225,8 @@ http2_stream& http2_session::open_stream(std::int32_t id) {
 
 void http2_session::close_stream(http2_stream& s) {
   nghttp2_session_set_stream_user_data(session_, s.id, nullptr);
+  if (&s == header_stream_)
+    forget_header();
   if (s.http)
     close_http(s);
   unsent_bytes_ -= s.unsent.bytes();
@@ -262,7 +263,7 @@ void http2_session::on_closed(std::int32_t id) {
 call_event http2_session::event_of(const http2_stream& s, call_event::what kind, blob body) const {
   return {.kind = kind,
           .call = {origin_.edge, origin_.connection, s.id},
-          .method = s.header.shape()->method,
+          .method = s.shape->method,
           .body = std::move(body),
           .metadata = has_metadata(kind) ? s.metadata : nullptr,
           .deadline = s.deadline};
@@ -285,7 +286,7 @@ void http2_session::emit(http2_stream& s, call_event::what kind, std::string bod
 void http2_session::count_heard(const http2_stream& s, call_event::what kind) {
   if (!shared_.calls)
     return;
-  auto method = s.header.shape()->method;
+  auto method = s.shape->method;
   if (kind == call_event::what::request || kind == call_event::what::open)
     shared_.calls->started(method, s.metadata->client_api_version);
   if (kind == call_event::what::request || kind == call_event::what::message)
@@ -295,7 +296,7 @@ void http2_session::count_heard(const http2_stream& s, call_event::what kind) {
 void http2_session::count_end(http2_stream& s, grpc_code code) {
   if (!s.dispatched || s.http || std::exchange(s.counted, true))
     return;
-  const auto* shape = s.header.shape();
+  const auto* shape = s.shape;
   const auto took = now_ - s.dispatched_at;
   if (shared_.calls)
     shared_.calls->handled(shape->method, static_cast<std::size_t>(code), took, s.only_read);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/api/edge/call_header.hpp"
 #include "actors/api/edge/connection_limits.hpp"
 #include "actors/api/edge/edge_shared.hpp"
 #include "actors/api/edge/eviction.hpp"
@@ -101,6 +102,7 @@ private:
 
   void on_header_block(const nghttp2_frame& frame);
   int on_field(const nghttp2_frame& frame, std::string_view name, std::string_view value);
+  void forget_header();
   void on_request_header(http2_stream& s, bool has_body);
   void on_call_header(http2_stream& s);
   void on_chunk(std::int32_t id, std::string_view bytes);
@@ -236,6 +238,11 @@ private:
   bool carried_grpc_ = false;
   bool carried_http_ = false;
 
+  /// The request header that is being received, and its stream or null. Header blocks of one
+  /// connection never interleave (RFC 9113, 4.3).
+  call_header header_;
+  http2_stream* header_stream_ = nullptr;
+
   // Calls of one connection mostly repeat both.
   std::string last_path_;
   const rpc_shape* last_shape_ = nullptr;
@@ -244,6 +251,8 @@ private:
   time_point next_check_ = time_point::max();
   time_point header_due_;
   bool settings_received_ = false;
+  /// A later SETTINGS frame than the first has set the size of the HPACK table.
+  bool table_resized_ = false;
   time_point last_heard_;
   time_point ping_answer_due_ = time_point::max();
   time_point last_client_ping_;

@@ -1,11 +1,11 @@
 #pragma once
 
-#include "actors/api/edge/call_header.hpp"
 #include "actors/api/edge/field_rules.hpp"
 #include "actors/api/edge/grpc_wire.hpp"
 #include "actors/api/edge/unsent_messages.hpp"
 #include "messages/clock.hpp"
 #include "messages/http.hpp"
+#include "messages/rpc.hpp"
 
 #include <memory>
 #include <optional>
@@ -37,6 +37,8 @@ struct http2_stream_fields {
   std::unique_ptr<http_stream_state> http;
 
   // What the client sends.
+  /// Null unless the path names a gRPC method.
+  const rpc_shape* shape = nullptr;
   field_rules rules;
   std::size_t header_bytes = 0;
   /// What the open stream counts for among the unfinished requests.
@@ -88,12 +90,10 @@ struct http2_stream_fields {
 
 /// One gRPC call or plain HTTP request, from its header to the last byte of its response.
 struct http2_stream : http2_stream_fields {
-  call_header header;
   unsent_messages unsent;
 
-  /// Prepares the object for another stream. `header` and `unsent` keep their buffers.
+  /// Prepares the object for another stream. `unsent` keeps its buffer.
   void reset() {
-    header.reset();
     unsent.clear();
     static_cast<http2_stream_fields&>(*this) = {};
   }

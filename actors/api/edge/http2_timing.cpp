@@ -82,13 +82,13 @@ void http2_session::on_reset() {
 bool http2_session::may_stall(const http2_stream& s) {
   if (s.http)
     return !s.ended && s.http->is_streamed;
-  auto method = s.header.shape()->method;
+  auto method = s.shape->method;
   return !s.ended && (method == rpc_method::watch_watch || method == rpc_method::election_observe);
 }
 
 // A call that ends only when its client wants it to, or somebody else's does.
 bool http2_session::is_endless(const http2_stream& s) {
-  const auto& shape = *s.header.shape();
+  const auto& shape = *s.shape;
   switch (shape.method) {
   case rpc_method::election_campaign:
   case rpc_method::election_observe:
@@ -106,7 +106,7 @@ void http2_session::check_call(http2_stream& s) {
     abort(s, {row.code, std::string{row.text}});
   }
   if (s.deadline <= now_) {
-    const bool may_be_applied = s.dispatched && is_at_most_once(s.header.shape()->method);
+    const bool may_be_applied = s.dispatched && is_at_most_once(s.shape->method);
     if (may_be_applied && !std::exchange(s.overdue, true)) {
       s.deadline = later(now_, write_deadline_grace);
       return;
@@ -117,9 +117,9 @@ void http2_session::check_call(http2_stream& s) {
     if (s.withheld > 0) {
       s.message_due = later(now_, limits_.body_timeout);
     } else {
-      abort(s, {is_resumable(s.header.shape()->method) ? grpc_code::unavailable
-                                                       : grpc_code::deadline_exceeded,
-                "message took too long to arrive"});
+      abort(s,
+            {is_resumable(s.shape->method) ? grpc_code::unavailable : grpc_code::deadline_exceeded,
+             "message took too long to arrive"});
     }
   }
 }
@@ -142,7 +142,7 @@ void http2_session::check_stream(http2_stream& s, time_point& next) {
 // A status cannot follow a partly sent message. gRPC clients report INTERNAL_ERROR as INTERNAL, on
 // which clientv3 resumes its watches. After CANCEL or REFUSED_STREAM it would repeat a write.
 void http2_session::give_up(http2_stream& s, std::string cause) {
-  const auto* shape = s.http ? nullptr : s.header.shape();
+  const auto* shape = s.http ? nullptr : s.shape;
   shared_.warnings.push_back(
     {client_warning::what::reset_stream, remote_, std::move(cause), shape});
   if (s.http) {

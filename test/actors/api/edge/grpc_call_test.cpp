@@ -43,6 +43,31 @@ TEST(grpc_call, a_unary_call_is_one_request_and_one_answer) {
   EXPECT_TRUE(c.take().empty());
 }
 
+TEST(grpc_call, the_trailer_is_valid_after_the_client_shrinks_the_hpack_table) {
+  conversation c{{}, 8, false};
+  const auto id = c.answer_next(put, "longer than the window");
+  c.peer.set_header_table_size(0);
+  c.run();
+  ASSERT_FALSE(c.peer.of(id).closed);
+  c.peer.open_window(id, 100);
+  c.run();
+  EXPECT_EQ(c.peer.of(id).status(), "0");
+  EXPECT_EQ(c.peer.of(c.answer_next(put, "")).status(), "0");
+}
+
+TEST(grpc_call, a_call_inherits_no_field_of_an_accepted_or_a_malformed_header) {
+  conversation c;
+  c.peer.call(put, framed("x"), true, {{"token", "first"}});
+  c.peer.call(put, framed("x"));
+  c.peer.call(put, framed("x"), true, {{"token", "refused"}, {"te", "gzip"}});
+  c.peer.call(put, framed("x"));
+  c.run();
+  std::vector<std::string> tokens;
+  for (const auto& event : c.take())
+    tokens.push_back(event.metadata->token);
+  EXPECT_THAT(tokens, testing::ElementsAre("first", "", ""));
+}
+
 TEST(grpc_call, an_empty_message_is_a_message) {
   conversation c;
   auto id = c.peer.call(put, framed(""));

@@ -150,6 +150,11 @@ void grpc_peer::ping() {
   nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
 }
 
+void grpc_peer::set_header_table_size(std::uint32_t bytes) {
+  const nghttp2_settings_entry setting{NGHTTP2_SETTINGS_HEADER_TABLE_SIZE, bytes};
+  nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, &setting, 1);
+}
+
 void grpc_peer::open_window(std::int32_t stream, std::int32_t bytes) {
   nghttp2_submit_window_update(session_, NGHTTP2_FLAG_NONE, stream, bytes);
 }

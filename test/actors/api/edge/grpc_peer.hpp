@@ -52,6 +52,9 @@ public:
 
   void ping();
 
+  /// Limits the HPACK table of the other side.
+  void set_header_table_size(std::uint32_t bytes);
+
   void open_window(std::int32_t stream, std::int32_t bytes);
 
   /// What is to be sent now, up to `limit` bytes.
