@@ -15,7 +15,7 @@ constexpr std::size_t fanout = 32;
 
 /// Orders like the keys that share the first `shared` bytes, but may be equal where they are not.
 std::uint64_t abbreviation_of(std::string_view key, std::size_t shared) {
-  key.remove_prefix(shared);
+  key.remove_prefix(std::min(shared, key.size()));
   const auto* bytes = reinterpret_cast<const unsigned char*>(key.data());
   if (key.size() >= sizeof(std::uint64_t))
     return boost::endian::load_big_u64(bytes);
@@ -95,10 +95,10 @@ struct rocksdb_entry_list::node {
   /// 0: a leaf. Else it is an `inner_node`.
   const std::uint16_t height;
   std::atomic<std::uint16_t> used = 0;
-  /// The writer's: bytes that all keys which belong under the node begin with.
-  std::uint32_t shared = 0;
-  /// The writer's.
-  std::array<std::uint64_t, fanout> abbreviations{};
+  /// Bytes that all keys which belong under the node begin with.
+  std::atomic<std::uint32_t> shared = 0;
+  /// A reader may see these out of step with `shared` and `entries`.
+  std::array<std::atomic<std::uint64_t>, fanout> abbreviations{};
   std::array<std::atomic<link*>, fanout> entries{};
 };
 
@@ -116,7 +116,7 @@ inline rocksdb_entry_list::node* rocksdb_entry_list::node::child(std::size_t at)
 
 /// The child before the entry: readers choose a slot by its entry.
 inline void rocksdb_entry_list::node::set(std::size_t at, const slot& to) {
-  abbreviations[at] = to.abbreviation;
+  abbreviations[at].store(to.abbreviation, std::memory_order_relaxed);
   if (height > 0)
     static_cast<inner_node*>(this)->children[at].store(to.child, std::memory_order_release);
   entries[at].store(to.entry, std::memory_order_release);
@@ -164,6 +164,17 @@ rocksdb_entry_list::gap rocksdb_entry_list::search(const IsBelow& is_below) cons
 }
 
 rocksdb_entry_list::gap rocksdb_entry_list::gap_at(const rocksdb::Slice& key) const {
+  // The abbreviations give the right slot unless the writer changes a node on the way.
+  link* before = nullptr;
+  for (const auto* in = root_.load(std::memory_order_acquire); in != nullptr;) {
+    in->prefetch();
+    const auto slot = slot_for(*in, key);
+    before = in->entry(slot);
+    in = in->child(slot);
+  }
+  auto* after = before->next();
+  if ((before == &head_ || is_below(before, key)) && (after == nullptr || !is_below(after, key)))
+    return {before == &head_ ? nullptr : before, after};
   return search([&](link* one) { return is_below(one, key); });
 }
 
@@ -261,7 +272,7 @@ void rocksdb_entry_list::split(node& parent, std::size_t slot, const subtree& fu
                                std::size_t kept) {
   auto& left = *full.root;
   auto& right = *make_node(left.height);
-  right.shared = left.shared;
+  right.shared = left.shared.load();
   for (auto moved = kept; moved < fanout; ++moved)
     right.insert(moved - kept, left.get(moved));
   auto* middle = right.entry(0);
@@ -284,7 +295,8 @@ void rocksdb_entry_list::abbreviate_anew(const subtree& narrowed) const {
   for (std::size_t slot = 0; slot < in.size(); ++slot)
     link::prefetch(in.entry(slot));
   for (std::size_t slot = 0; slot < in.size(); ++slot)
-    in.abbreviations[slot] = abbreviation_of(bytes_of(in.entry(slot)), in.shared);
+    in.abbreviations[slot].store(abbreviation_of(bytes_of(in.entry(slot)), in.shared),
+                                 std::memory_order_relaxed);
 }
 
 } // namespace troupe::storage

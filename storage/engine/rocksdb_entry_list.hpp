@@ -20,7 +20,7 @@ namespace troupe::storage {
 /// itself compared with its key: one that meets a node in the middle of a change walks some steps
 /// more, or begins again, and finds the same.
 ///
-/// A search is mostly waiting for memory. The writer does not look at the entries that it passes,
+/// A search is mostly waiting for memory. So it does not look at the entries that it passes,
 /// but at eight bytes of each key that the nodes hold: those behind what all keys of the node begin
 /// with (G. Graefe, P.-A. Larson, B-tree Indexes and CPU Caches, 2001: poor man's normalized keys).
 class rocksdb_entry_list {

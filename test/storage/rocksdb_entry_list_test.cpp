@@ -142,7 +142,8 @@ TEST(rocksdb_entry_list, holds_its_entries_in_order_and_leads_to_each) {
       const auto found = kept.list.gap_at(expected);
       ASSERT_EQ(found.before, before);
       ASSERT_EQ(found.after, at);
-      ASSERT_LE(kept.order.comparisons, 20U);
+      // If all abbreviations are equal: a binary search, one more per level, and two to verify.
+      ASSERT_LE(kept.order.comparisons, 26U);
       before = std::exchange(at, at->next());
     }
     EXPECT_EQ(at, nullptr);
@@ -150,13 +151,18 @@ TEST(rocksdb_entry_list, holds_its_entries_in_order_and_leads_to_each) {
   }
 }
 
-TEST(rocksdb_entry_list, the_writer_looks_at_few_entries_however_long_their_common_beginning) {
+TEST(rocksdb_entry_list, a_search_looks_at_few_entries_however_long_their_common_beginning) {
   std::mt19937 random{1};
   versions kept;
   for (std::uint64_t n = 0; n < many; ++n)
     kept.add("/registry/pods/default/" + std::to_string(random()));
-  // Those of the root, whose keys have nothing in common that it could know; a reader has 15.
+  // Those of the root, whose keys have nothing in common that it could know.
   EXPECT_LT(kept.order.comparisons, 7 * many);
+  // A reader takes two more, to verify the result. A binary search would take 16.
+  kept.order.comparisons = 0;
+  for (int n = 0; n < 1000; ++n)
+    kept.list.gap_at("/registry/pods/default/" + std::to_string(random()) + bytes_of(0));
+  EXPECT_LT(kept.order.comparisons, 9000U);
 }
 
 TEST(rocksdb_entry_list, rising_keys_fill_their_leaves) {
@@ -170,18 +176,20 @@ TEST(rocksdb_entry_list, rising_keys_fill_their_leaves) {
 }
 
 TEST(rocksdb_entry_list, a_search_finds_its_entry_soon_whenever_the_tree_changes_under_it) {
+  // The rightmost nodes cannot abbreviate such keys, so a search compares entries on its way down.
+  const std::string prefix(8, 'p');
   for (std::size_t step = 1; step <= 10; ++step) {
     versions kept;
     std::string wanted;
     for (std::uint64_t n = 0; n < 2000; ++n)
-      if (auto added = kept.add(bytes_of(n << 16)); n == 1900)
+      if (auto added = kept.add(prefix + bytes_of(n << 16)); n == 1900)
         wanted = added;
     std::size_t of_writer = 0;
     kept.order.comparisons = 0;
     kept.order.interrupted_at = step;
     kept.order.interruption = [&] {
       for (std::uint64_t n = 1; n < 5000; ++n)
-        kept.add(bytes_of((std::uint64_t{1899} << 16) + n));
+        kept.add(prefix + bytes_of((std::uint64_t{1899} << 16) + n));
       of_writer = kept.order.comparisons - step;
     };
     EXPECT_EQ(kept.text(kept.list.gap_at(wanted).after), wanted) << step;
