@@ -70,12 +70,20 @@ private:
 
 template <class Inspector>
 typename Inspector::result_type inspect(Inspector& f, blob& x) {
-  std::string bytes{x.view()};
   if constexpr (Inspector::writes_state) {
+    std::string bytes;
     auto result = f(bytes);
     x = blob{std::move(bytes)};
     return result;
+  } else if constexpr (requires { f.apply_raw(0, nullptr); }) {
+    // A serializer writes a string the same way.
+    auto size = x.size();
+    auto error = f.begin_sequence(size);
+    if (!error && size > 0)
+      error = f.apply_raw(size, const_cast<char*>(x.view().data()));
+    return error ? error : f.end_sequence();
   } else {
+    std::string bytes{x.view()};
     return f(bytes);
   }
 }
