@@ -49,6 +49,7 @@ void applier_host::carry_out(apply_output&& out) {
     caf::anon_send(v2_listener, v2_update{std::move(out.v2_changes)});
   tell_leases(std::move(out.leases));
   report();
+  out.encode_answers();
   edges.send(std::move(out.answers));
   if (out.flush)
     caf::anon_send(keeper, flush_wanted{});
@@ -215,9 +216,10 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       auto& host = *self->state.host;
       apply_output out;
       host.core.on(std::move(result), out);
+      if (host.core.has_batch())
+        self->send(host.store, execute_batch{host.core.take_batch(), self});
       host.carry_out(std::move(out));
       host.tell_marks();
-      host.schedule_batch();
     },
     [=](const propose_refused& refused) {
       apply_output out;

@@ -30,6 +30,14 @@ proposal proposal_of(command_kind kind, const google::protobuf::MessageLite& req
 
 } // namespace
 
+void apply_output::encode_answers() {
+  std::string buffer;
+  for (auto& [at, message] : std::exchange(unencoded, {})) {
+    std::exchange(message, nullptr)->SerializeToString(&buffer);
+    answers[at].message = blob::copy_of(buffer);
+  }
+}
+
 apply_core::apply_core(apply_identity identity, store_overview store, auto_compaction compaction,
                        std::int64_t quota_bytes)
     : identity_(identity), store_(store.status), members_(std::move(store.members)),
@@ -50,10 +58,19 @@ void apply_core::refuse(const propose_refused& refused, apply_output& out) {
 }
 
 void apply_core::enqueue(std::vector<entry> entries) {
-  if (!skipped_)
-    std::ranges::move(entries, std::back_inserter(queue_));
-  else if (!entries.empty())
-    skipped_ = entries.back().id;
+  for (auto& next : entries) {
+    if (skipped_) {
+      skipped_ = next.id;
+      continue;
+    }
+    const auto bytes = next.payload.size();
+    std::shared_ptr<kv_command> parsed;
+    if (next.kind == entry_kind::command && parsed_bytes_ + bytes <= max_parsed_bytes)
+      if (auto what = decode_command(next.payload))
+        parsed = parse_kv_command(std::move(*what));
+    parsed_bytes_ += parsed ? bytes : 0;
+    queue_.push_back({.what = std::move(next), .parsed = std::move(parsed)});
+  }
 }
 
 store_batch apply_core::take_batch() {
@@ -65,9 +82,10 @@ store_batch apply_core::take_batch() {
   std::size_t bytes = 0;
   while (!queue_.empty() && batch.entries.size() < max_batch_entries && bytes < max_batch_bytes) {
     auto& next = queue_.front();
-    bytes += next.payload.size();
-    const bool awaited = identity_.proposed(next) && pending_.contains(next.origin.counter);
-    batch.entries.push_back({std::move(next), awaited});
+    bytes += next.what.payload.size();
+    parsed_bytes_ -= next.parsed ? next.what.payload.size() : 0;
+    next.awaited = identity_.proposed(next.what) && pending_.contains(next.what.origin.counter);
+    batch.entries.push_back(std::move(next));
     queue_.pop_front();
   }
   unflushed_bytes_ += bytes;
@@ -122,6 +140,8 @@ void apply_core::answer(std::vector<entry_response>& responses, apply_output& ou
         blob{std::string{response.answer.message.view()}.append(tail.view())};
     if (const auto call = pending_.take(response.counter)) {
       response.answer.call = *call;
+      if (response.unencoded)
+        out.unencoded.emplace_back(out.answers.size(), std::move(response.unencoded));
       (response.after_removal ? out.when_removed : out.answers)
         .push_back(std::move(response.answer));
     }

@@ -45,6 +45,12 @@ struct apply_output {
   bool flush = false;
   /// To the Raft member: automatic compactions, quota alarms and v2 expiry.
   std::vector<proposal> to_propose;
+  /// The messages that `answers` still lack, by position.
+  std::vector<std::pair<std::size_t, std::shared_ptr<const google::protobuf::MessageLite>>>
+    unencoded;
+
+  /// Completes `answers`. A step of its own, so that the store can get its next batch first.
+  void encode_answers();
 };
 
 /// What watchers see of the state beside the changes.
@@ -69,6 +75,8 @@ public:
   /// A batch ends with the entry that reaches this payload size, which bounds the memory for
   /// replaying a long log.
   static constexpr std::size_t max_batch_bytes = std::size_t{4} << 20;
+  /// The most payload that waits in parsed form too. The store parses the entries beyond it.
+  static constexpr std::size_t max_parsed_bytes = std::size_t{1} << 20;
 
   /// @param quota_bytes the database size that raises NOSPACE; negative: no quota.
   apply_core(apply_identity identity, store_overview store, auto_compaction compaction,
@@ -203,7 +211,9 @@ private:
   metrics::meter meter_;
 
   /// Committed entries that the store actor does not have yet; consecutive.
-  std::deque<entry> queue_;
+  std::deque<batch_entry> queue_;
+  /// The payload of those that are parsed.
+  std::size_t parsed_bytes_ = 0;
   std::optional<sent_batch> in_flight_;
   /// A tick wants fresh data from the store. Ticks during a batch collapse into this flag.
   bool poll_due_ = false;

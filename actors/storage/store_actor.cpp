@@ -1,6 +1,7 @@
 #include "actors/storage/store_actor.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/run_queue.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 #include "messages/bootstrap_record.hpp"
@@ -11,6 +12,9 @@
 namespace troupe::apply {
 
 namespace {
+
+/// The applier publishes a larger batch on the scheduler, while this thread executes the next.
+constexpr std::size_t max_inline_entries = 32;
 
 void save_bootstrap_id(const store_host& host, const configuration& members) {
   const auto id = bootstrap_id_of(members);
@@ -36,7 +40,10 @@ store_actor::behavior_type store_behavior(store_actor::stateful_pointer<store_ac
       auto result = self->state.host->core.execute(std::move(request.batch));
       if (result.members)
         save_bootstrap_id(*self->state.host, result.members->now);
+      const bool is_large = result.marks.size() > max_inline_entries;
       self->send(request.reply_to, std::move(result));
+      if (auto* woken = inlining::run_queue::current(); woken != nullptr && is_large)
+        woken->flush();
     },
   };
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/storage/kv_command.hpp"
 #include "messages/auth.hpp"
 #include "messages/lease.hpp"
 #include "messages/membership.hpp"
@@ -39,6 +40,8 @@ struct batch_entry {
   entry what;
   /// A client of this member waits for the response. No response is built otherwise.
   bool awaited = false;
+  /// If null, the store parses the entry itself.
+  std::shared_ptr<kv_command> parsed;
 };
 
 /// Consecutive committed entries to execute as one atomic write. An empty batch only polls.
@@ -80,6 +83,8 @@ struct entry_response {
   rpc_answer answer;
   /// A physical compaction: the response waits until the compacted history is off the disk.
   bool after_removal = false;
+  /// If set, `answer.message` has yet to be encoded from this.
+  std::shared_ptr<const google::protobuf::MessageLite> unencoded;
 };
 
 /// The outcome of a batch. Snapshots already see all of it.
@@ -106,7 +111,7 @@ struct store_result {
   /// The database size when a client disarmed the alarm that this member's quota had raised.
   std::optional<std::uint64_t> disarmed_at_bytes;
   /// The tail of the batch that was not executed. It must open the next batch.
-  std::vector<entry> remaining;
+  std::vector<batch_entry> remaining;
 };
 
 } // namespace troupe::apply

@@ -34,6 +34,8 @@ namespace {
 constexpr std::size_t max_batch_changes = 10'000;
 /// It also ends once its v2 changes hold this much memory.
 constexpr std::size_t max_batch_v2_bytes = std::size_t{32} << 20;
+/// The applier shares threads with Raft, so it encodes no larger response.
+constexpr std::size_t max_unencoded_bytes = 1024;
 
 [[noreturn]] void refuse_newer(const char* what, std::uint64_t number) {
   throw storage::storage_error{
@@ -97,7 +99,7 @@ store_result store_core::execute(store_batch batch) {
   auto last = store_.applied();
   for (auto& next : batch.entries) {
     if (store_.open_changes() >= max_batch_changes || v2_->pending_bytes() >= max_batch_v2_bytes) {
-      out.remaining.push_back(std::move(next.what));
+      out.remaining.push_back({.what = std::move(next.what)});
       continue;
     }
     ensure(next.what.id.index == last.index + 1, "entries are applied in order, each once");
@@ -153,7 +155,7 @@ void store_core::count(const op_counts& ops) const {
     apply.txns.add();
 }
 
-void store_core::execute_entry(const batch_entry& next, store_result& out) {
+void store_core::execute_entry(batch_entry& next, store_result& out) {
   const auto& what = next.what;
   const auto counter = what.origin.counter;
   awaited_ = next.awaited;
@@ -184,7 +186,9 @@ void store_core::execute_entry(const batch_entry& next, store_result& out) {
   if (command->kind == command_kind::limited_txn)
     txn_limit_ = unwrap_limited_txn(*command);
   const auto start = meter_.now();
+  parsed_ = std::move(next.parsed);
   auto answer = apply_command(*command, what.id, out);
+  parsed_ = nullptr;
   // "Already compacted" is a normal response, not a failure.
   count(*command, answer.error == errc::none || answer.error == errc::compacted,
         meter_.since(start));
@@ -198,7 +202,7 @@ void store_core::execute_entry(const batch_entry& next, store_result& out) {
     auth::audit_denial(name_of(command->kind), sender_, answer.error);
   if (awaited_) {
     const bool after_removal = answer.error == errc::none && is_physical_compaction(*command);
-    out.responses.push_back({counter, std::move(answer), after_removal});
+    out.responses.push_back({counter, std::move(answer), after_removal, std::move(unencoded_)});
   }
 }
 
@@ -264,8 +268,10 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
   case command_kind::put:
   case command_kind::delete_range:
   case command_kind::limited_txn:
-  case command_kind::txn:
-    return apply_kv(what);
+  case command_kind::txn: {
+    const auto kv = parsed_ ? parsed_ : parse_kv_command(what);
+    return std::visit([this](auto& x) { return apply_kv(x.first, x.second); }, *kv);
+  }
   case command_kind::raise_feature_level:
     raise_level(decode_raise_feature_level(what.body));
     return {};
@@ -309,44 +315,41 @@ void store_core::raise_level(std::uint64_t level) {
     rehash_without_membership(store_);
 }
 
-rpc_answer store_core::apply_kv(const command& what) {
-  const stored_leases state{store_};
-  if (what.kind == command_kind::put) {
-    etcdserverpb::PutResponse response;
-    auto request = parse<etcdserverpb::PutRequest>(what);
-    if (const auto denial = check_keys(request); denial != errc::none)
-      return refuse_with({}, denial);
-    auto txn = store_.begin();
-    auto verdict = apply::apply(*txn, request, response, state, room_);
-    if (verdict == errc::none)
-      count({.puts = 1, .put_bytes = request.key().size() + request.value().size()});
-    return finish(verdict, response);
-  }
-  if (what.kind == command_kind::delete_range) {
-    etcdserverpb::DeleteRangeResponse response;
-    const auto request = parse<etcdserverpb::DeleteRangeRequest>(what);
-    if (const auto denial = check_keys(request); denial != errc::none)
-      return refuse_with({}, denial);
-    auto txn = store_.begin();
-    auto verdict = apply::apply(*txn, request, response, room_);
-    if (verdict == errc::none)
-      count({.deletes = 1});
-    return finish(verdict, response);
-  }
-  etcdserverpb::TxnResponse response;
-  auto request = parse<etcdserverpb::TxnRequest>(what);
+rpc_answer store_core::apply_kv(etcdserverpb::PutRequest& request,
+                                etcdserverpb::PutResponse& response) {
+  if (const auto denial = check_keys(request); denial != errc::none)
+    return refuse_with({}, denial);
+  const op_counts ops{.puts = 1, .put_bytes = request.key().size() + request.value().size()};
+  auto verdict = apply::apply(*store_.begin(), request, response, stored_leases{store_}, room_);
+  if (verdict == errc::none)
+    count(ops);
+  return finish(verdict, response);
+}
+
+rpc_answer store_core::apply_kv(const etcdserverpb::DeleteRangeRequest& request,
+                                etcdserverpb::DeleteRangeResponse& response) {
+  if (const auto denial = check_keys(request); denial != errc::none)
+    return refuse_with({}, denial);
+  auto verdict = apply::apply(*store_.begin(), request, response, room_);
+  if (verdict == errc::none)
+    count({.deletes = 1});
+  return finish(verdict, response);
+}
+
+rpc_answer store_core::apply_kv(etcdserverpb::TxnRequest& request,
+                                etcdserverpb::TxnResponse& response) {
   if (const auto denial = check_keys(request); denial != errc::none)
     return refuse_with({}, denial);
   if (raised_.no_space && service::can_put(request))
     return refuse_with({}, errc::no_space);
   auto txn = store_.begin();
   const read::brief_source reads{*txn, read::brevity_of(txn_limit_.value_or(txn_read_limit{}))};
-  auto verdict = apply::apply(*txn, request, response, state, room_, max_deleted_keys,
-                              txn_limit_ ? &reads : nullptr);
+  op_counts ops;
+  auto verdict = apply::apply(*txn, request, response, stored_leases{store_}, room_,
+                              max_deleted_keys, txn_limit_ ? &reads : nullptr, &ops);
   if (reads.cut())
     return refuse_with({}, verdict, read::txn_limit_error(reads, *txn_limit_));
   if (verdict == errc::none) {
-    auto ops = count_ops(request, response);
     if (!awaited_)
       ops.ranges = 0;
     count(ops);
@@ -468,7 +471,10 @@ rpc_answer store_core::finish(errc verdict, Response& response) {
     return refuse_with({}, errc::message_too_large,
                        read::response_limit_error(max_response_bytes_)
                          + "; the request was applied");
-  return reply_with({}, blob{response.SerializeAsString()});
+  if (!parsed_ || std::cmp_greater(response.GetCachedSize(), max_unencoded_bytes))
+    return reply_with({}, blob{response.SerializeAsString()});
+  unencoded_ = {std::move(parsed_), &response};
+  return reply_with({}, {});
 }
 
 } // namespace troupe::apply

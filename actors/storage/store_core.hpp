@@ -62,7 +62,7 @@ private:
   store_status status() const;
   state_mark mark(entry_id at) const;
   std::uint64_t database_size() const;
-  void execute_entry(const batch_entry& next, store_result& out);
+  void execute_entry(batch_entry& next, store_result& out);
   rpc_answer apply_command(const command& what, entry_id at, store_result& out);
   /// Checks the caller of a command that names no keys.
   errc check_caller(const command& what) const;
@@ -71,7 +71,10 @@ private:
   errc check_keys(const Request& request) const;
   bool may_write_lease(lease_id lease) const;
   rpc_answer apply_auth(const command& what, log_index at);
-  rpc_answer apply_kv(const command& what);
+  rpc_answer apply_kv(etcdserverpb::PutRequest& request, etcdserverpb::PutResponse& response);
+  rpc_answer apply_kv(const etcdserverpb::DeleteRangeRequest& request,
+                      etcdserverpb::DeleteRangeResponse& response);
+  rpc_answer apply_kv(etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse& response);
   rpc_answer apply_v2(const command& what, log_index at);
   rpc_answer apply_lease(const command& what, entry_id at, std::vector<lease_change>& changes);
   rpc_answer apply_maintenance(const command& what, store_result& out);
@@ -82,7 +85,8 @@ private:
   void commit(entry_id upto, store_result& out);
   void count(const command& what, bool success, std::chrono::nanoseconds took) const;
   void count(const op_counts& ops) const;
-  /// Serializes the response to the current entry, unless it failed or is not awaited.
+  /// Serializes the response to the current entry, unless it failed or is not awaited. A small
+  /// response in `parsed_` goes to `unencoded_` instead.
   template <class Response>
   rpc_answer finish(errc verdict, Response& response);
 
@@ -113,6 +117,8 @@ private:
   /// again in every replay.
   read::answer_room room_;
   std::optional<txn_read_limit> txn_limit_;
+  std::shared_ptr<kv_command> parsed_;
+  std::shared_ptr<const google::protobuf::MessageLite> unencoded_;
 };
 
 } // namespace troupe::apply

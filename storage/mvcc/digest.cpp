@@ -7,6 +7,11 @@
 #include <boost/endian/conversion.hpp>
 #include <xxhash.h>
 
+// Selects AVX2 or AVX-512 at run time. The hashes are the same.
+#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#include <xxh_x86dispatch.h>
+#endif
+
 namespace troupe::mvcc {
 
 namespace {

@@ -90,8 +90,7 @@ std::int64_t open_batch::next_revision() {
   return ++state_.revision;
 }
 
-void open_batch::put(std::string_view key, std::string_view value, lease_id lease,
-                     std::int64_t sub) {
+void open_batch::put(std::string_view key, std::string value, lease_id lease, std::int64_t sub) {
   ensure(!key.empty(), "a key is not empty");
   auto& head = this->head(key);
   const bool existed = head.is == head_cache::known::present;
@@ -108,7 +107,7 @@ void open_batch::put(std::string_view key, std::string_view value, lease_id leas
   state_.digest->replace(replaced, head.hash);
   event e{event::type::put,
           {main, sub},
-          {std::string{key}, std::string{value}, head.head.create_revision, main, head.head.version,
+          {std::string{key}, std::move(value), head.head.create_revision, main, head.head.version,
            lease}};
   if (!existed)
     changes_.push_back({main, 1, e.kv.key});
@@ -138,7 +137,6 @@ void open_batch::move_attachment(std::string_view key, lease_id from, lease_id t
     put(family::lease, attachment_key(to, key), {});
 }
 
-/// What the key is now.
 head_cache::slot& open_batch::head(std::string_view key) {
   auto& slot = heads_.at(key);
   if (slot.is == head_cache::known::no) {

@@ -41,10 +41,13 @@ public:
   std::int64_t next_revision();
 
   /// Changes at the newest main revision; `sub` ascends within it.
-  void put(std::string_view key, std::string_view value, lease_id lease, std::int64_t sub);
+  void put(std::string_view key, std::string value, lease_id lease, std::int64_t sub);
 
   /// @pre exists(key).
   void erase(std::string_view key, std::int64_t sub);
+
+  /// The current state of the key; valid until the next call.
+  head_cache::slot& head(std::string_view key);
 
   /// Whether the key exists now.
   bool exists(std::string_view key) {
@@ -99,7 +102,6 @@ private:
   static void visit_over(const plain_overlay& changes, std::string_view begin,
                          std::optional<std::string_view> end,
                          const storage::read_view::shower& show, const VisitBelow& visit_below);
-  head_cache::slot& head(std::string_view key);
   void add(event e, bool existed);
   void move_attachment(std::string_view key, lease_id from, lease_id to);
   void keep_replaced(const event& earlier);

@@ -175,13 +175,13 @@ public:
     return readable == errc::none ? of_.batch.count(range, at, keys) : readable;
   }
 
-  std::optional<key_value> put(std::string_view key, std::string_view value, lease_id lease,
-                               bool want_previous) override {
+  std::optional<key_value> put_owned(std::string_view key, std::string value, lease_id lease,
+                                     bool want_previous) override {
     std::optional<key_value> previous;
     if (want_previous)
       ensure(get(key, revision(), previous) == errc::none, "the newest revision is readable");
     start();
-    of_.batch.put(key, value, lease, subs_++);
+    of_.batch.put(key, std::move(value), lease, subs_++);
     return previous;
   }
 
@@ -202,6 +202,15 @@ public:
 
   bool changed() const override {
     return subs_ > 0;
+  }
+
+  std::optional<summary> summarize(std::string_view key) override {
+    const auto& slot = of_.batch.head(key);
+    if (slot.is != head_cache::known::present)
+      return std::nullopt;
+    const auto& head = slot.head;
+    return summary{{{}, {}, head.create_revision, head.mod_revision, head.version, head.lease},
+                   slot.value_bytes};
   }
 
 private:

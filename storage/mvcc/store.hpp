@@ -29,14 +29,30 @@ public:
   /// revision() of a transaction that has written is the one its writes get; before its first write
   /// it is the store's.
   /// @pre key is not empty. @returns what the key was before, if `want_previous`.
-  virtual std::optional<key_value> put(std::string_view key, std::string_view value, lease_id lease,
-                                       bool want_previous) = 0;
+  std::optional<key_value> put(std::string_view key, std::string_view value, lease_id lease,
+                               bool want_previous) {
+    return put_owned(key, std::string{value}, lease, want_previous);
+  }
+
+  /// As `put`, without a copy: `value` becomes the value of the event.
+  virtual std::optional<key_value> put_owned(std::string_view key, std::string value,
+                                             lease_id lease, bool want_previous) = 0;
 
   /// Deletes the keys of `range` that exist now, in key order. @returns how many.
   virtual std::int64_t delete_range(const key_range& range) = 0;
 
   /// True once something was written.
   virtual bool changed() const = 0;
+
+  /// The metadata of a key.
+  struct summary {
+    /// Without key and value.
+    key_value_view kv;
+    std::size_t value_bytes = 0;
+  };
+
+  /// Returns the key's current metadata, if it exists. A recently used key needs no engine read.
+  virtual std::optional<summary> summarize(std::string_view key) = 0;
 };
 
 struct store_options {

@@ -32,9 +32,9 @@ bool keeps_a_part(const PutRequest& request) {
 }
 
 /// Writes without asking for the lease: that was looked at before.
-errc put(mvcc::write_txn& txn, const PutRequest& request, PutResponse& response,
+errc put(mvcc::write_txn& txn, PutRequest& request, PutResponse& response,
          read::answer_room& room) {
-  std::string_view value = request.value();
+  auto value = std::exchange(*request.mutable_value(), {});
   lease_id lease{request.lease()};
   std::optional<mvcc::key_value> kept;
   if (keeps_a_part(request)) {
@@ -43,12 +43,14 @@ errc put(mvcc::write_txn& txn, const PutRequest& request, PutResponse& response,
     if (!kept)
       return errc::key_not_found;
     if (request.ignore_value())
-      value = kept->value;
+      value = std::move(kept->value);
     if (request.ignore_lease())
       lease = kept->lease;
   }
   const bool shows_previous = request.prev_kv() && !room.empty();
-  auto previous = txn.put(request.key(), value, lease, shows_previous);
+  // Budgets count an event by its size. A request that repeats the field leaves a larger buffer.
+  value.shrink_to_fit();
+  auto previous = txn.put_owned(request.key(), std::move(value), lease, shows_previous);
   if (previous && shows_previous && room.take(previous->key.size() + previous->value.size()))
     read::assign(*response.mutable_prev_kv(), std::move(*previous));
   response.mutable_header()->set_revision(txn.revision());
@@ -164,7 +166,8 @@ private:
 /// Runs the operations on the way a checked transaction takes.
 class txn_run {
 public:
-  /// @param txn null if the transaction only reads; else the same object as `source`.
+  /// @param txn null if the transaction only reads; else the same object as `source`, and the
+  /// request must be mutable.
   txn_run(const mvcc::source& source, mvcc::write_txn* txn, const txn_plan& plan,
           read::answer_room& room)
       : source_(source), txn_(txn), walk_(plan), room_(room) {}
@@ -183,6 +186,11 @@ public:
     return errc::none;
   }
 
+  /// The size of the values that were moved out of the request.
+  std::size_t moved_bytes() const {
+    return moved_bytes_;
+  }
+
 private:
   errc run(const RequestOp& op, ResponseOp& response) {
     if (op.has_request_range())
@@ -190,8 +198,11 @@ private:
     if (op.has_request_txn())
       return run(op.request_txn(), *response.mutable_response_txn());
     ensure(txn_ != nullptr, "a transaction that only reads has no writes");
-    if (op.has_request_put())
-      return put(*txn_, op.request_put(), *response.mutable_response_put(), room_);
+    if (op.has_request_put()) {
+      moved_bytes_ += op.request_put().value().size();
+      return put(*txn_, const_cast<PutRequest&>(op.request_put()), *response.mutable_response_put(),
+                 room_);
+    }
     delete_range(*txn_, op.request_delete_range(), *response.mutable_response_delete_range(),
                  room_);
     return errc::none;
@@ -209,11 +220,12 @@ private:
   mvcc::write_txn* txn_;
   txn_plan::walk walk_;
   read::answer_room& room_;
+  std::size_t moved_bytes_ = 0;
 };
 
 } // namespace
 
-errc apply(mvcc::write_txn& txn, const PutRequest& request, PutResponse& response,
+errc apply(mvcc::write_txn& txn, PutRequest& request, PutResponse& response,
            const state_view& state, read::answer_room& room) {
   lease_id lease{request.lease()};
   if (lease != lease_id{} && !state.lease_exists(lease))
@@ -232,11 +244,11 @@ errc apply(mvcc::write_txn& txn, const DeleteRangeRequest& request, DeleteRangeR
   return errc::none;
 }
 
-errc apply(mvcc::write_txn& txn, const TxnRequest& request, TxnResponse& response,
+errc apply(mvcc::write_txn& txn, TxnRequest& request, TxnResponse& response,
            const state_view& state, read::answer_room& room, std::int64_t most,
-           const read::brief_source* reads) {
+           const read::brief_source* reads, op_counts* ops) {
   const auto over_limit = [reads] { return reads != nullptr && reads->cut(); };
-  const txn_plan plan{reads != nullptr ? static_cast<const mvcc::source&>(*reads) : txn, request};
+  const txn_plan plan{txn, reads, request};
   ensure(plan.error() == errc::none, "the applier's own state is always readable");
   if (over_limit())
     return errc::request_too_large;
@@ -245,8 +257,13 @@ errc apply(mvcc::write_txn& txn, const TxnRequest& request, TxnResponse& respons
   drop_if_too_large(room, measure(txn, plan, request, room.left(), reads));
   if (over_limit())
     return errc::request_too_large;
-  auto error = txn_run{txn, &txn, plan, room}.run(request, response);
+  txn_run run{txn, &txn, plan, room};
+  auto error = run.run(request, response);
   ensure(error == errc::none, "a checked transaction runs to its end");
+  if (ops != nullptr) {
+    *ops = count_ops(request, response);
+    ops->put_bytes += run.moved_bytes();
+  }
   response.mutable_header()->set_revision(txn.revision());
   return errc::none;
 }

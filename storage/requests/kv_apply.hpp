@@ -5,6 +5,7 @@
 #include "storage/mvcc/store.hpp"
 #include "storage/requests/answer_room.hpp"
 #include "storage/requests/brief_source.hpp"
+#include "storage/requests/op_counts.hpp"
 #include "storage/requests/state_view.hpp"
 
 #include <cstdint>
@@ -20,11 +21,11 @@ inline constexpr std::int64_t max_deleted_keys = 5'000'000;
 /// the log and the state alone, and is the same on every member. Any code but `errc::none` means
 /// that nothing was written; `response` is then unspecified. Of a header only the revision is set:
 /// the caller knows the rest. Once `room` is empty, what was written counts and `response` lacks
-/// keys that it should show.
+/// keys that it should show. The values that are put are moved out of `request`.
 /// @pre check(request) of service/kv_checks passed; `txn` is new and `response` empty.
 
 /// @returns lease_not_found, or key_not_found if a part of a missing key is to be kept.
-errc apply(mvcc::write_txn& txn, const etcdserverpb::PutRequest& request,
+errc apply(mvcc::write_txn& txn, etcdserverpb::PutRequest& request,
            etcdserverpb::PutResponse& response, const state_view& state, read::answer_room& room);
 
 /// @returns request_too_large if there are more than `most` keys in the range.
@@ -38,9 +39,11 @@ errc apply(mvcc::write_txn& txn, const etcdserverpb::DeleteRangeRequest& request
 /// first operation on the way taken that would fail.
 /// @param reads null, or a limited view of `txn` that is charged with what the comparisons and
 /// ranges read. If that exceeds it, the result is request_too_large, whatever `room` is.
-errc apply(mvcc::write_txn& txn, const etcdserverpb::TxnRequest& request,
+/// @param ops if not null, gets the counts of a transaction that was executed.
+errc apply(mvcc::write_txn& txn, etcdserverpb::TxnRequest& request,
            etcdserverpb::TxnResponse& response, const state_view& state, read::answer_room& room,
-           std::int64_t most = max_deleted_keys, const read::brief_source* reads = nullptr);
+           std::int64_t most = max_deleted_keys, const read::brief_source* reads = nullptr,
+           op_counts* ops = nullptr);
 
 /// The same for a transaction that only reads. @pre is_read_only(request). @returns also
 /// message_too_large, if there is not enough room.

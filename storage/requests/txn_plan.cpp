@@ -51,6 +51,13 @@ bool holds_for(const Compare& compare, const key_value_view& kv) {
 } // namespace
 
 bool txn_plan::holds(const mvcc::source& before, const Compare& compare) {
+  if (writer_ != nullptr && compare.range_end().empty() && compare.target() != Compare::VALUE
+      && (reads_ == nullptr || !reads_->cut())) {
+    const auto found = writer_->summarize(compare.key());
+    if (found && reads_ != nullptr)
+      reads_->charge(compare.key().size() + found->value_bytes);
+    return holds_for(compare, found ? found->kv : key_value_view{});
+  }
   auto range = mvcc::key_range::of(compare.key(), compare.range_end());
   bool any = false;
   bool all = true;

@@ -2,6 +2,8 @@
 
 #include "messages/proto/rpc.pb.h"
 #include "storage/mvcc/source.hpp"
+#include "storage/mvcc/store.hpp"
+#include "storage/requests/brief_source.hpp"
 
 #include <cstddef>
 #include <vector>
@@ -15,6 +17,14 @@ class txn_plan {
 public:
   txn_plan(const mvcc::source& before, const etcdserverpb::TxnRequest& request) {
     decide(before, request);
+  }
+
+  /// For the writer, which compares the metadata of a single key without reading its value.
+  /// @param reads null, or a limited view of `before`. It is charged as if values were read.
+  txn_plan(mvcc::write_txn& before, const read::brief_source* reads,
+           const etcdserverpb::TxnRequest& request)
+      : writer_(&before), reads_(reads) {
+    decide(reads != nullptr ? static_cast<const mvcc::source&>(*reads) : before, request);
   }
 
   /// Why the comparisons could not be decided: errc::compacted, if history was removed under a
@@ -42,6 +52,8 @@ private:
 
   bool holds(const mvcc::source& before, const etcdserverpb::Compare& compare);
 
+  mvcc::write_txn* writer_ = nullptr;
+  const read::brief_source* reads_ = nullptr;
   std::vector<bool> succeeds_;
   errc error_ = errc::none;
 };

@@ -55,6 +55,7 @@ private:
     while (has_batch()) {
       auto earlier = std::exchange(out, {});
       on(machine.execute(take_batch()), out);
+      out.encode_answers();
       prepend(earlier.events, out.events);
       prepend(earlier.answers, out.answers);
       prepend(earlier.to_propose, out.to_propose);

@@ -39,7 +39,7 @@ kv_fixture::write(const std::string& text,
 
 std::string kv_fixture::put(const std::string& text) {
   return write<etcdserverpb::PutRequest, etcdserverpb::PutResponse>(
-    text, [this](auto& transaction, const auto& request, auto& response) {
+    text, [this](auto& transaction, auto request, auto& response) {
       return apply::apply(transaction, request, response, leases, room);
     });
 }
@@ -53,7 +53,7 @@ std::string kv_fixture::delete_range(const std::string& text) {
 
 std::string kv_fixture::txn(const std::string& text) {
   return write<etcdserverpb::TxnRequest, etcdserverpb::TxnResponse>(
-    text, [this](auto& transaction, const auto& request, auto& response) {
+    text, [this](auto& transaction, auto request, auto& response) {
       return apply::apply(transaction, request, response, leases, room, max_deletions);
     });
 }

@@ -103,14 +103,14 @@ public:
   explicit model_txn(std::shared_ptr<model_state> state)
       : model_reader(std::move(state)), main_(revision() + 1) {}
 
-  std::optional<mvcc::key_value> put(std::string_view key, std::string_view value, lease_id lease,
-                                     bool want_previous) override {
+  std::optional<mvcc::key_value> put_owned(std::string_view key, std::string value, lease_id lease,
+                                           bool want_previous) override {
     auto& kv = latest()[std::string{key}];
     std::optional<mvcc::key_value> previous;
     if (kv.version > 0 && want_previous)
       previous = kv;
     kv.key = key;
-    kv.value = value;
+    kv.value = std::move(value);
     kv.create_revision = kv.version > 0 ? kv.create_revision : main_;
     kv.mod_revision = main_;
     ++kv.version;
@@ -131,6 +131,14 @@ public:
 
   bool changed() const override {
     return revision() == main_;
+  }
+
+  std::optional<summary> summarize(std::string_view key) override {
+    std::optional<mvcc::key_value> kv;
+    if (get(key, revision(), kv) != errc::none || !kv)
+      return std::nullopt;
+    return summary{{{}, {}, kv->create_revision, kv->mod_revision, kv->version, kv->lease},
+                   kv->value.size()};
   }
 
 private:

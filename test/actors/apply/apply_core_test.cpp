@@ -141,6 +141,56 @@ TEST_F(apply_core_test, bounds_a_batch_by_entries_and_by_bytes) {
   EXPECT_EQ(sizes, (std::vector<std::size_t>{apply_core::max_batch_entries, 2, 1}));
 }
 
+TEST_F(apply_core_test, parses_and_encodes_for_the_store_up_to_a_bound) {
+  etcdserverpb::PutRequest put;
+  put.set_key("a");
+  put.set_value(std::string(apply_core::max_parsed_bytes / 2, 'x'));
+  for (const std::uint64_t first : {1, 3}) {
+    for (const auto index : {first, first + 1}) {
+      await(index);
+      core.enqueue({entry_of(index, command_kind::put, put, ours(index))});
+    }
+    auto batch = core.take_batch();
+    EXPECT_TRUE(batch.entries.at(0).parsed);
+    EXPECT_FALSE(batch.entries.at(1).parsed);
+    apply_output out;
+    core.on(core.machine.execute(std::move(batch)), out);
+    EXPECT_EQ(out.unencoded.size(), put.prev_kv() ? 0U : 1U) << "the store encodes large responses";
+    out.encode_answers();
+    ASSERT_EQ(out.answers.size(), 2U);
+    for (const auto& answer : out.answers) {
+      etcdserverpb::PutResponse response;
+      ASSERT_TRUE(response.ParseFromString(std::string{answer.message.view()}));
+      EXPECT_EQ(response.header().revision(), answer.call.stream + 1);
+    }
+    put.set_prev_kv(true);
+  }
+}
+
+TEST_F(apply_core_test, a_parsed_value_becomes_the_value_of_its_event_without_a_copy) {
+  auto counters = std::make_shared<metrics::node_counters>();
+  core.count_in({nullptr, counters}, 1s);
+  etcdserverpb::TxnRequest request;
+  auto& put = *request.add_success()->mutable_request_put();
+  put.set_key("a");
+  put.set_value(std::string(5000, 'x'));
+  core.enqueue({entry_of(1, command_kind::txn, request)});
+  auto batch = core.take_batch();
+  const auto parsed = batch.entries.at(0).parsed;
+  const void* value = std::get<txn_command>(*parsed).first.success(0).request_put().value().data();
+  EXPECT_EQ(core.machine.execute(std::move(batch)).events.at(0).kv.value.data(), value);
+  EXPECT_EQ(counters->apply.put_bytes.value(), 5001U);
+}
+
+TEST_F(apply_core_test, an_event_does_not_keep_the_buffer_of_an_overridden_value_field) {
+  etcdserverpb::PutRequest large;
+  large.set_value(std::string(5000, 'x'));
+  auto both = put_entry(1, "a");
+  both.payload = encode_command(command_kind::put,
+                                large.SerializeAsString().append(both.payload.view().substr(1)));
+  EXPECT_LT(apply({both}).events.at(0).kv.value.capacity(), 100U);
+}
+
 TEST_F(apply_core_test, a_quarantined_member_reports_entries_without_executing_them) {
   core.quarantine({});
   apply({put_entry(1, "a")});

@@ -1,6 +1,8 @@
 // Section 5.1 of etcd's API: what a transaction compares.
 
+#include "storage/requests/txn_plan.hpp"
 #include "test/support/kv_fixture.hpp"
+#include "test/support/model_store.hpp"
 
 #include <gtest/gtest.h>
 #include <string>
@@ -33,6 +35,20 @@ protected:
     return R"(compare { key: ")" + key + R"(" )" + rest + " } ";
   }
 };
+
+TEST(txn_plan, the_writer_reads_a_value_only_to_compare_it) {
+  test::model_txn txn{std::make_shared<test::model_state>()};
+  txn.put("a", "v", {}, false);
+  etcdserverpb::TxnRequest request;
+  auto& compare = *request.add_compare();
+  compare.set_key("a");
+  for (const auto target : {etcdserverpb::Compare::MOD, etcdserverpb::Compare::VALUE}) {
+    compare.set_target(target);
+    const txn_plan plan{txn, nullptr, request};
+    EXPECT_FALSE(txn_plan::walk{plan}.next_succeeds());
+    EXPECT_EQ(txn.visited(), target == etcdserverpb::Compare::VALUE ? 1 : 0);
+  }
+}
 
 INSTANTIATE_KV_TESTS(compare_test);
 

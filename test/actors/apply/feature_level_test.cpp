@@ -160,6 +160,20 @@ TEST(txn_read_limit, counts_bytes) {
   EXPECT_THAT(refusal_of(txn_of(1, 1), {.bytes = 2999}), HasSubstr("--max-txn-read-bytes"));
 }
 
+TEST(txn_read_limit, charges_a_revision_comparison_with_the_value_that_it_does_not_read) {
+  auto request = txn_of(0, 0);
+  request.add_compare()->set_key("missing");
+  for (const auto* key : {"k1000", "k1001"}) {
+    auto& compare = *request.add_compare();
+    compare.set_key(key);
+    compare.set_target(etcdserverpb::Compare::MOD);
+    compare.set_result(etcdserverpb::Compare::GREATER);
+  }
+  EXPECT_EQ(refusal_of(request, {.keys = 2, .bytes = 30}), "");
+  EXPECT_THAT(refusal_of(request, {.keys = 1}), HasSubstr("--max-txn-read-keys"));
+  EXPECT_THAT(refusal_of(request, {.bytes = 29}), HasSubstr("--max-txn-read-bytes"));
+}
+
 TEST(txn_read_limit, covers_nested_transactions_counts_and_the_transactions_own_puts) {
   etcdserverpb::TxnRequest nested;
   *nested.add_success()->mutable_request_txn() = txn_of(3, 0);

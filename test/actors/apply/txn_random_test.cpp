@@ -291,7 +291,8 @@ TEST_P(txn_random_test, agrees_with_the_naive_reading) {
       auto expected_error = naive.apply(request, expected);
       TxnResponse response;
       auto transaction = backend->begin();
-      auto error = apply(*transaction, request, response, leases, room);
+      auto consumed = request;
+      auto error = apply(*transaction, consumed, response, leases, room);
       ASSERT_EQ(transaction->changed(), error == errc::none && naive.revision() > before);
       transaction.reset();
       backend->commit();
