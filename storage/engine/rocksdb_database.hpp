@@ -4,6 +4,7 @@
 #include "storage/engine/rocksdb_durable_memo.hpp"
 #include "storage/engine/rocksdb_flush_gate.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
+#include "storage/engine/rocksdb_write_throttle.hpp"
 
 #include <atomic>
 #include <bit>
@@ -72,6 +73,7 @@ struct rocksdb_database {
   std::shared_ptr<rocksdb_flush_gate> gate = std::make_shared<rocksdb_flush_gate>();
   std::shared_ptr<rocksdb_durable_memo> durable = std::make_shared<rocksdb_durable_memo>();
   std::shared_ptr<rocksdb_pace> pace;
+  std::unique_ptr<rocksdb_write_throttle> throttle;
 
   rocksdb::ColumnFamilyHandle* handle(family where) const {
     return families[index(where)];

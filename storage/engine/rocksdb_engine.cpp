@@ -145,6 +145,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   const auto descriptors = family_descriptors(options, db_->cache);
   auto database = database_options(options, db_->cache);
   db_->pace = std::make_shared<rocksdb_pace>();
+  db_->throttle = std::make_unique<rocksdb_write_throttle>(*db_, options.listener.on_write_stall);
   database.listeners.push_back(db_->gate);
   database.listeners.push_back(db_->durable);
   database.listeners.push_back(db_->pace);
@@ -175,8 +176,8 @@ std::unique_ptr<write_batch> rocksdb_engine::make_batch() const {
 }
 
 void rocksdb_engine::write(write_batch& changes) {
+  db_->throttle->admit(changes.bytes());
   const std::lock_guard writing{db_->gate->writing};
-  db_->pace->wrote(rocksdb_pace::clock::now());
   write_to_all_families(changes);
 }
 
@@ -411,12 +412,14 @@ rocksdb_statistics rocksdb_engine::statistics() const {
   rocksdb_statistics result;
   if (is_set(properties::kIsWriteStopped))
     result.stall = write_stall::stopped;
-  else if (is_set(properties::kActualDelayedWriteRate))
+  else if (is_set(properties::kActualDelayedWriteRate)
+           || rocksdb_backlog::of(*db_).time_for(1).count() > 0)
     result.stall = write_stall::delayed;
   std::map<std::string, std::string> totals;
   db_->db->GetMapProperty(properties::kDBStats, &totals);
   if (const auto found = totals.find("db.user_write_stall_micros"); found != totals.end())
     result.stall_time = std::chrono::microseconds{std::stoll(found->second)};
+  result.stall_time += db_->throttle->slept();
   // The write buffer manager charges the memtables to the cache.
   result.memory_bytes = db_->cache->GetUsage();
   return result;

@@ -4,6 +4,7 @@
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_memtable.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
+#include "storage/engine/rocksdb_write_throttle.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -131,11 +132,10 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
     std::min(write_buffer_bytes(options) * 5 / 2, options.memory_bytes / 8 * 5);
   family.max_write_buffer_number =
     2 + static_cast<int>(2 * backlog_bytes / write_buffer_bytes(options));
-  // Writes wait for compactions only when these have not rested for a while. The other families'
-  // files pile up behind a long one of `data`, and each of them would slow writes down once more.
-  family.level0_slowdown_writes_trigger =
-    rocksdb_pace::many_flushed_files + (which == family::data ? 8 : 24);
-  family.level0_stop_writes_trigger = family.level0_slowdown_writes_trigger + 16;
+  // `rocksdb_write_throttle` replaces RocksDB's delays for L0 files.
+  family.level0_stop_writes_trigger =
+    rocksdb_backlog::l0_stop_files + (which == family::data ? 0 : rocksdb_backlog::l0_extra_files);
+  family.level0_slowdown_writes_trigger = family.level0_stop_writes_trigger;
   family.level_compaction_dynamic_level_bytes = true;
   // The upper levels are rewritten soon: compressing them costs CPU per put and saves little.
   family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression,

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -40,6 +41,7 @@ static char root[PATH_MAX];
 static const char* report_path;
 static const char* hold_path;
 static const char* delay_path;
+static const char* delay_thread;
 static int keep_percent = -1;
 static bool ignore_sync;
 static bool ordered;
@@ -136,6 +138,12 @@ static enum action act(const struct fault* fault) {
   return FAIL;
 }
 
+static bool thread_is_named(const char* wanted) {
+  char name[16] = "";
+  prctl(PR_GET_NAME, name);
+  return strcmp(name, wanted) == 0;
+}
+
 enum action arrive_sync(enum kind kind, long* microseconds) {
   enum action action = GO_ON;
   *microseconds = 0;
@@ -145,7 +153,8 @@ enum action arrive_sync(enum kind kind, long* microseconds) {
   ++arrivals[kind];
   if (kind == KIND_FSYNC || kind == KIND_FDATASYNC)
     ++arrivals[KIND_SYNC];
-  const bool delayed = delay_path == NULL || access(delay_path, F_OK) == 0;
+  const bool delayed = (delay_path == NULL || access(delay_path, F_OK) == 0)
+                       && (delay_thread == NULL || thread_is_named(delay_thread));
   for (int i = 0; delayed && i < delay_count; ++i)
     if (matches(delays[i].kind, kind))
       *microseconds += delays[i].min + (long)draw((uint64_t)(delays[i].max - delays[i].min) + 1);
@@ -279,6 +288,7 @@ static void start(void) {
   report_path = getenv("UNSYNCED_REPORT");
   hold_path = getenv("UNSYNCED_HOLD");
   delay_path = getenv("UNSYNCED_DELAY_IF");
+  delay_thread = getenv("UNSYNCED_DELAY_THREAD");
   random_state = (uint64_t)number_from("UNSYNCED_SEED", 1);
   keep_percent = (int)number_from("UNSYNCED_KEEP", -1);
   ordered = number_from("UNSYNCED_ORDERED", 0) != 0;

@@ -24,6 +24,7 @@
  * that kind UNSYNCED_IGNORE_SYNC  1: every sync says yes and saves nothing. Proves that a test
  * bites.
  * UNSYNCED_DELAY_IF     path outside the root: the delays apply only while it exists
+ * UNSYNCED_DELAY_THREAD the delays apply only to threads of this name
  * UNSYNCED_HOLD         path outside the root: while it exists, calls of every kind block
  *
  * KIND: open write truncate fallocate rename unlink link mkdir fsync fdatasync sync_file_range, or
