@@ -69,6 +69,8 @@ struct rocksdb_database {
   std::uint64_t per_revision = 2;
   /// Estimated memtable bytes of the writes since the last call of `rocksdb_engine::flush`.
   std::atomic<std::uint64_t> written_bytes = 0;
+  /// Writer thread only.
+  bool blobs_enabled = false;
   std::atomic<bool> cancel_compactions = false;
   std::shared_ptr<rocksdb_flush_gate> gate = std::make_shared<rocksdb_flush_gate>();
   std::shared_ptr<rocksdb_durable_memo> durable = std::make_shared<rocksdb_durable_memo>();

@@ -1,6 +1,7 @@
 #include "storage/engine/rocksdb_engine.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_options.hpp"
@@ -29,6 +30,7 @@ public:
       changes.Put(db_.handle(family::data), slice(key), db_.written_at(at).slice(), slice(value)),
       "build a write batch");
     has_versions = true;
+    has_blobs = has_blobs || value.size() >= min_blob_bytes;
   }
 
   void erase_version(std::string_view key, std::int64_t at) override {
@@ -60,6 +62,7 @@ public:
   void clear() override {
     changes.Clear();
     has_versions = false;
+    has_blobs = false;
   }
 
   bool empty() const override {
@@ -72,6 +75,7 @@ public:
 
   rocksdb::WriteBatch changes;
   bool has_versions = false;
+  bool has_blobs = false;
 
 private:
   const rocksdb_database& db_;
@@ -142,7 +146,9 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   db_->cache = rocksdb::NewLRUCache(options.memory_bytes);
   rocksdb::DB* db = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  const auto descriptors = family_descriptors(options, db_->cache);
+  auto descriptors = family_descriptors(options, db_->cache);
+  db_->blobs_enabled = has_blob_files(directory);
+  descriptors[1 + index(family::data)].options.enable_blob_files = db_->blobs_enabled;
   auto database = database_options(options, db_->cache);
   db_->pace = std::make_shared<rocksdb_pace>();
   db_->throttle = std::make_unique<rocksdb_write_throttle>(*db_, options.listener.on_write_stall);
@@ -156,6 +162,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   db_->db.reset(db);
   db_->unused_default = handles.front();
   db_->families.assign(handles.begin() + 1, handles.end());
+  check_blob_files(*db_);
   latest_ = std::make_unique<rocksdb_view>(*db_, nullptr);
   if (has_one_timestamp_per_revision(*latest_))
     db_->per_revision = 1;
@@ -179,6 +186,17 @@ void rocksdb_engine::write(write_batch& changes) {
   db_->throttle->admit(changes.bytes());
   const std::lock_guard writing{db_->gate->writing};
   write_to_all_families(changes);
+  if (static_cast<batch&>(changes).has_blobs && !db_->blobs_enabled)
+    enable_blobs();
+}
+
+/// Takes a few fsyncs, so it waits for the first large value.
+void rocksdb_engine::enable_blobs() {
+  if (read_feature_level(*latest_) < blob_feature_level)
+    return;
+  check(db_->db->SetOptions(db_->handle(family::data), {{"enable_blob_files", "true"}}),
+        "enable blob files in " + db_->directory.string());
+  db_->blobs_enabled = true;
 }
 
 /// RocksDB 7.8 flushes the families that hold something unflushed; each request notes its reason in
@@ -212,6 +230,17 @@ std::unique_ptr<read_view> rocksdb_engine::snapshot() const {
 }
 
 void rocksdb_engine::flush() {
+  flush_memtables();
+  try {
+    if (const auto blobs = blob_listing::of(*db_); blobs.is_fragmented())
+      collect_blobs(blobs.files.back().blob_file_number);
+  } catch (const storage_error& failure) {
+    if (failure.code() != errc::disk_full) // else the next flush tries again
+      throw;
+  }
+}
+
+void rocksdb_engine::flush_memtables() {
   const rocksdb_pace::waiter waiter{*db_->pace};
   {
     const std::lock_guard flushing{db_->gate->flushing};
@@ -299,8 +328,13 @@ void rocksdb_engine::close_gate() {
 
 /// @returns false if files were left out: an automatic compaction may move some as they are to a
 /// last level that was empty when CompactRange looked. The next call finds them there.
-bool rocksdb_engine::rewrite(family where, const rocksdb::Slice* end) {
+/// @param blob_cutoff the share of the blob files, from the oldest, that is rewritten too.
+bool rocksdb_engine::rewrite(family where, const rocksdb::Slice* end, double blob_cutoff) {
   rocksdb::CompactRangeOptions options;
+  if (blob_cutoff > 0) {
+    options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+    options.blob_garbage_collection_age_cutoff = blob_cutoff;
+  }
   // Beside the automatic compactions, never in their place.
   options.exclusive_manual_compaction = false;
   // The last level too: replaced versions may have arrived there while they were still readable.
@@ -308,7 +342,7 @@ bool rocksdb_engine::rewrite(family where, const rocksdb::Slice* end) {
   options.canceled = &db_->cancel_compactions;
   // What is left to flush by then is next to nothing.
   options.allow_write_stall = true;
-  flush();
+  flush_memtables();
   const auto before = files(*db_->db, db_->handle(where), end);
   close_gate();
   const auto status = db_->db->CompactRange(options, db_->handle(where), nullptr, end);
@@ -319,6 +353,21 @@ bool rocksdb_engine::rewrite(family where, const rocksdb::Slice* end) {
   merge_small_l0_files();
   const auto after = files(*db_->db, db_->handle(where), end);
   return std::ranges::none_of(before, [&](auto number) { return after.contains(number); });
+}
+
+/// Moves the live blobs of the files up to this number into new files.
+void rocksdb_engine::collect_blobs(std::uint64_t last_file) {
+  std::uint64_t oldest = 0;
+  // A step can miss a table file that an automatic compaction moves meanwhile.
+  for (int misses = 0; misses < 2 && !db_->cancel_compactions;) {
+    const auto blobs = blob_listing::of(*db_);
+    const auto cutoff = blobs.next_cutoff(last_file);
+    if (cutoff == 0)
+      return;
+    misses += oldest == blobs.files.front().blob_file_number ? 1 : 0;
+    oldest = blobs.files.front().blob_file_number;
+    rewrite(family::data, nullptr, cutoff);
+  }
 }
 
 void rocksdb_engine::compact(bool data_too) {
@@ -332,9 +381,14 @@ void rocksdb_engine::compact(bool data_too) {
     end += static_cast<char>(db_->floor.load() >> shift);
   const rocksdb::Slice end_of_erased{end};
   run(family::events, &end_of_erased);
+  // Rewriting the table files first drops the blob files that are all garbage, without copying.
+  if (data_too)
+    run(family::data, nullptr);
+  if (const auto blobs = blob_listing::of(*db_);
+      data_too || blobs.garbage_bytes * 4 >= blobs.bytes + blobs.table_bytes)
+    collect_blobs(blobs.last_with_garbage);
   if (!data_too)
     return;
-  run(family::data, nullptr);
   bool has_v2_keys = false;
   latest_->visit(family::v2, {}, std::nullopt, [&](std::string_view, std::string_view) {
     has_v2_keys = true;
@@ -349,7 +403,7 @@ void rocksdb_engine::checkpoint(const std::filesystem::path& directory) {
   check(rocksdb::Checkpoint::Create(db_->db.get(), &made), "create a checkpoint");
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint{made};
   // Its own flush would choose the families as badly as that of CompactRange.
-  flush();
+  flush_memtables();
   constexpr auto no_flush = std::numeric_limits<std::uint64_t>::max();
   check(checkpoint->CreateCheckpoint(directory.string(), no_flush),
         "create a checkpoint in " + directory.string());
@@ -389,7 +443,8 @@ engine_sizes rocksdb_engine::sizes() const {
   };
   engine_sizes sizes;
   // Not of files that are replaced, and stay only until somebody has read them to their end.
-  sizes.on_disk = sum(rocksdb::DB::Properties::kLiveSstFilesSize);
+  sizes.on_disk = sum(rocksdb::DB::Properties::kLiveSstFilesSize)
+                  + sum(rocksdb::DB::Properties::kLiveBlobFileSize);
   sizes.live = std::min(sizes.on_disk, sum(rocksdb::DB::Properties::kEstimateLiveDataSize));
   // RocksDB counts the Bloom filter and whole arena blocks, 1.6 MB after the first write, which
   // would fill a small quota. Our own count misses automatic flushes. Both are upper bounds.
@@ -435,6 +490,8 @@ version_totals rocksdb_engine::stored_versions() const {
   for (const auto& [path, table] : tables)
     totals += {table->num_entries,
                table->raw_key_size - table->num_entries * key_suffix_bytes + table->raw_value_size};
+  // RocksDB records only the compressed size of blobs.
+  totals.bytes += blob_listing::of(*db_).bytes;
   return totals;
 }
 

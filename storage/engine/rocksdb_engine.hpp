@@ -81,7 +81,10 @@ private:
   void write_to_all_families(write_batch& changes);
   void close_gate();
   void merge_small_l0_files();
-  bool rewrite(family where, const rocksdb::Slice* end);
+  bool rewrite(family where, const rocksdb::Slice* end, double blob_cutoff = 0);
+  void flush_memtables();
+  void enable_blobs();
+  void collect_blobs(std::uint64_t last_file);
 
   std::unique_ptr<rocksdb_database> db_;
   std::unique_ptr<rocksdb_view> latest_;

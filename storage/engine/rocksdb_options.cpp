@@ -1,6 +1,7 @@
 #include "storage/engine/rocksdb_options.hpp"
 
 #include "storage/checkpoint/state_files.hpp"
+#include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_memtable.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
@@ -159,6 +160,10 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
     // buffer.
     family.memtable_prefix_bloom_size_ratio = 0.02;
     family.memtable_whole_key_filtering = true;
+    // The engine enables blob files when the feature level allows them.
+    family.min_blob_size = min_blob_bytes;
+    family.blob_compression_type = rocksdb::kLZ4Compression;
+    family.blob_cache = cache;
   }
   if (!options.skiplist_memtable)
     family.memtable_factory = make_memtable_factory(*family.comparator);
@@ -172,7 +177,7 @@ bool made_by_rocksdb(const std::string& file) {
   const auto ends = [&](std::string_view suffix) { return file.ends_with(suffix); };
   return starts(".nfs") || starts(".fuse_hidden") || file == "LOCK" || file == "IDENTITY"
          || file == "CURRENT" || starts("LOG") || starts("MANIFEST-") || starts("OPTIONS-")
-         || ends(".log") || ends(".sst") || ends(".dbtmp");
+         || ends(".log") || ends(".sst") || ends(".blob") || ends(".dbtmp");
 }
 
 /// RocksDB tells what it did, and the number of the error, by its text alone.
@@ -191,6 +196,11 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
   db.create_if_missing = true;
   db.create_missing_column_families = true;
   db.atomic_flush = true;
+  // Nothing is ingested. This keeps compactions from zeroing timestamps, which would make blobs
+  // unreadable for good: a blob's record has the original one, and every read compares the two.
+  db.allow_ingest_behind = true;
+  // RocksDB does not read ahead in blob files, so scans depend on the kernel for that.
+  db.advise_random_on_open = false;
   db.write_buffer_manager =
     std::make_shared<rocksdb::WriteBufferManager>(write_buffer_bytes(options), cache);
   // Flushes have the priority of all others: where three other programs kept two processors busy,

@@ -34,7 +34,19 @@ read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at
   const auto version = stamp.slice();
   auto options = read_options();
   options.timestamp = &version;
-  const auto status = get(options, family::data, key, value);
+  auto status = get(options, family::data, key, value);
+  // Before 8.0, Get checks an uncached blob against the timestamp of the read instead of its own
+  // (RocksDB pull request 11105). An iterator checks it correctly.
+  if (status.IsCorruption() && status.ToString().ends_with("Key mismatch when reading blob")) {
+    const auto entry = make_iterator(options, family::data);
+    entry->Seek(slice(key));
+    if (entry->Valid() && text(entry->key()) == key) {
+      value = text(entry->value());
+      status = rocksdb::Status::OK();
+    } else {
+      status = entry->status().ok() ? rocksdb::Status::NotFound() : entry->status();
+    }
+  }
   // After the read: a floor that rose meanwhile may have taken away what was looked for. RocksDB
   // itself refuses reads below the floor as invalid.
   if (at < db_.floor)

@@ -13,7 +13,8 @@ import storage_case
 from storage_case import API, ServerFailed, StorageCase, grpc, key_of, value_of, wait_until
 
 SPLIT_TABLES = sys.argv[3:]
-KEYS, RECORD_BYTES = (150, 4 << 10) if SPLIT_TABLES else (1500, 64 << 10)
+# Larger values would be in blob files.
+KEYS, RECORD_BYTES = 150 if SPLIT_TABLES else 24_000, 4000
 PREFIX = {"key": b"key/", "range_end": b"key0"}
 
 

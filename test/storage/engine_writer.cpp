@@ -20,6 +20,8 @@ int main(int argc, char** argv) {
   std::string last;
   std::int64_t n = engine.latest().get(family::meta, "n", last) ? std::stoll(last) : 0;
   const auto batch = engine.make_batch();
+  batch->put(family::meta, feature_level_key, "4"); // allows blob files
+  engine.write(*batch);
   const auto compact = [&engine] {
     for (;;)
       engine.compact(true);
@@ -29,7 +31,8 @@ int main(int argc, char** argv) {
   for (;;) {
     const auto number = std::to_string(++n);
     batch->clear();
-    batch->put_version("key" + std::to_string(n % 50), n, number + std::string(2000, ' '));
+    batch->put_version("key" + std::to_string(n % 50), n,
+                       number + std::string(n % 3 == 0 ? 5000 : 500, ' '));
     batch->put_version("last", n, number);
     // Long enough on its way that a flush may find it in some families alone.
     for (int i = 0; i < 100; ++i)

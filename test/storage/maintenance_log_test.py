@@ -23,7 +23,7 @@ class Maintenance(StorageCase):
 
     def large_tables(self):
         tables = set()
-        for path in (self.server.data_dir / "state").glob("*.sst"):
+        for path in (self.server.data_dir / "state").iterdir():
             try:
                 if path.stat().st_size > KEYS * VALUE_BYTES // 4:
                     tables.add(path.name)

@@ -1,5 +1,6 @@
 // Random histories on a store and on a naive model of it, with crashes and reopening, on both
 // engines. A failure names its seed.
+#include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/mvcc/store.hpp"
 #include "test/storage/engine_machine.hpp"
@@ -99,6 +100,8 @@ private:
                                .recent_bytes = pick(2) ? std::size_t{1} << 20 : pick(2000)},
                               std::size_t{1000} << pick(10),
                               1 + pick(8)});
+    if (kind_ == engine_kind::rocksdb)
+      store_->raise_feature_level(storage::blob_feature_level);
     working_ = worlds_.back();
     dirty_ = false;
   }
@@ -152,7 +155,9 @@ private:
 
   void put(write_txn& txn, store_model& model) {
     const auto k = key();
-    const auto value = std::string(pick(20), static_cast<char>('a' + pick(26)));
+    const std::size_t padding =
+      kind_ == engine_kind::rocksdb && pick(2) ? storage::min_blob_bytes : 0;
+    const auto value = std::string(pick(20) + padding, static_cast<char>('a' + pick(26)));
     const lease_id lease{static_cast<std::int64_t>(pick(3)) - 1};
     const auto old = model.visit(key_range::of(k, {}), model.revision());
     const auto want = pick(2) == 0;

@@ -47,6 +47,7 @@ class Stall(LeaseFaults):
         holder = callers[ordered[-1]].enable_auth().add_user("holder", prefix("READWRITE", b"k"))
         lease = holder.call("Lease/LeaseGrant", TTL=60).ID
         holder.call("KV/Put", key=b"key", lease=lease)
+        holder.call("KV/Put", key=b"k", value=bytes(4096))  # enables blob files, which needs the disk
 
         def renew_everywhere():
             for caller in callers.values():

@@ -96,6 +96,7 @@ class WriteStall(Running):
     def test_a_hung_flush_is_logged_while_the_member_still_serves(self):
         (member,) = self.found(1, ["--memory-budget-bytes=64M"])
         client, hold = self.connect(member), member.directory / "hold"
+        self.assertTrue(self.put(client, b"enables blob files", bytes(VALUE_BYTES)).ok)
         hold.touch()
         for number in range(30):
             self.assertTrue(self.put(client, b"%d" % number, os.urandom(VALUE_BYTES)).ok)
@@ -109,6 +110,7 @@ class WriteStall(Running):
         etcdctl(members, "put", "before", "v")
         leader = self.leader(members)
         client = self.connect(leader)
+        self.assertTrue(self.put(client, b"enables blob files", bytes(VALUE_BYTES)).ok)
 
         self.assertEqual(stall_metrics(leader), {"delayed": 0, "stopped": 0})
         self.assertEqual(leader.metric("troupe_rocksdb_write_stall_seconds_total"), 0)

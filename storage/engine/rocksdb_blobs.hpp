@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <filesystem>
+#include <rocksdb/metadata.h>
+#include <vector>
+
+// Large versions are flushed into RocksDB's blob files, which compactions do not rewrite. See "Blob
+// files" in storage/format.md.
+
+namespace troupe::storage {
+
+struct rocksdb_database;
+
+inline constexpr std::size_t min_blob_bytes = 4096;
+/// Earlier releases cannot read blob files, and would receive them in snapshots.
+inline constexpr std::uint32_t blob_feature_level = 4;
+
+bool has_blob_files(const std::filesystem::path& directory);
+
+/// RocksDB checks only its table files when it opens.
+/// @throws storage_error data_damaged if a blob file is missing or has the wrong size.
+void check_blob_files(const rocksdb_database& database);
+
+/// The blob files of `data` at one moment. Garbage is what no table file refers to any more.
+struct blob_listing {
+  /// Oldest first.
+  std::vector<rocksdb::BlobMetaData> files;
+  std::uint64_t bytes = 0;
+  std::uint64_t garbage_bytes = 0;
+  /// The size of the table files, all of which a garbage collection rewrites.
+  std::uint64_t table_bytes = 0;
+  /// The number of the newest file that has garbage, or 0.
+  std::uint64_t last_with_garbage = 0;
+
+  static blob_listing of(const rocksdb_database& database);
+
+  /// Whether there are too many small files. Each periodic flush can add one.
+  bool is_fragmented() const;
+
+  /// RocksDB's age cutoff for the next step of collecting the files up to number `last`; 0 if none
+  /// is left. A step frees its files only at its end, so it is limited to bound the extra space.
+  double next_cutoff(std::uint64_t last) const;
+};
+
+} // namespace troupe::storage

@@ -1,0 +1,165 @@
+#include "storage/engine/rocksdb_blobs.hpp"
+#include "test/storage/engine_machine.hpp"
+#include "test/support/sweep.hpp"
+
+#include <algorithm>
+#include <fstream>
+#include <gtest/gtest.h>
+#include <random>
+#include <set>
+
+namespace troupe::storage {
+namespace {
+
+struct blob_files : testing::Test {
+  static constexpr std::size_t value_bytes = std::size_t{64} << 10;
+
+  static std::string value_of(std::int64_t revision) {
+    std::string value(value_bytes, '\0');
+    std::ranges::generate(value, std::minstd_rand(revision));
+    return value;
+  }
+
+  void set_level(std::uint32_t level) const {
+    const auto batch = store->make_batch();
+    batch->put(family::meta, feature_level_key, std::to_string(level));
+    store->write(*batch);
+  }
+
+  /// Puts each letter as a key, at its own revision, and flushes.
+  void put(std::string_view keys) {
+    const auto batch = store->make_batch();
+    for (const auto& key : keys) {
+      ++revision;
+      batch->put_version({&key, 1}, revision, value_of(revision));
+    }
+    store->write(*batch);
+    store->flush();
+  }
+
+  bool has(std::string_view key, std::int64_t written, std::int64_t at = INT32_MAX) const {
+    std::string value;
+    return store->latest().get_version(key, at, value) == read_view::found::yes
+           && value == value_of(written);
+  }
+
+  std::set<std::filesystem::path> files() const {
+    std::set<std::filesystem::path> found;
+    for (const auto& file : std::filesystem::directory_iterator{machine.path("store")})
+      if (file.path().extension() == ".blob")
+        found.insert(file.path());
+    return found;
+  }
+
+  void compact() const {
+    store->raise_floor(revision);
+    store->compact(true);
+  }
+
+  rocksdb_machine machine;
+  std::unique_ptr<engine> store = machine.open("store");
+  std::int64_t revision = 0;
+};
+
+TEST_F(blob_files, wait_for_the_feature_level_and_then_take_older_values_too) {
+  set_level(blob_feature_level - 1);
+  put("ab");
+  compact();
+  EXPECT_TRUE(files().empty());
+  set_level(blob_feature_level);
+  put("c");
+  compact();
+  EXPECT_EQ(files().size(), 2U);
+  EXPECT_TRUE(has("a", 1) && has("b", 2) && has("c", 3));
+}
+
+TEST_F(blob_files, are_not_rewritten_and_stay_readable_below_the_floor_and_in_a_checkpoint) {
+  set_level(blob_feature_level);
+  put("ac");
+  put("bd");
+  const auto flushed = files();
+  compact();
+  EXPECT_EQ(files(), flushed);
+  put("a");
+  store->checkpoint(machine.path("copy"));
+  store = machine.open("copy");
+  std::string value;
+  EXPECT_FALSE(store->latest().get_cached_version("a", 5, SIZE_MAX, value));
+  EXPECT_TRUE(has("a", 1, 4) && has("a", 5) && has("b", 3));
+  EXPECT_TRUE(store->latest().get_cached_version("a", 5, SIZE_MAX, value) && value == value_of(5));
+}
+
+TEST_F(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
+  set_level(blob_feature_level);
+  put("abcd");
+  put("ab");
+  const auto without_garbage = *files().rbegin();
+  EXPECT_EQ(store->sizes().on_disk / value_bytes, 6U);
+  compact();
+  EXPECT_EQ(store->sizes().on_disk / value_bytes, 4U);
+  EXPECT_TRUE(files().contains(without_garbage));
+  EXPECT_TRUE(has("a", 5) && has("d", 4));
+  const auto batch = store->make_batch();
+  for (const auto* key : {"a", "b", "c", "d"})
+    batch->erase_version(key, ++revision);
+  store->write(*batch);
+  compact();
+  EXPECT_LT(store->sizes().on_disk, value_bytes);
+}
+
+TEST_F(blob_files, a_flipped_bit_in_a_header_key_or_value_is_corruption) {
+  set_level(blob_feature_level);
+  put("a");
+  const auto flip = [&](int offset) {
+    std::fstream file{*files().begin(), std::ios::in | std::ios::out | std::ios::binary};
+    const auto byte = static_cast<char>(file.seekg(offset).get() ^ 4);
+    file.seekp(offset).put(byte);
+  };
+  const auto error_of = [](const auto& read) {
+    try {
+      read();
+      return errc::none;
+    } catch (const storage_error& failure) {
+      return failure.code();
+    }
+  };
+  const auto scan = [&] {
+    store->latest().visit_versions({}, {}, 1, [](auto, auto) { return true; });
+  };
+  for (const int offset : {0, 40, 62, 63, 2000}) {
+    flip(offset);
+    EXPECT_EQ(error_of([&] { has("a", 1); }), errc::data_damaged) << offset;
+    EXPECT_EQ(error_of(scan), errc::data_damaged) << offset;
+    flip(offset);
+  }
+  const auto file = *files().begin();
+  store.reset();
+  std::filesystem::remove(file);
+  EXPECT_EQ(error_of([&] { machine.open("store"); }), errc::data_damaged);
+}
+
+TEST_F(blob_files, of_many_small_flushes_are_merged) {
+  set_level(blob_feature_level);
+  for (auto flushes = test::sweep(5) * test::sweep(60); flushes > 0; --flushes)
+    put("a");
+  EXPECT_LT(files().size(), 270U);
+  for (std::int64_t at = 1; at <= revision; ++at)
+    EXPECT_TRUE(has("a", at, at));
+}
+
+TEST(blob_listing, collects_in_steps_and_notices_many_small_files) {
+  blob_listing blobs;
+  for (std::uint64_t number = 1; number <= 300; ++number) {
+    blobs.files.emplace_back().blob_file_number = number;
+    blobs.files.back().total_blob_bytes = std::uint64_t{64} << 20;
+  }
+  EXPECT_EQ(blobs.next_cutoff(0), 0);
+  EXPECT_EQ(static_cast<int>(blobs.next_cutoff(3) * 300), 3);
+  EXPECT_EQ(static_cast<int>(blobs.next_cutoff(300) * 300), 16);
+  EXPECT_TRUE(blobs.is_fragmented());
+  blobs.bytes = std::uint64_t{1} << 30;
+  EXPECT_FALSE(blobs.is_fragmented());
+}
+
+} // namespace
+} // namespace troupe::storage
