@@ -73,9 +73,8 @@ output following_core::on(const append& rpc) {
 
   const auto& log = state_.log();
   if (conflicts_with_committed(state_, rpc.prev)
-      || std::ranges::any_of(rpc.entries, [&](const entry& each) {
-           return conflicts_with_committed(state_, each.id);
-         }))
+      || std::ranges::any_of(
+        rpc.entries, [&](const entry& each) { return conflicts_with_committed(state_, each.id); }))
     throw diverged_error{};
   if (log.last().index < rpc.confirmed)
     throw outdated_error{
@@ -138,7 +137,8 @@ output following_core::on(const propose& request) {
   output step;
   if (state_.leader() == member_id{}) {
     step.refused.push_back(refuse(request.proposals, errc::no_leader));
-  } else if (state_.commit_index() - state_.applied_index() > state_.config().unapplied_entries) {
+  } else if (state_.commit_index() - state_.applied_index() > state_.config().unapplied_entries
+             && state_.health().is_far_behind()) {
     auto others = request.proposals;
     if (auto prioritized = take_prioritized(state_, others); !prioritized.empty())
       forward(propose{std::move(prioritized)}, step);

@@ -110,6 +110,10 @@ bool health_monitor::is_apply_blocked() const {
   return std::max(log_.stalled_for(), apply_.stalled_for()) >= notable_lag_;
 }
 
+bool health_monitor::is_far_behind() const {
+  return apply_.lag() >= far_behind_after * unit_;
+}
+
 bool health_monitor::waits_for_log(member_id peer) const {
   const auto found = peers_.find(peer);
   return found != peers_.end() && now_ < found->second.waits_for_log_until;
@@ -173,8 +177,7 @@ member_health health_monitor::judge() const {
   const bool has_faster_peer = successor() != member_id{};
   if (log_.stalled_for() >= stalled_after * unit_ && has_faster_quorum())
     return {.cause = log_stalled, .serving = false, .writable = false};
-  if ((apply_.stalled_for() >= stalled_after * unit_ || apply_.lag() >= far_behind_after * unit_)
-      && has_faster_peer)
+  if ((apply_.stalled_for() >= stalled_after * unit_ || is_far_behind()) && has_faster_peer)
     return {.cause = apply_stalled, .serving = false, .writable = false};
   if (last_append_ - replicated_at_ >= replication_stalled_after * unit_)
     return {.cause = replication_stalled, .serving = false, .writable = false};

@@ -67,6 +67,9 @@ public:
   /// Whether the log or the store has briefly made no progress, which may be the start of a stall.
   bool is_apply_blocked() const;
 
+  /// Whether entries wait so long for the store that a new write would probably time out.
+  bool is_far_behind() const;
+
   /// Whether `peer` follows this member, and waits for its log about as long or longer.
   bool waits_for_log(member_id peer) const;
 

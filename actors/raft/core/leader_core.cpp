@@ -11,8 +11,8 @@
 namespace troupe::raft {
 
 leader_core::leader_core(replica state)
-    : role_core(std::move(state)), self_(state_.id()), limits_{state_.config().appends_in_flight,
-                                                               state_.config().bytes_in_flight} {
+    : role_core(std::move(state)), self_(state_.id()),
+      limits_{state_.config().appends_in_flight, state_.config().bytes_in_flight} {
   ensure(state_.hard().voted_for == state_.id(), "a leader voted for itself");
   state_.follow(state_.id());
   disk_answered_ = state_.durable_batch();
@@ -69,6 +69,7 @@ output leader_core::on(const append& rpc) {
 output leader_core::finish(output step) {
   if (is_dismissed())
     return make_way(std::move(step), "this member is no longer a voter");
+  resume_delayed(step);
   state_.finish(step);
   check_after_step(*this);
   return step;
@@ -82,6 +83,10 @@ output leader_core::follow() {
 output leader_core::end(output step, bool repeat, bool superseded, std::string_view reason) {
   for (const auto& read : reads_.drop())
     answer(read, errc::leader_changed, {}, step);
+  delayed_.drain([&](const auto& waiting) {
+    refuse_delayed(waiting, errc::leader_changed, step);
+    return true;
+  });
   for (const auto& waiting : changes_)
     turn_down(waiting.origin, {waiting.origin.counter}, errc::leader_changed, step);
   if (transfer_)
@@ -254,29 +259,64 @@ output leader_core::on(const forward_propose& request) {
 
 void leader_core::take(const std::vector<proposal>& proposals, member_id from, boot_count boot,
                        output& step) {
+  // Renewals can wait for the lease manager's entries, which it bounds itself.
+  const bool urgent =
+    from == self_ && !proposals.empty() && proposals.front().counter >= first_lease_counter;
   auto refusal = refusal_of(proposals, from);
-  // Who was removed has nothing to say any more.
-  if (from != state_.id() && !state_.membership().what.contains(from))
-    refusal = errc::not_leader;
-  std::vector<proposal> prioritized;
-  if (refusal != errc::none) {
-    auto others = proposals;
-    if (refusal == errc::too_many_requests && !lacks_memory_for(proposals))
-      prioritized = take_prioritized(state_, others);
-    if (!others.empty())
-      turn_down({from, boot, 0}, refuse(others, refusal).counters, refusal, step);
+  if (refusal == errc::none && delayed_.has_any_from(from))
+    refusal = errc::too_many_requests;
+  const bool may_wait = refusal == errc::too_many_requests;
+  if (refusal == errc::none || (may_wait && urgent)) {
+    admit(proposals, from, boot, step);
+  } else {
+    delayed_proposals::request others{proposals, from, boot, now_};
+    std::vector<proposal> prioritized;
+    if (may_wait && !lacks_memory_for(proposals))
+      prioritized = take_prioritized(state_, others.proposals);
+    if (!others.proposals.empty() && !(may_wait && delayed_.add(others)))
+      refuse_delayed(others, refusal, step);
     if (prioritized.empty())
       return;
+    admit(prioritized, from, boot, step);
   }
-  for (const auto& each : refusal == errc::none ? proposals : prioritized) {
+  for (auto& [id, follower] : followers_)
+    replicate_to(id, follower, step);
+}
+
+void leader_core::resume_delayed(output& step) {
+  // Below the request timeout, so that the client learns that its write was not executed.
+  constexpr std::chrono::seconds longest_delay{4};
+  const auto last = state_.log().last();
+  delayed_.drain([&](const auto& waiting) {
+    const auto refusal = refusal_of(waiting.proposals, waiting.from);
+    if (refusal == errc::too_many_requests
+        && state_.config().tick_length * (now_ - waiting.arrival_tick) < longest_delay)
+      return false;
+    if (refusal == errc::none)
+      admit(waiting.proposals, waiting.from, waiting.boot, step);
+    else
+      refuse_delayed(waiting, refusal, step);
+    return true;
+  });
+  if (state_.log().last() != last)
+    for (auto& [id, follower] : followers_)
+      replicate_to(id, follower, step);
+}
+
+void leader_core::refuse_delayed(const delayed_proposals::request& waiting, errc why,
+                                 output& step) const {
+  turn_down({waiting.from, waiting.boot, 0}, refuse(waiting.proposals, why).counters, why, step);
+}
+
+void leader_core::admit(const std::vector<proposal>& proposals, member_id from, boot_count boot,
+                        output& step) {
+  for (const auto& each : proposals) {
     const entry_origin origin{from, boot, each.counter};
     if (each.kind == entry_kind::command)
       append_to_log(each.kind, origin, each.payload);
     else
       take_change(each, origin, step);
   }
-  for (auto& [id, follower] : followers_)
-    replicate_to(id, follower, step);
 }
 
 void leader_core::turn_down(const entry_origin& origin, std::vector<std::uint64_t> counters,
@@ -289,15 +329,14 @@ void leader_core::turn_down(const entry_origin& origin, std::vector<std::uint64_
 }
 
 errc leader_core::refusal_of(const std::vector<proposal>& proposals, member_id from) const {
+  if (from != self_ && !state_.membership().what.contains(from))
+    return errc::not_leader;
   if (transfer_)
     return errc::leader_changed;
   return overloaded(proposals, from) ? errc::too_many_requests : errc::none;
 }
 
 bool leader_core::overloaded(const std::vector<proposal>& proposals, member_id from) const {
-  // Renewals can wait for the lease manager's entries, which it bounds itself.
-  if (from == self_ && !proposals.empty() && proposals.front().counter >= first_lease_counter)
-    return false;
   const auto& limits = state_.config();
   // A busy store slows all writers down. A blocked one stops only this member's, as long as the
   // entries fit in memory.

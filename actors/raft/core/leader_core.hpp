@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/raft/core/config_change.hpp"
+#include "actors/raft/core/delayed_proposals.hpp"
 #include "actors/raft/core/lead_lease.hpp"
 #include "actors/raft/core/progress.hpp"
 #include "actors/raft/core/read_rounds.hpp"
@@ -84,6 +85,10 @@ private:
 
   // Proposals.
   void take(const std::vector<proposal>& proposals, member_id from, boot_count boot, output& step);
+  void admit(const std::vector<proposal>& proposals, member_id from, boot_count boot, output& step);
+  /// Appends the delayed proposals that fit now, and refuses those that cannot wait any longer.
+  void resume_delayed(output& step);
+  void refuse_delayed(const delayed_proposals::request& waiting, errc why, output& step) const;
   errc refusal_of(const std::vector<proposal>& proposals, member_id from) const;
   void turn_down(const entry_origin& origin, std::vector<std::uint64_t> counters, errc why,
                  output& step) const;
@@ -181,6 +186,7 @@ private:
   unsigned since_heartbeat_ = 0;
   /// Payload of what is in the log but not committed.
   std::size_t uncommitted_bytes_ = 0;
+  delayed_proposals delayed_;
   read_rounds reads_;
   std::optional<time_point> time_;
   lead_lease lease_;

@@ -42,9 +42,9 @@ struct core_config {
   /// ... and their bytes; the last one may go beyond.
   std::size_t bytes_in_flight = 8 << 20;
   /// While more than this waits to be applied, a follower acknowledges only what it has applied, so
-  /// that its leader sends no more, and a leader refuses proposals.
+  /// that its leader sends no more, and a leader delays proposals.
   std::size_t unapplied_bytes = 64 << 20;
-  /// Proposals are refused while more entries than this are committed but not applied ...
+  /// Proposals are delayed while more entries than this are committed but not applied ...
   std::uint64_t unapplied_entries = 5000;
   /// ... or more bytes than this are proposed but not committed.
   std::size_t uncommitted_bytes = 64 << 20;

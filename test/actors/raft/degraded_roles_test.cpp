@@ -13,7 +13,7 @@ TEST(degraded_roles, a_leader_that_shuts_down_passes_over_a_degraded_follower) {
   EXPECT_EQ(sent<timeout_now>(step, third, false).size(), 1U);
 }
 
-TEST(degraded_roles, a_leader_with_a_blocked_store_refuses_only_its_own_writes) {
+TEST(degraded_roles, a_leader_with_a_blocked_store_delays_only_its_own_writes) {
   established leader;
   const auto backlog = leader.core.state().config().unapplied_entries + 1;
   leader.written(leader.core.on(propose{std::vector<proposal>(backlog)}));
@@ -22,8 +22,8 @@ TEST(degraded_roles, a_leader_with_a_blocked_store_refuses_only_its_own_writes) 
   EXPECT_TRUE(leader.core.on(forwarded).to_append.empty()) << "it may only be busy";
   for (int i = 0; i < 3; ++i)
     leader.core.on(store_sample{});
-  EXPECT_EQ(leader.core.on(forwarded).to_append.size(), 1U);
-  EXPECT_EQ(refused(leader.proposed("x")), errc::too_many_requests);
+  EXPECT_EQ(leader.core.on(forwarded).to_append.size(), 2U);
+  EXPECT_TRUE(leader.proposed("x").to_append.empty());
 }
 
 TEST(degraded_roles, a_degraded_follower_votes_and_campaigns_last) {

@@ -339,6 +339,9 @@ TEST(follower_core, forwards_proposals_to_its_leader_in_parts) {
 TEST(follower_core, forwards_nothing_while_too_little_is_applied) {
   follower_core core{make_replica({.term = 1, .log = {1, 1}, .limits = {.unapplied_entries = 1}})};
   core.on(append_of(1, at(1, 2), {}, 2));
+  EXPECT_EQ(core.on(propose{{proposal{}}}).to_send_now.size(), 1U) << "the backlog is recent";
+  for (int i = 0; i < 60; ++i)
+    core.on(store_sample{});
   auto step = core.on(propose{{{.counter = 3, .payload = {}}}});
   ASSERT_EQ(step.refused.size(), 1u);
   EXPECT_EQ(step.refused[0].reason, errc::too_many_requests);
@@ -349,6 +352,8 @@ TEST(follower_core, forwards_prioritized_commands_despite_a_backlog) {
                            .has_priority = [](const blob& command) { return command.empty(); }};
   follower_core core{make_replica({.term = 1, .log = {1, 1}, .limits = limits})};
   core.on(append_of(1, at(1, 2), {}, 2));
+  for (int i = 0; i < 60; ++i)
+    core.on(store_sample{});
   const auto step = core.on(
     propose{{{.counter = 3, .payload = {}}, {.counter = 4, .payload = blob{std::string{"b"}}}}});
   EXPECT_EQ(step.to_send_now.size(), 1U);

@@ -1,5 +1,6 @@
 #include "actors/raft/core/invariants.hpp"
 #include "messages/ensure.hpp"
+#include "messages/lease.hpp"
 #include "test/actors/raft/leading.hpp"
 
 #include <gmock/gmock.h>
@@ -288,6 +289,42 @@ TEST(leader_core, appends_all_of_a_request_in_order_with_their_origin) {
   EXPECT_THAT(step.refused, IsEmpty());
 }
 
+/// Returns the step in which proposals that were delayed just now run out of time.
+output outwait_delay(leader_core& core) {
+  for (int ticks = 1; ticks < 40; ++ticks)
+    EXPECT_THAT(core.on(tick{}).refused, IsEmpty());
+  return core.on(tick{});
+}
+
+TEST(leader_core, delays_proposals_until_the_store_catches_up) {
+  established leader{{.term = 1, .limits = {.unapplied_entries = 0}}};
+  EXPECT_THAT(leader.proposed("own").refused, IsEmpty());
+  EXPECT_THAT(leader.core.on(forward_propose{second, {1}, {proposal{}}}).to_send_now, IsEmpty());
+  EXPECT_EQ(sent<append>(leader.core.on(tick{}), second, false).size(), 1U) << "a heartbeat";
+  EXPECT_EQ(leader.proposed("lease", first_lease_counter).to_append.size(), 1U);
+  const auto step = leader.core.on(applied{at(1, 1), {}});
+  EXPECT_EQ(step.to_append.size(), 2U);
+  EXPECT_EQ(entries_sent(step, second), 2U);
+}
+
+TEST(leader_core, delayed_proposals_keep_their_order) {
+  leading leader{{.term = 1, .voters = {us}, .limits = {.uncommitted_bytes = 5}}};
+  const auto first = leader.proposed("aaa", 1);
+  leader.proposed("bbb", 2);
+  EXPECT_THAT(leader.proposed("c", 3).to_append, IsEmpty());
+  EXPECT_EQ(leader.written(first).to_append.at(1).origin.counter, 3U);
+}
+
+TEST(leader_core, refuses_delayed_proposals_when_it_stops_leading) {
+  for (const bool transfers : {false, true}) {
+    established leader{{.term = 1, .limits = {.unapplied_entries = 0}}};
+    leader.proposed("x");
+    const auto step = transfers ? leader.core.on(transfer_leadership{})
+                                : leader.core.on(append_of(2, at(1, 1), {}, 1));
+    EXPECT_EQ(refused(step), errc::leader_changed);
+  }
+}
+
 TEST(leader_core, refuses_proposals_while_too_many_bytes_wait_to_be_applied) {
   auto limits = core_config{};
   limits.log_tail_bytes = 0;
@@ -295,7 +332,8 @@ TEST(leader_core, refuses_proposals_while_too_many_bytes_wait_to_be_applied) {
   leading leader{{.term = 1, .voters = {us}, .limits = limits}};
   leader.written(leader.opening);
   leader.written(leader.proposed(std::string(2000, 'x')));
-  const auto refused = leader.proposed("late");
+  EXPECT_THAT(leader.proposed("late").to_append, IsEmpty());
+  const auto refused = outwait_delay(leader.core);
   EXPECT_THAT(refused.to_append, IsEmpty());
   ASSERT_EQ(refused.refused.size(), 1u);
   EXPECT_EQ(refused.refused[0].reason, errc::too_many_requests);
@@ -313,6 +351,7 @@ TEST(leader_core, refuses_all_of_a_request_while_too_little_is_applied) {
   auto step =
     leader.core.on(propose{{{.counter = 7, .payload = {}}, {.counter = 8, .payload = {}}}});
   EXPECT_THAT(step.to_append, IsEmpty());
+  step = outwait_delay(leader.core);
   ASSERT_EQ(step.refused.size(), 1u);
   EXPECT_THAT(step.refused[0].counters, ElementsAre(7u, 8u));
   EXPECT_EQ(step.refused[0].reason, errc::too_many_requests);
@@ -331,9 +370,10 @@ TEST(leader_core, admits_prioritized_commands_up_to_twice_the_backlog) {
     {{.counter = 7, .payload = blob{std::string{"b"}}}, {.counter = 8, .payload = {}}}};
   auto step = leader.core.on(mixed);
   EXPECT_EQ(step.to_append.size(), 1U);
-  EXPECT_THAT(step.refused.at(0).counters, ElementsAre(7U));
+  EXPECT_THAT(outwait_delay(leader.core).refused.at(0).counters, ElementsAre(7U));
   leader.written(step);
-  EXPECT_THAT(leader.core.on(mixed).refused.at(0).counters, ElementsAre(7U, 8U));
+  leader.core.on(mixed);
+  EXPECT_THAT(outwait_delay(leader.core).refused.at(0).counters, ElementsAre(7U, 8U));
 }
 
 TEST(leader_core, refuses_while_too_many_bytes_wait_for_commit) {
@@ -342,7 +382,8 @@ TEST(leader_core, refuses_while_too_many_bytes_wait_for_commit) {
   leading leader{{.term = 1, .voters = {us}, .limits = limits}};
   auto large = leader.proposed(std::string(50, 'x'));
   EXPECT_EQ(large.to_append.size(), 1u) << "alone even a larger one passes";
-  EXPECT_EQ(leader.proposed("y").refused.size(), 1u);
+  leader.proposed("y");
+  EXPECT_EQ(outwait_delay(leader.core).refused.size(), 1u);
   leader.written(large);
   EXPECT_EQ(leader.proposed("y").to_append.size(), 1u);
 }
@@ -354,7 +395,8 @@ TEST(leader_core, uncommitted_bytes_of_older_terms_count_too) {
   state.append(entry_at(1, 1, std::string(50, 'x')));
   leader_core core{std::move(state)};
   auto opening = core.start();
-  EXPECT_EQ(core.on(propose{{{.counter = 1, .payload = blob{"y"}}}}).refused.size(), 1u);
+  core.on(propose{{{.counter = 1, .payload = blob{"y"}}}});
+  EXPECT_EQ(outwait_delay(core).refused.size(), 1u);
   core.on(written(opening, core.state()));
   EXPECT_EQ(core.on(propose{{{.counter = 1, .payload = blob{"y"}}}}).to_append.size(), 1u);
 }

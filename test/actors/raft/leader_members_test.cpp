@@ -279,7 +279,11 @@ TEST(leader_core, appends_what_a_follower_forwards_with_its_origin) {
 TEST(leader_core, refuses_what_was_forwarded_towards_its_origin) {
   leading leader{{.term = 1, .limits = {.uncommitted_bytes = 1}}};
   leader.proposed("xx");
-  auto step = leader.core.on(forward_propose{second, {7}, {{.counter = 9, .payload = blob{"x"}}}});
+  const proposal large{.counter = 9,
+                       .payload = blob{std::string(delayed_proposals::max_bytes / 64, 'x')}};
+  EXPECT_THAT(leader.core.on(propose{std::vector(63, large)}).refused, IsEmpty())
+    << "fills the queue";
+  auto step = leader.core.on(forward_propose{second, {7}, {large}});
   EXPECT_THAT(step.to_append, IsEmpty());
   EXPECT_THAT(step.refused, IsEmpty());
   EXPECT_THAT(sent<forward_refused>(step, second, false),
