@@ -86,7 +86,9 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
   answers.reserve(batch.calls.size());
   std::size_t bytes = 0;
   for (const auto& call : batch.calls) {
-    if (call.deadline <= time.now()) {
+    const auto now = time.now();
+    sample_disk_reads(now);
+    if (call.deadline <= now) {
       answers.push_back(refuse_with(call.call, errc::deadline_exceeded));
       continue;
     }
@@ -108,6 +110,18 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
     }
   }
   send(std::move(answers));
+}
+
+void read_core::sample_disk_reads(time_point now) {
+  constexpr std::uint64_t calls_per_sample = 16;
+  constexpr std::int64_t min_blocks = 64; // of 512 bytes; a stray read does not count
+  if (cold_until_ && now >= *cold_until_)
+    cold_until_.reset();
+  if (!disk_reads_ || calls_++ % calls_per_sample != 0)
+    return;
+  if (const auto reads = disk_reads_();
+      reads - std::exchange(seen_disk_reads_, reads) >= min_blocks)
+    cold_until_ = now + std::chrono::milliseconds{250};
 }
 
 std::optional<rpc_answer> read_core::answer_from_memory(const read_call& call,
@@ -237,6 +251,12 @@ rpc_answer read_core::range(const read_call& call, const mvcc::snapshot& source)
     return deny(call, denial);
   range_response_.Clear();
   auto start = meter_.now();
+  if (cold_until_) {
+    const cached_source cached{source, SIZE_MAX};
+    answer_room room{limits_.response_bytes};
+    const auto error = evaluate(cached, range_request_, range_response_, room);
+    return cached.missed() ? leave(call) : finish_range(call.call, error, start);
+  }
   const auto keys =
     needs_values(range_request_) ? nullptr : source.with(mvcc::scan_mode::keys_only);
   const brief_source brief{keys ? *keys : source, longest_};

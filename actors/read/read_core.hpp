@@ -92,6 +92,12 @@ public:
     longest_ = longest;
   }
 
+  /// For 250 ms after `disk_reads` has grown, gets that miss the engine's caches wait for
+  /// `take_long` too. Passing a get on costs more than reading it from the page cache.
+  void leave_cold_reads(std::function<std::int64_t()> disk_reads) {
+    disk_reads_ = std::move(disk_reads);
+  }
+
   std::vector<read_call> take_long() {
     return std::exchange(long_, {});
   }
@@ -162,6 +168,7 @@ private:
   /// Counts the range in `range_request_` and replies with its result.
   rpc_answer finish_range(call_id call, errc error, time_point start);
   rpc_answer transaction(const read_call& call, const mvcc::snapshot& source);
+  void sample_disk_reads(time_point now);
   rpc_answer leave(const read_call& call);
   /// Replies unless there is an error or the response exceeds the limit.
   rpc_answer reply_within_limit(call_id call, errc error,
@@ -224,6 +231,12 @@ private:
   std::vector<read_call> long_;
   /// The call that was just looked at is one of them, or waits for a conversion.
   bool left_ = false;
+
+  std::function<std::int64_t()> disk_reads_;
+  std::int64_t seen_disk_reads_ = 0;
+  std::uint64_t calls_ = 0;
+  /// Set while cold gets are left.
+  std::optional<time_point> cold_until_;
 
   // Parsed into and answered from again and again, so that their buffers stay.
   etcdserverpb::RangeRequest range_request_;

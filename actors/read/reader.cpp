@@ -4,9 +4,17 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 
+#include <algorithm>
+#include <sys/resource.h>
 #include <utility>
 
 namespace troupe::read {
+
+std::int64_t disk_reads_of_thread() {
+  rusage usage{};
+  ::getrusage(RUSAGE_THREAD, &usage);
+  return usage.ru_inblock;
+}
 
 reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reader_state> self,
                                             const std::shared_ptr<reader_host>& host) {
@@ -24,8 +32,14 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
       host.core.on(batch, *host.time,
                    [&](std::vector<rpc_answer>&& answers) { host.edges.send(std::move(answers)); });
       report_damage();
-      if (auto calls = host.core.take_long(); !calls.empty())
-        self->send(host.long_reads.to, read_batch{std::move(calls), batch.raft, batch.applied});
+      auto calls = host.core.take_long();
+      const auto parts = std::min(calls.size(), host.delegates.size());
+      for (std::size_t first = 0; first < parts; ++first) {
+        read_batch part{{}, batch.raft, batch.applied};
+        for (auto i = first; i < calls.size(); i += parts)
+          part.calls.push_back(std::move(calls[i]));
+        self->send(host.delegates[host.next_delegate++ % host.delegates.size()], std::move(part));
+      }
       if (host.core.hashing() && !std::exchange(host.hashing, true))
         self->send(self, hash_slice{});
     },
@@ -51,8 +65,12 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
     [=](const service::edge_joined& edge) { self->state.host->edges.add(edge); },
     [=](const tell_damage& introduction) { self->state.host->damage = introduction; },
     [=](const leave_long_reads& introduction) {
-      self->state.host->long_reads = introduction;
+      self->state.host->delegates = {introduction.to};
       self->state.host->core.leave_long_reads(introduction.longest);
+    },
+    [=](const leave_cold_reads& introduction) {
+      self->state.host->delegates = introduction.to;
+      self->state.host->core.leave_cold_reads(introduction.disk_reads);
     },
     [=](const use_etcd_snapshots& wanted) {
       const auto converter =

@@ -25,6 +25,17 @@ struct leave_long_reads {
   brevity longest{.keys = 20'000, .bytes = std::size_t{16} << 20};
 };
 
+/// The blocks that the calling thread has read from a disk, not from the page cache.
+std::int64_t disk_reads_of_thread();
+
+/// Introduces the readers that take the gets which miss the caches, so that several of them wait
+/// for the disk at a time and cached gets wait for none.
+struct leave_cold_reads {
+  /// Not empty.
+  std::vector<caf::typed_actor<caf::reacts_to<read_batch>>> to;
+  std::function<std::int64_t()> disk_reads = disk_reads_of_thread;
+};
+
 /// Read all keys and compare them with what was written; see `hash_queue`.
 struct check_store {};
 
@@ -46,7 +57,7 @@ using reader_actor = caf::typed_actor<
   caf::reacts_to<tick>,
   // Introduces an edge.
   caf::reacts_to<service::edge_joined>, caf::reacts_to<hash_slice>, caf::reacts_to<tell_damage>,
-  caf::reacts_to<check_store>, caf::reacts_to<leave_long_reads>,
+  caf::reacts_to<check_store>, caf::reacts_to<leave_long_reads>, caf::reacts_to<leave_cold_reads>,
   caf::reacts_to<use_etcd_snapshots>>;
 
 struct reader_host {
@@ -59,7 +70,9 @@ struct reader_host {
   /// A `hash_slice` is under way.
   bool hashing = false;
   tell_damage damage;
-  leave_long_reads long_reads;
+  /// Take the reads that the core leaves, in turn.
+  std::vector<caf::typed_actor<caf::reacts_to<read_batch>>> delegates;
+  std::size_t next_delegate = 0;
 };
 
 struct reader_state {
@@ -80,3 +93,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::hash_slice)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::tell_damage)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::check_store)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::leave_long_reads)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::leave_cold_reads)

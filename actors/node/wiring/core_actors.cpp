@@ -1,12 +1,12 @@
 #include "actors/node/wiring/core_actors.hpp"
 
 #include "actors/lease/load_leases.hpp"
+#include "actors/node/config/output_settings.hpp"
 #include "actors/node/data/bootstrap_id_file.hpp"
-#include "actors/node/wiring/core_settings.hpp"
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/installation.hpp"
-#include "actors/node/config/output_settings.hpp"
 #include "actors/node/data/quarantine.hpp"
+#include "actors/node/wiring/core_settings.hpp"
 #include "actors/node/wiring/v2_handler.hpp"
 #include "actors/raft/reporter.hpp"
 #include "actors/runtime/inlining/thread_owner.hpp"
@@ -294,6 +294,17 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   for (unsigned i = 0; i < std::max(threads.point_readers, 1U); ++i)
     core.readers.push_back(
       spawn_reader(system, threads.point_readers > 0, config, data, meter, core, time));
+  const auto point_readers = core.readers;
+  if (threads.point_readers > 0) {
+    // These mostly wait for the disk, so their number does not depend on the CPUs.
+    constexpr int cold_readers = 8;
+    read::leave_cold_reads cold;
+    for (int i = 0; i < cold_readers; ++i)
+      cold.to.emplace_back(
+        core.readers.emplace_back(spawn_reader(system, true, config, data, meter, core, time)));
+    for (const auto& reader : point_readers)
+      caf::anon_send(reader, cold);
+  }
   for (int i = 0; i < 2; ++i)
     core.readers.push_back(
       spawn_reader(system, threads.detach_list_readers, config, data, meter, core, time));
@@ -345,7 +356,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
 
   service::service_peers peers{.member = core.member,
                                .applier = core.applier,
-                               .point_readers = {core.readers.begin(), core.readers.end() - 2},
+                               .point_readers = {point_readers.begin(), point_readers.end()},
                                .list_reader = core.readers.back(),
                                .watches = core.watches,
                                .leases = core.leases,

@@ -57,5 +57,32 @@ TEST_F(reader_test, long_list_is_answered_once_and_by_who_is_there_for_it) {
   EXPECT_EQ(response.kvs_size(), 3);
 }
 
+TEST_F(reader_test, cold_gets_are_spread_over_readers_and_do_not_delay_cached_ones) {
+  read_batch gets;
+  // The memory engine has two of three keys cached.
+  for (const auto* key : {"a", "b", "c", "d", "e", "f"}) {
+    store.begin()->put(key, "value", {}, false);
+    etcdserverpb::RangeRequest get;
+    get.set_key(key);
+    gets.calls.push_back({{.stream = 1}, rpc_method::kv_range, blob{get.SerializeAsString()}});
+  }
+  store.commit({{1}, {1}});
+  const std::vector readers{spawn_reader(), spawn_reader(), spawn_reader(), spawn_reader()};
+  // Only the first reader has read from the disk.
+  for (const int reader : {0, 3}) {
+    send(readers[reader],
+         leave_cold_reads{{readers[1], readers[2]}, [=] { return reader == 0 ? 64 : 8; }});
+    send(readers[reader], gets);
+    run();
+  }
+  std::vector<std::size_t> sizes;
+  for (const auto& sent : edge.all<rpc_answers>()) {
+    sizes.push_back(sent.answers.size());
+    for (const auto& answer : sent.answers)
+      EXPECT_NE(answer.message.view().find("value"), std::string_view::npos);
+  }
+  EXPECT_EQ(sizes, (std::vector<std::size_t>{4, 1, 1, 6}));
+}
+
 } // namespace
 } // namespace troupe::read
