@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 #include "storage/mvcc/record.hpp"
+#include "storage/mvcc/store_summary.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -38,7 +39,7 @@ section after(section one) {
 bool is_stores_own(family where, std::string_view key) {
   return where == family::meta
          && (key == mvcc::state_key || key == storage::format_key
-             || key == storage::timestamps_key);
+             || mvcc::is_member_local(where, key));
 }
 
 } // namespace

@@ -318,6 +318,29 @@ std::optional<std::int64_t> count_index::keys() const {
   return unknown_ == 0 ? std::optional{keys_} : std::nullopt;
 }
 
+void count_index::visit(const std::function<void(const bucket&)>& show) const {
+  const std::lock_guard lock{mutex_};
+  for (const auto& each : chunks_)
+    std::ranges::for_each(each.buckets, std::cref(show));
+}
+
+void count_index::restore(std::vector<bucket> saved) {
+  const std::lock_guard lock{mutex_};
+  chunks_.clear();
+  unknown_ = 0;
+  buckets_ = saved.size();
+  for (const auto& each : saved)
+    keys_ += each.keys;
+  for (auto& each : saved) {
+    if (chunks_.empty() || chunks_.back().buckets.size() == max_buckets_per_chunk / 2)
+      chunks_.emplace_back();
+    if (each.keys >= static_cast<std::int64_t>(4 * target()) && large_.size() < max_hints)
+      large_.push_back(each.begin);
+    chunks_.back().keys += each.keys;
+    chunks_.back().buckets.push_back(std::move(each));
+  }
+}
+
 std::size_t count_index::buckets() const {
   const std::lock_guard lock{mutex_};
   return buckets_;

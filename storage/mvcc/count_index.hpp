@@ -75,13 +75,19 @@ public:
   /// How many buckets there are; for tests and metrics.
   std::size_t buckets() const;
 
-private:
   struct bucket {
     std::string begin;
     std::int64_t keys;
     bool known;
   };
 
+  /// Shows all buckets in order, with the index locked.
+  void visit(const std::function<void(const bucket&)>& show) const;
+
+  /// Replaces the buckets of a new index. @pre all are known, in order, and the first begins at "".
+  void restore(std::vector<bucket> saved);
+
+private:
   /// Neighbouring buckets and their sums, so that neither a count nor a split walks over all.
   struct chunk {
     std::vector<bucket> buckets;

@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 #include "storage/mvcc/record.hpp"
+#include "storage/mvcc/store_summary.hpp"
 
 #include <array>
 #include <boost/endian/conversion.hpp>
@@ -100,7 +101,7 @@ void digest_walk::step_records(std::size_t max_records) {
   std::size_t seen = 0;
   const auto where = static_cast<storage::family>(family_);
   view_.visit(where, next_, std::nullopt, [&](std::string_view key, std::string_view value) {
-    if (where == storage::family::meta && key == storage::timestamps_key)
+    if (is_member_local(where, key))
       return true;
     records_ = hash_of_numbers(records_, where, hash_of(key), hash_of(value));
     if (++seen < max_records)

@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 #include "storage/mvcc/lease_key.hpp"
+#include "storage/mvcc/store_summary.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -198,7 +199,7 @@ void open_batch::rehash_records(const record_filter& includes) {
   for (const auto where : {family::lease, family::auth, family::member, family::meta, family::v2})
     visit(where, {}, std::nullopt, [&](std::string_view key, std::string_view value) {
       const bool is_local =
-        where == family::meta && (key == state_key || key == storage::timestamps_key);
+        where == family::meta && (key == state_key || is_member_local(where, key));
       if (!is_local && includes(where, key))
         state_.digest->put(where, key, value);
       return true;

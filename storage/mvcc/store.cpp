@@ -7,6 +7,7 @@
 #include "storage/mvcc/obsolete_versions.hpp"
 #include "storage/mvcc/open_batch.hpp"
 #include "storage/mvcc/record.hpp"
+#include "storage/mvcc/store_summary.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -47,7 +48,7 @@ bool is_plain(family where, std::string_view key) {
     return !is_attachment(key);
   case family::meta:
     return key != state_key && key != storage::format_key && key != storage::feature_level_key
-           && key != storage::timestamps_key;
+           && !is_member_local(where, key);
   default:
     return true;
   }
@@ -87,6 +88,7 @@ public:
   const store_state opened; // with a digest
   count_index counts;
   range_cache ranges;
+  store_summary summary{engine, counts, opened};
   const committed below;
 
   // The applier's.
@@ -447,6 +449,8 @@ std::vector<event> store::commit(entry_id applied) {
   state_->obsolete.append({state_->revision, state_->batch.state().revision, written.obsoleted});
   state_->revision = state_->batch.state().revision;
   state_->compacted = state_->batch.state().compacted;
+  state_->summary.on_commit(state_->batch.state(), feature_level(), written.events,
+                            written.obsoleted);
   return std::move(written.events);
 }
 
@@ -520,7 +524,7 @@ history_removal store::state::remove_history(bool all, std::uint64_t max_rewrite
   engine.compact(result.rewritten);
   if (result.rewritten) {
     data_removed_to = result.floor;
-    reclaimable = {};
+    summary.on_reclaimed(std::exchange(reclaimable, {}));
   }
   result.reclaimable_bytes = size_of(reclaimable);
   return result;
@@ -531,17 +535,20 @@ bool store::state::worth_rewriting(std::uint64_t max_rewrite_ratio) const {
          && size_of(reclaimable) * max_rewrite_ratio >= size_of(engine.stored_versions());
 }
 
-/// No record says how much history earlier processes left behind, so one scan measures it. It must
+/// Unless the summary says how much history earlier processes left, one scan measures it. It must
 /// run before the engine's floor first rises, while the opened revision is still readable.
 void store::state::measure_obsolete_at_open() {
   if (stored_at_open.count == 0)
     return;
-  const auto live = engine.live_versions(opened.revision);
-  const auto stored = std::exchange(stored_at_open, {});
-  obsolete.prepend({engine.floor(),
-                    opened.revision,
-                    {stored.count - std::min(stored.count, live.count),
-                     stored.bytes - std::min(stored.bytes, live.bytes)}});
+  auto left = summary.obsolete_at_open();
+  if (!left) {
+    const auto live = engine.live_versions(opened.revision);
+    left = {stored_at_open.count - std::min(stored_at_open.count, live.count),
+            stored_at_open.bytes - std::min(stored_at_open.bytes, live.bytes)};
+    summary.on_measured(*left);
+  }
+  stored_at_open = {};
+  obsolete.prepend({engine.floor(), opened.revision, *left});
 }
 
 bool store::refine_counts(std::size_t max_keys) {

@@ -6,6 +6,7 @@
 #include "actors/raft/role_host.hpp"
 #include "messages/ensure.hpp"
 #include "storage/mvcc/record.hpp"
+#include "storage/mvcc/store_summary.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
@@ -258,6 +259,8 @@ std::uint64_t sim_node::state_digest() const {
   digest result;
   auto show = [&](std::string_view key, std::string_view value) {
     if (key == spoiled_key)
+      return true;
+    if (key == mvcc::summary_key)
       return true;
     result.add(key);
     result.add(key == mvcc::state_key ? without_digest(value) : std::string{value});
