@@ -91,6 +91,10 @@ class OldData(unittest.TestCase):
         self.unpack("killed")
         self.check()
 
+    def test_opens_a_data_directory_with_blob_files_and_a_summary(self):
+        self.unpack("blobs")
+        self.check()
+
     def test_restores_a_backup(self):
         self.unpack("backup")
         restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server)
