@@ -2,6 +2,7 @@
 
 #include "actors/apply/membership_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/indexed_behavior.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "storage/auth/auth_state.hpp"
@@ -202,7 +203,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
   inlining::set_class(self, inlining::actor_class::client);
   self->state.host = host;
   host->start(self);
-  return {
+  return inlining::indexed<applier_actor>({
     // By mutable reference: the entries move, the message is ours alone.
     [=](committed& batch) {
       auto& host = *self->state.host;
@@ -308,7 +309,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       if (host.core.has_batch())
         self->send(host.store, execute_batch{host.core.take_batch(), self});
     },
-  };
+  });
 }
 
 } // namespace troupe::apply

@@ -4,6 +4,7 @@
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/indexed_behavior.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -348,7 +349,7 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
   // It ends without a word when the node has failed.
   self->monitor(host->network.manager);
   offer_status_requests(self);
-  return {
+  return inlining::indexed<peer_link_actor>({
     [=](const request_vote& what) { pass_on(self, what); },
     [=](const request_vote_reply& what) { pass_on(self, what); },
     [=](const append& what) {
@@ -386,7 +387,7 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
       if (!order.when_lost || !self->state.core->up())
         end(self);
     },
-  };
+  });
 }
 
 } // namespace troupe::peer

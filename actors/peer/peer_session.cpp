@@ -3,6 +3,7 @@
 #include "actors/peer/hello_rules.hpp"
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/indexed_behavior.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -160,7 +161,7 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
       self->quit();
   });
   self->send(self, tick{});
-  return {
+  return inlining::indexed<peer_session_actor>({
     [=](const request_vote& what) { pass_on(self, sender_of(what)); },
     [=](const request_vote_reply& what) { pass_on(self, sender_of(what)); },
     [=](const append& what) { pass_on(self, sender_of(what)); },
@@ -197,7 +198,7 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
     [=](const status_request_v1& request) { report_status(self, request); },
     [=](const end_session&) { self->quit(); },
     [=](const say_back& answer) { answer_back(self, answer); },
-  };
+  });
 }
 
 } // namespace troupe::peer

@@ -2,6 +2,7 @@
 
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/indexed_behavior.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
 #include "messages/ensure.hpp"
 
@@ -166,7 +167,7 @@ role_actor::behavior_type role_behavior(role_pointer self,
     state.report->on_start({.role = state.role, .term = first.term}, launch->start.reason);
   }
   execute(state, std::move(first));
-  return {
+  return inlining::indexed<role_actor>({
     [=](const request_vote& rpc) { step(self, rpc); },
     [=](const request_vote_reply& reply) {
       if (self->state.report && !self->state.ended)
@@ -207,7 +208,7 @@ role_actor::behavior_type role_behavior(role_pointer self,
       return status_of(self->state);
     },
     [=](retire) { self->quit(); },
-  };
+  });
 }
 
 } // namespace troupe::raft

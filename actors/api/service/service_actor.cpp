@@ -1,6 +1,7 @@
 #include "actors/api/service/service_actor.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/indexed_behavior.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -143,7 +144,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     decide(self->state.host->core, out);
     self->state.host->carry_out(std::move(out), self);
   };
-  return {
+  return inlining::indexed<service_actor>({
     [=](const call_batch& batch) {
       step([&](service_core& core, service_output& out) {
         core.on(batch, self->state.host->time->now(), out);
@@ -212,7 +213,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     },
     [=](const edge_joined& edge) { self->state.host->edges.add(edge); },
     [=](get_readiness) { return self->state.host->core.is_ready(); },
-  };
+  });
 }
 
 } // namespace troupe::service

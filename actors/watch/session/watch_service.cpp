@@ -1,6 +1,7 @@
 #include "actors/watch/session/watch_service.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/runtime/inlining/indexed_behavior.hpp"
 #include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/watch/health_refusal.hpp"
 
@@ -250,7 +251,7 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
   self->attach_functor([host](const caf::error&) { end_sessions(*host, caf::exit_reason::kill); });
   self->state.host = host;
   host->chance.seed(host->config.seed);
-  return {
+  return inlining::indexed<watch_service_actor>({
     // By mutable reference: what they hold moves, the messages are ours alone.
     [=](call_batch& batch) { on_calls(self, batch); },
     [=](session_answers& from) { on_answers(self, from); },
@@ -273,7 +274,7 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
       end_streams_without_leader(self);
     },
     [=](flush_answers) { send_to_edges(*self->state.host); },
-  };
+  });
 }
 
 } // namespace troupe::watch
