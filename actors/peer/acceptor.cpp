@@ -59,10 +59,7 @@ void acceptor::stop() {
 
 void acceptor::start(on_arrival arrived) {
   arrived_ = std::move(arrived);
-  thread_ = std::thread{[this] {
-    block_sigpipe();
-    run();
-  }};
+  thread_ = std::thread{[this] { run(); }};
 }
 
 /// First the stop signal, then the newcomers, then the listeners unless nobody is taken in now.

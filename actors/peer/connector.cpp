@@ -8,7 +8,6 @@ namespace troupe::peer {
 
 connector_actor::behavior_type connector_behavior(connector_actor::pointer self,
                                                   const std::shared_ptr<dialer>& with) {
-  block_sigpipe();
   self->set_exception_handler(failure_of);
   return {
     [=](const dial&) {

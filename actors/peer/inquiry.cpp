@@ -3,7 +3,6 @@
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/peer/peer_system.hpp"
 #include "actors/peer/wire.hpp"
-#include "actors/runtime/sigpipe_guard.hpp"
 #include "messages/type_ids.hpp"
 
 #include <array>
@@ -99,8 +98,6 @@ inquiry::inquiry(std::string url, std::shared_ptr<tls::tls_context> tls,
 }
 
 inquiry_result inquiry::ask(const rejoin_request_v1& request, bool detect_etcd) {
-  // OpenSSL writes to the socket on the thread that launches the node.
-  const sigpipe_guard guard;
   inquiry_result result{.url = url_};
   if (!dialer_) {
     result.error = url_ + " is not a valid peer URL";
@@ -116,7 +113,6 @@ inquiry_result inquiry::ask(const rejoin_request_v1& request, bool detect_etcd) 
     // A new system each time: CAF does not repeat its handshake with a node that it has seen.
     peer_system_config config;
     caf::actor_system system{config};
-    system.middleman().run_later(block_sigpipe);
     describe(system, std::move(*opened), timeout_, request, result);
     // The system's destructor waits until no thread logs for it.
     caf::logger::set_current_actor_system(nullptr);

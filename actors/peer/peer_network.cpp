@@ -88,7 +88,6 @@ struct peer_network::parts {
 
 void peer_network::parts::begin(raft::peer_handle to, network_listener listener) {
   system = std::make_unique<caf::actor_system>(system_config);
-  system->middleman().run_later(block_sigpipe);
   inbound = system->middleman().named_broker<peer_broker>(caf::atom("BASPin"));
   outbound = system->middleman().named_broker<peer_broker>(caf::atom("BASPout"));
   member = std::move(to);

@@ -1,7 +1,5 @@
 #include "actors/peer/peer_socket.hpp"
 
-#include "actors/runtime/sigpipe_guard.hpp"
-
 #include <algorithm>
 #include <cerrno>
 #include <sys/socket.h>
@@ -63,10 +61,6 @@ void peer_socket::close() {
 }
 
 bool peer_socket::write_queue() {
-  // OpenSSL writes without MSG_NOSIGNAL.
-  std::optional<sigpipe_guard> guard;
-  if (tls_)
-    guard.emplace();
   while (!queue_.empty()) {
     const auto moved = write_some(std::span{queue_.front()}.subspan(written_));
     if (!moved) {

@@ -1,11 +1,9 @@
 #include "actors/peer/socket.hpp"
 
 #include <algorithm>
-#include <csignal>
 #include <cstdint>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <pthread.h>
 #include <sys/socket.h>
 
 namespace troupe::peer {
@@ -48,13 +46,6 @@ void set_connection_options(int descriptor, std::chrono::milliseconds silence) {
 void close_hard(unique_socket socket) {
   linger reset{.l_onoff = 1, .l_linger = 0};
   setsockopt(socket.get(), SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
-}
-
-void block_sigpipe() {
-  sigset_t pipe;
-  sigemptyset(&pipe);
-  sigaddset(&pipe, SIGPIPE);
-  pthread_sigmask(SIG_BLOCK, &pipe, nullptr);
 }
 
 } // namespace troupe::peer

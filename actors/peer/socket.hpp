@@ -21,7 +21,4 @@ void set_connection_options(int descriptor, std::chrono::milliseconds silence);
 /// The next `close` drops what is unsent and leaves nothing behind.
 void close_hard(unique_socket socket);
 
-/// For threads that write to sockets through OpenSSL: a broken one is an error and not a signal.
-void block_sigpipe();
-
 } // namespace troupe::peer

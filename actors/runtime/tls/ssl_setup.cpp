@@ -7,6 +7,7 @@
 
 #include <openssl/err.h>
 #include <set>
+#include <sys/socket.h>
 
 namespace troupe::tls {
 
@@ -100,11 +101,46 @@ void require_client_certificates(SSL_CTX& context, const certificate_list& ca) {
   }
 }
 
+BIO* new_socket_transport(int descriptor) {
+  // A filter in front of OpenSSL's socket BIO that replaces only the write.
+  static const BIO_METHOD* const method = [] {
+    auto* result = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_FILTER, "socket without SIGPIPE");
+    if (result == nullptr)
+      throw_error("failed to create a TLS session");
+    BIO_meth_set_write(result, [](BIO* bio, const char* from, int size) {
+      const auto socket = static_cast<int>(BIO_get_fd(BIO_next(bio), nullptr));
+      const auto sent =
+        static_cast<int>(::send(socket, from, static_cast<std::size_t>(size), MSG_NOSIGNAL));
+      BIO_clear_retry_flags(bio);
+      if (BIO_sock_should_retry(sent) != 0)
+        BIO_set_retry_write(bio);
+      return sent;
+    });
+    BIO_meth_set_read(result, [](BIO* bio, char* to, int size) {
+      const int received = BIO_read(BIO_next(bio), to, size);
+      BIO_clear_retry_flags(bio);
+      BIO_copy_next_retry(bio);
+      return received;
+    });
+    BIO_meth_set_ctrl(result, [](BIO* bio, int command, long number, void* argument) {
+      return BIO_ctrl(BIO_next(bio), command, number, argument);
+    });
+    return result;
+  }();
+  auto* socket = BIO_new_socket(descriptor, BIO_NOCLOSE);
+  auto* filter = socket != nullptr ? BIO_new(method) : nullptr;
+  if (filter == nullptr) {
+    BIO_free(socket);
+    throw_error("failed to create a TLS session");
+  }
+  return BIO_push(filter, socket);
+}
+
 openssl_ptr<SSL> new_connection(SSL_CTX& context, BIO* transport) {
   ERR_clear_error();
   auto* result = transport != nullptr ? SSL_new(&context) : nullptr;
   if (result == nullptr) {
-    BIO_free(transport);
+    BIO_free_all(transport);
     throw_error("failed to create a TLS session");
   }
   SSL_set_bio(result, transport, transport);

@@ -330,7 +330,7 @@ bool tls_context::wants_clients_at_home() const {
 }
 
 session tls_context::accept(int descriptor) {
-  return accept(BIO_new_socket(descriptor, BIO_NOCLOSE));
+  return accept(new_socket_transport(descriptor));
 }
 
 session tls_context::accept(BIO* transport) {
@@ -340,7 +340,7 @@ session tls_context::accept(BIO* transport) {
 
 session tls_context::connect(int descriptor, const std::string& host) {
   const auto loaded = parts_->refresh();
-  return {new_connection(*loaded->client, BIO_new_socket(descriptor, BIO_NOCLOSE)), loaded->policy,
+  return {new_connection(*loaded->client, new_socket_transport(descriptor)), loaded->policy,
           parts_->options.server_name.empty() ? host : parts_->options.server_name};
 }
 

@@ -11,6 +11,17 @@
 
 namespace troupe::tls {
 
+namespace {
+
+void clear_thread_errors() {
+  // Clearing visits all slots of the queue, even if it is empty.
+  if (ERR_peek_error() != 0)
+    ERR_clear_error();
+  errno = 0;
+}
+
+} // namespace
+
 session::session(openssl_ptr<SSL> ssl, std::shared_ptr<const certificate_policy> policy)
     : ssl_(std::move(ssl)), policy_(std::move(policy)) {
   SSL_set_accept_state(ssl_.get());
@@ -71,8 +82,7 @@ outcome session::judge(int result) {
 }
 
 outcome session::handshake() {
-  ERR_clear_error();
-  errno = 0;
+  clear_thread_errors();
   // A session may move between calls, so `verify_chain` gets its address for this one only.
   SSL_set_app_data(ssl_.get(), this);
   const auto result = SSL_do_handshake(ssl_.get());
@@ -84,22 +94,19 @@ outcome session::handshake() {
 }
 
 outcome session::read(void* to, std::size_t size, std::size_t& moved) {
-  ERR_clear_error();
-  errno = 0;
+  clear_thread_errors();
   auto result = SSL_read_ex(ssl_.get(), to, size, &moved);
   return result == 1 ? outcome::done : judge(result);
 }
 
 outcome session::peek(void* to, std::size_t size, std::size_t& moved) {
-  ERR_clear_error();
-  errno = 0;
+  clear_thread_errors();
   auto result = SSL_peek_ex(ssl_.get(), to, size, &moved);
   return result == 1 ? outcome::done : judge(result);
 }
 
 outcome session::write(const void* from, std::size_t size, std::size_t& moved) {
-  ERR_clear_error();
-  errno = 0;
+  clear_thread_errors();
   auto result = SSL_write_ex(ssl_.get(), from, size, &moved);
   return result == 1 ? outcome::done : judge(result);
 }
