@@ -79,7 +79,8 @@ public:
 
 private:
   void schedule_tick(time_point now, time_point due);
-  void note_activity();
+  void tick_by(time_point now, time_point deadline);
+  void follow_deadlines(time_point now);
   void note_lag(time_point now);
   bool is_resuming(time_point now);
   void hand_on();
@@ -102,10 +103,6 @@ private:
   time_point next_tick_;
   std::optional<time_point> resuming_until_;
   std::uint64_t tick_number_ = 0;
-  /// Something has happened since the last tick.
-  bool active_ = false;
-  /// Ticks are being skipped until the next deadline or event.
-  bool idle_ = false;
   time_point drain_deadline_ = time_point::max();
   /// RLIMIT_NOFILE allows fewer connections than were configured.
   bool limited_by_descriptors_ = false;
@@ -147,13 +144,18 @@ void edge_host::schedule_tick(time_point now, time_point due) {
   self_->delayed_send(self_, due - now, edge_tick{++tick_number_});
 }
 
-/// Any event may set a deadline, so it resumes the regular ticks.
-void edge_host::note_activity() {
-  active_ = true;
-  if (!std::exchange(idle_, false))
-    return;
-  if (const auto now = parts_.clock->now(); now + config_.tick < next_tick_)
-    schedule_tick(now, now + config_.tick);
+/// Moves the next tick forward to `deadline`, but leaves at least the tick interval until then.
+void edge_host::tick_by(time_point now, time_point deadline) {
+  if (const auto due = std::max(deadline, now + config_.tick); due < next_tick_)
+    schedule_tick(now, due);
+}
+
+/// Must follow every event that may set a deadline or close a connection.
+void edge_host::follow_deadlines(time_point now) {
+  parts_.counters->request_bytes_held.set(sockets_.shared().requests
+                                          + *sockets_.shared().under_way);
+  const auto deadline = at_connection_limit_ ? now : sockets_.idle_until(now);
+  tick_by(now, tls_worker_ ? std::min(deadline, next_certificate_check_) : deadline);
 }
 
 void edge_host::serve() {
@@ -168,7 +170,6 @@ void edge_host::grant_accepts() {
   if (room == 0 && config_.closes_idle_connections) {
     // A new connection gets time for its first request.
     room = sockets_.cut_idle(config_.max_connections / 4, parts_.clock->now() - 2 * config_.tick);
-    active_ = true;
   }
   if (room == 0)
     parts_.counters->accept_pauses.add(1);
@@ -182,9 +183,11 @@ void edge_host::grant_accepts() {
 }
 
 void edge_host::on(const caf::io::new_connection_msg& msg) {
-  note_activity();
-  sockets_.add(msg.handle, entrance_.mode_of(msg.source), parts_.clock->now());
+  const auto now = parts_.clock->now();
+  sockets_.add(msg.handle, entrance_.mode_of(msg.source), now);
   entrance_.count_in();
+  // Only a tick grants further accepts.
+  tick_by(now, now);
 }
 
 void edge_host::on(const caf::io::new_data_msg& msg) {
@@ -204,7 +207,6 @@ void edge_host::on(handshake_step& step) {
 }
 
 void edge_host::on(rpc_answers& msg) {
-  note_activity();
   const auto now = parts_.clock->now();
   parts_.counters->answers.add(msg.answers.size());
   for (auto& answer : msg.answers) {
@@ -220,6 +222,8 @@ void edge_host::on(rpc_answers& msg) {
     sockets_.pump_touched(now, heard_);
   if (has_mail || !heard_.empty())
     rounds_.end_later();
+  else
+    follow_deadlines(now);
 }
 
 void edge_host::on(http_response& msg) {
@@ -245,7 +249,6 @@ void edge_host::on(http_body_parts& msg) {
 }
 
 void edge_host::finish_round() {
-  note_activity();
   rounds_.ended();
   hand_on();
   sockets_.pump_touched(parts_.clock->now(), heard_);
@@ -253,6 +256,7 @@ void edge_host::finish_round() {
   hand_on();
   sockets_.switch_reading();
   entrance_.resume();
+  follow_deadlines(parts_.clock->now());
 }
 
 void edge_host::write_logs() {
@@ -338,8 +342,6 @@ void edge_host::tick(edge_tick timer) {
     return;
   const auto now = parts_.clock->now();
   note_lag(now);
-  parts_.counters->request_bytes_held.set(sockets_.shared().requests
-                                          + *sockets_.shared().under_way);
   grant_accepts();
   if (!is_resuming(now))
     sockets_.tick(now, heard_);
@@ -354,11 +356,8 @@ void edge_host::tick(edge_tick timer) {
     self_->quit();
     return;
   }
-  auto due = std::exchange(active_, false) ? now : sockets_.idle_until(now);
-  if (tls_worker_)
-    due = std::min(due, next_certificate_check_);
-  idle_ = due > now + config_.tick;
-  schedule_tick(now, idle_ ? due : now + config_.tick);
+  next_tick_ = time_point::max();
+  follow_deadlines(now);
 }
 
 void edge_host::drain(std::chrono::milliseconds patience) {
@@ -366,7 +365,7 @@ void edge_host::drain(std::chrono::milliseconds patience) {
     return;
   const auto now = parts_.clock->now();
   drain_deadline_ = now + patience;
-  note_activity();
+  tick_by(now, now);
   entrance_.give_up();
   sockets_.drain(now);
   sockets_.pump_touched(now, heard_);

@@ -152,6 +152,21 @@ TEST_F(edge_broker_test, idle_edge_skips_ticks_and_keeps_a_deadline_that_is_set_
   EXPECT_EQ(peer.of(id).status(), "4 context deadline exceeded");
 }
 
+TEST_F(edge_broker_test, calls_without_a_near_deadline_set_no_timer) {
+  start();
+  auto a = connect(10);
+  grpc_peer peer;
+  exchange(peer, a);
+  pass(3 * config.tick);
+  for (int i = 0; i < 5; ++i) {
+    peer.call("/etcdserverpb.KV/Range", framed("x"), true, {{"grpc-timeout", "60S"}});
+    exchange(peer, a);
+    ASSERT_EQ(sched.clock().schedule().size(), 1U);
+    EXPECT_GT(sched.clock().schedule().begin()->first - sched.clock().now(), 1s);
+    pass(config.tick);
+  }
+}
+
 TEST_F(edge_broker_test, a_client_that_says_nothing_is_closed) {
   start();
   auto a = connect(10);
