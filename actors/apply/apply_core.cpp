@@ -22,6 +22,9 @@ constexpr std::size_t quota_check_bytes = 1 << 20;
 /// A restart reads the unflushed log into memory: this much, plus what came during the last flush.
 constexpr std::uint64_t max_unflushed_bytes = std::uint64_t{256} << 20;
 
+/// An idle store is asked this often whether it has flushed. Only log truncation waits for that.
+constexpr std::chrono::seconds flush_poll_interval{1};
+
 constexpr std::chrono::milliseconds v2_expiry_interval{500};
 
 proposal proposal_of(command_kind kind, const google::protobuf::MessageLite& request) {
@@ -198,8 +201,11 @@ void apply_core::on_tick(time_point now, apply_output& out) {
     fail(call, errc::timeout, out);
   meter_->apply.proposals_pending.set(static_cast<std::int64_t>(pending_.size()));
   // An idle, fully flushed store is left asleep.
-  poll_due_ = store_.progress.flushed != applied_entry() || size_may_have_changed()
-              || handed_over_.has_value();
+  const bool may_have_flushed =
+    store_.progress.flushed != applied_entry() && now >= next_flush_poll_;
+  poll_due_ = may_have_flushed || size_may_have_changed() || handed_over_.has_value();
+  if (poll_due_)
+    next_flush_poll_ = now + flush_poll_interval;
   if (auto revision = compaction_.on_tick(now, store_.revision, raft_.role == raft_role::leader)) {
     etcdserverpb::CompactionRequest request;
     request.set_revision(*revision);

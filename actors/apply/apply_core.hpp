@@ -217,6 +217,7 @@ private:
   std::optional<sent_batch> in_flight_;
   /// A tick wants fresh data from the store. Ticks during a batch collapse into this flag.
   bool poll_due_ = false;
+  time_point next_flush_poll_;
   /// In quarantine: the last committed entry.
   std::optional<entry_id> skipped_;
 

@@ -194,8 +194,20 @@ TEST_F(applier_test, ticks_poll_the_store_only_until_it_is_flushed) {
   tick_at(100ms);
   run();
   EXPECT_EQ(listener.all<applied>().back().flushed, store.applied());
-  tick_at(200ms);
+  tick_at(2s);
   EXPECT_FALSE(step(writer));
+}
+
+TEST_F(applier_test, an_idle_store_is_polled_once_a_second) {
+  commit_put(0);
+  run();
+  int polls = 0;
+  for (auto now = 100ms; now <= 3s; now += 100ms) {
+    tick_at(now);
+    polls += step(writer) ? 1 : 0;
+    run();
+  }
+  EXPECT_EQ(polls, 3);
 }
 
 TEST_F(applier_test, a_failed_write_ends_the_store_actor_and_publishes_nothing) {
