@@ -62,7 +62,7 @@ struct storage_config {
   log_reader_handle member;
   /// The last batch is closed when nothing was written for one to two of these: not at once, since
   /// a lone client's next write would wait for that second sync.
-  caf::timespan idle_after = std::chrono::milliseconds{20};
+  caf::timespan idle_after = std::chrono::milliseconds{200};
   /// A thread of its own, since it blocks on the disk; never in a simulation.
   bool detached = true;
   metrics::meter meter;

@@ -118,13 +118,13 @@ TEST_F(storage_actor_test, closes_the_last_batch_once_when_idle) {
   };
   send_batch(1, 1);
   run();
-  pass(10);
+  pass(100);
   send_batch(2, 2);
   run();
   const auto before = disk.syncs();
-  pass(10);
+  pass(100);
   EXPECT_EQ(disk.syncs(), before) << "the second write was only just now";
-  pass(20);
+  pass(200);
   EXPECT_EQ(disk.syncs(), before + 1);
   EXPECT_FALSE(sched.has_pending_timeout()) << "an idle log needs no timer";
 }
@@ -134,7 +134,7 @@ TEST_F(storage_actor_test, does_not_close_batches_while_it_is_busy) {
   for (std::uint64_t i = 1; i <= 50; ++i) {
     send_batch(i, i);
     run();
-    sched.advance_time(std::chrono::milliseconds{15});
+    sched.advance_time(std::chrono::milliseconds{150});
     run();
   }
   EXPECT_EQ(disk.syncs(), before + 50);
