@@ -259,9 +259,8 @@ void relay_parts::spawn_actors() {
   vital.push_back({"cache", pointer_to(cache_)});
   vital.push_back({"relay service", pointer_to(service_)});
   vital.push_back({"keep-alives", pointer_to(keep_alives_)});
-  actors_.push_back(pointer_to(
-    system_->spawn(ticker_behavior, std::vector<tick_sink>{service_, cache_, keep_alives_, pages_},
-                   std::chrono::milliseconds{100})));
+  const tick_plan ticks{{service_, cache_, keep_alives_, pages_}, std::chrono::milliseconds{100}};
+  actors_.push_back(pointer_to(system_->spawn(ticker_behavior, std::vector{ticks})));
   for (const auto& actor : vital)
     actors_.push_back(actor.handle);
   supervisor_ = system_->spawn<caf::hidden>(supervisor_behavior, vital, config_.on_fatal,

@@ -44,6 +44,13 @@ apply::store_actor::behavior_type inlining_store_behavior(
   return apply::store_behavior(self, host);
 }
 
+/// The hub's history reader, as a `thread_owner`. It gets only `fill_previous`, which sends last.
+watch::history_service::behavior_type inlining_history_behavior(
+  inlining::thread_owner<watch::history_service::stateful_base<watch::history_state>>* self,
+  const std::shared_ptr<watch::history_core>& core) {
+  return watch::history_behavior(self, core);
+}
+
 /// Sets `core.store` and `core.applier`. @pre `core.keeper` is set.
 void spawn_apply(caf::actor_system& system, const node_config& config, const opened_data& data,
                  const metrics::meter& meter, const std::optional<state_transfer>& transfer,
@@ -328,15 +335,15 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     core.incoming_snapshots = spawn_receiver(system, config, data, *transfer, time);
   }
 
-  const auto spawn_history = [&]() -> watch::history_actor {
+  const auto spawn_history = [&](auto behavior) -> watch::history_actor {
     auto history = std::make_shared<watch::history_core>(
       *data.store, watch::history_limits{.cache_bytes = shares.history_cache_bytes});
-    return threads.detach_history ? system.spawn<caf::detached>(watch::history_behavior, history)
-                                  : system.spawn(watch::history_behavior, history);
+    return threads.detach_history ? system.spawn<caf::detached>(behavior, history)
+                                  : system.spawn(behavior, history);
   };
-  core.history = spawn_history();
+  core.history = spawn_history(watch::history_behavior);
   // All watchers wait for what the hub asks: not behind those who catch up.
-  core.hub_history = spawn_history();
+  core.hub_history = spawn_history(inlining_history_behavior);
   const auto hub = std::make_shared<watch::hub_host>(
     data.store->revision(), core.hub_history, meter,
     watch::hub_limits{.waiting_bytes = shares.pending_event_bytes});
@@ -475,8 +482,7 @@ void core_actors::introduce(const service::edge_joined& edge) const {
 }
 
 void core_actors::start_ticking(caf::actor_system& system) {
-  for (const auto& plan : ticks)
-    tickers.push_back(system.spawn(ticker_behavior, plan.sinks, plan.interval));
+  ticker = system.spawn(ticker_behavior, ticks);
 }
 
 std::vector<caf::strong_actor_ptr> core_actors::all() const {
@@ -485,8 +491,7 @@ std::vector<caf::strong_actor_ptr> core_actors::all() const {
     if (actor)
       result.push_back(caf::actor_cast<caf::strong_actor_ptr>(actor));
   };
-  for (const auto& ticker : tickers)
-    add(ticker);
+  add(ticker);
   add(pages);
   add(gateway);
   add(v2);

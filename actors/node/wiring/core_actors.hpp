@@ -30,12 +30,6 @@
 
 namespace troupe {
 
-/// Who needs to hear that time passes, and how often.
-struct tick_plan {
-  std::vector<tick_sink> sinks;
-  std::chrono::milliseconds interval;
-};
-
 /// Every actor of a node's core system, each knowing those it talks to.
 struct core_actors {
   apply::store_keeper_actor keeper;
@@ -71,7 +65,7 @@ struct core_actors {
   /// Nothing with a deadline happens before somebody follows them: `start_ticking`, or a simulation
   /// by its own clocks.
   std::vector<tick_plan> ticks;
-  std::vector<ticker_actor> tickers;
+  ticker_actor ticker;
 
   void start_ticking(caf::actor_system& system);
 

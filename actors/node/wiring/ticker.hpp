@@ -11,12 +11,21 @@ namespace troupe {
 
 using tick_sink = caf::typed_actor<caf::reacts_to<tick>>;
 
-/// Turns the passing of real time into ticks. The only actor of a node that waits for a clock; the
-/// simulation has its own.
+/// Actors that need a tick at the same interval.
+struct tick_plan {
+  std::vector<tick_sink> sinks;
+  std::chrono::milliseconds interval;
+};
+
+/// Sends the ticks of several plans from one timer. The simulator follows the plans itself.
+///
+/// Two ticks of a plan are never closer than its interval, even after a late one: a follower counts
+/// its promise to the leader in ticks. A plan waits up to a twentieth of its interval if it can
+/// then share a wake-up with the first plan.
 using ticker_actor = caf::typed_actor<caf::reacts_to<tick>>;
 
+/// @pre `plans` is not empty.
 ticker_actor::behavior_type ticker_behavior(ticker_actor::pointer self,
-                                            std::vector<tick_sink> sinks,
-                                            std::chrono::milliseconds interval);
+                                            const std::vector<tick_plan>& plans);
 
 } // namespace troupe

@@ -1,6 +1,7 @@
 #include "actors/runtime/inlining/run_queue.hpp"
 
 #include <caf/actor_control_block.hpp>
+#include <caf/logger.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/scheduled_actor.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
@@ -11,6 +12,16 @@ namespace troupe::inlining {
 namespace {
 
 thread_local run_queue* queue_of_this_thread = nullptr;
+
+/// Returns whether this thread may continue. Extends `deadline` if that is needed and allowed.
+bool meets_or_extends(std::chrono::steady_clock::time_point& deadline,
+                      std::chrono::nanoseconds budget) {
+  thread_local budget_extension extension;
+  const auto now = std::chrono::steady_clock::now();
+  if (now >= deadline)
+    deadline += extension.take(now, budget);
+  return now < deadline;
+}
 
 caf::scheduled_actor* as_actor(caf::resumable& job) {
   return job.subtype() == caf::resumable::scheduled_actor ? static_cast<caf::scheduled_actor*>(&job)
@@ -24,6 +35,14 @@ bool next_message_is_from_raft_or_self(caf::scheduled_actor& actor) {
 }
 
 } // namespace
+
+std::chrono::nanoseconds budget_extension::take(std::chrono::steady_clock::time_point now,
+                                                std::chrono::nanoseconds budget) {
+  if (now - last_ < 25 * budget)
+    return {};
+  last_ = now;
+  return 4 * budget;
+}
 
 actor_class class_of_job(caf::resumable& job) {
   if (const auto* actor = as_actor(job))
@@ -64,6 +83,8 @@ bool run_queue::may_run(caf::resumable& job) const {
 }
 
 void run_queue::run() {
+  // Otherwise CAF records the running actor for its own log, under a lock, twice per message.
+  caf::logger::set_current_actor_system(nullptr);
   while (!waiting_.empty() && take_step())
     step();
   flush();
@@ -110,7 +131,7 @@ bool run_queue::take_step() {
   if (refuses_offers_)
     return false;
   refuses_offers_ =
-    ++steps_ > limits_.steps || (deadline_ && std::chrono::steady_clock::now() >= *deadline_);
+    ++steps_ > limits_.steps || (deadline_ && !meets_or_extends(*deadline_, limits_.time));
   start_clock();
   return !refuses_offers_;
 }

@@ -17,9 +17,23 @@ namespace troupe::inlining {
 /// between steps. A step is one message.
 struct limits {
   unsigned steps = 64;
+  /// See also `budget_extension`.
   std::chrono::nanoseconds time = std::chrono::microseconds{200};
   /// Actors that may wait for one thread. Further ones go to the scheduler at once.
   std::size_t waiting = 16;
+};
+
+/// Lets one thread exceed its time budget now and then. At low load the CPU's caches are cold, so a
+/// single request exceeds the budget, and another thread would be no faster.
+class budget_extension {
+public:
+  /// Returns the extra time for a `budget` that has run out: four times the budget, or zero if the
+  /// last extension is less than 25 budgets ago.
+  std::chrono::nanoseconds take(std::chrono::steady_clock::time_point now,
+                                std::chrono::nanoseconds budget);
+
+private:
+  std::chrono::steady_clock::time_point last_;
 };
 
 enum class thread_kind : std::uint8_t {

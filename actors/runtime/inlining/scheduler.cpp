@@ -1,6 +1,7 @@
 #include "actors/runtime/inlining/scheduler.hpp"
 
 #include "actors/runtime/inlining/notifier_count.hpp"
+#include "actors/runtime/inlining/timer_thread.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -50,7 +51,32 @@ public:
   }
 };
 
-using inlining_scheduler = caf::scheduler::coordinator<inlining_policy>;
+class inlining_scheduler final : public caf::scheduler::coordinator<inlining_policy> {
+public:
+  using coordinator::coordinator;
+
+protected:
+  void start() override {
+    coordinator::start();
+    // Ends the thread of CAF's own clock.
+    coordinator::clock().cancel_dispatch_loop();
+    timers_.start(system(), data().bounds);
+  }
+
+  void stop() override {
+    // First, because the timer thread passes actors to the workers.
+    timers_.stop();
+    coordinator::stop();
+    timers_.cancel_all();
+  }
+
+  timer_thread& clock() noexcept override {
+    return timers_;
+  }
+
+private:
+  timer_thread timers_;
+};
 
 } // namespace
 

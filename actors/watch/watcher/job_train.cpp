@@ -70,7 +70,6 @@ caf::resumable::resume_result job_train::resume(caf::execution_unit* context,
   beyond_ = context;
   while (done_ < jobs_.size())
     run(jobs_[done_++], *context, max_throughput);
-  caf::logger::set_current_actor_system(&context->system());
   token_.reset();
   // Linux lets a thread that woke up wait for 3 ms behind one that computes, and a put passes
   // several threads: here is where they may have the CPU.

@@ -1,11 +1,15 @@
 // The rules of inline execution, on real threads.
 
+#include "actors/runtime/inlining/timer_thread.hpp"
 #include "test/actors/runtime/inlining/task_actors.hpp"
 
+#include <array>
 #include <condition_variable>
+#include <future>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <mutex>
+#include <pthread.h>
 #include <stdexcept>
 #include <string>
 
@@ -257,6 +261,73 @@ TEST(inlining, the_last_message_of_a_sender_that_ends_is_delivered) {
       self->quit();
     });
   EXPECT_EQ(log.lines(3).size(), 3U);
+}
+
+timer_thread& timers_of(const caf::actor& actor) {
+  return dynamic_cast<timer_thread&>(actor->home_system().clock());
+}
+
+void post_after(std::chrono::nanoseconds delay, const caf::actor& to,
+                std::function<void(caf::scheduled_actor*)> run) {
+  caf::delayed_anon_send(to, std::chrono::ceil<std::chrono::microseconds>(delay),
+                         task{std::move(run)});
+}
+
+std::string name_of_this_thread() {
+  std::array<char, 16> name{};
+  pthread_getname_np(pthread_self(), name.data(), name.size());
+  return name.data();
+}
+
+TEST(timer_thread, runs_only_the_actors_that_have_opted_in) {
+  for (const auto with_class : {actor_class::client, actor_class::scheduled}) {
+    std::promise<std::string> thread;
+    task_system system;
+    post_after({}, system.actor(with_class),
+               [&](auto*) { thread.set_value(name_of_this_thread()); });
+    EXPECT_EQ(thread.get_future().get() == "troupe-timer", with_class == actor_class::client);
+  }
+}
+
+TEST(timer_thread, is_woken_only_by_a_timer_that_expires_first) {
+  std::promise<void> expired;
+  task_system system;
+  const auto receiver = system.actor(actor_class::client);
+  const auto never = [](auto*) { ADD_FAILURE() << "a timer expired early"; };
+  for (int hours = 1; hours <= 100; ++hours) {
+    post_after(std::chrono::hours{hours}, receiver, never);
+    std::this_thread::yield();
+  }
+  EXPECT_LE(timers_of(receiver).interruptions(), 1U);
+  post_after(std::chrono::milliseconds{1}, receiver, [&](auto*) { expired.set_value(); });
+  expired.get_future().wait();
+}
+
+TEST(timer_thread, times_out_requests_and_drops_the_timeouts_of_an_actor_that_ends) {
+  std::promise<caf::error> result;
+  task_system system;
+  const auto silent = system.actor(actor_class::client);
+  post(nullptr, system.actor(actor_class::client), [&](auto* actor) {
+    for (const auto timeout_ms : {3'600'000, 1})
+      static_cast<plain_actor*>(actor)
+        ->request(silent, std::chrono::milliseconds{timeout_ms}, task{[](auto*) {}})
+        .then([] {}, [&](const caf::error& error) { result.set_value(error); });
+  });
+  EXPECT_EQ(result.get_future().get(), caf::sec::request_timeout);
+  EXPECT_EQ(timers_of(silent).pending(), 1U);
+  system.stop_actors();
+  while (timers_of(silent).pending() > 0)
+    std::this_thread::yield();
+}
+
+TEST(time_budget, is_extended_once_in_an_interval) {
+  using std::chrono::microseconds;
+  constexpr microseconds budget{200};
+  const std::chrono::steady_clock::time_point start{std::chrono::hours{1}};
+  budget_extension extension;
+  EXPECT_EQ(extension.take(start, budget), microseconds{800});
+  EXPECT_EQ(extension.take(start + microseconds{4999}, budget), microseconds{0});
+  EXPECT_EQ(extension.take(start + microseconds{5000}, budget), microseconds{800});
 }
 
 } // namespace
