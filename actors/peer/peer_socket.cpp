@@ -104,7 +104,7 @@ std::optional<std::size_t> peer_socket::read(std::span<char> to) {
     drained_ = *moved < input_.size();
   }
   const auto size = std::min(to.size(), unread_.size());
-  std::ranges::copy(unread_.first(size), to.begin());
+  std::copy_n(unread_.data(), size, to.data());
   unread_ = unread_.subspan(size);
   return size;
 }
