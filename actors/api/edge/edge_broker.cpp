@@ -16,6 +16,7 @@
 #include <caf/io/middleman.hpp>
 #include <caf/io/system_messages.hpp>
 #include <caf/io/typed_broker.hpp>
+#include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
 #include <chrono>
 #include <cstdint>
@@ -141,7 +142,8 @@ edge_host::edge_host(broker_pointer self, const edge_config& config, const edge_
 
 void edge_host::schedule_tick(time_point now, time_point due) {
   next_tick_ = due;
-  self_->delayed_send(self_, due - now, edge_tick{++tick_number_});
+  // A broker that has exited keeps its mailbox, where a message from itself would leak it.
+  caf::delayed_anon_send(caf::actor_cast<caf::actor>(self_), due - now, edge_tick{++tick_number_});
 }
 
 /// Moves the next tick forward to `deadline`, but leaves at least the tick interval until then.

@@ -45,7 +45,8 @@ struct remote_port::parts {
   ~parts() {
     caf::anon_send(face, end_subscriptions{});
     caf::scoped_actor self{system};
-    self->wait_for(face);
+    // The face's exit schedules the authenticator on a thread of this system.
+    self->wait_for(face, authenticator);
   }
 
   subscription_port_config config;
