@@ -49,7 +49,9 @@ class FullDisk(StorageCase):
 
     def assert_server_reported_full_disk(self):
         status = self.server.wait_end()
-        self.assert_reports_full_disk(status, self.server.log_tail(1))
+        # RocksDB's threads can still log until the process has exited.
+        lines = [line for line in self.server.log_tail(20).splitlines() if "RocksDB warning" not in line]
+        self.assert_reports_full_disk(status, lines[-1])
 
     def start_with_more_and_more_space(self):
         for pages in FREE_PAGES:
