@@ -20,7 +20,7 @@ public:
   /// For short ones: one piece of memory, where a string that is taken over means two.
   static blob copy_of(std::string_view bytes) {
     auto owner = std::make_shared_for_overwrite<char[]>(bytes.size());
-    std::ranges::copy(bytes, owner.get());
+    bytes.copy(owner.get(), bytes.size()); // GCC 12 compiles std::ranges::copy to a byte loop
     return blob{owner, {owner.get(), bytes.size()}};
   }
 
