@@ -3,6 +3,7 @@
 #include "actors/api/edge/hang_up.hpp"
 
 #include <algorithm>
+#include <array>
 #include <caf/actor.hpp>
 #include <caf/actor_cast.hpp>
 #include <caf/io/abstract_broker.hpp>
@@ -11,6 +12,7 @@
 #include <caf/io/scribe.hpp>
 #include <caf/io/system_messages.hpp>
 #include <caf/send.hpp>
+#include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <span>
@@ -18,6 +20,23 @@
 #include <utility>
 
 namespace troupe {
+
+namespace {
+
+/// Returns how much to write to `socket` in one call. The kernel will take that at once, so a
+/// client that does not read leaves no more in CAF's buffer, which no budget counts.
+std::size_t direct_write_bytes(int socket) {
+  constexpr std::size_t max_bytes = std::size_t{256} << 10;
+  std::array<std::uint32_t, SK_MEMINFO_VARS> memory{};
+  socklen_t size = sizeof memory;
+  ::getsockopt(socket, SOL_SOCKET, SO_MEMINFO, memory.data(), &size);
+  const auto limit = memory[SK_MEMINFO_SNDBUF];
+  // Half is left for the kernel's overhead.
+  return std::min<std::size_t>((limit - std::min(limit, memory[SK_MEMINFO_WMEM_QUEUED])) / 2,
+                               max_bytes);
+}
+
+} // namespace
 
 client_sockets::client_sockets(caf::io::abstract_broker& broker, edge_rounds& rounds,
                                const edge_config& config, edge_counters& counters)
@@ -251,7 +270,9 @@ void client_sockets::pump(accepted_client& c, time_point now, heard& out) {
   if (c.closing)
     return;
   if (c.unsent < config_.write_chunk_bytes && !c.tls_ended && c.link.wants_write()) {
-    const auto room = config_.write_chunk_bytes - c.unsent;
+    auto room = config_.write_chunk_bytes - c.unsent;
+    if (real_ && c.unsent == 0 && c.link.buffered_bytes() > room)
+      room = std::max(room, direct_write_bytes(static_cast<int>(c.handle.id())));
     send(c, now, [&](auto& buffer) {
       if (!c.encryption)
         return c.link.write(buffer, room, now, out);
