@@ -34,19 +34,10 @@ read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at
   const auto version = stamp.slice();
   auto options = read_options();
   options.timestamp = &version;
-  auto status = get(options, family::data, key, value);
-  // Before 8.0, Get checks an uncached blob against the timestamp of the read instead of its own
-  // (RocksDB pull request 11105). An iterator checks it correctly.
-  if (status.IsCorruption() && status.ToString().ends_with("Key mismatch when reading blob")) {
-    const auto entry = make_iterator(options, family::data);
-    entry->Seek(slice(key));
-    if (entry->Valid() && text(entry->key()) == key) {
-      value = text(entry->value());
-      status = rocksdb::Status::OK();
-    } else {
-      status = entry->status().ok() ? rocksdb::Status::NotFound() : entry->status();
-    }
-  }
+  std::string written_at;
+  auto status = get(options, family::data, key, value, &written_at);
+  if (status.IsCorruption() && status.ToString().ends_with("Key mismatch when reading blob"))
+    status = get_blob(options, key, written_at, value);
   // After the read: a floor that rose meanwhile may have taken away what was looked for. RocksDB
   // itself refuses reads below the floor as invalid.
   if (at < db_.floor)
@@ -55,6 +46,23 @@ read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at
     return found::no;
   check(status, db_, "read", family::data);
   return found::yes;
+}
+
+/// Before 8.0, Get checks an uncached blob against the timestamp of the read instead of its own
+/// (RocksDB pull request 11105). So this reads at the blob's timestamp. Below the floor RocksDB
+/// refuses that, which leaves the slower iterator.
+rocksdb::Status rocksdb_view::get_blob(const rocksdb::ReadOptions& options, std::string_view key,
+                                       const rocksdb::Slice& written_at, std::string& value) const {
+  auto exact = options;
+  exact.timestamp = &written_at;
+  if (get(exact, family::data, key, value).ok())
+    return rocksdb::Status::OK();
+  const auto entry = make_iterator(options, family::data);
+  entry->Seek(slice(key));
+  if (!entry->Valid() || text(entry->key()) != key)
+    return entry->status().ok() ? rocksdb::Status::NotFound() : entry->status();
+  value = text(entry->value());
+  return rocksdb::Status::OK();
 }
 
 std::optional<read_view::found> rocksdb_view::get_cached_version(std::string_view key,
@@ -223,10 +231,11 @@ std::unique_ptr<rocksdb::Iterator> rocksdb_view::make_iterator(rocksdb::ReadOpti
 }
 
 rocksdb::Status rocksdb_view::get(const rocksdb::ReadOptions& options, family where,
-                                  std::string_view key, std::string& value) const {
+                                  std::string_view key, std::string& value,
+                                  std::string* written_at) const {
   count_nothing();
   rocksdb::PinnableSlice pinned{&value};
-  auto status = db_.db->Get(options, db_.handle(where), slice(key), &pinned);
+  auto status = db_.db->Get(options, db_.handle(where), slice(key), &pinned, written_at);
   if (status.ok() && pinned.IsPinned())
     value.assign(pinned.data(), pinned.size());
   return status;

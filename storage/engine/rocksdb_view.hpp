@@ -51,7 +51,9 @@ private:
   std::unique_ptr<rocksdb::Iterator> make_iterator(rocksdb::ReadOptions options,
                                                    family where) const;
   rocksdb::Status get(const rocksdb::ReadOptions& options, family where, std::string_view key,
-                      std::string& value) const;
+                      std::string& value, std::string* written_at = nullptr) const;
+  rocksdb::Status get_blob(const rocksdb::ReadOptions& options, std::string_view key,
+                           const rocksdb::Slice& written_at, std::string& value) const;
   found scan(rocksdb::ReadOptions options, family where, std::string_view begin,
              std::optional<std::string_view> end, std::int64_t at, const shower& show) const;
 
