@@ -51,7 +51,15 @@ std::optional<link_core::step> link_core::pass(time_point now, std::uint64_t byt
     return std::nullopt;
   passed_ += bytes;
   // So often that the confirmed part follows closely.
-  return passed_ - pinged_after_ >= most_bytes_ / 16 ? ping(now) : step{};
+  if (passed_ - pinged_after_ >= most_bytes_ / 16)
+    return ping(now);
+  // A ping that is nearly due shares this message's write, and the peer's wake-up.
+  const auto due = next_ping();
+  if (due - now > timing_.ping_interval / 2)
+    return step{};
+  const auto result = ping(now);
+  pinged_ = std::max(due, now);
+  return result;
 }
 
 link_core::step link_core::connected(time_point now) {

@@ -13,7 +13,7 @@ namespace troupe::peer {
 
 /// The spans of one link. All of them are longer than the tick of its host.
 struct link_timing {
-  /// A ping is sent at each multiple of this on the clock.
+  /// A ping is due at each multiple of this on the clock. With a message it may leave earlier.
   std::chrono::milliseconds ping_interval{250};
   /// Without any sign for so long the connection is given up.
   std::chrono::milliseconds silence{1000};

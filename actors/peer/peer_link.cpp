@@ -44,10 +44,17 @@ void schedule_tick(link_pointer self) {
 }
 
 /// Writes to the socket on this thread. CAF's broker would first have to wake the I/O thread.
-/// @pre the link is up.
-void transmit(link_pointer self, const caf::message& content, std::size_t size_hint) {
-  const auto& state = self->state;
-  state.socket->send(encode_for_peer(*self->ctrl(), *state.remote, content, size_hint));
+/// @param defer the message waits for the next one, at the latest a ping. @pre the link is up.
+void transmit(link_pointer self, const caf::message& content, std::size_t size_hint,
+              bool defer = false) {
+  auto& state = self->state;
+  auto bytes = encode_for_peer(*self->ctrl(), *state.remote, content, size_hint);
+  if (state.unsent.empty())
+    state.unsent = std::move(bytes);
+  else
+    state.unsent.insert(state.unsent.end(), bytes.begin(), bytes.end());
+  if (!defer)
+    state.socket->send(std::exchange(state.unsent, {}));
 }
 
 void drop_connection(link_pointer self) {
@@ -58,6 +65,7 @@ void drop_connection(link_pointer self) {
     self->demonitor(caf::actor_cast<caf::actor_addr>(state.remote));
   state.wire.reset();
   state.socket.reset();
+  state.unsent.clear();
   state.remote.reset();
 }
 
@@ -290,7 +298,8 @@ void pass_on(link_pointer self, const Message& what) {
     state.figures->sent_failures.add();
     return answer_for(self, what);
   }
-  transmit(self, self->current_mailbox_element()->move_content_to_message(), size);
+  transmit(self, self->current_mailbox_element()->move_content_to_message(), size,
+           step->ping || std::is_same_v<Message, state_mark_v1>);
   carry_out(self, *step);
 }
 

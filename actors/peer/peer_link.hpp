@@ -15,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <vector>
 
 namespace troupe::peer {
 
@@ -83,6 +84,8 @@ struct link_state {
   /// Of the present connection; null while there is none.
   std::shared_ptr<peer::wire> wire;
   std::shared_ptr<peer_socket> socket;
+  /// Encoded messages that wait to share a write with the next one.
+  std::vector<char> unsent;
   /// The session at the other end; null until CAF's handshake is over.
   caf::strong_actor_ptr remote;
   /// What this member announces; empty until the manager has sent it.

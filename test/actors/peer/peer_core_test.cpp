@@ -244,6 +244,15 @@ TEST_F(link_core_test, passes_on_what_the_other_end_confirms_and_drops_the_rest)
   EXPECT_FALSE(core.pass(now, 1));
 }
 
+TEST_F(link_core_test, sends_a_ping_that_is_nearly_due_with_a_message) {
+  bring_up();
+  now += core.until_next_deadline(now) - 10ms;
+  EXPECT_TRUE(core.pass(now, 1)->ping);
+  EXPECT_FALSE(core.pass(now, 1)->ping);
+  EXPECT_FALSE(tick(10ms).ping);
+  EXPECT_TRUE(tick(timing.ping_interval).ping);
+}
+
 TEST_F(link_core_test, what_was_on_its_way_is_forgotten_with_the_connection) {
   bring_up();
   core.pass(now, 5'000);

@@ -60,6 +60,15 @@ std::string client_handshake() {
                static_cast<std::uint32_t>(payload.size()));
 }
 
+TEST(peer_link, delivers_a_state_hash_without_other_traffic) {
+  member_stand_in one{1};
+  member_stand_in two{2};
+  introduce({&one, &two});
+  ASSERT_TRUE(one.await_link(two.id()));
+  one.say(two.id(), state_mark_v1{one.id(), {}});
+  EXPECT_TRUE(two.await([](const heard& x) { return x.others == 1; }));
+}
+
 TEST(peer_network, carries_messages_both_ways_between_all_members) {
   member_stand_in one{1}, two{2}, three{3};
   introduce({&one, &two, &three});
