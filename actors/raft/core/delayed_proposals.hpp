@@ -23,6 +23,10 @@ public:
     std::uint64_t arrival_tick = 0;
   };
 
+  bool empty() const {
+    return queues_.empty();
+  }
+
   bool has_any_from(member_id member) const {
     return queues_.contains(member);
   }
@@ -38,18 +42,24 @@ public:
   }
 
   /// Offers the oldest request of each member in turn, and removes those for which `take` returns
-  /// true, until it takes no more.
+  /// true, until it takes no more. The next call starts behind the member that was served last.
   template <class Take>
   void drain(const Take& take) {
-    for (bool taken = true; std::exchange(taken, false);) {
-      for (auto& [member, queue] : queues_) {
-        if (!take(queue.front()))
-          continue;
-        bytes_ -= bytes_of(queue.front());
-        queue.pop_front();
-        taken = true;
+    for (std::size_t declined = 0; declined < queues_.size();) {
+      auto next = queues_.upper_bound(last_offered_);
+      if (next == queues_.end())
+        next = queues_.begin();
+      auto& [member, queue] = *next;
+      last_offered_ = member;
+      if (!take(queue.front())) {
+        ++declined;
+        continue;
       }
-      std::erase_if(queues_, [](const auto& each) { return each.second.empty(); });
+      declined = 0;
+      bytes_ -= bytes_of(queue.front());
+      queue.pop_front();
+      if (queue.empty())
+        queues_.erase(next);
     }
   }
 
@@ -63,6 +73,7 @@ private:
 
   std::map<member_id, std::deque<request>> queues_;
   std::size_t bytes_ = 0;
+  member_id last_offered_;
 };
 
 } // namespace troupe::raft

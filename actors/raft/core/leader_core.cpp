@@ -341,7 +341,9 @@ bool leader_core::overloaded(const std::vector<proposal>& proposals, member_id f
   // A busy store slows all writers down. A blocked one stops only this member's, as long as the
   // entries fit in memory.
   const bool exempt = from != self_ && state_.health().is_apply_blocked();
-  return (!exempt && state_.commit_index() - state_.applied_index() > limits.unapplied_entries)
+  // Uncommitted entries count while proposals wait, or all of those would be admitted at once.
+  const auto admitted = delayed_.empty() ? state_.commit_index() : state_.log().last().index;
+  return (!exempt && admitted - state_.applied_index() > limits.unapplied_entries)
          || lacks_memory_for(proposals);
 }
 

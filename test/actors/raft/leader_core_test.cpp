@@ -301,10 +301,25 @@ TEST(leader_core, delays_proposals_until_the_store_catches_up) {
   EXPECT_THAT(leader.proposed("own").refused, IsEmpty());
   EXPECT_THAT(leader.core.on(forward_propose{second, {1}, {proposal{}}}).to_send_now, IsEmpty());
   EXPECT_EQ(sent<append>(leader.core.on(tick{}), second, false).size(), 1U) << "a heartbeat";
-  EXPECT_EQ(leader.proposed("lease", first_lease_counter).to_append.size(), 1U);
   const auto step = leader.core.on(applied{at(1, 1), {}});
-  EXPECT_EQ(step.to_append.size(), 2U);
-  EXPECT_EQ(entries_sent(step, second), 2U);
+  EXPECT_EQ(step.to_append.size(), 1U) << "only up to the limit";
+  EXPECT_EQ(entries_sent(step, second), 1U);
+  EXPECT_EQ(leader.proposed("lease", first_lease_counter).to_append.size(), 1U);
+}
+
+TEST(delayed_proposals, members_take_turns_when_one_request_fits_at_a_time) {
+  delayed_proposals waiting;
+  for (const auto from : {us, us, second, second})
+    waiting.add({.from = from});
+  std::vector<member_id> served;
+  for (std::size_t room = 1; room <= 4; ++room)
+    waiting.drain([&](const auto& request) {
+      if (served.size() == room)
+        return false;
+      served.push_back(request.from);
+      return true;
+    });
+  EXPECT_EQ(served, (std::vector{us, second, us, second}));
 }
 
 TEST(leader_core, delayed_proposals_keep_their_order) {
