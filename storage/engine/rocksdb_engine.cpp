@@ -491,7 +491,8 @@ version_totals rocksdb_engine::stored_versions() const {
     totals += {table->num_entries,
                table->raw_key_size - table->num_entries * key_suffix_bytes + table->raw_value_size};
   // RocksDB records only the compressed size of blobs.
-  totals.bytes += blob_listing::of(*db_).bytes;
+  for (const auto& file : blob_listing::of(*db_).files)
+    totals.bytes += std::max(file.total_blob_bytes, file.total_blob_count * min_blob_bytes);
   return totals;
 }
 

@@ -545,6 +545,9 @@ void store::state::measure_obsolete_at_open() {
     const auto live = engine.live_versions(opened.revision);
     left = {stored_at_open.count - std::min(stored_at_open.count, live.count),
             stored_at_open.bytes - std::min(stored_at_open.bytes, live.bytes)};
+    // The stored size of blobs is compressed, and can be below the live size.
+    if (left->bytes == 0 && live.count > 0)
+      left->bytes = left->count * (live.bytes / live.count);
     summary.on_measured(*left);
   }
   stored_at_open = {};

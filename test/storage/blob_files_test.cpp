@@ -107,6 +107,16 @@ TEST_F(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
   EXPECT_LT(store->sizes().on_disk, value_bytes);
 }
 
+TEST_F(blob_files, compression_does_not_make_the_stored_versions_look_small) {
+  set_level(blob_feature_level);
+  const auto batch = store->make_batch();
+  batch->put_version("a", 1, std::string(min_blob_bytes, 'x'));
+  store->write(*batch);
+  store->flush();
+  ASSERT_EQ(files().size(), 1U);
+  EXPECT_GE(store->stored_versions().bytes, min_blob_bytes);
+}
+
 TEST_F(blob_files, a_flipped_bit_in_a_header_key_or_value_is_corruption) {
   set_level(blob_feature_level);
   put("a");
