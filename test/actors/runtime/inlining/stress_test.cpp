@@ -108,7 +108,9 @@ private:
     here.threads.insert(std::this_thread::get_id());
     if (hops > 0) {
       const auto to = here.random() % stations_.size();
-      post(here.random() % 2 == 0 ? self : nullptr, stations_[to].handle,
+      // A broker that has exited keeps its mailbox, so messages between brokers would leak both.
+      const bool named = here.random() % 2 == 0 && !(here.is_broker && stations_[to].is_broker);
+      post(named ? self : nullptr, stations_[to].handle,
            [=, this, &arrived, number = ++here.sent[to]](auto* receiver) {
              auto& there = stations_[to];
              there.reordered += ++there.received[at] == number ? 0 : 1;
