@@ -92,7 +92,7 @@ blob range_encoder::finish(const etcdserverpb::RangeResponse& rest, bool streame
   const std::string_view bytes{reinterpret_cast<const char*>(begin),
                                static_cast<std::size_t>(end - begin)};
   auto result = bytes.size() <= kept_bytes
-                  ? blob{std::string{bytes}}
+                  ? blob::copy_of(bytes)
                   : blob::adopt(std::shared_ptr<std::uint8_t>{std::move(buffer_)}, bytes);
   clear();
   return result;
