@@ -50,11 +50,13 @@ std::optional<link_core::step> link_core::pass(time_point now, std::uint64_t byt
   if (phase_ != phase::up || passed_ - confirmed_ >= most_bytes_)
     return std::nullopt;
   passed_ += bytes;
+  // Once the overdue ping is sent here, the next tick cannot tell that it is late.
+  const auto due = next_ping();
+  heard_ = excluding_pause(heard_, due, now);
   // So often that the confirmed part follows closely.
   if (passed_ - pinged_after_ >= most_bytes_ / 16)
     return ping(now);
   // A ping that is nearly due shares this message's write, and the peer's wake-up.
-  const auto due = next_ping();
   if (due - now > timing_.ping_interval / 2)
     return step{};
   const auto result = ping(now);

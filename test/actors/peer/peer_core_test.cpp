@@ -231,6 +231,14 @@ TEST_F(link_core_test, a_pause_of_this_process_is_not_the_peers_silence) {
   EXPECT_TRUE(run_for(timing.silence - timing.ping_interval).hang_up);
 }
 
+TEST_F(link_core_test, excludes_a_pause_when_a_message_precedes_the_late_tick) {
+  bring_up();
+  now += 10s;
+  EXPECT_TRUE(core.pass(now, 1)->ping);
+  EXPECT_FALSE(tick(0s).hang_up);
+  EXPECT_TRUE(run_for(timing.silence - timing.ping_interval).hang_up);
+}
+
 TEST_F(link_core_test, passes_on_what_the_other_end_confirms_and_drops_the_rest) {
   EXPECT_FALSE(core.pass(now, 1)) << "not up";
   bring_up();
