@@ -3,19 +3,11 @@
 #include "messages/varint.hpp"
 #include "storage/etcd/wire_reader.hpp"
 
-#include <google/protobuf/io/coded_stream.h>
-
 namespace troupe::etcd {
 
 namespace {
 
 constexpr std::size_t revision_bytes = 17;
-
-void append_varint(std::uint64_t number, std::string& out) {
-  std::uint8_t bytes[max_varint_bytes];
-  const auto* end = google::protobuf::io::CodedOutputStream::WriteVarint64ToArray(number, bytes);
-  out.append(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(end - bytes));
-}
 
 void append_field(std::uint64_t field, std::int64_t number, std::string& out) {
   if (number == 0)

@@ -4,8 +4,6 @@
 #include "storage/mvcc/event_sequence.hpp"
 
 #include <algorithm>
-#include <array>
-#include <google/protobuf/io/coded_stream.h>
 #include <iterator>
 #include <utility>
 #include <vector>
@@ -102,11 +100,7 @@ void store_summary::load(const store_state& opened) {
 
 std::string store_summary::encode(std::int64_t revision) const {
   std::string record;
-  const auto append = [&](std::uint64_t number) {
-    std::array<std::uint8_t, max_varint_bytes> bytes{};
-    record.append(bytes.data(), google::protobuf::io::CodedOutputStream::WriteVarint64ToArray(
-                                  number, bytes.data()));
-  };
+  const auto append = [&](std::uint64_t number) { append_varint(number, record); };
   append(summary_format);
   append(static_cast<std::uint64_t>(revision));
   append(measured_ ? 1 : 0);
