@@ -18,7 +18,7 @@ import unittest
 LAYERS = ["messages", "storage", "actors", "apps"]
 # Lowest first: a folder may include only those before it. Files directly in storage/ are below all of its folders.
 FOLDERS = {
-    "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "auth", "etcd", "v2", "requests"],
+    "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "changes", "auth", "etcd", "v2", "requests"],
     "actors": ["runtime", "auth", "raft", "peer", "snapshot", "storage", "lease", "watch", "read", "apply", "api",
                "client", "node", "relay", "cluster", "include", "cli", "sim", "lab"],
 }

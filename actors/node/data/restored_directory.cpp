@@ -8,6 +8,7 @@
 #include "messages/membership.hpp"
 #include "messages/raft.hpp"
 #include "storage/backup/backup_file.hpp"
+#include "storage/changes/replayer.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/etcd/database.hpp"
 #include "storage/raft_log/raft_log.hpp"
@@ -154,7 +155,15 @@ restored_directory fill(data_directory& directory, const state_loader& load,
     storage::rocksdb_engine engine{directory.state_path(), {}};
     auto rules = order.rules;
     rules.applied = restored_entry;
-    digest = load(engine, rules, result);
+    if (order.replay) {
+      load(engine, {.applied = restored_entry}, result);
+      changes::replayer replayer{engine};
+      order.replay(replayer, result, rules);
+      result.state = replayer.finish(rules);
+      digest = replayer.state_id() + "/" + std::to_string(result.state.revision) + "/";
+    } else {
+      digest = load(engine, rules, result);
+    }
   }
   if (result.imported && order.confirm_import)
     order.confirm_import(*result.imported);

@@ -14,6 +14,12 @@
 
 namespace troupe {
 
+namespace changes {
+class replayer;
+} // namespace changes
+
+struct restored_directory;
+
 /// What a backup is restored to: one member of a new cluster.
 struct restore_order {
   /// Path to a Troupe backup, an etcd snapshot or the database of a stopped etcd member.
@@ -39,6 +45,12 @@ struct restore_order {
   /// Called once an etcd file is imported and verified, before the directory becomes usable. If it
   /// throws, the restore fails.
   std::function<void(const etcd::import_report&)> confirm_import = {};
+  /// Applies changes on top of `backup`, before `confirm_import`. `base` lacks its identity. The
+  /// rules start as a copy of `rules`, may be changed, and take effect after the replay. The new
+  /// IDs then derive from `replayer::state_id` instead of the file. If it throws, the restore
+  /// fails.
+  std::function<void(changes::replayer&, const restored_directory& base, backup::restore_rules&)>
+    replay = {};
 };
 
 struct restored_directory {
