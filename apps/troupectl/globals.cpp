@@ -56,13 +56,6 @@ constexpr auto added_globals = std::to_array<flag>({
   {"version", flag_kind::boolean, "false", "Print the client and API versions", 0, "", true},
 });
 
-std::string variable_of(const flag& one) {
-  std::string name = "ETCDCTL_";
-  for (auto c : one.name)
-    name += c == '-' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c);
-  return name;
-}
-
 /// The flag that a variable sets; null if there is none. --cluster is no global one, but etcdctl
 /// reads its variable too.
 const flag* flag_of(const flag_values& flags, std::string_view variable) {
@@ -107,6 +100,13 @@ std::span<const flag> global_flags() {
 
 std::span<const flag> added_global_flags() {
   return added_globals;
+}
+
+std::string variable_of(const flag& one) {
+  std::string name = "ETCDCTL_";
+  for (auto c : one.name)
+    name += c == '-' ? '_' : static_cast<char>(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c);
+  return name;
 }
 
 void apply_environment(flag_values& flags, std::span<const std::string> environment,

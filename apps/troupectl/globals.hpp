@@ -14,6 +14,9 @@ std::span<const flag> global_flags();
 /// Those beyond etcdctl; they have no variables.
 std::span<const flag> added_global_flags();
 
+/// Returns the name of the ETCDCTL_ variable that sets a global flag.
+std::string variable_of(const flag& one);
+
 /// Sets each global flag, and --cluster where there is one, that the command line does not set from
 /// its ETCDCTL_ variable.
 /// `environment`: "NAME=value" texts; ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END are not flags.

@@ -82,9 +82,9 @@ debian_package(troupe-tools PROGRAMS troupe-bench troupe-lab
   SUMMARY "distributed key-value store compatible with etcd - tools"
   DESCRIPTION "This package has the load generator and the cluster simulator.")
 
-# The libraries need the same development packages as the build. Only the programs read YAML.
+# The libraries need the same development packages as the build, except those that only the programs use.
 file(STRINGS ../packages.txt libraries REGEX "-dev$")
-list(REMOVE_ITEM libraries libyaml-dev)
+list(REMOVE_ITEM libraries libcurl4-openssl-dev libyaml-dev libzstd-dev)
 list(JOIN libraries ", " libraries)
 debian_package(libtroupe-dev
   SECTION libdevel

@@ -22,7 +22,8 @@ namespace {
                                path + " already exists; remove it or choose another name"};
 }
 
-/// Returns 0 or an errno.
+} // namespace
+
 int rename_without_replacing(const std::string& from, const std::string& to) {
   if (::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_NOREPLACE) == 0)
     return 0;
@@ -31,8 +32,6 @@ int rename_without_replacing(const std::string& from, const std::string& to) {
     return 0;
   return errno;
 }
-
-} // namespace
 
 void fail_file(const std::string& action, const std::string& path, int error) {
   throw storage::storage_error{

@@ -1,12 +1,11 @@
 #include "apps/troupectl/commands/deleting.hpp"
 
 #include "apps/troupectl/commands/range_pages.hpp"
+#include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
 
-#include <fstream>
-#include <istream>
 #include <ostream>
 
 namespace troupe::ctl {
@@ -43,19 +42,8 @@ void ask_before_deleting(context& it, const pb::DeleteRangeRequest& request) {
   auto got = it.client().call(first);
   if (got.count() <= 1)
     return;
-  // Also where errors go elsewhere, the question has to be seen.
-  std::ofstream terminal;
-  if (!it.err_is_terminal) {
-    terminal.open("/dev/tty");
-    if (!terminal)
-      throw command_failed(exit_error, "no terminal to ask for confirmation; use --yes to delete");
-  }
-  (it.err_is_terminal ? it.err : terminal)
-    << "This deletes " << got.count() << " keys, the first of them " << go::quote(got.kvs(0).key())
-    << ". Go on? [y/N] " << std::flush;
-  std::string answer;
-  std::getline(it.in, answer);
-  if (answer != "y" && answer != "Y" && answer != "yes")
+  if (!confirm(it, "This deletes " + std::to_string(got.count()) + " keys, the first of them "
+                     + go::quote(got.kvs(0).key()) + ". Go on?"))
     throw command_failed(exit_error, "canceled; no keys were deleted");
 }
 

@@ -1,0 +1,23 @@
+#include "apps/troupectl/confirm.hpp"
+
+#include <fstream>
+
+namespace troupe::ctl {
+
+bool confirm(context& it, const std::string& question) {
+  it.out.flush();
+  // A user at a terminal must see the question even if standard error is redirected.
+  std::ofstream terminal;
+  if (it.in_is_terminal && !it.err_is_terminal) {
+    terminal.open("/dev/tty");
+    if (!terminal)
+      throw command_failed(exit_error, "no terminal to ask for confirmation; use --yes");
+  }
+  (terminal.is_open() ? terminal : it.err)
+    << question << " [y/N] " << (it.in_is_terminal ? "" : "\n") << std::flush;
+  std::string answer;
+  std::getline(it.in, answer);
+  return answer == "y" || answer == "Y" || answer == "yes";
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,197 @@
+#include "apps/troupectl/target/s3_target.hpp"
+
+#include "apps/troupectl/target/s3_client.hpp"
+
+#include <algorithm>
+#include <boost/property_tree/xml_parser.hpp>
+#include <fmt/format.h>
+#include <random>
+#include <sstream>
+#include <utility>
+
+namespace troupe::ctl {
+
+namespace {
+
+using boost::property_tree::ptree;
+
+/// S3 takes 10,000 parts, so a file can have 156 GiB.
+constexpr std::size_t part_bytes = 16 << 20;
+constexpr const char* only_if_absent = "If-None-Match: *";
+constexpr std::string_view name_taken = "PreconditionFailed";
+constexpr const char* writer_id_header = "x-amz-meta-writer";
+
+/// Sends `request` and returns what `extract` takes from the XML of the response.
+template <class Function>
+auto query_xml(s3_client& client, const s3_request& request, Function extract) {
+  std::istringstream text{client.send(request).body};
+  try {
+    ptree document;
+    boost::property_tree::read_xml(text, document);
+    return extract(document);
+  } catch (const boost::property_tree::ptree_error&) {
+    client.fail(request, "not an S3 response; check AWS_ENDPOINT_URL");
+  }
+}
+
+/// Sends a small file in one request, and a large one as a multipart upload.
+class s3_writer final : public target_writer {
+public:
+  s3_writer(s3_client& client, std::string name) : client_(client), name_(std::move(name)) {
+    std::random_device random;
+    id_ = fmt::format("{:08x}{:08x}", random(), random());
+  }
+
+  ~s3_writer() override {
+    try {
+      if (!upload_id_.empty())
+        client_.send({"DELETE", name_, {{"uploadId", upload_id_}}});
+    } catch (const target_error&) { // NOLINT(bugprone-empty-catch): left to the lifecycle rule
+    }
+  }
+
+  void write(std::string_view bytes) override {
+    while (!bytes.empty()) {
+      if (buffer_.size() == part_bytes)
+        send_part();
+      const auto piece = bytes.substr(0, part_bytes - buffer_.size());
+      buffer_ += piece;
+      bytes.remove_prefix(piece.size());
+    }
+  }
+
+  bool commit() override {
+    if (upload_id_.empty() ? put_whole() : complete_upload())
+      return true;
+    // The object may be this writer's own, from an attempt whose response was lost.
+    client_.send({"GET", name_, {}, {"Range: bytes=0-0"}}, {"InvalidRange"});
+    return client_.header(writer_id_header) == id_;
+  }
+
+private:
+  std::string id_line() const {
+    return writer_id_header + (": " + id_);
+  }
+
+  bool put_whole() {
+    return client_.send({"PUT", name_, {}, {only_if_absent, id_line()}, buffer_}, {name_taken})
+      .error.empty();
+  }
+
+  void send_part() {
+    if (upload_id_.empty())
+      upload_id_ = query_xml(
+        client_, {"POST", name_, {{"uploads", ""}}, {id_line()}}, [](const ptree& document) {
+          return document.get<std::string>("InitiateMultipartUploadResult.UploadId");
+        });
+    const auto number = std::to_string(++part_count_);
+    client_.send({"PUT", name_, {{"partNumber", number}, {"uploadId", upload_id_}}, {}, buffer_});
+    parts_ += fmt::format("<Part><PartNumber>{}</PartNumber><ETag>{}</ETag></Part>", number,
+                          client_.header("ETag"));
+    buffer_.clear();
+  }
+
+  bool complete_upload() {
+    send_part();
+    const auto body = "<CompleteMultipartUpload>" + parts_ + "</CompleteMultipartUpload>";
+    const auto response =
+      client_.send({"POST", name_, {{"uploadId", upload_id_}}, {only_if_absent}, body},
+                   {name_taken, "NoSuchUpload"});
+    if (response.body.find("</CompleteMultipartUploadResult>") == std::string::npos)
+      return false;
+    upload_id_.clear();
+    return true;
+  }
+
+  s3_client& client_;
+  std::string name_;
+  std::string id_;
+  std::string buffer_;
+  /// Empty unless a multipart upload is open.
+  std::string upload_id_;
+  std::string parts_;
+  int part_count_ = 0;
+};
+
+/// Appends one page of a listing. Returns the token of the next page, if there is one.
+std::optional<std::string> append_page(const ptree& page, const std::string& prefix,
+                                       std::vector<target_entry>& entries) {
+  for (const auto& [tag, item] : page) {
+    if (tag != "Contents" && tag != "CommonPrefixes")
+      continue;
+    const auto key = item.get<std::string>(tag == "Contents" ? "Key" : "Prefix");
+    if (key.size() > prefix.size() && key[prefix.size()] != '.')
+      entries.push_back({key.substr(prefix.size()), item.get<std::uint64_t>("Size", 0)});
+  }
+  if (!page.get<bool>("IsTruncated"))
+    return std::nullopt;
+  return page.get<std::string>("NextContinuationToken");
+}
+
+class s3_target final : public backup_target {
+public:
+  explicit s3_target(s3_client client) : client_(std::move(client)) {}
+
+  std::unique_ptr<target_writer> create(const std::string& name) override {
+    check_conditional_writes();
+    return std::make_unique<s3_writer>(client_, name);
+  }
+
+  std::optional<std::string> read(const std::string& name, std::uint64_t offset,
+                                  std::size_t max_bytes) override {
+    const s3_request request{
+      .method = "GET",
+      .name = name,
+      .headers = {fmt::format("Range: bytes={}-{}", offset, offset + max_bytes - 1)},
+      .expected_bytes = max_bytes};
+    auto response = client_.send(request, {"NoSuchKey", "InvalidRange"});
+    if (response.error == "NoSuchKey")
+      return std::nullopt;
+    if (response.error == "InvalidRange")
+      return "";
+    if (response.body.size() > max_bytes || (offset > 0 && response.status != 206))
+      client_.fail(request, "the server ignores the Range header");
+    return std::move(response.body);
+  }
+
+  std::vector<target_entry> list(const std::string& folder) override {
+    const auto prefix = client_.settings().prefix + folder;
+    s3_request request{"GET", "", {{"delimiter", "/"}, {"list-type", "2"}, {"prefix", prefix}}};
+    std::vector<target_entry> entries;
+    const auto take_page = [&](const ptree& document) {
+      return append_page(document.get_child("ListBucketResult"), prefix, entries);
+    };
+    while (const auto token = query_xml(client_, request, take_page))
+      if (std::exchange(request.query["continuation-token"], *token) == *token)
+        client_.fail(request, "the listing does not advance");
+    std::ranges::sort(entries, {}, &target_entry::name);
+    return entries;
+  }
+
+  void remove(const std::string& name) override {
+    client_.send({"DELETE", name}, {"NoSuchKey"});
+  }
+
+private:
+  void check_conditional_writes() {
+    const s3_request probe{"PUT", ".troupe-write-check", {}, {only_if_absent}};
+    for (int accepted = 0; !has_conditional_writes_; ++accepted) {
+      if (accepted == 2)
+        client_.fail(probe, "the server ignores If-None-Match, so two writers could overwrite each "
+                            "other; use a server with conditional writes");
+      has_conditional_writes_ = client_.send(probe, {name_taken}).error == name_taken;
+    }
+  }
+
+  s3_client client_;
+  bool has_conditional_writes_ = false;
+};
+
+} // namespace
+
+std::unique_ptr<backup_target> open_s3_target(s3_settings settings,
+                                              std::function<bool()> canceled) {
+  return std::make_unique<s3_target>(s3_client{std::move(settings), std::move(canceled)});
+}
+
+} // namespace troupe::ctl
