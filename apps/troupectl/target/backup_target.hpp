@@ -40,7 +40,7 @@ struct target_entry {
   bool operator==(const target_entry&) const = default;
 };
 
-/// Stores the immutable files of a backup, in a directory or under an S3 prefix. A '/' in a name
+/// Stores the files of a backup, in a directory or under an S3 prefix. A '/' in a name
 /// separates folders, which are created and removed with their files. No part of a name may start
 /// with a dot. All functions throw target_error. Not thread-safe: open one per thread.
 class backup_target {
@@ -49,6 +49,9 @@ public:
 
   virtual std::unique_ptr<target_writer> create(const std::string& name) = 0;
 
+  /// Creates or replaces a small file, atomically and durably.
+  virtual void overwrite(const std::string& name, std::string_view bytes) = 0;
+
   /// Returns `max_bytes` (at least 1) from `offset`, fewer only at the end of the file, or nothing
   /// if there is no such file. On S3 each call is a request, so read megabytes at a time.
   virtual std::optional<std::string> read(const std::string& name, std::uint64_t offset,
@@ -56,7 +59,9 @@ public:
 
   /// Returns the files and subfolders directly in `folder`, sorted by name; none if it is missing.
   /// @param folder is empty or ends in '/'.
-  virtual std::vector<target_entry> list(const std::string& folder) = 0;
+  /// @param after omits the entries up to and including this name.
+  virtual std::vector<target_entry> list(const std::string& folder,
+                                         const std::string& after = {}) = 0;
 
   /// Removes a file, if it exists.
   virtual void remove(const std::string& name) = 0;

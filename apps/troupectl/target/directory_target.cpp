@@ -53,12 +53,14 @@ void make_directories(const fs::path& path) {
   sync_parent(path);
 }
 
-/// Includes hidden files. A missing directory is empty.
-std::vector<target_entry> entries_of(const fs::path& directory) {
+/// Includes hidden files, and may omit names up to `after`. A missing directory is empty.
+std::vector<target_entry> entries_of(const fs::path& directory, const std::string& after = {}) {
   std::vector<target_entry> entries;
   std::error_code error;
   for (fs::directory_iterator at{directory, error}, end; !error && at != end; at.increment(error)) {
     const auto name = at->path().filename().string();
+    if (name + "/" <= after)
+      continue;
     struct stat status{};
     if (::stat(at->path().c_str(), &status) < 0 && errno != ENOENT)
       fail_path("read", at->path());
@@ -102,9 +104,7 @@ public:
   }
 
   bool commit() override {
-    if (::fsync(file_.descriptor) < 0 || ::access(partial_.c_str(), F_OK) < 0)
-      fail_path("write", path_);
-    make_directories(path_.parent_path());
+    prepare_rename();
     const int error = etcd::rename_without_replacing(partial_, path_.string());
     if (error != 0 && error != EEXIST)
       fail_path("create", path_, error);
@@ -112,7 +112,20 @@ public:
     return error == 0;
   }
 
+  void commit_replacing() {
+    prepare_rename();
+    if (::rename(partial_.c_str(), path_.c_str()) < 0)
+      fail_path("replace", path_);
+    sync_parent(path_);
+  }
+
 private:
+  void prepare_rename() {
+    if (::fsync(file_.descriptor) < 0 || ::access(partial_.c_str(), F_OK) < 0)
+      fail_path("write", path_);
+    make_directories(path_.parent_path());
+  }
+
   fs::path path_;
   std::string partial_;
   open_file file_;
@@ -123,12 +136,15 @@ public:
   explicit directory_target(const fs::path& root) : root_(root.is_absolute() ? root : "." / root) {}
 
   std::unique_ptr<target_writer> create(const std::string& name) override {
-    if (!has_root_) {
-      make_directories(root_);
-      remove_abandoned_files(root_);
-      has_root_ = true;
-    }
+    make_root();
     return std::make_unique<directory_writer>(root_, name);
+  }
+
+  void overwrite(const std::string& name, std::string_view bytes) override {
+    make_root();
+    directory_writer writer{root_, name};
+    writer.write(bytes);
+    writer.commit_replacing();
   }
 
   std::optional<std::string> read(const std::string& name, std::uint64_t offset,
@@ -154,10 +170,12 @@ public:
     return bytes;
   }
 
-  std::vector<target_entry> list(const std::string& folder) override {
-    auto entries = entries_of(root_ / folder);
+  std::vector<target_entry> list(const std::string& folder, const std::string& after) override {
+    auto entries = entries_of(root_ / folder, after);
     check_root();
-    std::erase_if(entries, [](const target_entry& entry) { return entry.name.starts_with('.'); });
+    std::erase_if(entries, [&](const target_entry& entry) {
+      return entry.name.starts_with('.') || entry.name <= after;
+    });
     std::ranges::sort(entries, {}, &target_entry::name);
     return entries;
   }
@@ -173,6 +191,14 @@ public:
   }
 
 private:
+  void make_root() {
+    if (!has_root_) {
+      make_directories(root_);
+      remove_abandoned_files(root_);
+      has_root_ = true;
+    }
+  }
+
   void check_root() const {
     if (has_root_ && ::access(root_.c_str(), F_OK) < 0)
       fail_path("open", root_);
