@@ -58,6 +58,7 @@ enum class rpc_method : std::uint8_t {
   election_observe,
   election_resign,
   keys_list,
+  changes_read,
   relay_keep_alive,
   relay_check_watch,
   health_check,

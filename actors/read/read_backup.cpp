@@ -2,7 +2,9 @@
 
 #include "actors/read/read_core.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "messages/proto/changes.pb.h"
 #include "messages/version.hpp"
+#include "storage/requests/request_parser.hpp"
 
 #include <utility>
 
@@ -14,6 +16,11 @@ rpc_answer refuse_conversion(call_id call, const storage::storage_error& failure
   const auto text = std::string{"cannot build a snapshot in etcd's format: "} + failure.what();
   log::warn("failed to send database snapshot to client", {{"error", text}});
   return refuse_with(call, errc::internal, text);
+}
+
+bool wants_troupe_format(const read_call& call) {
+  troupepb::BaseRequest request;
+  return service::parse_accepted(request, call.body.view()) && request.troupe_format();
 }
 
 } // namespace
@@ -31,7 +38,7 @@ rpc_answer read_core::start_backup(const read_call& call, const clock& time) {
   log::info("sending database snapshot to client",
             {{"revision", writer.about().revision}, {"estimated-bytes", sizes.in_use()}});
   const auto now = time.now();
-  if (convert_) {
+  if (convert_ && !wants_troupe_format(call)) {
     const auto source = std::make_shared<backup::backup_writer>(std::move(writer));
     backups_.emplace(call.call, open_backup{std::nullopt, now, now, 0, source});
     convert_(call.call, {source});

@@ -181,6 +181,9 @@ private:
   // In read_list.cpp.
   rpc_answer list(const read_call& call, const mvcc::snapshot& source);
 
+  // In read_changes.cpp.
+  rpc_answer read_changes(const read_call& call);
+
   // In read_v2.cpp.
   rpc_answer v2_query(const read_call& call);
 

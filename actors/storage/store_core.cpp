@@ -4,11 +4,13 @@
 #include "actors/runtime/log/slow_request_log.hpp"
 #include "actors/storage/auth_change_log.hpp"
 #include "actors/storage/command_labels.hpp"
+#include "messages/bootstrap_record.hpp"
 #include "messages/ensure.hpp"
 #include "messages/feature_level.hpp"
 #include "storage/auth/auth_commands.hpp"
 #include "storage/auth/lease_access.hpp"
 #include "storage/auth/request_access.hpp"
+#include "storage/mvcc/change_journal.hpp"
 #include "storage/requests/command_parser.hpp"
 #include "storage/requests/downgrade.hpp"
 #include "storage/requests/kv_apply.hpp"
@@ -48,12 +50,23 @@ bool is_physical_compaction(const command& what) {
          && parse<etcdserverpb::CompactionRequest>(what).physical();
 }
 
+/// Every start of a member publishes a random number, so two branches of a history differ in it.
+mvcc::change_journal::lineage lineage_of(const mvcc::store& store, cluster_id cluster) {
+  mvcc::state_digest hash;
+  for (const auto& [id, run] : known_runs(store))
+    hash.put(storage::family::member, std::to_string(id.value), std::to_string(run.incarnation));
+  return {bootstrap_id_of(stored_configuration(store, cluster)).value, hash.records};
+}
+
 } // namespace
 
 store_core::store_core(mvcc::store& store, apply_identity identity,
                        std::function<std::uint64_t()> database_size)
     : store_(store), identity_(identity), database_size_(std::move(database_size)), alarms_(store),
-      raised_(alarms_.raised()), auth_(store), v2_(std::make_shared<v2::tree>(store)) {}
+      raised_(alarms_.raised()), auth_(store), v2_(std::make_shared<v2::tree>(store)) {
+  store.journal().start({store.applied().index.value, store.revision(), store.digest().keys,
+                         lineage_of(store, identity.cluster)});
+}
 
 void store_core::share_auth_state(std::shared_ptr<auth::shared_auth_state> shared) {
   shared_auth_ = std::move(shared);
@@ -106,11 +119,15 @@ store_result store_core::execute(store_batch batch) {
     last = next.what.id;
     execute_entry(next, out);
     out.marks.push_back(mark(last));
+    std::optional<mvcc::change_journal::lineage> lineage;
+    if (std::exchange(members_changed_, false)) {
+      out.members = applied_members(store_, identity_.cluster);
+      lineage = lineage_of(store_, identity_.cluster);
+    }
+    store_.journal().end_entry(last.index.value, store_.revision(), store_.digest().keys, lineage);
   }
   if (last != store_.applied())
     commit(last, out);
-  if (std::exchange(members_changed_, false))
-    out.members = applied_members(store_, identity_.cluster);
   if (batch.measure_size)
     out.size_bytes = database_size();
   out.v2_changes = v2_->take_changes();

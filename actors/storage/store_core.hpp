@@ -106,9 +106,9 @@ private:
 
   // The current batch.
   term_t term_;
-  bool members_changed_ = false;
 
   // The current entry.
+  bool members_changed_ = false;
   bool awaited_ = false;
   /// Whether the entry names its caller. If not, `sender_` is anonymous.
   bool has_sender_ = false;

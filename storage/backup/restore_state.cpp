@@ -128,6 +128,10 @@ mvcc::store_state plan_restore(const storage::engine& to, const restored_state& 
   if (std::string state; to.latest().get(family::meta, mvcc::state_key, state))
     throw storage::storage_error{errc::data_foreign,
                                  "the database is not empty; restore into an empty directory"};
+  return apply_rules(source, rules);
+}
+
+mvcc::store_state apply_rules(const restored_state& source, const restore_rules& rules) {
   const auto room = std::numeric_limits<std::int64_t>::max() - source.revision;
   if (rules.bump_revision < 0 || rules.bump_revision >= room)
     throw storage::storage_error{errc::data_foreign,

@@ -45,6 +45,9 @@ restored_state restore_state(backup_reader& from, storage::engine& to,
 mvcc::store_state plan_restore(const storage::engine& to, const restored_state& source,
                                const restore_rules& rules);
 
+/// As `plan_restore`, for a store that is already filled.
+mvcc::store_state apply_rules(const restored_state& source, const restore_rules& rules);
+
 /// The last step of a restore: writes the feature level and the state record, flushes, and raises
 /// the engine's floor.
 restored_state finish_restore(storage::engine& to, const mvcc::store_state& end,

@@ -58,6 +58,9 @@ private:
   std::size_t batch_bytes_ = 0;
 };
 
+/// Returns false for a change that a base at this position already contains.
+bool is_after(const troupepb::Change& change, const troupepb::Position& base);
+
 /// Returns the write that grants a lease.
 troupepb::RecordWrite lease_granted(lease_id lease, std::int64_t ttl_seconds);
 

@@ -56,6 +56,11 @@ std::string_view attached_key(std::string_view attachment) {
   return attachment.substr(prefix_bytes);
 }
 
+lease_id attached_lease(std::string_view attachment) {
+  ensure(is_attachment(attachment), "a lease attachment has a lease id and a key");
+  return {boost::endian::load_big_s64(reinterpret_cast<const unsigned char*>(&attachment[1]))};
+}
+
 bool is_attachment(std::string_view key) {
   return key.size() > prefix_bytes && key.front() == attachment_mark;
 }

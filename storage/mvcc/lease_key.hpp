@@ -30,6 +30,9 @@ key_range attachments_of(lease_id lease);
 /// The user key; a view into its argument. @pre made by attachment_key.
 std::string_view attached_key(std::string_view attachment);
 
+/// @pre made by attachment_key.
+lease_id attached_lease(std::string_view attachment);
+
 /// Whether the store keeps this key of the family itself.
 bool is_attachment(std::string_view key);
 

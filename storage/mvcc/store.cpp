@@ -1,6 +1,7 @@
 #include "storage/mvcc/store.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/mvcc/change_journal.hpp"
 #include "storage/mvcc/committed.hpp"
 #include "storage/mvcc/event_sequence.hpp"
 #include "storage/mvcc/lease_key.hpp"
@@ -90,6 +91,7 @@ public:
   range_cache ranges;
   store_summary summary{engine, counts, opened};
   const committed below;
+  change_journal journal;
 
   // The applier's.
   open_batch batch;
@@ -399,6 +401,7 @@ std::unique_ptr<write_txn> store::begin() {
 void store::compact(std::int64_t at) {
   ensure(!state_->txn_open, "no transaction is open");
   state_->batch.compact(at);
+  state_->journal.on_compaction(at);
 }
 
 std::uint32_t store::feature_level() const {
@@ -407,6 +410,7 @@ std::uint32_t store::feature_level() const {
 
 void store::raise_feature_level(std::uint32_t level) {
   state_->batch.raise_feature_level(level);
+  state_->journal.on_feature_level(level);
 }
 
 void store::rehash_records(const record_filter& includes) {
@@ -416,11 +420,13 @@ void store::rehash_records(const record_filter& includes) {
 void store::put(family where, std::string_view key, std::string_view value) {
   ensure(is_plain(where, key), "the record is unversioned and not reserved by the store");
   state_->batch.put(where, key, value);
+  state_->journal.on_record(where, key, value);
 }
 
 void store::erase(family where, std::string_view key) {
   ensure(is_plain(where, key), "the record is unversioned and not reserved by the store");
   state_->batch.erase(where, key);
+  state_->journal.on_record(where, key, std::nullopt);
 }
 
 bool store::get(family where, std::string_view key, std::string& value) const {
@@ -451,6 +457,7 @@ std::vector<event> store::commit(entry_id applied) {
   state_->compacted = state_->batch.state().compacted;
   state_->summary.on_commit(state_->batch.state(), feature_level(), written.events,
                             written.obsoleted);
+  state_->journal.on_commit(written.events);
   return std::move(written.events);
 }
 
@@ -468,6 +475,10 @@ entry_id store::applied() const {
 
 state_digest store::digest() const {
   return state_->batch.state().digest.value();
+}
+
+change_journal& store::journal() const {
+  return state_->journal;
 }
 
 std::unique_ptr<mvcc::snapshot> store::snapshot() const {

@@ -20,6 +20,8 @@
 
 namespace troupe::mvcc {
 
+class change_journal;
+
 /// One transaction of the log: all its writes get the revision `revision() + 1` of the moment it
 /// began, with sub-revisions in the order of the calls. It sees its own writes and those of every
 /// earlier transaction of the open batch. Nothing is visible to snapshots before `store::commit`.
@@ -139,6 +141,9 @@ public:
   state_digest digest() const;
 
   // Any thread.
+
+  /// The recent changes, for the change feed.
+  change_journal& journal() const;
 
   /// What is committed now; see `snapshot`.
   std::unique_ptr<mvcc::snapshot> snapshot() const;

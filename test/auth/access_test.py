@@ -114,6 +114,7 @@ CASES = [
     Case("Election/Resign", KEYS, lambda s: {"leader": s.leader()}),
     Case("Keys/List", IDENTITY),
     Case("Keys/List", IDENTITY, lambda _: {"prefix": KEY, "serializable": True}),
+    Case("Changes/Read", ROOT),
     Case("Relay/CheckWatch", KEYS, lambda _: {"ranges": [{"key": KEY}]}),
     Case("Relay/CheckWatch", IDENTITY),
     Case("Relay/KeepAlive", KEYS, lambda s: {"lease": s.lease_with_key()}),
@@ -270,7 +271,8 @@ class SimpleTokens(Walk):
 
     def test_every_gateway_route(self):
         unrouted = {"KV/RangeStream", "Health/Check", "Health/Watch", "ServerReflection/v1", "ServerReflection/v1alpha"}
-        self.assertEqual(set(API.methods) - set(ROUTES.values()), unrouted | {"Relay/CheckWatch", "Relay/KeepAlive"})
+        unrouted |= {"Changes/Read", "Relay/CheckWatch", "Relay/KeepAlive"}
+        self.assertEqual(set(API.methods) - set(ROUTES.values()), unrouted)
         for path, method in ROUTES.items():
             with self.subTest(path=path):
                 self.check(method, self.setup.root.over_gateway(f"/v3/{path}"))

@@ -239,6 +239,9 @@ void write_maintenance(const maintenance_counters& from, family_writer& to) {
   to.histogram_of("etcd_disk_backend_snapshot_duration_seconds",
                   "The latency distribution of backend snapshots sent to clients.",
                   from.backup_duration, seconds);
+  to.gauge("troupe_backup_stored_timestamp_seconds",
+           "Unix time up to which a continuous backup that follows this member is stored, or 0.",
+           number(from.backup_stored_until));
   to.histogram_of("etcd_debugging_snap_save_total_duration_seconds",
                   "The latency distribution of flushes that allow the Raft log to be truncated.",
                   from.flush_duration, seconds);

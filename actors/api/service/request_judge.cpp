@@ -1,6 +1,7 @@
 #include "actors/api/service/request_judge.hpp"
 
 #include "messages/ensure.hpp"
+#include "messages/proto/changes.pb.h"
 #include "messages/proto/keys.pb.h"
 #include "messages/v2.hpp"
 #include "storage/auth/request_access.hpp"
@@ -143,6 +144,10 @@ judged_request request_judge::judge_read(const call_event& call) {
     auto result = take(list, call.body, nothing_to_refuse);
     result.serializable = list.serializable();
     return result;
+  }
+  case rpc_method::changes_read: {
+    troupepb::ChangesRequest changes;
+    return take(changes, call.body, nothing_to_refuse);
   }
   case rpc_method::cluster_member_list: {
     etcdserverpb::MemberListRequest list;

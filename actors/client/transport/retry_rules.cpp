@@ -157,6 +157,7 @@ bool needs_leader(rpc_method method, std::string_view request) {
     });
   case rpc_method::cluster_member_list:
     return has_flag(request, pb::MemberListRequest::kLinearizableFieldNumber);
+  case rpc_method::changes_read:
   case rpc_method::kv_put:
   case rpc_method::kv_delete_range:
   case rpc_method::kv_compact:

@@ -309,6 +309,8 @@ struct maintenance_counters {
   counter compaction_rewrites;
   /// Each backup sent to a client in full, with etcd's buckets of 10 ms to 655 s.
   histogram<doubling_bounds<10 * millisecond, 17>> backup_duration;
+  /// The last `stored_until` of a change feed client, in seconds since 1970.
+  gauge backup_stored_until;
   /// Each flush that makes the state durable so that the Raft log can be truncated.
   disk_histogram flush_duration;
 };

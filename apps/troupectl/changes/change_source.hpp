@@ -21,7 +21,7 @@ public:
   /// Returns the cluster's current position, from a linearizable read. @throws call_failed
   virtual troupepb::Position current() = 0;
 
-  /// Downloads and verifies a base for `restore_order::backup`. Creates or replaces the file at
+  /// Downloads and verifies a base for `restore_order::backup`. Creates or overwrites the file at
   /// `path`, with mode 0600. @returns the position of the base.
   /// @throws call_failed, command_failed, storage_error, std::system_error
   virtual troupepb::Position take_base(const std::string& path) = 0;

@@ -1,8 +1,15 @@
 #include "apps/troupectl/commands/snapshot_download.hpp"
 
 #include "apps/troupectl/progress.hpp"
+#include "messages/proto/changes.pb.h"
 #include "storage/backup/backup_format.hpp"
 #include "storage/backup/sha256.hpp"
+
+#include <cerrno>
+#include <fcntl.h>
+#include <fstream>
+#include <system_error>
+#include <unistd.h>
 
 namespace troupe::ctl {
 
@@ -44,9 +51,12 @@ private:
 
 } // namespace
 
-std::string download_snapshot(context& it, stream& parts, const snapshot_sink& write) {
+std::string download_snapshot(context& it, stream& parts, const snapshot_sink& write,
+                              bool troupe_format) {
   constexpr std::uint64_t kb = 1000;
-  parts.write(pb::SnapshotRequest{});
+  troupepb::BaseRequest request;
+  request.set_troupe_format(troupe_format);
+  parts.write(request);
   parts.end_writing();
   digest_check check;
   std::string version;
@@ -61,6 +71,21 @@ std::string download_snapshot(context& it, stream& parts, const snapshot_sink& w
   parts.finish();
   check.finish();
   return version;
+}
+
+void save_snapshot(context& it, client& from, const std::string& path) {
+  const auto check = [&](bool succeeded) {
+    if (!succeeded)
+      throw std::system_error{errno, std::generic_category(),
+                              "cannot write the snapshot to " + path};
+  };
+  const int created = ::creat(path.c_str(), 0600); // a stream cannot set the mode
+  check(created >= 0 && ::close(created) == 0);
+  retry_expired_token([&] {
+    std::ofstream file{path, std::ios::binary};
+    const auto write = [&](std::string_view bytes) { check((file << bytes).flush().good()); };
+    download_snapshot(it, *from.open(rpc_method::maintenance_snapshot), write, true);
+  });
 }
 
 } // namespace troupe::ctl
