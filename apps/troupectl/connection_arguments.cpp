@@ -1,7 +1,7 @@
 #include "apps/troupectl/connection_arguments.hpp"
 
-#include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/globals.hpp"
+#include "apps/troupectl/safe_text.hpp"
 
 #include <cstdlib>
 

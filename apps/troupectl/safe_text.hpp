@@ -20,4 +20,7 @@ std::string safe_text_if(bool wanted, std::string_view bytes);
 /// Whether safe_line would leave it as it is.
 bool is_safe(std::string_view bytes);
 
+/// Quotes `text` for a POSIX shell, if it needs that.
+std::string shell_word(std::string_view text);
+
 } // namespace troupe::ctl

@@ -196,19 +196,6 @@ std::string count_text(std::uint64_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
-std::string shell_word(std::string_view text) {
-  const auto is_plain = [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0
-           || std::string_view{"_-+.,:/=@"}.find(c) != std::string_view::npos;
-  };
-  if (!text.empty() && text.front() != '=' && std::ranges::all_of(text, is_plain))
-    return std::string{text};
-  std::string quoted = "'";
-  for (const char c : text)
-    quoted += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return quoted + "'";
-}
-
 void rethrow_restore_error() {
   try {
     throw;

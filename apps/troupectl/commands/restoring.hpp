@@ -3,6 +3,7 @@
 #include "actors/node/data/restored_directory.hpp"
 #include "apps/troupectl/command.hpp"
 #include "apps/troupectl/progress.hpp"
+#include "apps/troupectl/safe_text.hpp"
 
 #include <atomic>
 #include <exception>
@@ -64,9 +65,6 @@ void warn_of_single_member(context& it, const restore_order& order, const restor
 
 /// Returns "1 key" or "2 keys".
 std::string count_text(std::uint64_t count, const std::string& noun);
-
-/// Quotes `text` for a POSIX shell, if it needs that.
-std::string shell_word(std::string_view text);
 
 /// Rethrows the current exception, as command_failed if it is an error of the functions above.
 [[noreturn]] void rethrow_restore_error();
