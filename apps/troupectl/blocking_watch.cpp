@@ -5,8 +5,9 @@
 namespace troupe::ctl {
 
 blocking_watch::blocking_watch(client& to, const pb::WatchCreateRequest& request,
-                               std::function<void(const std::string&)> on_waiting)
-    : client_{to}, on_waiting_{std::move(on_waiting)} {
+                               std::function<void(const std::string&)> on_waiting,
+                               std::size_t max_queued_bytes)
+    : client_{to}, on_waiting_{std::move(on_waiting)}, max_queued_bytes_{max_queued_bytes} {
   client_.on_loop([&](clients::connection& connection) {
     watch_ = clients::start_watch(
       connection, request,
@@ -25,7 +26,7 @@ void blocking_watch::on_response(pb::WatchResponse&& response) {
   const std::lock_guard lock{mutex_};
   queued_bytes_ += response.ByteSizeLong();
   queue_.push_back(std::move(response));
-  if (queued_bytes_ >= max_queued_bytes)
+  if (queued_bytes_ >= max_queued_bytes_)
     watch_->pause();
   changed_.notify_all();
 }
@@ -67,11 +68,17 @@ bool blocking_watch::next(pb::WatchResponse& response) {
     throw call_failed{*result_};
   response = std::move(queue_.front());
   queue_.pop_front();
-  if (queue_.empty() && std::exchange(queued_bytes_, 0) >= max_queued_bytes) {
+  if (queue_.empty() && std::exchange(queued_bytes_, 0) >= max_queued_bytes_) {
     lock.unlock();
     client_.on_loop([this](clients::connection&) { watch_->resume(); });
   }
   return true;
+}
+
+bool blocking_watch::wait(std::chrono::nanoseconds timeout) {
+  std::unique_lock lock{mutex_};
+  return changed_.wait_for(lock, timeout,
+                           [this] { return canceled_ || !queue_.empty() || result_; });
 }
 
 void blocking_watch::request_progress() {

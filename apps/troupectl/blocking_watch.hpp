@@ -14,15 +14,20 @@ namespace troupe::ctl {
 class blocking_watch {
 public:
   /// `next` calls `on_waiting` with the reason when there is no connection for the first time, and
-  /// again for each new TLS problem.
+  /// again for each new TLS problem. The watch is paused from `max_queued_bytes` until the queue is
+  /// empty.
   blocking_watch(client& to, const pb::WatchCreateRequest& request,
-                 std::function<void(const std::string&)> on_waiting = {});
+                 std::function<void(const std::string&)> on_waiting = {},
+                 std::size_t max_queued_bytes = 256 << 10);
   ~blocking_watch();
 
   /// Waits for events, a progress notification or the server's cancellation. Returns false after
   /// `cancel`, and after a cancellation was returned.
   /// @throws call_failed if the server refuses the stream or a login.
   bool next(pb::WatchResponse& response);
+
+  /// Waits until `next` would not block. Returns false after `timeout`.
+  bool wait(std::chrono::nanoseconds timeout);
 
   /// Thread-safe. As in etcdctl, the notification of an old etcd may overtake events.
   void request_progress();
@@ -31,9 +36,6 @@ public:
   void cancel();
 
 private:
-  /// The watch is paused from this many queued bytes until the queue is empty.
-  static constexpr std::size_t max_queued_bytes = 256 << 10;
-
   // These run on the loop.
   void on_response(pb::WatchResponse&& response);
   void on_end(const clients::call_status& status, const pb::WatchResponse& canceled);
@@ -41,6 +43,7 @@ private:
 
   client& client_;
   std::function<void(const std::string&)> on_waiting_;
+  const std::size_t max_queued_bytes_;
   std::unique_ptr<clients::resumable_watch> watch_; // loop only
 
   std::mutex mutex_; // guards the members below

@@ -71,19 +71,24 @@ std::span<const command> added_commands() {
     {"migrate", "[options] [etcd-data-dir]",
      "Makes a Troupe data directory from a running etcd cluster or a stopped member", migrate,
      migrate_flags,
+     "migrate --live --endpoints=10.0.0.1:2379 --data-dir=/var/lib/troupe\n"
      "migrate --endpoints=10.0.0.1:2379 --data-dir=/var/lib/troupe\n"
      "migrate /var/lib/etcd --data-dir=/var/lib/troupe\n"
      "migrate /var/lib/etcd --data-dir=/var/lib/troupe --name=m1 "
      "--initial-cluster=m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 "
      "--initial-advertise-peer-urls=http://10.0.0.1:2380",
      "Imports the keys with their revisions and history, the leases, users and roles of etcd 3.4\n"
-     "to 3.7, but not v2 data. The source is never modified, and a failure leaves nothing behind.\n"
+     "to 3.7, but not v2 data. etcd's keys are never modified, and a failure leaves nothing "
+     "behind.\n"
      "Without an argument, the source is the cluster at --endpoints. Stop its writers first: the\n"
      "command fails if keys, leases, users or roles change before it ends. With authentication,\n"
      "it needs the root role. Only a --command-timeout that is set limits the long calls.\n"
      "With an argument, the source is the data directory of a member that was stopped cleanly.\n"
      "For a cluster, run the command for each member with the same --initial-cluster. Members\n"
-     "get the same cluster ID only if they were made from the same state."},
+     "get the same cluster ID only if they were made from the same state.\n"
+     "With --live, writers keep running. The command follows etcd and, once confirmed, fences it\n"
+     "with a CORRUPT alarm and finishes the directory. Run it for all members at the same time,\n"
+     "with the same --endpoints. Names and peer URLs default to those of etcd's members."},
   };
   return table;
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <optional>
 #include <poll.h>
 #include <stdexcept>
@@ -53,6 +54,14 @@ std::string fetch_metrics(const dial::address& from,
   if (page.empty() || count < 0 || (tls && tls->failed()))
     throw std::runtime_error("lost the connection to " + from.name());
   return page;
+}
+
+std::optional<double> metric_value(std::string_view page, const std::string& name) {
+  const auto at = page.starts_with(name + " ") ? 0 : page.find("\n" + name + " ");
+  if (at == page.npos)
+    return std::nullopt;
+  const auto line = page.substr(page.find(' ', at));
+  return std::strtod(std::string{line.substr(0, line.find('\n'))}.c_str(), nullptr);
 }
 
 } // namespace troupe::ctl

@@ -5,7 +5,9 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 
 namespace troupe::ctl {
 
@@ -14,5 +16,8 @@ namespace troupe::ctl {
 std::string fetch_metrics(const dial::address& from,
                           const std::shared_ptr<const dial::tls_credentials>& credentials,
                           std::chrono::nanoseconds timeout);
+
+/// Returns the value of a metric without labels, if `page` has it.
+std::optional<double> metric_value(std::string_view page, const std::string& name);
 
 } // namespace troupe::ctl

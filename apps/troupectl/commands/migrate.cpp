@@ -5,11 +5,13 @@
 #include "apps/troupectl/commands/running_source.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/migrate/live_migration.hpp"
 #include "storage/etcd/database.hpp"
 #include "storage/etcd/import.hpp"
 #include "storage/etcd/stopped_member.hpp"
 #include "storage/storage_error.hpp"
 
+#include <algorithm>
 #include <filesystem>
 #include <ostream>
 
@@ -84,6 +86,25 @@ void check_migrate_arguments(const context& it) {
     refuse("--save-snapshot requires a running cluster; a data directory can be migrated again "
            "for each member");
   }
+}
+
+void check_live_arguments(const context& it) {
+  const auto& flags = it.flags();
+  const auto refuse = [](const std::string& text) {
+    throw command_failed(exit_bad_arguments, text);
+  };
+  if (!flags.boolean("live")) {
+    if (flags.given("yes") || flags.given("fence-timeout"))
+      refuse("--yes and --fence-timeout require --live");
+    return;
+  }
+  if (!it.arguments.empty())
+    refuse("--live takes etcd's --endpoints, not its data directory");
+  for (const std::string name : {"bump-revision", "ignore-corrupt-alarm", "save-snapshot"})
+    if (flags.given(name))
+      refuse("--" + name + " cannot be combined with --live");
+  if (flags.duration("fence-timeout").count() <= 0)
+    refuse("--fence-timeout must be positive");
 }
 
 /// Follows symlinks. An empty path is inside nothing, and has nothing inside.
@@ -162,10 +183,7 @@ restored_directory migrate_stopped_member(context& it, restore_order order) {
 restored_directory import_download(context& it, restore_order order, running_source& source,
                                    restore_progress& shown,
                                    const std::function<void()>& on_verified) try {
-  if (!etcd::is_etcd_file(order.backup))
-    throw command_failed(exit_error, source.first_endpoint()
-                                       + " is not etcd; to copy a Troupe cluster, use 'troupectl "
-                                         "snapshot save' and 'troupectl snapshot restore'");
+  source.require_etcd(order.backup);
   require_initial_cluster(it, order, etcd::database{order.backup}.count_members());
   it.out << "Importing the snapshot\n" << std::flush;
   order.confirm_import = [&](const etcd::import_report& imported) {
@@ -214,11 +232,65 @@ restored_directory migrate_running_cluster(context& it, restore_order order) {
   }
 }
 
+/// Gives the new members the names and peer URLs of etcd's, unless flags describe the new cluster.
+void adopt_etcd_members(context& it, restore_order& order) {
+  const auto listed = it.client().call(pb::MemberListRequest{});
+  const auto is_voter = [](const pb::Member& one) {
+    return !one.islearner() && !one.name().empty();
+  };
+  if (it.flags().given("initial-cluster") || it.flags().given("initial-advertise-peer-urls")
+      || !std::ranges::all_of(listed.members(), is_voter))
+    return require_initial_cluster(it, order, listed.members().size());
+  order.initial_cluster.clear();
+  std::string names;
+  for (const auto& member : listed.members()) {
+    order.initial_cluster.push_back(
+      {member.name(), {member.peerurls().begin(), member.peerurls().end()}});
+    std::ranges::sort(order.initial_cluster.back().peer_urls);
+    names += " " + shell_word(member.name());
+  }
+  if (listed.members_size() == 1 && !it.flags().given("name"))
+    order.name = listed.members(0).name();
+  if (std::ranges::count(order.initial_cluster, order.name, &founding_member::name) != 1)
+    throw command_failed(exit_bad_arguments,
+                         "set --initial-cluster, or set --name to this host's etcd member, one of:"
+                           + names);
+}
+
+int migrate_serving_cluster(context& it, restore_order order) {
+  check_restore_order(order);
+  // Ctrl-C must still end the password prompt.
+  it.connection();
+  keep_signals();
+  adopt_etcd_members(it, order);
+  auto made = migrate_live(it, order);
+  // The snapshot's summary is already printed.
+  made.imported.reset();
+  it.out << "Revision " << made.state.revision << " migrated to " << it.for_out(order.data_dir)
+         << '\n';
+  print_restored(it, made);
+  warn_of_single_member(it, order, made);
+  const auto own = std::ranges::find(order.initial_cluster, order.name, &founding_member::name);
+  it.out << (order.initial_cluster.size() > 1
+               ? "\nWhen this command has succeeded for every member:\n"
+               : "\nNext:\n")
+         << "1. Stop every etcd member. A fenced etcd still serves reads and renews leases.\n"
+            "2. Start Troupe. Add etcd's flags for listening and TLS:\n"
+         << it.for_out("  troupe " + own_flags(*own) + " --data-dir=" + shell_word(order.data_dir)
+                       + repeated_flags(it, {"wal-dir", "initial-cluster"}))
+         << "\nTo stay with etcd instead, delete the new data directories and lift the fence:\n"
+         << it.for_out(lift_fence_command(it)) << '\n';
+  return exit_success;
+}
+
 } // namespace
 
 int migrate(context& it) try {
   check_migrate_arguments(it);
+  check_live_arguments(it);
   const auto order = restore_order_of(it);
+  if (it.flags().boolean("live"))
+    return migrate_serving_cluster(it, order);
   const auto made =
     it.arguments.empty() ? migrate_running_cluster(it, order) : migrate_stopped_member(it, order);
   it.out << "Revision " << made.from.revision << " migrated to " << it.for_out(order.data_dir)

@@ -50,6 +50,11 @@ const std::vector<flag> migrate_flags = [] {
   });
   flags.push_back({"etcd-wal-dir", flag_kind::text, "",
                    "Path to the stopped etcd member's WAL, if it ran with --wal-dir"});
+  flags.push_back({"live", flag_kind::boolean, "false",
+                   "Import while etcd accepts writes, then fence it and finish"});
+  flags.push_back({"yes", flag_kind::boolean, "false", "With --live, fence etcd without asking"});
+  flags.push_back({"fence-timeout", flag_kind::duration, "10s",
+                   "With --live, lift the fence if the members are not verified within this time"});
   flags.push_back({"save-snapshot", flag_kind::text, "",
                    "Keep the running cluster's verified snapshot in this file, to restore the "
                    "other members from"});
@@ -83,6 +88,8 @@ std::string default_data_dir(const context& it, const std::string& name) {
   return name + ".etcd";
 }
 
+} // namespace
+
 void print_import(context& it, const etcd::import_report& report) {
   summary_output(it)
     << "Imported and verified " << count_text(report.keys, "key") << ", "
@@ -102,8 +109,6 @@ void print_import(context& it, const etcd::import_report& report) {
     it.err << "Warning: the lease of " << count_text(report.keys_without_lease, "key")
            << " does not exist; as in etcd, such keys never expire\n";
 }
-
-} // namespace
 
 void restore_progress::update(std::string_view step, std::uint64_t done, std::uint64_t total) {
   constexpr std::uint64_t kb = 1000;

@@ -57,6 +57,9 @@ restored_directory run_restore(restore_order order, restore_progress& shown);
 /// Returns the stream for a restore's summary. etcdutl writes nothing to standard output.
 std::ostream& summary_output(context& it);
 
+/// Prints what was and was not imported from an etcd file.
+void print_import(context& it, const etcd::import_report& report);
+
 /// Prints the new member's IDs and, for an etcd file, what was and was not imported.
 void print_restored(context& it, const restored_directory& made);
 

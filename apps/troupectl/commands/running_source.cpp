@@ -1,6 +1,8 @@
 #include "apps/troupectl/commands/running_source.hpp"
 
 #include "actors/runtime/files/temporary_file.hpp"
+#include "apps/troupectl/changes/etcd_queries.hpp"
+#include "apps/troupectl/commands/metrics_page.hpp"
 #include "apps/troupectl/commands/range_pages.hpp"
 #include "storage/etcd/bbolt_reader.hpp"
 #include "storage/etcd/file_hashes.hpp"
@@ -34,14 +36,6 @@ auto at_endpoint(const std::string& endpoint, Function calls) {
 
 const std::string& endpoint_of_member(const client& member) {
   return member.options().endpoints.front();
-}
-
-/// A linearizable read: afterwards the member has applied every acknowledged write.
-pb::ResponseHeader catch_up(client& member) {
-  pb::RangeRequest request;
-  request.set_key("migrate");
-  request.set_count_only(true);
-  return member.call(request).header();
 }
 
 [[noreturn]] void fail_source_changed(const std::string& change) {
@@ -104,6 +98,27 @@ std::size_t sum_of_member_keys(context& it, client& member, std::int64_t revisio
   return sum;
 }
 
+/// Returns 0 if the member's client port does not serve that metric.
+std::uint64_t auth_revision_metric(const client_options& member) try {
+  const auto page =
+    fetch_metrics(member.addresses().at(0), member.credentials, member.command_timeout);
+  return static_cast<std::uint64_t>(metric_value(page, "etcd_debugging_auth_revision").value_or(0));
+} catch (const std::runtime_error&) {
+  return 0;
+}
+
+/// Returns whether authentication is enabled, from the error of a login without a name.
+bool checks_passwords(client& member) try {
+  member.call(pb::AuthenticateRequest{});
+  return true;
+} catch (const call_failed& error) {
+  if (error.message.ends_with("authentication is not enabled"))
+    return false;
+  if (error.message.ends_with("invalid user ID or password"))
+    return true;
+  throw;
+}
+
 } // namespace
 
 running_source::running_source(context& it, restore_progress& shown,
@@ -137,6 +152,13 @@ void running_source::download(const snapshot_sink& write) {
   });
 }
 
+void running_source::require_etcd(const std::string& path) const {
+  if (!etcd::is_etcd_file(path))
+    throw command_failed(exit_error, first_endpoint()
+                                       + " is not etcd; to copy a Troupe cluster, use 'troupectl "
+                                         "snapshot save' and 'troupectl snapshot restore'");
+}
+
 void running_source::compare(const std::string& path, const etcd::import_report& imported) {
   const auto file = etcd::hash_kv(path, imported.revision, shown_.for_etcd_file());
   shown_.hide();
@@ -168,15 +190,20 @@ void running_source::compare(const std::string& path, const etcd::import_report&
   }
 }
 
-void running_source::check_unchanged(const etcd::import_report& imported) {
+std::string running_source::auth_change(const etcd::import_report& imported) {
   const auto auth = at_endpoint(first_endpoint(), [&] { return read_auth_state(); });
   // Enabling authentication does not change the auth revision.
   if (auth.enabled != imported.auth_enabled)
-    fail_source_changed(auth.enabled ? "authentication was enabled"
-                                     : "authentication was disabled");
+    return auth.enabled ? "authentication was enabled" : "authentication was disabled";
   if (auth.revision != imported.auth_revision)
-    fail_source_changed("its auth revision went from " + std::to_string(imported.auth_revision)
-                        + " to " + std::to_string(auth.revision));
+    return "its auth revision went from " + std::to_string(imported.auth_revision) + " to "
+           + std::to_string(auth.revision);
+  return {};
+}
+
+void running_source::check_unchanged(const etcd::import_report& imported) {
+  if (const auto change = auth_change(imported); !change.empty())
+    fail_source_changed(change);
   auto& member = *members_.front();
   const auto listed = at_endpoint(first_endpoint(), [&] {
     check_source_revision(catch_up(member), imported);
@@ -205,10 +232,14 @@ running_source::auth_state running_source::read_auth_state() {
     if (error.status != static_cast<int>(grpc_code::unimplemented))
       throw;
   }
+  // etcd 3.4 has no AuthStatus.
+  auto& member = *members_.front();
+  catch_up(member);
+  if (const auto revision = auth_revision_metric(member.options()); revision > 0)
+    return {.enabled = checks_passwords(member), .revision = revision};
   return download_auth_state();
 }
 
-// etcd 3.4 has no AuthStatus, and no other call reveals a changed password.
 running_source::auth_state running_source::download_auth_state() {
   auto second = temporary_file::unnamed(scratch_near_);
   download([&](std::string_view bytes) { second.write(bytes); });

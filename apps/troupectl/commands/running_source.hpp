@@ -25,6 +25,12 @@ public:
   /// Downloads a snapshot that contains every write acknowledged before the call.
   void download(const snapshot_sink& write);
 
+  /// Fails unless the downloaded file at `path` is a snapshot of etcd.
+  void require_etcd(const std::string& path) const;
+
+  /// Describes how the auth state has changed since the import; empty if it has not.
+  std::string auth_change(const etcd::import_report& imported);
+
   /// Checks that every endpoint has the data of the snapshot at `path`, and prints a line for each.
   void compare(const std::string& path, const etcd::import_report& imported);
 
