@@ -1,10 +1,12 @@
 #include "apps/troupectl/confirm.hpp"
 
 #include <fstream>
+#include <poll.h>
+#include <unistd.h>
 
 namespace troupe::ctl {
 
-bool confirm(context& it, const std::string& question) {
+bool confirm(context& it, const std::string& question, const std::function<void()>& while_waiting) {
   it.out.flush();
   // A user at a terminal must see the question even if standard error is redirected.
   std::ofstream terminal;
@@ -15,6 +17,9 @@ bool confirm(context& it, const std::string& question) {
   }
   (terminal.is_open() ? terminal : it.err)
     << question << " [y/N] " << (it.in_is_terminal ? "" : "\n") << std::flush;
+  pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+  while (while_waiting && it.in.rdbuf()->in_avail() == 0 && poll(&input, 1, 100) <= 0)
+    while_waiting();
   std::string answer;
   std::getline(it.in, answer);
   return answer == "y" || answer == "Y" || answer == "yes";

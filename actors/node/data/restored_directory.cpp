@@ -165,14 +165,14 @@ restored_directory fill(data_directory& directory, const state_loader& load,
       digest = load(engine, rules, result);
     }
   }
-  if (result.imported && order.confirm_import)
-    order.confirm_import(*result.imported);
   const auto cluster = found_cluster(order, digest);
   fs::create_directories(log.parent_path());
   write_log(cluster, log.string(), files);
   directory.found(cluster.identity);
   directory.record_log_path(log.string());
   result.identity = cluster.identity;
+  if (result.imported && order.confirm_import)
+    order.confirm_import(*result.imported);
   return result;
 }
 

@@ -227,7 +227,8 @@ std::set<std::int64_t> etcd_source::add_grants(page& out) {
   troupepb::Change change;
   change.set_revision(at_.revision);
   for (const auto& [id, ttl_seconds] : read_granted_ttls(client_, added)) {
-    at_.leases[id] = ttl_seconds;
+    at_.leases.insert(id);
+    at_.new_leases[id] = ttl_seconds;
     *change.add_records() = changes::lease_granted(lease_id{id}, ttl_seconds);
   }
   if (!change.records().empty())
@@ -237,16 +238,15 @@ std::set<std::int64_t> etcd_source::add_grants(page& out) {
 
 void etcd_source::end_leases(const std::set<std::int64_t>& listed, troupepb::Change& out) {
   // A new cursor does not know the leases of the base or of earlier pages.
-  const bool replace = !std::exchange(at_.leases_replaced, true);
-  if (replace)
+  if (!std::exchange(at_.leases_replaced, true))
     out.add_cleared(troupepb::RecordWrite::LEASE);
-  for (const auto& [id, ttl_seconds] : at_.leases) {
+  // The grants are repeated, also for a base that lies within the page.
+  for (const auto& [id, ttl_seconds] : std::exchange(at_.new_leases, {}))
+    *out.add_records() = changes::lease_granted(lease_id{id}, ttl_seconds);
+  for (const auto id : at_.leases)
     if (!listed.contains(id))
       *out.add_records() = changes::lease_ended(lease_id{id});
-    else if (replace)
-      *out.add_records() = changes::lease_granted(lease_id{id}, ttl_seconds);
-  }
-  std::erase_if(at_.leases, [&](const auto& lease) { return !listed.contains(lease.first); });
+  std::erase_if(at_.leases, [&](std::int64_t id) { return !listed.contains(id); });
 }
 
 std::unique_ptr<change_source> open_etcd_source(context& it) {

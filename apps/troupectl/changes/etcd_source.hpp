@@ -42,8 +42,9 @@ private:
     std::int64_t keys = 0;
     std::int64_t counted_revision = 0;
     std::int64_t compact_revision = 0;
-    /// Granted TTLs in seconds, by lease ID.
-    std::map<std::int64_t, std::int64_t> leases;
+    std::set<std::int64_t> leases;
+    /// The TTLs in seconds of the leases that were found since the last complete page.
+    std::map<std::int64_t, std::int64_t> new_leases;
     /// Whether a page has replaced all earlier leases, so that differences suffice.
     bool leases_replaced = false;
   };

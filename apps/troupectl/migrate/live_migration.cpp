@@ -3,6 +3,7 @@
 #include "actors/node/data/log_directory.hpp"
 #include "apps/troupectl/changes/etcd_queries.hpp"
 #include "apps/troupectl/commands/running_source.hpp"
+#include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/migrate/fence.hpp"
@@ -12,10 +13,7 @@
 #include "storage/etcd/plain_records.hpp"
 
 #include <csignal>
-#include <istream>
 #include <ostream>
-#include <poll.h>
-#include <unistd.h>
 
 namespace troupe::ctl {
 
@@ -132,15 +130,9 @@ private:
   void await_confirmation(live_copy& copy) {
     say("\nThe fence makes etcd refuse writes. A failure lifts it; after a kill, run:\n"
         + lift_fence_command(it_));
-    if (it_.flags().boolean("yes"))
-      return;
-    it_.err << "Following etcd. Fence it and finish the migration? [y/N] " << std::flush;
-    pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
-    while (it_.in.rdbuf()->in_avail() == 0 && poll(&input, 1, 100) <= 0)
-      copy.update(cluster_);
-    std::string answer;
-    std::getline(it_.in, answer);
-    if (answer != "y" && answer != "Y" && answer != "yes")
+    if (!it_.flags().boolean("yes")
+        && !confirm(it_, "Following etcd. Fence it and finish the migration?",
+                    [&] { copy.update(cluster_); }))
       throw command_failed(exit_error, "not confirmed (answer y, or pass --yes)");
   }
 
