@@ -23,6 +23,8 @@ troupe_python_test(large_keyspace_short SCRIPT large_keyspace
   ARGUMENTS ${programs} ${on_disk} --sizes 0.01 0.02 --seconds 0.2 LABELS long)
 troupe_python_test(serial_stages_short SCRIPT serial_stages ARGUMENTS ${programs} ${on_disk} --seconds 1 LABELS long)
 troupe_python_test(large_range_short SCRIPT large_range ARGUMENTS ${programs} --megabytes 20 LABELS long)
+troupe_python_test(live_migration_short SCRIPT live_migration
+  ARGUMENTS ${programs} ${on_disk} --troupectl $<TARGET_FILE:troupectl> --gib 0.02 --members 3 LABELS long)
 troupe_python_test(listing_short SCRIPT listing ARGUMENTS ${programs} --keys 20000 --calls 2 LABELS long)
 troupe_python_test(idle_short SCRIPT idle ARGUMENTS ${programs} --seconds 2 --connections 500 --calls 2000 LABELS long)
 troupe_python_test(compare_v2_short SCRIPT compare_v2 ARGUMENTS ${programs} --calls 2000 --rounds 1 LABELS long)

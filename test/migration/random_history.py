@@ -24,10 +24,10 @@ class RandomHistory:
         self._root, self._random = root, random.Random(seed)
         self._leases = sorted(lease.ID for lease in root.call("Lease/LeaseLeases").leases)
 
-    def write(self, steps: int) -> None:
+    def write(self, steps: int, auth: bool = True) -> None:
         """The last step is a put."""
         actions = (self._put, self._delete, self._txn, self._grant, self._revoke, self._change_auth)
-        for action in self._random.choices(actions, weights=(10, 2, 4, 2, 1, 14), k=steps):
+        for action in self._random.choices(actions, weights=(10, 2, 4, 2, 1, 14 if auth else 0), k=steps):
             action()
         self._put()
 
