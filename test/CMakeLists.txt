@@ -12,7 +12,7 @@ set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS 
 
 # Mirrors the source tree. Each folder registers its own tests; docs/testing.md explains the labels.
 foreach(folder support messages storage actors apps preload fuzz sim
-    auth certificates judge v2 crash faults relay upgrade bench clients deploy migration monitoring docs package)
+    auth backup certificates judge v2 crash faults relay upgrade bench clients deploy migration monitoring docs package)
   add_subdirectory(${folder})
 endforeach()
 

@@ -1,3 +1,4 @@
+#include "apps/troupectl/backup/backup_commands.hpp"
 #include "apps/troupectl/commands/added.hpp"
 
 namespace troupe::ctl {
@@ -59,6 +60,32 @@ std::span<const command> added_commands() {
      "A failed import prints the line to resume from; importing a line twice is harmless.\n"
      "Leases are ignored without --with-leases.\n"
      "--base64 reads the output of: etcdctl get --prefix '' -w json | jq -c '.kvs[]'"},
+    {"backup", "<subcommand>", "Continuous backup and point-in-time restore"},
+    {"backup run", "--to <location> [options]",
+     "Stores a base, and then the changes of every second", backup_run, backup_run_flags,
+     "backup run --to=/var/backups/troupe\n"
+     "backup run --to=s3://backups/prod --keep=30d --listen-metrics=127.0.0.1:2382",
+     "Runs until it is interrupted, and resumes an existing backup. With authentication, it needs\n"
+     "the root role. S3 is configured by the AWS_* variables. A base passes through $TMPDIR, or\n"
+     "/var/tmp. From etcd, users and roles are stored only with each base, and v2 keys never."},
+    {"backup list", "--from <location>", "Lists the restorable spans of a backup", backup_list,
+     backup_read_flags,
+     "backup list --from=/var/backups/troupe\n"
+     "backup list --from=s3://backups/prod -o json",
+     "Reads only a few files; 'backup verify' reads all."},
+    {"backup verify", "--from <location>",
+     "Checks a backup by restoring it to a temporary directory", backup_verify, backup_read_flags,
+     "backup verify --from=/var/backups/troupe",
+     "Restores each base with its changes in $TMPDIR, or /var/tmp, and compares the keys with the\n"
+     "hashes that were recorded from the cluster."},
+    {"backup restore", "--from <location> [options]",
+     "Makes a data directory from any revision or time in a backup", backup_restore,
+     backup_restore_flags(),
+     "backup restore --from=/var/backups/troupe --data-dir=/var/lib/troupe\n"
+     "backup restore --from=/var/backups/troupe --revision=1200 --data-dir=/var/lib/troupe\n"
+     "backup restore --from=s3://backups/prod --time=14:05 --kubernetes --data-dir=/var/lib/troupe",
+     "The directory belongs to a member of a new cluster, as after 'snapshot restore'. Restore\n"
+     "every member to the same moment: the first restore prints the flags for the others."},
     {"member replace",
      "<name>",
      "Replaces a member that has lost its data with a new one at the same peer URLs",

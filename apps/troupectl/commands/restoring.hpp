@@ -38,6 +38,10 @@ public:
     canceled_ = true;
   }
 
+  bool canceled() const {
+    return canceled_;
+  }
+
   /// @throws restore_canceled
   void check_canceled() const;
 

@@ -1,0 +1,146 @@
+#include "apps/troupectl/backup/backup_restorer.hpp"
+
+#include "actors/runtime/files/temporary_file.hpp"
+#include "apps/troupectl/backup/time_text.hpp"
+#include "storage/changes/replayer.hpp"
+#include "storage/storage_error.hpp"
+
+#include <fmt/format.h>
+#include <ostream>
+
+namespace troupe::ctl {
+
+backup_restorer::backup_restorer(context& it, restore_progress& shown, const std::string& location)
+    : it_(it), shown_(shown), files_(location, [&shown] { return shown.canceled(); }),
+      catalog_(read_catalog(files_)) {
+  if (catalog_.tail.number == 0)
+    throw command_failed(exit_error, "there is no continuous backup at " + location);
+}
+
+backup_moment backup_restorer::find(const moment_query& query) try {
+  auto moment = find_moment(files_, find_span(catalog_, query), query);
+  for (const auto& damage : catalog_.damage)
+    warn(damage);
+  return moment;
+} catch (const backup_damaged& error) {
+  fail(error.what(), query);
+}
+
+restored_directory backup_restorer::restore(const backup_moment& moment, restore_order order) try {
+  for (auto base = moment.bases.rbegin();; ++base) {
+    auto file = temporary_file::unnamed(std::filesystem::absolute(order.data_dir));
+    try {
+      std::uint64_t done = 0;
+      unpack_file(files_.target(), base->file(), [&](std::string_view bytes) {
+        file.write(bytes);
+        shown_.update("downloaded", done += bytes.size(), base->size_bytes());
+      });
+    } catch (const backup_damaged& error) {
+      if (base + 1 == moment.bases.rend())
+        throw;
+      warn(fmt::format("{}; replaying from the base before it", error.what()));
+      continue;
+    }
+    order.backup = file.path();
+    order.replay = [&](changes::replayer& store, const auto&, auto&) {
+      replay(*base, moment, store);
+    };
+    return run_restore(order, shown_);
+  }
+} catch (const backup_damaged& error) {
+  fail(error.what(), {.time_ms = moment.bases.back().first_time_ms()});
+}
+
+troupepb::BackupSegment backup_restorer::read_segment(const troupepb::BackupBase& base,
+                                                      std::uint64_t number) {
+  auto segment = files_.read_segment(number);
+  if (segment.header().base().span() != base.span())
+    throw backup_damaged(fmt::format("backup segment {} belongs to another backup", number));
+  return segment;
+}
+
+void backup_restorer::replay(const troupepb::BackupBase& base, const backup_moment& moment,
+                             changes::replayer& store) {
+  shown_.hide();
+  progress line(it_, "revisions replayed");
+  const auto first_revision = store.revision();
+  auto number = base.replay_from();
+  try {
+    for (; number <= moment.end.number(); ++number) {
+      auto segment = read_segment(base, number);
+      for (auto& change : *segment.mutable_changes()) {
+        if (change.revision() > moment.revision && store.revision() == moment.revision)
+          return;
+        apply(base, change, store);
+      }
+      line.update(store.revision() - first_revision, moment.revision - first_revision);
+    }
+  } catch (const backup_damaged& error) {
+    if (!moment.by_revision || store.revision() != moment.revision)
+      throw;
+    line.hide();
+    warn(fmt::format("{}; the keys are complete, but changes to leases, users, roles and v2 keys "
+                     "after the write of revision {} may be missing",
+                     error.what(), moment.revision));
+  } catch (const storage::storage_error& error) {
+    if (error.code() != errc::data_damaged)
+      throw;
+    rejected_segment_ = number;
+    throw backup_damaged(fmt::format("backup segment {}: {}", number, error.what()));
+  }
+  if (store.revision() != moment.revision) {
+    rejected_segment_ = moment.end.number();
+    throw backup_damaged(fmt::format("the changes end at revision {} instead of {}",
+                                     store.revision(), moment.revision));
+  }
+}
+
+void backup_restorer::apply(const troupepb::BackupBase& base, troupepb::Change& change,
+                            changes::replayer& store) {
+  if (!changes::is_after(change, base.position())) {
+    if (base.complete() || !change.events().empty())
+      return;
+    // A polled lease can be newer than the base although its revision is older. Repeating all
+    // lease changes in order is harmless.
+    change.set_revision(store.revision());
+    change.clear_keys_hash();
+  }
+  store.apply(change);
+  matched_hashes_ += change.keys_hash() != 0 ? 1 : 0;
+}
+
+std::optional<troupepb::SegmentHeader>
+backup_restorer::last_intact(const troupepb::BackupBase& base, std::uint64_t last) {
+  std::optional<troupepb::SegmentHeader> intact;
+  try {
+    files_.check(base.file());
+    for (auto number = base.replay_from(); number <= last && number != rejected_segment_; ++number)
+      if (const auto segment = read_segment(base, number); number >= base.first_segment())
+        intact = segment.header();
+    return intact;
+  } catch (const backup_damaged&) {
+    return intact;
+  }
+}
+
+void backup_restorer::fail(const std::string& damage, const moment_query& query) {
+  shown_.hide();
+  for (auto span = catalog_.spans.rbegin(); span != catalog_.spans.rend(); ++span) {
+    for (auto base = span->bases.rbegin(); base != span->bases.rend(); ++base) {
+      if (starts_after(*base, query) || (query.timeline != 0 && query.timeline < base->timeline()))
+        continue;
+      if (const auto end = last_intact(*base, span->end.number()))
+        throw backup_damaged(
+          fmt::format("{}; the last restorable revision is {} (timeline {}, --time={})", damage,
+                      end->position().revision(), base->timeline(), time_text(end->time_ms())));
+    }
+  }
+  throw backup_damaged(damage + "; there is no restorable revision before it");
+}
+
+void backup_restorer::warn(const std::string& text) {
+  shown_.hide();
+  it_.err << "Warning: " << it_.for_err(text) << '\n';
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,244 @@
+// `troupectl backup list`, `verify` and `restore`.
+
+#include "apps/troupectl/backup/backup_commands.hpp"
+#include "apps/troupectl/backup/scratch_store.hpp"
+#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/commands/commands.hpp"
+#include "apps/troupectl/interrupt.hpp"
+
+#include <algorithm>
+#include <fmt/format.h>
+#include <ostream>
+#include <set>
+
+namespace troupe::ctl {
+
+const std::vector<flag> backup_read_flags{
+  {"from", flag_kind::text, "", "Location of the backup: a directory or s3://BUCKET/PREFIX"},
+};
+
+std::span<const flag> backup_restore_flags() {
+  static const auto all = [] {
+    std::vector<flag> flags{
+      backup_read_flags.front(),
+      {"kubernetes", flag_kind::boolean, "false",
+       "Bump the revision to --revision-margin past the newest recorded one, and mark it "
+       "compacted"},
+      {"revision", flag_kind::integer, "0", "Revision to restore (default: the newest)"},
+      {"revision-margin", flag_kind::integer, "1000000000",
+       "With --kubernetes: more than the number of writes that the backup may have missed"},
+      {"time", flag_kind::text, "",
+       "Time to restore: '10m ago', RFC 3339, or local '[DATE] 14:05'"},
+      {"timeline", flag_kind::count, "0", "Timeline to restore, as shown by 'backup list'"}};
+    flags.insert(flags.end(), snapshot_restore_flags.begin(), snapshot_restore_flags.end());
+    std::ranges::find(flags, "skip-hash-check", &flag::name)->help =
+      "Accepted as by 'snapshot restore'; checksums are always verified";
+    std::ranges::sort(flags, {}, &flag::name);
+    return flags;
+  }();
+  return all;
+}
+
+const std::string& backup_location(const context& it, const std::string& flag_name) {
+  // The error does not quote the argument, which may be a URL with a password.
+  if (!it.arguments.empty() || it.flags().text(flag_name).empty())
+    throw command_failed(exit_bad_arguments,
+                         fmt::format("expected --{0}=DIRECTORY or --{0}=s3://BUCKET/PREFIX, and no "
+                                     "arguments; quote a value that contains spaces",
+                                     flag_name));
+  return it.flags().text(flag_name);
+}
+
+namespace {
+
+/// Runs `work` on the backup of --from, until a signal arrives.
+int with_backup(context& it, const std::function<void(backup_restorer&, restore_progress&)>& work) {
+  restore_progress shown(it);
+  const interrupt on_signal([&] { shown.cancel(); });
+  try {
+    backup_restorer from{it, shown, backup_location(it, "from")};
+    work(from, shown);
+    return exit_success;
+  } catch (...) {
+    if (shown.canceled())
+      throw command_failed(exit_interrupted, "interrupted; nothing was changed");
+    rethrow_restore_error();
+  }
+}
+
+std::string span_json(const backup_span& span) {
+  const auto& first = span.bases.front();
+  return fmt::format(
+    R"({{"timeline":{},"cluster_id":"{:x}","first_revision":{},"last_revision":{},)"
+    R"("first_time":"{}","last_time":"{}","bases":{}}})",
+    span.timeline(), span.end.position().cluster_id(), first.first_revision(),
+    span.end.position().revision(), time_text(first.first_time_ms()), time_text(span.end.time_ms()),
+    span.bases.size());
+}
+
+/// Restores one base with the changes up to the next one.
+void verify_base(context& it, backup_restorer& from, const restore_progress& shown,
+                 const backup_span& span, std::size_t index) {
+  const auto& base = span.bases[index];
+  backup_moment moment{{base}, span.end, span.end.position().revision()};
+  if (index + 1 < span.bases.size()) {
+    moment.end.set_number(span.bases[index + 1].first_segment());
+    moment.revision = span.bases[index + 1].first_revision();
+  }
+  const auto hashes_before = from.matched_hashes();
+  scratch_store{from, moment}.check_keys(shown);
+  it.out << fmt::format("Verified timeline {}, revisions {} to {}; ", base.timeline(),
+                        base.first_revision(), moment.revision)
+         << (base.complete()
+               ? fmt::format("hashes matched: {}\n", from.matched_hashes() - hashes_before)
+               : "the cluster provided no hashes\n")
+         << std::flush;
+}
+
+void verify_backup(context& it, backup_restorer& from, const restore_progress& shown) {
+  std::set<std::string> checked;
+  bool damaged = false;
+  const auto check = [&](const std::function<void()>& work, const std::function<bool()>& is_kept) {
+    try {
+      work();
+    } catch (const backup_damaged& error) {
+      // A running writer may have removed expired files meanwhile.
+      if (is_kept()) {
+        damaged = true;
+        it.err << it.for_err(error.what()) << '\n';
+      }
+    }
+  };
+  auto& files = from.files();
+  for (const auto& span : from.catalog().spans) {
+    for (std::size_t index = 0; index < span.bases.size(); ++index) {
+      const auto& base = span.bases[index];
+      checked.insert(base.file());
+      check([&] { verify_base(it, from, shown, span, index); },
+            [&] {
+              return read_tail(files).header.oldest_base().first_segment() <= base.first_segment();
+            });
+    }
+  }
+  for (const auto& name : files.bases_and_markers())
+    if (!checked.contains(name))
+      check([&] { files.check(name); }, [&] { return files.exists(name); });
+  for (const auto& damage : from.catalog().damage)
+    it.err << it.for_err(damage) << '\n';
+  if (damaged || !from.catalog().damage.empty())
+    from.fail("the backup is damaged", {});
+  it.out << "The backup is intact\n";
+}
+
+moment_query restore_query_of(const flag_values& flags) {
+  const auto refuse_if = [](bool wrong, const char* text) {
+    if (wrong)
+      throw command_failed(exit_bad_arguments, text);
+  };
+  refuse_if(flags.given("revision") && flags.given("time"),
+            "set only one of --revision and --time");
+  refuse_if(flags.boolean("kubernetes") && flags.given("bump-revision"),
+            "set only one of --kubernetes and --bump-revision");
+  refuse_if(flags.given("revision-margin") && !flags.boolean("kubernetes"),
+            "--revision-margin requires --kubernetes");
+  const auto margin = flags.integer("revision-margin");
+  refuse_if(margin < 1 || margin > std::int64_t{1} << 60,
+            "--revision-margin must be between 1 and 2^60");
+  moment_query query{.timeline = flags.count("timeline")};
+  if (flags.given("revision"))
+    query.revision = flags.integer("revision");
+  if (flags.given("time"))
+    query.time_ms = parse_time(flags.text("time"), wall_clock_ms());
+  return query;
+}
+
+void bump_for_kubernetes(context& it, std::int64_t newest, const backup_moment& moment,
+                         backup::restore_rules& rules) {
+  const auto margin = it.flags().integer("revision-margin");
+  rules.bump_revision = newest - moment.revision + margin;
+  rules.mark_compacted = true;
+  it.out << fmt::format("Bumping to revision {}, {} past the newest recorded revision {}, and "
+                        "marking it compacted\n",
+                        newest + margin, margin, newest);
+}
+
+/// Returns flags that select the same state later, when the backup has grown.
+std::string repeatable_flags(const backup_moment& moment, const backup::restore_rules& rules) {
+  auto text =
+    moment.by_revision && moment.revision < moment.end.position().revision()
+      ? fmt::format("--timeline={} --revision={}", moment.end.base().timeline(), moment.revision)
+      : "--time=" + time_text(moment.end.time_ms());
+  if (rules.mark_compacted)
+    text += fmt::format(" --bump-revision={} --mark-compacted", rules.bump_revision);
+  return text;
+}
+
+/// Lets `backup run` tell the restored cluster from an unrelated one.
+void mark_restored(context& it, backup_files& files, std::uint64_t cluster) try {
+  const auto name = backup_files::restore_marker(cluster);
+  files.target().overwrite(name, pack_bytes(name, {}));
+} catch (const target_error& error) {
+  it.err << fmt::format("Warning: {}. The restore is complete, but to continue this backup, "
+                        "'backup run' needs --accept-cluster={:x}\n",
+                        it.for_err(error.what()), cluster);
+}
+
+void restore_member(context& it, backup_restorer& from, const moment_query& query,
+                    restore_order order) {
+  if (query.time_ms)
+    it.out << "Understood --time as " << time_text(*query.time_ms) << '\n';
+  const auto moment = from.find(query);
+  it.out << "Restoring revision " << moment.revision << " of timeline "
+         << moment.end.base().timeline();
+  if (!moment.by_revision)
+    it.out << ", which has every write up to " << time_text(moment.end.complete_until_ms());
+  it.out << '\n';
+  if (it.flags().boolean("kubernetes"))
+    bump_for_kubernetes(it, from.catalog().tail.header.highest_revision(), moment, order.rules);
+  it.out.flush();
+  auto made = from.restore(moment, order);
+  it.out << "Restored to " << it.for_out(order.data_dir) << '\n';
+  made.imported.reset(); // it describes only the base
+  print_restored(it, made);
+  if (order.initial_cluster.size() > 1)
+    it.out << "Restore the other members with " << repeatable_flags(moment, order.rules) << '\n';
+  if (!moment.end.base().complete())
+    it.err << "Warning: the cluster had no change feed, so users and roles are those of revision "
+           << made.from.revision << ", and etcd's v2 keys are missing\n";
+  warn_of_single_member(it, order, made);
+  mark_restored(it, from.files(), made.identity.cluster.value);
+}
+
+} // namespace
+
+int backup_list(context& it) {
+  const bool json = it.json_lines();
+  return with_backup(it, [&](backup_restorer& from, restore_progress&) {
+    for (const auto& span : from.catalog().spans)
+      it.out << (json ? span_json(span)
+                      : fmt::format("{}, cluster {:x}, {}", span_text(span),
+                                    span.end.position().cluster_id(),
+                                    count_text(span.bases.size(), "base")))
+             << '\n';
+    if (!from.catalog().damage.empty())
+      from.fail(from.catalog().damage.front(), {});
+  });
+}
+
+int backup_verify(context& it) {
+  return with_backup(
+    it, [&](backup_restorer& from, restore_progress& shown) { verify_backup(it, from, shown); });
+}
+
+int backup_restore(context& it) try {
+  backup_location(it, "from");
+  const auto query = restore_query_of(it.flags());
+  const auto order = restore_order_of(it);
+  check_restore_order(order);
+  return with_backup(
+    it, [&](backup_restorer& from, restore_progress&) { restore_member(it, from, query, order); });
+} catch (...) {
+  rethrow_restore_error();
+}
+
+} // namespace troupe::ctl

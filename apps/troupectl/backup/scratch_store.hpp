@@ -1,0 +1,38 @@
+#pragma once
+
+#include "apps/troupectl/backup/backup_restorer.hpp"
+#include "apps/troupectl/commands/range_pages.hpp"
+
+namespace troupe {
+class stopped_store;
+} // namespace troupe
+
+namespace troupe::ctl {
+
+/// A moment of a continuous backup, restored into `scratch_directory()` until this is destroyed.
+class scratch_store {
+public:
+  /// Throws as `backup_restorer` does.
+  scratch_store(backup_restorer& from, const backup_moment& moment);
+  ~scratch_store();
+
+  /// Reads `key` to `end` of `range`. The result must not outlive this store.
+  page_source pages(const paged_range& range) const;
+
+  /// Reads all keys back from disk, and compares them with the hash that the replay computed.
+  /// @throws command_failed, restore_canceled
+  void check_keys(const restore_progress& shown) const;
+
+private:
+  struct temporary_directory {
+    temporary_directory();
+    ~temporary_directory();
+
+    std::string path;
+  };
+
+  temporary_directory directory_;
+  std::unique_ptr<stopped_store> restored_;
+};
+
+} // namespace troupe::ctl

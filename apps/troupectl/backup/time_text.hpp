@@ -1,0 +1,26 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+/// Parses and formats times for people. A time is in milliseconds since 1970.
+namespace troupe::ctl {
+
+std::int64_t wall_clock_ms();
+
+/// Parses an unsigned Go duration that may also have days, weeks and spelled units: "7d", "1h30m",
+/// "2 hours 5 min".
+std::optional<std::chrono::milliseconds> parse_period(std::string_view text);
+
+/// Parses "PERIOD ago", or "[DATE | yesterday] HH:MM[:SS[.fff]] [ZONE]", which includes RFC 3339.
+/// The defaults are today and the local time zone.
+/// @throws command_failed, also for a local time that a clock change skips or repeats.
+std::int64_t parse_time(const std::string& text, std::int64_t now_ms);
+
+/// Returns RFC 3339 in the local time zone, with milliseconds.
+std::string time_text(std::int64_t time_ms);
+
+} // namespace troupe::ctl
