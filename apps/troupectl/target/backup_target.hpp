@@ -59,9 +59,7 @@ public:
 
   /// Returns the files and subfolders directly in `folder`, sorted by name; none if it is missing.
   /// @param folder is empty or ends in '/'.
-  /// @param after omits the entries up to and including this name.
-  virtual std::vector<target_entry> list(const std::string& folder,
-                                         const std::string& after = {}) = 0;
+  virtual std::vector<target_entry> list(const std::string& folder) = 0;
 
   /// Removes a file, if it exists.
   virtual void remove(const std::string& name) = 0;

@@ -53,14 +53,12 @@ void make_directories(const fs::path& path) {
   sync_parent(path);
 }
 
-/// Includes hidden files, and may omit names up to `after`. A missing directory is empty.
-std::vector<target_entry> entries_of(const fs::path& directory, const std::string& after = {}) {
+/// Includes hidden files. A missing directory is empty.
+std::vector<target_entry> entries_of(const fs::path& directory) {
   std::vector<target_entry> entries;
   std::error_code error;
   for (fs::directory_iterator at{directory, error}, end; !error && at != end; at.increment(error)) {
     const auto name = at->path().filename().string();
-    if (name + "/" <= after)
-      continue;
     struct stat status{};
     if (::stat(at->path().c_str(), &status) < 0 && errno != ENOENT)
       fail_path("read", at->path());
@@ -170,12 +168,10 @@ public:
     return bytes;
   }
 
-  std::vector<target_entry> list(const std::string& folder, const std::string& after) override {
-    auto entries = entries_of(root_ / folder, after);
+  std::vector<target_entry> list(const std::string& folder) override {
+    auto entries = entries_of(root_ / folder);
     check_root();
-    std::erase_if(entries, [&](const target_entry& entry) {
-      return entry.name.starts_with('.') || entry.name <= after;
-    });
+    std::erase_if(entries, [](const target_entry& entry) { return entry.name.starts_with('.'); });
     std::ranges::sort(entries, {}, &target_entry::name);
     return entries;
   }

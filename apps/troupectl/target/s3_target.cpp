@@ -158,11 +158,9 @@ public:
     return std::move(response.body);
   }
 
-  std::vector<target_entry> list(const std::string& folder, const std::string& after) override {
+  std::vector<target_entry> list(const std::string& folder) override {
     const auto prefix = client_.settings().prefix + folder;
     s3_request request{"GET", "", {{"delimiter", "/"}, {"list-type", "2"}, {"prefix", prefix}}};
-    if (!after.empty())
-      request.query["start-after"] = prefix + after;
     std::vector<target_entry> entries;
     const auto take_page = [&](const ptree& document) {
       return append_page(document.get_child("ListBucketResult"), prefix, entries);
@@ -170,7 +168,6 @@ public:
     while (const auto token = query_xml(client_, request, take_page))
       if (std::exchange(request.query["continuation-token"], *token) == *token)
         client_.fail(request, "the listing does not advance");
-    std::erase_if(entries, [&](const target_entry& entry) { return entry.name <= after; });
     std::ranges::sort(entries, {}, &target_entry::name);
     return entries;
   }
