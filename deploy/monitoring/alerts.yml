@@ -238,3 +238,27 @@ groups:
           description: >-
             {{ $labels.instance }} rejects {{ $value | humanize }} calls per second with "too many requests".
           action: Raise its --memory-budget-bytes, add relays, or send key-value traffic directly to the cluster.
+
+  - name: troupe-backup
+    rules:
+      - alert: TroupeBackupStale
+        expr: min by (job) (troupe_backup_age_seconds) > 60
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The continuous backup is behind the cluster.
+          description: A restore from the backup of {{ $labels.job }} would lose the last {{ $value | humanize }} seconds.
+          action: Read the log of `troupectl backup run`. Check that it reaches the cluster and can write to its target.
+
+      - alert: TroupeBackupDown
+        expr: >-
+          count by (job) (last_over_time(troupe_backup_age_seconds[1d]))
+          unless count by (job) (troupe_backup_age_seconds)
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: The continuous backup is not running.
+          description: No backup process of {{ $labels.job }} answers Prometheus.
+          action: Check the process of `troupectl backup run` and its log. If the backup was retired, silence this for a day.

@@ -77,6 +77,11 @@ debian_package(troupectl PROGRAMS troupectl
   SUMMARY "distributed key-value store compatible with etcd - client"
   DESCRIPTION "This package has the command-line client, which also works with etcd.")
 install_completion(troupectl troupectl)
+file(READ ${programs}/lib/systemd/system/troupe-backup.service unit)
+string(REPLACE "\nExecStart=" "\nExecStart=/usr/bin/" unit "${unit}")
+string(REGEX REPLACE "file:/usr/local/[^\n]*" "man:troupectl(1)" unit "${unit}")
+file(WRITE ${generated}/troupe-backup.service "${unit}")
+install(FILES ${generated}/troupe-backup.service DESTINATION lib/systemd/system COMPONENT troupectl)
 
 debian_package(troupe-tools PROGRAMS troupe-bench troupe-lab
   SUMMARY "distributed key-value store compatible with etcd - tools"

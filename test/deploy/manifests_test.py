@@ -80,6 +80,12 @@ class Manifests(unittest.TestCase):
                          f"--from-file={self.directory}/secrets/{name}")
         self.apply("tls")
 
+    def test_accepts_the_continuous_backup(self):
+        self.create_namespace("continuous")
+        self.succeed("apply", "--validate=strict", "-k", DEPLOY / "kubernetes/continuous-backup")
+        (deployment,) = render(KUBECTL, "continuous-backup").values()
+        self.assertEqual(self.create_pod("backup", deployment["spec"]["template"]["spec"]), (0, "pod/backup created\n"))
+
     def test_rejects_an_unknown_field_and_a_pod_below_the_restricted_level(self):
         self.create_namespace("control")
         spec = volume_shell("claim")["spec"]

@@ -24,6 +24,7 @@ JUST_NOW = "0x19 1"
 RELAY = {"troupe_relay_upstream_connected": 1}
 BUDGET = {"troupe_memory_budget_bytes": 256 * MIB}
 WATCHERS = "etcd_debugging_mvcc_watcher_total"
+BACKUP_AGE = "troupe_backup_age_seconds"
 RESIDENT = "process_resident_memory_bytes"
 CORRUPT = 'etcd_debugging_server_alarms{alarm_type="CORRUPT",server_id="1"}'
 CLIENT_EXPIRY = 'troupe_client_certificate_expiry_timestamp_seconds{file="certificate"}'
@@ -130,6 +131,15 @@ CASES = {
         Firing({"troupe_relay_upstream_connected": 0}),
         RELAY,
         {"troupe_relay_upstream_connected": "1x19 0"},
+    ],
+    "TroupeBackupStale": [
+        Firing({BACKUP_AGE: 90}, "90", target_labels=("job",)),
+        {BACKUP_AGE: "1x18 61 121"},
+        {BACKUP_AGE: 1, BACKUP_AGE + '{pod="standby"}': 900},
+    ],
+    "TroupeBackupDown": [
+        Firing({BACKUP_AGE: "1x5 stale"}, target_labels=("job",)),
+        {BACKUP_AGE: 1, BACKUP_AGE + '{pod="replaced"}': "1x5 stale"},
     ],
     "TroupeRelayDown": [
         Firing({"up": "1x5 0x14", "troupe_relay_upstream_connected": "1x5 stale"}),

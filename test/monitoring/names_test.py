@@ -1,7 +1,7 @@
 """Checks the dashboard's queries with promtool, and the names in it, the alert rules and their manual page against what
-a member and a relay export.
+a member, a relay and a backup export.
 
-Usage: names_test.py ROOT TROUPE
+Usage: names_test.py ROOT TROUPE TROUPECTL
 """
 
 import collections
@@ -22,7 +22,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 import pki
 from relay_process import Relay
-from server_process import Server
+from server_process import DIE_WITH_PARENT, Server, free_port, wait_until
 
 MEMBER_BUDGET, RELAY_BUDGET = 96 << 20, 32 << 20
 # Prometheus adds these labels, and the metric `up`.
@@ -41,6 +41,21 @@ TEMPLATE_LABEL = re.compile(r"{{ ?(?:\$labels\.)?(\w+) ?}}")
 def request(server, path, body=None):
     with urllib.request.urlopen(server.url + path, body, timeout=30, context=server.tls.context()) as response:
         return response.read().decode()
+
+
+def backup_metrics(member, directory):
+    address = f"127.0.0.1:{free_port()}"
+
+    def page():
+        with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{address}/metrics", timeout=30) as response:
+            return response.read().decode()
+
+    with subprocess.Popen([*DIE_WITH_PARENT, TROUPECTL, "backup", "run", f"--to={directory}", *member.tls.ctl_flags(),
+                           f"--endpoints={member.url}", f"--listen-metrics={address}"]) as process:
+        try:
+            return wait_until(page, "the metrics of the backup")
+        finally:
+            process.terminate()
 
 
 def label_values(page):
@@ -122,10 +137,11 @@ class ExportedNames(unittest.TestCase):
             flags = [f"--memory-budget-bytes={RELAY_BUDGET}", "--cacert", str(authority.root)]
             relay = Relay(TROUPE, directory / "r1", [member], flags)
             stack.enter_context(relay.secure(authority, mutual=False))
+            backup_page = backup_metrics(member, directory / "backup")
             # An alarm has no series until it is raised.
             request(member, "/v3/maintenance/alarm", b'{"action": "ACTIVATE", "memberID": 1, "alarm": "CORRUPT"}')
             cls.member_page, cls.relay_page = request(member, "/metrics"), request(relay, "/metrics")
-        cls.exported = label_values(cls.member_page + cls.relay_page)
+        cls.exported = label_values(cls.member_page + cls.relay_page + backup_page)
 
     def test_alerts_use_exported_names(self):
         for rule in alert_rules():
@@ -157,4 +173,5 @@ class ExportedNames(unittest.TestCase):
 
 if __name__ == "__main__":
     ROOT, TROUPE = pathlib.Path(sys.argv.pop(1)), str(pathlib.Path(sys.argv.pop(1)).resolve())
+    TROUPECTL = sys.argv.pop(1)
     unittest.main()

@@ -134,7 +134,8 @@ class Server(InChroot):
     def test_unit_man_pages_completion_and_tools_work(self):
         self.install("troupe-server", "troupectl", "troupe-tools")
         self.system.install("systemd", "man-db")
-        self.assertEqual(self.system.run("systemd-analyze", "verify", "/lib/systemd/system/troupe.service"), "")
+        for unit in ("troupe", "troupe-backup"):
+            self.assertEqual(self.system.run("systemd-analyze", "verify", f"/lib/systemd/system/{unit}.service"), "")
         for program in PROGRAMS:
             self.assertIn("--", self.client(program, "--help"))
             self.assertIn("EXAMPLES", self.client("man", program))
