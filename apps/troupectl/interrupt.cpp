@@ -40,6 +40,11 @@ void keep_signals() {
   pthread_sigmask(SIG_BLOCK, &wanted, nullptr);
 }
 
+void release_signals() {
+  auto wanted = wanted_signals();
+  pthread_sigmask(SIG_UNBLOCK, &wanted, nullptr);
+}
+
 interrupt::interrupt(std::function<void()> on_signal)
     : signals_(open_signals()), stop_(checked(eventfd(0, EFD_CLOEXEC))),
       waiter_([this, on_signal = std::move(on_signal)] {

@@ -9,6 +9,9 @@ namespace troupe::ctl {
 /// before it: they inherit the signal mask.
 void keep_signals();
 
+/// Lets SIGINT and SIGTERM end the process again, after the last `interrupt` is destroyed.
+void release_signals();
+
 /// Takes SIGINT and SIGTERM while it lives: the first of them calls `on_signal`, once, in a thread
 /// of its own. To be made before any other thread or after keep_signals().
 class interrupt {

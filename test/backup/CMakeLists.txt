@@ -5,3 +5,9 @@ troupe_python_test(backup_restore SCRIPT restore_test.py ARGUMENTS ${programs} R
 troupe_python_test(backup_run_long SCRIPT run_test.py ARGUMENTS ${programs} LongRun LABELS long)
 troupe_python_test(backup_every_file_damaged SCRIPT restore_test.py ARGUMENTS ${programs} EveryFile
   LABELS long TIMEOUT 1200)
+troupe_python_test(backup_undo SCRIPT undo_test.py ARGUMENTS ${programs} Undo WAITS)
+troupe_python_test(kube_apiserver_recovery SCRIPT undo_test.py ARGUMENTS ${programs} Kubernetes -v
+  LABELS long TIMEOUT 900)
+troupe_python_test(backup_s3_errors SCRIPT s3_test.py ARGUMENTS ${programs} OnMock WAITS)
+troupe_python_test(backup_s3 SCRIPT s3_test.py ARGUMENTS ${programs} OnMinio -v LABELS release TIMEOUT 900)
+set_property(TEST backup_s3 APPEND PROPERTY ENVIRONMENT TROUPECTL_TEST=$<TARGET_FILE:troupectl_test>)

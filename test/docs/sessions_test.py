@@ -191,6 +191,11 @@ class Session(unittest.TestCase):
         self.start_node()
         self.assertGreater(self.run_page("docs/troupectl.md"), 10)
 
+    def test_undo(self):
+        self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
+        self.start_node()
+        self.assertEqual(self.run_page("docs/undo.md"), 4)
+
     def test_security(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.start_node()

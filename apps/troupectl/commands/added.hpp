@@ -18,6 +18,10 @@ int history(context&);
 int diff(context&);
 extern const std::vector<flag> diff_flags;
 
+// ../undo/undo.cpp
+int undo(context&);
+extern const std::vector<flag> undo_flags;
+
 // export.cpp, import.cpp
 int export_keys(context&);
 int import_keys(context&);

@@ -38,6 +38,15 @@ std::span<const command> added_commands() {
      "revision defaults to the latest. The exit status is 0 if no key differs, 1 if any key\n"
      "differs, and 2 on an error.",
      "", true, 2},
+    {"undo", "[options] <key>", "Returns keys to their state at an earlier revision or time", undo,
+     undo_flags,
+     "undo greeting --to-revision=100\n"
+     "undo /services/ --prefix --to-revision=100 --dry-run\n"
+     "undo /services/ --prefix --from=/var/backups/troupe --to-time='10m ago'",
+     "Previews the changes, asks for confirmation, and prints the command that reverts them.\n"
+     "Newer keys are deleted. Locks and the keys of ended leases are skipped. So is a key that\n"
+     "changes after the preview, and the exit status is then 1. An undo that needs several\n"
+     "transactions is not atomic; it saves its plan in $TMPDIR or /var/tmp for --resume."},
     {"export", "[options] [prefix]", "Writes keys to standard output as JSON lines", export_keys,
      export_flags,
      "export > all.jsonl\n"

@@ -46,8 +46,7 @@ int compare(const mvccpb::KeyValue* one, const mvccpb::KeyValue* other) {
 }
 
 bool same(const mvccpb::KeyValue& one, const mvccpb::KeyValue& other) {
-  return one.mod_revision() == other.mod_revision()
-         || (one.value() == other.value() && one.lease() == other.lease());
+  return one.value() == other.value() && one.lease() == other.lease();
 }
 
 } // namespace

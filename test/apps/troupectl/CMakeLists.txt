@@ -17,7 +17,7 @@ troupe_python_test(troupectl_added_beside_etcd SCRIPT added_test.py ARGUMENTS $<
   LABELS long)
 troupe_python_test(troupectl_snapshot SCRIPT snapshot_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> ${ETCD_PROGRAM} WAITS COST 20)
-foreach(topic connection downgrade import listing)
+foreach(topic connection downgrade import listing undo)
   troupe_python_test(troupectl_${topic} SCRIPT ${topic}_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>
     WAITS COST 5)
 endforeach()
@@ -27,3 +27,5 @@ foreach(topic auth auth_tour tls)
   troupe_python_test(troupectl_${topic}_beside_etcd SCRIPT ${topic}_test.py
     ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM} LABELS long)
 endforeach()
+troupe_python_test(troupectl_undo_beside_etcd SCRIPT undo_test.py ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM}
+  LABELS long)

@@ -1,0 +1,324 @@
+#include "actors/api/edge/status_table.hpp"
+#include "apps/troupectl/backup/scratch_store.hpp"
+#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/commands/added.hpp"
+#include "apps/troupectl/confirm.hpp"
+#include "apps/troupectl/connection_arguments.hpp"
+#include "apps/troupectl/go_json.hpp"
+#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/progress.hpp"
+#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/undo/undo_plan.hpp"
+#include "apps/troupectl/undo/undo_writer.hpp"
+
+#include <cstdio>
+#include <functional>
+
+namespace troupe::ctl {
+
+const std::vector<flag> undo_flags{
+  {"prefix", flag_kind::boolean, "false", "Undo all keys that start with the given key"},
+  {"to-revision", flag_kind::integer, "0", "Revision whose state the keys return to"},
+  {"to-time", flag_kind::text, "",
+   "With --from, the time to return to: '10m ago', RFC 3339 or local time"},
+  {"from", flag_kind::text, "",
+   "Continuous backup to read instead of the history: a directory or s3://BUCKET/PREFIX"},
+  {"timeline", flag_kind::count, "0", "With --from, the timeline to read; see 'backup list'"},
+  {"include-leased", flag_kind::boolean, "false",
+   "Also change or delete the keys that have been attached to a lease since then"},
+  {"dry-run", flag_kind::boolean, "false", "Print the preview and write nothing"},
+  {"yes", flag_kind::boolean, "false", "Write without asking for confirmation", 'y'},
+  {"resume", flag_kind::text, "", "Path to the saved plan of an interrupted undo, to finish it"},
+  {"max-txn-ops", flag_kind::integer, "128",
+   "Maximum number of keys per transaction; at most the server's --max-txn-ops"},
+};
+
+namespace {
+
+void check_undo_arguments(const context& it) {
+  const auto require = [](bool valid, const std::string& problem) {
+    if (!valid)
+      throw command_failed(exit_bad_arguments, problem);
+  };
+  const auto& flags = it.flags();
+  require(flags.integer("max-txn-ops") > 0, "--max-txn-ops must be positive");
+  if (flags.given("resume")) {
+    it.refuse_surplus(0, "--resume takes the keys from the plan");
+    for (const std::string name :
+         {"prefix", "to-revision", "to-time", "from", "timeline", "include-leased"})
+      require(!flags.given(name), "--" + name + " cannot be used with --resume");
+    return;
+  }
+  require(it.arguments.size() == 1 && (flags.boolean("prefix") || !it.arguments[0].empty()),
+          "undo needs one key, or a prefix with --prefix");
+  require(flags.given("to-revision") != flags.given("to-time"),
+          "undo needs either --to-revision, or --to-time with --from");
+  require(flags.given("to-time") || flags.integer("to-revision") > 0,
+          "--to-revision must be positive");
+  require(flags.given("from") || (!flags.given("to-time") && !flags.given("timeline")),
+          "--to-time and --timeline need --from: only a backup records times and timelines");
+}
+
+/// Quotes a key as the last argument of a printed command.
+std::string key_argument(const std::string& key) {
+  return (key.starts_with('-') ? "-- " : "")
+         + (is_safe(key) ? shell_word(key) : "$'" + go::escaped_hex(key) + "'");
+}
+
+std::string key_count_text(std::int64_t count) {
+  return std::to_string(count) + (count == 1 ? " key" : " keys");
+}
+
+/// One run of the command: plans, previews, asks and writes.
+class undo_run {
+public:
+  explicit undo_run(context& it)
+      : it_(it), json_(it.json_lines()), resumed_(it.flags().given("resume")),
+        plan_(resumed_ ? undo_plan{it.flags().text("resume")} : undo_plan{}),
+        writer_(it.client(), std::bind_front(&undo_run::report_skip, this)), progress_(it, "keys") {
+  }
+
+  int run() {
+    if (resumed_)
+      check_cluster();
+    else if (it_.flags().given("from"))
+      plan_from_backup();
+    else
+      plan_from_history();
+    release_signals();
+    preview();
+    if (it_.flags().boolean("dry-run") || (step_count_ == 0 && !resumed_))
+      return exit_success;
+    if (!it_.flags().boolean("yes") && !confirm(it_, "Write these changes?"))
+      throw command_failed(exit_error, "not confirmed, so nothing was written; --yes confirms");
+    if (!resumed_)
+      finish_plan();
+    print_commands();
+    write_plan();
+    return report();
+  }
+
+private:
+  void check_cluster() {
+    const auto cluster_id = it_.client().call(pb::MemberListRequest{}).header().cluster_id();
+    if (plan_.header.cluster_id != cluster_id)
+      throw command_failed(exit_error, "the plan is for cluster " + go::hex(plan_.header.cluster_id)
+                                         + ", but --endpoints leads to " + go::hex(cluster_id));
+  }
+
+  pb::ResponseHeader current_header() {
+    pb::RangeRequest request;
+    request.set_key(range().key);
+    request.set_count_only(true);
+    return it_.client().call(request).header();
+  }
+
+  paged_range range() const {
+    const auto& key = it_.arguments[0];
+    return it_.flags().boolean("prefix") ? range_of_prefix(key) : paged_range{key};
+  }
+
+  backup_moment find_in_backup(backup_restorer& from) {
+    moment_query query{.timeline = it_.flags().count("timeline")};
+    if (it_.flags().given("to-time"))
+      query.time_ms = parse_time(it_.flags().text("to-time"), wall_clock_ms());
+    else
+      query.revision = it_.flags().integer("to-revision");
+    auto moment = from.find(query);
+    it_.err << "Reading revision " << moment.revision << " from the backup"
+            << (query.time_ms ? ", the last one stored by " + time_text(*query.time_ms) : "")
+            << ".\n";
+    if (const auto id = moment.end.position().cluster_id(); id != current_header().cluster_id())
+      it_.err << "Warning: that revision is from another cluster, with the ID " << go::hex(id)
+              << '\n';
+    return moment;
+  }
+
+  void plan_from_backup() {
+    client reader{bounded(it_.connection())};
+    restore_progress shown(it_);
+    // A signal must not leave the restored store behind.
+    const interrupt on_signal([&] {
+      shown.cancel();
+      reader.cancel();
+      it_.client().cancel();
+    });
+    try {
+      backup_restorer from{it_, shown, it_.flags().text("from")};
+      const scratch_store store{from, find_in_backup(from)};
+      shown.hide();
+      const auto pages = store.pages(range());
+      const auto next_page = [&](pb::RangeResponse& page) {
+        shown.check_canceled();
+        return pages(page);
+      };
+      plan_difference(next_page, reader);
+    } catch (...) {
+      if (shown.canceled())
+        throw command_failed(exit_interrupted, "interrupted; nothing was written");
+      rethrow_restore_error();
+    }
+  }
+
+  void plan_from_history() {
+    client reader{bounded(it_.connection())};
+    auto earlier = range();
+    earlier.revision = it_.flags().integer("to-revision");
+    range_pages history{reader, earlier};
+    try {
+      plan_difference(std::bind_front(&range_pages::next, &history), reader);
+    } catch (const call_failed& error) {
+      if (error.message != status_of(errc::compacted).text)
+        throw;
+      throw command_failed(exit_error, "revision " + std::to_string(earlier.revision)
+                                         + " is compacted; read it from a backup with --from");
+    }
+  }
+
+  void plan_difference(const page_source& earlier, client& reader) {
+    range_pages current{reader, range()};
+    std::int64_t compared = 0;
+    const auto next_page = [&](pb::RangeResponse& page) {
+      const bool more = current.next(page);
+      progress_.update(compared += page.kvs_size(), current.count());
+      return more;
+    };
+    for_each_difference(earlier, next_page, [&](const key_difference& change) {
+      const auto step = step_to_undo(change);
+      const auto reason = reason_to_spare(change, it_.flags().boolean("include-leased"));
+      if (!reason.empty())
+        report_skip(step, reason);
+      else if (!writer_.skip_if_lease_ended(step))
+        plan_.add(step);
+    });
+    progress_.hide();
+  }
+
+  void report_skip(const undo_step& step, std::string_view reason) {
+    progress_.hide();
+    it_.err << "Skipped " << go::quote(step.kv().key()) << ": " << reason << '\n';
+    ++skipped_count_;
+  }
+
+  /// Prints no value, because values may be secrets.
+  void print_step(const undo_step& step) {
+    const bool deletes = step.type() == undo_step::DELETE;
+    const auto* action = deletes ? "delete" : step.kv().mod_revision() == 0 ? "create" : "update";
+    if (json_)
+      it_.out << R"({"action":")" << action << R"(","key":)"
+              << go::json_bytes(step.kv().key(), it_.form()) << "}\n";
+    else
+      it_.out << action << ' ' << it_.shown(step.kv().key()) << '\n';
+  }
+
+  void preview() {
+    undo_batcher batcher{it_.flags().integer("max-txn-ops")};
+    plan_.for_each([&](const undo_step& step) {
+      print_step(step);
+      ++step_count_;
+      transaction_count_ += batcher.add(step) ? 1 : 0;
+      attaches_leases_ = attaches_leases_ || step.kv().lease() != 0;
+    });
+    it_.out.flush();
+    it_.check_output();
+    if (step_count_ == 0)
+      it_.err << "Nothing to change.\n";
+    else if (transaction_count_ == 1)
+      it_.err << key_count_text(step_count_) << " to change, in one transaction.\n";
+    else
+      it_.err << key_count_text(step_count_) << " to change, in " << transaction_count_
+              << " transactions. This is not atomic: clients can see a partial undo.\n";
+  }
+
+  void finish_plan() {
+    // This revision includes what other clients wrote while the question was open.
+    const auto now = current_header();
+    plan_.header = {now.cluster_id(), "--to-revision=" + std::to_string(now.revision())
+                                        + (attaches_leases_ ? " --include-leased" : "")
+                                        + (it_.flags().boolean("prefix") ? " --prefix " : " ")
+                                        + key_argument(it_.arguments[0])};
+    if (transaction_count_ > 1)
+      plan_.save();
+  }
+
+  /// Runs before the first write, so that even a killed process has printed them.
+  void print_commands() {
+    auto command = it_.how.program + connection_arguments(it_) + " undo ";
+    if (it_.flags().given("max-txn-ops"))
+      command += "--max-txn-ops=" + std::to_string(it_.flags().integer("max-txn-ops")) + " ";
+    it_.err << "To undo this: " << safe_line(command + plan_.header.inverse_arguments) << '\n';
+    if (!plan_.path().empty())
+      it_.err << "If interrupted: " << safe_line(command + "--resume=" + shell_word(plan_.path()))
+              << '\n';
+  }
+
+  void write_plan() {
+    undo_batcher batcher{it_.flags().integer("max-txn-ops")};
+    std::vector<undo_step> batch;
+    plan_.for_each([&](const undo_step& step) {
+      if (batcher.add(step))
+        write_batch(std::exchange(batch, {}));
+      batch.push_back(step);
+    });
+    write_batch(std::move(batch));
+    progress_.hide();
+    if (!plan_.path().empty())
+      std::remove(plan_.path().c_str());
+  }
+
+  void write_batch(std::vector<undo_step> batch) {
+    const auto count = batch.size();
+    try {
+      writer_.write(std::move(batch));
+    } catch (const call_failed& error) {
+      const bool too_large = error.message == status_of(errc::too_many_ops).text
+                             || error.message == status_of(errc::request_too_large).text
+                             || error.message.find("larger than max") != std::string::npos;
+      throw command_failed(
+        exit_error, "undo stopped with " + std::to_string(writer_.done_count) + " of "
+                      + key_count_text(step_count_) + " acknowledged: " + it_.with_cause(error)
+                      + (plan_.path().empty() ? "; run it again" : "; resume it as shown above")
+                      + (too_large ? " with a lower --max-txn-ops" : ""));
+    }
+    plan_.mark_finished(count);
+    progress_.update(writer_.done_count, step_count_);
+  }
+
+  int report() {
+    it_.err << "Changed " << key_count_text(writer_.done_count) << ", skipped " << skipped_count_
+            << ".\n";
+    if (writer_.failed_count > 0)
+      throw command_failed(exit_error,
+                           "the undo is incomplete: " + key_count_text(writer_.failed_count)
+                             + " of the preview could not be written");
+    return exit_success;
+  }
+
+  context& it_;
+  bool json_;
+  bool resumed_;
+  undo_plan plan_;
+  undo_writer writer_;
+  progress progress_;
+  std::int64_t step_count_ = 0;
+  std::int64_t transaction_count_ = 0;
+  std::int64_t skipped_count_ = 0;
+  bool attaches_leases_ = false;
+};
+
+} // namespace
+
+int undo(context& it) {
+  check_undo_arguments(it);
+  if (it.flags().given("from"))
+    keep_signals();
+  try {
+    return undo_run{it}.run();
+  } catch (const std::system_error& error) {
+    throw command_failed(exit_io,
+                         error.what() + std::string{"; TMPDIR sets where plans are stored"});
+  }
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,110 @@
+"""Gets deleted and compacted keys back from a backup. Usage: undo_test.py TROUPECTL TROUPE [Undo|Kubernetes]"""
+
+import datetime
+import json
+import os
+import shutil
+import unittest
+
+from backup_case import TROUPE, BackupCase, main, member_flags
+
+from api_server import ApiServer
+from pki import Authority
+from server_process import founding, wait_until
+
+APISERVER = os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver")
+NAMESPACE = "/api/v1/namespaces/shop"
+RESOURCES = {"configmaps": 150, "secrets": 3, "serviceaccounts": 3, "events": 3}
+
+
+class Undo(BackupCase):
+    def test_reads_a_compacted_revision_or_a_time_from_the_backup(self):
+        member = self.running_troupe()
+        recorder = self.record([member])
+        recorder.sync()
+        first = self.put(member, b"first")
+        self.put(member, b"second")
+        recorder.sync()
+        moment = datetime.datetime.now(datetime.UTC).isoformat()
+        recorder.sync()
+        self.caller(member).call("KV/Compact", revision=self.put(member, b"third"))
+        recorder.stop()
+        for flag, value in ((f"--to-revision={first}", b"first"), (f"--to-time={moment}", b"second")):
+            self.ctl("undo", "key", flag, "--yes", f"--from={self.location}", f"--endpoints={member.address}")
+            self.assertEqual(self.value(member), value)
+        self.assertEqual(list(self.home.glob("troupectl-*")), [])
+
+
+@unittest.skipUnless(APISERVER, "needs kube-apiserver in PATH or in KUBE_APISERVER")
+class Kubernetes(BackupCase):
+    def start_api_server(self, members):
+        self.server = ApiServer(APISERVER, self.home, self.authority, members)
+        self.addCleanup(self.server.kill)
+        wait_until(lambda: self.server.request("GET", "/readyz")[0] == 200, self.server.log_tail, 300)
+
+    def request(self, method, path, body=None):
+        status, response = self.server.request(method, path, body)
+        self.assertIn(status, (200, 201), response)
+        return json.loads(response)
+
+    def objects(self):
+        """The namespace and its objects, and apart from them their resource versions."""
+        paths = ["/api/v1/namespaces?fieldSelector=metadata.name=shop", *(f"{NAMESPACE}/{name}" for name in RESOURCES)]
+        items = [item for path in paths for item in self.request("GET", path)["items"]]
+        return items, [int(item["metadata"].pop("resourceVersion")) for item in items]
+
+    def create_namespace(self):
+        self.request("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
+        for resource, count in RESOURCES.items():
+            for n in range(count):
+                # Each resource ignores the fields that it does not have.
+                self.request("POST", f"{NAMESPACE}/{resource}", {
+                    "metadata": {"name": f"n{n}"}, "data": {"k": f"{n:04}"}, "involvedObject": {"namespace": "shop"}})
+
+    def delete_namespace(self):
+        """Also does the work of the namespace controller."""
+        namespace = self.request("DELETE", NAMESPACE)
+        for resource in RESOURCES:
+            self.request("DELETE", f"{NAMESPACE}/{resource}")
+        self.request("PUT", f"{NAMESPACE}/finalize", namespace | {"spec": {"finalizers": []}})
+        self.assertEqual(self.objects(), ([], []))
+
+    def test_gets_a_deleted_namespace_back_by_undo_and_by_restore(self):
+        self.authority = Authority(self.home / "pki")
+        members = self.enterContext(founding(3, TROUPE, self.home / "first", authority=self.authority))
+        store, tls = self.caller(members[0]), members[0].tls.ctl_flags()
+        recorder = self.record(members, *tls)
+        recorder.sync()
+        self.start_api_server(members)
+        self.create_namespace()
+        objects, versions = self.objects()
+        self.assertEqual(len(objects), 1 + sum(RESOURCES.values()))
+        self.delete_namespace()
+        store.call("KV/Compact", revision=store.call("KV/Range", key=b"any").header.revision)
+        recorder.sync()
+
+        undo = ("undo", f"--endpoints={members[0].url}", *tls, f"--to-revision={max(versions)}", "--yes")
+        self.assertIn("is compacted", self.ctl(*undo, "/registry/namespaces/shop", code=1))
+        self.ctl(*undo, f"--from={self.location}", "/registry/namespaces/shop")
+        for resource in RESOURCES:
+            self.ctl(*undo, f"--from={self.location}", "--prefix", f"/registry/{resource}/shop/")
+        undone, undone_versions = self.objects()
+        self.assertEqual(undone, objects)
+        self.request("POST", f"{NAMESPACE}/configmaps", {"metadata": {"name": "later"}})
+
+        recorder.stop()
+        self.server.kill()
+        members.kill()
+        members = founding(3, TROUPE, self.home / "second", authority=self.authority)
+        for member in members:
+            self.backup("restore", f"--revision={max(versions)}", "--kubernetes", *member_flags(member))
+        self.start_api_server(self.enterContext(members))
+        self.assertEqual(self.objects(), (objects, versions))
+        later = self.request("POST", f"{NAMESPACE}/configmaps", {"metadata": {"name": "later"}})
+        self.assertGreater(int(later["metadata"]["resourceVersion"]), max(undone_versions))
+        stale = f"{NAMESPACE}/configmaps?resourceVersion={max(undone_versions)}&resourceVersionMatch=Exact"
+        self.assertEqual(self.server.request("GET", stale)[0], 410)
+
+
+if __name__ == "__main__":
+    main()
