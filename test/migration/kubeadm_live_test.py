@@ -22,7 +22,7 @@ from pki import Authority
 from server_process import ETCD, founding, free_port, wait_until
 
 PROGRAMS = {name: os.environ.get(name.upper().replace("-", "_")) or shutil.which(name)
-            for name in ("kube-apiserver", "kubeadm", "kubectl")}
+            for name in ("kube-apiserver", "kubeadm", "kubectl", "pgrep")}
 SECTION = (SOURCE_ROOT / "docs/migration.md").read_text().split("\n## Kubernetes\n")[1].split("\n## ")[0]
 SETTINGS, MIGRATE, STOP, START, SAVE, RESTORE = re.findall(r"(?s)```bash\n(.*?)```", SECTION)
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
