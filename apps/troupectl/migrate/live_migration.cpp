@@ -2,13 +2,13 @@
 
 #include "actors/node/data/log_directory.hpp"
 #include "apps/troupectl/changes/etcd_queries.hpp"
-#include "apps/troupectl/commands/running_source.hpp"
 #include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/migrate/fence.hpp"
 #include "apps/troupectl/migrate/live_copy.hpp"
 #include "apps/troupectl/migrate/outage.hpp"
+#include "apps/troupectl/migrate/running_source.hpp"
 #include "storage/backup/sha256.hpp"
 #include "storage/etcd/plain_records.hpp"
 

@@ -1,4 +1,4 @@
-#include "apps/troupectl/commands/running_source.hpp"
+#include "apps/troupectl/migrate/running_source.hpp"
 
 #include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/changes/etcd_queries.hpp"
