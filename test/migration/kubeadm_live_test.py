@@ -24,7 +24,7 @@ from server_process import ETCD, founding, free_port, wait_until
 PROGRAMS = {name: os.environ.get(name.upper().replace("-", "_")) or shutil.which(name)
             for name in ("kube-apiserver", "kubeadm", "kubectl", "pgrep")}
 SECTION = (SOURCE_ROOT / "docs/migration.md").read_text().split("\n## Kubernetes\n")[1].split("\n## ")[0]
-SETTINGS, MIGRATE, STOP, START, SAVE, RESTORE = re.findall(r"(?s)```bash\n(.*?)```", SECTION)
+SETTINGS, MIGRATE, STOP, START, SAVE, STOP_TROUPE, RESTORE = re.findall(r"(?s)```bash\n(.*?)```", SECTION)
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 
 
@@ -150,7 +150,7 @@ class Kubeadm(MigrationCase):
 
         self.server.kill()
         self.begin(self.nodes[0], SAVE).finish()
-        self.run_everywhere(STOP)
+        self.run_everywhere(STOP_TROUPE)
         self.run_everywhere(RESTORE)
         self.start_api_server()
         self.create("back-on-etcd")

@@ -30,15 +30,12 @@ paged_range range_of_prefix(const std::string& prefix) {
 }
 
 range_pages::range_pages(client& from, const paged_range& wanted)
-    : from_(from), pager_(request_for(wanted)), each_page_current_(wanted.each_page_current) {}
+    : from_(from), pager_(request_for(wanted)) {}
 
 pb::RangeResponse range_pages::read() {
   for (;;) {
     try {
-      auto request = pager_.request();
-      if (each_page_current_)
-        request.clear_revision();
-      return from_.call(request);
+      return from_.call(pager_.request());
     } catch (const call_failed& error) {
       if (!pager_.shrink_after(static_cast<grpc_code>(error.status)))
         throw;

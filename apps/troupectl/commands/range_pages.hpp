@@ -16,8 +16,6 @@ struct paged_range {
   std::string end;           // as in a Range: empty for `key` alone, a 0 byte for no end
   std::int64_t revision = 0; // 0: the newest when the first page is read
   bool keys_only = false;
-  /// Reads each page at the newest revision, which is in its header, instead of at `revision`.
-  bool each_page_current = false;
 };
 
 /// All keys that start with `prefix`; everything if it is empty.
@@ -47,7 +45,6 @@ private:
 
   client& from_;
   clients::range_pager pager_;
-  bool each_page_current_;
 };
 
 /// The settings of `options` with a bound for what one answer may take of our memory, unless they

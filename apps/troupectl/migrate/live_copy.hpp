@@ -19,12 +19,13 @@ public:
 
   /// Compares all keys with one etcd member, and prints the result. Each page is compared at the
   /// revision that is current when it is read, so compactions cannot overtake the comparison.
-  /// @throws command_failed if they differ.
-  void compare(context& it, const std::string& endpoint);
+  /// `expected_keys` scales the progress bar. @throws command_failed if they differ.
+  void compare(context& it, const std::string& endpoint, std::int64_t expected_keys);
 
 private:
   void advance_to(std::int64_t revision);
-  bool has_page(const std::string& first_key, const pb::RangeResponse& page);
+  pb::RangeRequest page_request(const std::string& first_key);
+  bool has_page(const mvcc::key_range& range, const pb::RangeResponse& page);
 
   changes::replayer& replayer_;
   change_spool& spool_;

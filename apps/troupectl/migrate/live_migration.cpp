@@ -115,7 +115,8 @@ private:
       print_import(it_, *base.imported);
       live_copy copy{replayer, spool, [this] { check_stop(); }};
       for (const auto& endpoint : it_.connection().endpoints)
-        copy.compare(it_, endpoint);
+        copy.compare(it_, endpoint, static_cast<std::int64_t>(base.imported->keys));
+      check_auth(*base.imported);
       await_confirmation(copy);
       check_auth(*base.imported);
       work_off_backlog(copy, replayer);
@@ -137,18 +138,19 @@ private:
   }
 
   void work_off_backlog(live_copy& copy, changes::replayer& replayer) {
-    constexpr std::int64_t small_backlog_revisions = 1000;
-    constexpr int max_rounds = 10;
+    constexpr int max_rounds = 20;
     replayer.flush();
     for (int round = 0; round < max_rounds; ++round) {
-      const auto before = replayer.revision();
+      const auto start = steady_clock::now();
       copy.update(cluster_);
-      if (replayer.revision() - before <= small_backlog_revisions)
+      if (steady_clock::now() - start < 1s)
         return;
     }
+    throw command_failed(exit_error,
+                         "cannot keep up with etcd's writes; try again under less load");
   }
 
-  void await_members(live_copy& copy, std::uint64_t ready) {
+  void await_members(live_copy& copy, std::uint64_t ready) try {
     for (std::string announced; !fence_.is_raised(); std::this_thread::sleep_for(100ms)) {
       copy.update(cluster_);
       const auto members =
@@ -163,6 +165,12 @@ private:
       if (std::exchange(announced, members.missing) != members.missing)
         say("Waiting for the migration of " + members.missing);
     }
+  } catch (const restore_canceled&) {
+    // Until the lease expires, the other members would fence etcd in vain.
+    pb::LeaseRevokeRequest request;
+    request.set_id(static_cast<std::int64_t>(ready));
+    cluster_.call(request);
+    throw;
   }
 
   /// Grants the lease `marker` if it is missing. It expires soon, so that a process that has ended
@@ -211,7 +219,6 @@ private:
     fence_.raise();
     copy.update(cluster_);
     revision_ = replayer.revision();
-    say("Fenced etcd at revision " + std::to_string(revision_));
     replayer.apply(retry_during_outage([this] { return read_final_change(); }));
     state_id_ = replayer.state_id();
   }
@@ -247,6 +254,8 @@ private:
     }
     fence_.commit();
     committed_ = true;
+    // Not earlier, because blocked output would prolong the fence.
+    say("Fenced etcd at revision " + std::to_string(revision_));
     say("Verified the fence, the revision, " + count_text(lease_count_, "lease")
         + " and the auth state for " + count_text(order_.initial_cluster.size(), "member"));
   }
@@ -266,7 +275,7 @@ private:
   std::string abandon() {
     if (!fenced_at_)
       return "This command did not fence etcd.";
-    std::string state = "etcd stays fenced, because another member's directory may be finished";
+    std::string state = "etcd stays fenced, because a member's directory may be finished";
     try {
       if (!committed_ && fence_.lift())
         return "The fence is lifted.";

@@ -4,6 +4,7 @@
 #include "apps/troupectl/changes/etcd_queries.hpp"
 #include "apps/troupectl/commands/metrics_page.hpp"
 #include "apps/troupectl/commands/range_pages.hpp"
+#include "apps/troupectl/migrate/outage.hpp"
 #include "storage/etcd/bbolt_reader.hpp"
 #include "storage/etcd/file_hashes.hpp"
 #include "storage/etcd/schema.hpp"
@@ -191,7 +192,8 @@ void running_source::compare(const std::string& path, const etcd::import_report&
 }
 
 std::string running_source::auth_change(const etcd::import_report& imported) {
-  const auto auth = at_endpoint(first_endpoint(), [&] { return read_auth_state(); });
+  const auto auth = at_endpoint(
+    first_endpoint(), [&] { return retry_during_outage([this] { return read_auth_state(); }); });
   // Enabling authentication does not change the auth revision.
   if (auth.enabled != imported.auth_enabled)
     return auth.enabled ? "authentication was enabled" : "authentication was disabled";
@@ -237,6 +239,8 @@ running_source::auth_state running_source::read_auth_state() {
   catch_up(member);
   if (const auto revision = auth_revision_metric(member.options()); revision > 0)
     return {.enabled = checks_passwords(member), .revision = revision};
+  it_.err << "Warning: " << it_.for_err(first_endpoint())
+          << " has no auth revision in /metrics, so each check of it downloads a snapshot\n";
   return download_auth_state();
 }
 
