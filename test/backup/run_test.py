@@ -126,6 +126,15 @@ class LongRun(BackupCase):
                 for each in (self.caller(self.restored()), client))
             self.assertEqual(restored, expected)
 
+    def test_stores_the_last_writes_after_sigterm(self):
+        member = self.running_troupe()
+        recorder = self.record([member], "--interval=500ms")
+        recorder.sync()
+        last = self.put(member, b"last")
+        recorder.process.terminate()
+        self.assertEqual(recorder.process.wait(60), 0)
+        self.assertEqual(self.spans()[0]["last_revision"], last)
+
     def test_large_base_and_backlog_are_restored(self):
         member = self.running_troupe()
         client = self.caller(member)

@@ -156,6 +156,8 @@ private:
     const bool extended = tail.number > last_.number() && tail.header.writer() != id_;
     if (other_base || extended)
       continuity_ = ChangesResponse::OK;
+    if (tail.number == 0 && last_.number() > 0)
+      log::error("the backup has disappeared; starting a new one");
     last_ = std::move(tail.header);
     last_.set_number(tail.number);
     if (tail.number == 0)
@@ -206,6 +208,8 @@ private:
     discard_jobs();
     const auto started_ms = wall_clock_ms();
     const auto now = source_->current();
+    if (source_->is_complete() && now.bootstrap_id() == 0 && last_.position().bootstrap_id() != 0)
+      throw call_failed(status_unavailable, "the cluster has no bootstrap ID yet");
     const bool other_cluster = last_.number() > 0 && !is_same_cluster(now, last_.position());
     if (other_cluster)
       check_successor(now);

@@ -87,6 +87,16 @@ std::unique_ptr<prometheus::Exposer> listen_for_scrapes(const std::string& text)
   }
 }
 
+/// Gives the recorder a moment to store the writes that preceded a signal.
+void wait_for_last_segment(const recorder_status& status) {
+  using namespace std::chrono_literals;
+  const auto signaled_ms = wall_clock_ms();
+  const auto deadline = std::chrono::steady_clock::now() + 3s;
+  while (status.complete_until_ms != 0 && status.complete_until_ms <= signaled_ms
+         && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(10ms);
+}
+
 } // namespace
 
 int backup_run(context& it) {
@@ -96,8 +106,11 @@ int backup_run(context& it) {
   it.connection();
   std::signal(SIGPIPE, SIG_IGN);
   std::stop_source stop;
-  const interrupt on_signal([&] { stop.request_stop(); });
   const auto exported = std::make_shared<recorder_metrics>();
+  const interrupt on_signal([&] {
+    wait_for_last_segment(exported->status);
+    stop.request_stop();
+  });
   std::unique_ptr<prometheus::Exposer> listener;
   if (const auto& address = it.flags().text("listen-metrics"); !address.empty()) {
     listener = listen_for_scrapes(address);
