@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <fstream>
 #include <gmock/gmock.h>
+#include <map>
 
 namespace troupe::ctl {
 namespace {
@@ -86,10 +87,10 @@ using directory_target_test = backup_target_test;
 
 TEST_F(directory_target_test, CreatesPrivateFilesAndNothingForAReader) {
   EXPECT_EQ(target->list(""), entries{});
-  EXPECT_FALSE(exists(root));
+  EXPECT_FALSE(std::filesystem::exists(root));
   ASSERT_TRUE(create("a", "x"));
-  EXPECT_EQ(static_cast<int>(status(root).permissions()), 0700);
-  EXPECT_EQ(static_cast<int>(status(root / "a").permissions()), 0600);
+  EXPECT_EQ(static_cast<int>(std::filesystem::status(root).permissions()), 0700);
+  EXPECT_EQ(static_cast<int>(std::filesystem::status(root / "a").permissions()), 0600);
 }
 
 TEST_F(directory_target_test, RemovesOnlyThePartialFilesOfDeadWriters) {
@@ -97,7 +98,7 @@ TEST_F(directory_target_test, RemovesOnlyThePartialFilesOfDeadWriters) {
   running->write("x");
   std::ofstream{root / ".troupe-partial-killed"} << "x";
   open_target(root)->overwrite("b", "x");
-  EXPECT_FALSE(exists(root / ".troupe-partial-killed"));
+  EXPECT_FALSE(std::filesystem::exists(root / ".troupe-partial-killed"));
   EXPECT_TRUE(running->commit());
 }
 
