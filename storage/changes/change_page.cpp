@@ -1,8 +1,8 @@
 #include "storage/changes/change_page.hpp"
 
+#include "messages/varint.hpp"
 #include "storage/mvcc/change_journal.hpp"
 
-#include <google/protobuf/io/coded_stream.h>
 #include <utility>
 
 namespace troupe::changes {
@@ -112,17 +112,15 @@ private:
         return true;
       });
     add(change);
-    return result == errc::none;
+    return result == errc::none && (at_.revision == last || is_full());
   }
 
   void add(const std::string& change) {
-    using google::protobuf::io::CodedOutputStream;
     if (change.empty())
       return;
-    // The tag of a length-delimited field, and the length.
-    std::uint8_t head[11] = {(ChangesResponse::kChangesFieldNumber << 3) | 2};
-    const auto* end = CodedOutputStream::WriteVarint64ToArray(change.size(), head + 1);
-    page_.append(reinterpret_cast<const char*>(head), static_cast<std::size_t>(end - head));
+    constexpr int length_delimited = 2;
+    append_varint((ChangesResponse::kChangesFieldNumber << 3) | length_delimited, page_);
+    append_varint(change.size(), page_);
     page_ += change;
   }
 

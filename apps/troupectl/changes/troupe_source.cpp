@@ -6,20 +6,24 @@
 #include "storage/backup/backup_file.hpp"
 
 #include <algorithm>
+#include <exception>
+#include <utility>
 #include <vector>
 
 namespace troupe::ctl {
 
 namespace {
 
+/// Uses one member at a time. It has a client for each, because their journals differ.
 class troupe_source final : public change_source {
 public:
-  explicit troupe_source(context& it) : it_(it) {
-    auto options = it.connection();
-    do {
-      clients_.push_back(std::make_unique<client>(options));
-      std::ranges::rotate(options.endpoints, options.endpoints.begin() + 1);
-    } while (clients_.size() < options.endpoints.size());
+  explicit troupe_source(context& it) : it_(it), options_(it.connection()) {
+    const client any_member{options_}; // logs in for all clients
+    for (auto options = options_; const auto& endpoint : options_.endpoints) {
+      options.endpoints = {endpoint};
+      if (!options.addresses().empty())
+        members_.push_back(std::make_unique<client>(options));
+    }
   }
 
   bool is_complete() const override {
@@ -27,15 +31,41 @@ public:
   }
 
   troupepb::Position current() override {
-    return call({}).next();
+    return call_any({}).next();
   }
 
   troupepb::Position take_base(const std::string& path) override {
-    // A snapshot is a local read, so first make sure that the member is up to date.
-    const auto before = current();
-    save_snapshot(it_, *clients_[preferred_], path);
-    const auto base =
-      troupe::backup::backup_reader{path, troupe::backup::open_file(path).from}.about();
+    for (auto attempts = members_.size();; use_next_member()) {
+      // A snapshot is a local read, so first make sure that the member is up to date.
+      const auto before = current();
+      try {
+        save_snapshot(it_, *members_.at(used_), path);
+        return position_of(path, before);
+      } catch (const call_failed&) {
+        if (--attempts == 0)
+          throw;
+      }
+    }
+  }
+
+  troupepb::ChangesResponse read(const troupepb::Position& after,
+                                 std::int64_t stored_until) override {
+    troupepb::ChangesRequest request;
+    *request.mutable_after() = after;
+    request.set_stored_until(stored_until);
+    return call_any(request);
+  }
+
+  void cancel() override {
+    for (const auto& member : members_)
+      member->cancel();
+  }
+
+private:
+  static constexpr std::chrono::nanoseconds failover_timeout = std::chrono::milliseconds{700};
+
+  troupepb::Position position_of(const std::string& path, const troupepb::Position& before) {
+    const auto base = backup::backup_reader{path, backup::open_file(path).from}.about();
     if (base.cluster.value != before.cluster_id() || base.applied.index.value < before.index())
       throw call_failed(status_unavailable, "the snapshot came from a member that is behind");
     troupepb::ChangesRequest request;
@@ -44,58 +74,57 @@ public:
     position.set_revision(base.revision);
     position.set_index(base.applied.index.value);
     position.clear_members_hash();
-    const auto response = call(request);
+    const auto response = call_any(request);
     return response.outcome() == troupepb::ChangesResponse::OK ? response.next() : position;
   }
 
-  troupepb::ChangesResponse read(const troupepb::Position& after,
-                                 std::int64_t stored_until) override {
-    troupepb::ChangesRequest request;
-    *request.mutable_after() = after;
-    request.set_stored_until(stored_until);
-    auto page = call(request);
-    // Another member's journal may reach further back, for example in a rolling restart.
-    for (std::size_t other = 0; other < clients_.size(); ++other) {
-      if (page.outcome() != troupepb::ChangesResponse::GAP || other == preferred_)
-        continue;
+  /// Tries each member once. Reports a gap only if no reachable member has the changes.
+  troupepb::ChangesResponse call_any(const troupepb::ChangesRequest& request) {
+    std::optional<troupepb::ChangesResponse> gap;
+    std::exception_ptr failure;
+    for (std::size_t tried = 0; tried < members_.size(); ++tried, use_next_member()) {
       try {
-        page = call_on(other, request);
-        if (page.outcome() == troupepb::ChangesResponse::OK)
-          preferred_ = other;
+        auto page =
+          call(request, gap || members_.size() == 1 ? options_.command_timeout : timeout_);
+        if (page.outcome() != troupepb::ChangesResponse::GAP)
+          return page;
+        // A new base is expensive, so the members before this one get the full timeout too.
+        if (!std::exchange(gap, std::move(page)))
+          tried = 0;
       } catch (const call_failed& error) {
         if (error.status == status_canceled)
           throw;
+        // A refusal says more than an unreachable member.
+        if (!failure
+            || (error.status != status_unavailable && error.status != status_deadline_exceeded))
+          failure = std::current_exception();
       }
     }
-    return page;
+    if (gap)
+      return *gap;
+    timeout_ = std::min(2 * timeout_, options_.command_timeout);
+    std::rethrow_exception(failure);
   }
 
-  void cancel() override {
-    for (const auto& each : clients_)
-      each->cancel();
-  }
-
-private:
-  troupepb::ChangesResponse call(const troupepb::ChangesRequest& request) {
-    try {
-      return call_on(preferred_, request);
-    } catch (const call_failed&) {
-      preferred_ = (preferred_ + 1) % clients_.size();
-      throw;
-    }
-  }
-
-  troupepb::ChangesResponse call_on(std::size_t number, const troupepb::ChangesRequest& request) {
-    auto& member = *clients_[number];
+  troupepb::ChangesResponse call(const troupepb::ChangesRequest& request,
+                                 std::chrono::nanoseconds timeout) {
+    const auto start = std::chrono::steady_clock::now();
     troupepb::ChangesResponse response;
-    member.call(rpc_method::changes_read, request, response, member.options().command_timeout);
+    members_.at(used_)->call(rpc_method::changes_read, request, response, timeout);
+    timeout_ = std::max(failover_timeout, 2 * (std::chrono::steady_clock::now() - start));
     return response;
   }
 
+  void use_next_member() {
+    used_ = (used_ + 1) % members_.size();
+  }
+
   context& it_;
-  /// Each starts at another endpoint, connects on first use, and fails over to the others.
-  std::vector<std::unique_ptr<client>> clients_;
-  std::size_t preferred_ = 0;
+  const client_options options_;
+  std::vector<std::unique_ptr<client>> members_;
+  std::size_t used_ = 0;
+  /// How long a member may take before the next one is tried. It adapts to a slow network.
+  std::chrono::nanoseconds timeout_ = options_.command_timeout;
 };
 
 } // namespace
