@@ -11,3 +11,8 @@ troupe_python_test(kube_apiserver_recovery SCRIPT undo_test.py ARGUMENTS ${progr
 troupe_python_test(backup_s3_errors SCRIPT s3_test.py ARGUMENTS ${programs} OnMock WAITS)
 troupe_python_test(backup_s3 SCRIPT s3_test.py ARGUMENTS ${programs} OnMinio -v LABELS release TIMEOUT 900)
 set_property(TEST backup_s3 APPEND PROPERTY ENVIRONMENT TROUPECTL_TEST=$<TARGET_FILE:troupectl_test>)
+troupe_python_test(backup_feed SCRIPT feed_test.py ARGUMENTS ${programs} Feed WAITS)
+troupe_python_test(backup_feed_long SCRIPT feed_test.py ARGUMENTS ${programs} LongFeed LABELS long)
+troupe_python_test(backup_random_faults SCRIPT random_faults_test.py ARGUMENTS ${programs} -k sample COST 8)
+troupe_python_test(backup_random_faults_long SCRIPT random_faults_test.py ARGUMENTS ${programs} -k 50_revisions
+  LABELS long TIMEOUT 1800)
