@@ -65,7 +65,7 @@ class Restore(DamageCase):
 
     def test_missing_file_is_an_error_with_the_last_restorable_revision(self):
         shutil.copytree(FIXTURE, self.location)
-        _, _, middle, last = sorted(self.location.glob("changes/*/*"))
+        *_, middle, last = sorted(self.location.glob("changes/*/*"))
         (base,) = self.location.glob("bases/*")
         for path, revision in ((base, None), (middle, "2"), (last, "3"), (self.location / "head", "4")):
             hidden = path.rename(self.home / "hidden")
