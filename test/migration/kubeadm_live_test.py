@@ -146,7 +146,7 @@ class Kubeadm(MigrationCase):
         self.run_everywhere(STOP)
         self.run_everywhere(START)
         self.assert_continues(objects, watch, "on-troupe")
-        self.assertTrue(self.nodes.leader().metric("troupe_cluster_feature_level"))
+        self.assertTrue(self.nodes[0].metric("troupe_cluster_feature_level"))
 
         self.server.kill()
         self.begin(self.nodes[0], SAVE).finish()
@@ -155,7 +155,7 @@ class Kubeadm(MigrationCase):
         self.start_api_server()
         self.create("back-on-etcd")
         self.assertEqual({name: self.get(name) for name in objects}, objects)
-        self.assertFalse(self.nodes.leader().metric("troupe_cluster_feature_level"))
+        self.assertFalse(self.nodes[0].metric("troupe_cluster_feature_level"))
 
 
 if __name__ == "__main__":

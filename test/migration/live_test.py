@@ -76,6 +76,8 @@ class Case(MigrationCase):
             self.assertIn("1. Stop every etcd member", output)
             self.assertNotIn(password_of("root"), output)
         self.assertIn(FENCED, load.error())
+        # The fence would hide the write permissions.
+        self.ctl("alarm", "disarm", f"--endpoints={sources[0].url}", ROOT)
         # The short leases are those by which the processes found each other.
         expected = {name: value for name, value in observe(root, load.compacted).items()
                     if not (name.startswith("lease") and value[0] < 60)}
