@@ -196,6 +196,23 @@ class LongRun(BackupCase):
         suspended.stop()
         self.assertEqual(self.value(self.restored()), b"resumed")
 
+    def test_unreadable_segments_do_not_expire_a_kept_base(self):
+        member = self.running_troupe()
+        self.record([member]).stop()
+        self.put(member, b"later")
+        recorder = self.record([member], "--base-interval=100ms")
+        recorder.wait_for_log("stored a base", 2)
+        recorder.stop()
+        hidden = {path: path.rename(self.home / path.name) for path in sorted(self.location.glob("changes/*/*"))[:-1]}
+        recorder = self.record([member])
+        for _ in range(20):
+            self.put(member, b"later")
+            recorder.sync()
+        recorder.stop()
+        for path, moved in hidden.items():
+            moved.rename(path)
+        self.assertEqual(self.spans()[0]["first_revision"], 1)
+
     def test_takes_a_new_base_when_the_base_or_the_last_segment_is_lost(self):
         member = self.running_troupe()
         recorder = self.record([member])

@@ -80,6 +80,10 @@ troupepb::BackupSegment backup_files::read_segment(std::uint64_t number) {
   return read_record(segment_name(number));
 }
 
+bool backup_files::has_segment(std::uint64_t number) {
+  return exists(segment_name(number));
+}
+
 troupepb::SegmentHeader backup_files::read_head() {
   return read_record(head_name).header();
 }

@@ -23,6 +23,7 @@ public:
   bool append(const troupepb::BackupSegment& segment);
 
   troupepb::BackupSegment read_segment(std::uint64_t number);
+  bool has_segment(std::uint64_t number);
 
   /// Returns the copy of the newest segment's header. After a crash it can be an older one's.
   troupepb::SegmentHeader read_head();

@@ -55,23 +55,18 @@ BackupBase copy_base(change_source& from, backup_files& to, const Position& sinc
   return base;
 }
 
-struct expiry_result {
-  BackupBase oldest_needed;
-  /// The file of the newest base, if it has disappeared.
-  std::string missing_base;
-};
-
 /// Removes only files whose expiry the stored header `last` records, so that a crash cannot make
-/// them look lost. The next call removes the files that this one finds to be expired.
-expiry_result expire_files(backup_files& files, const troupepb::SegmentHeader& last,
-                           std::chrono::milliseconds keep) {
-  if (!files.exists(last.base().file()))
-    return {last.oldest_base(), last.base().file()};
+/// them look lost. Returns the oldest base that the next header should keep.
+BackupBase expire_files(backup_files& files, const troupepb::SegmentHeader& last,
+                        std::chrono::milliseconds keep) {
+  const auto catalog = read_catalog(files);
+  if (catalog.spans.empty() || catalog.tail.header.base().span() != last.base().span())
+    return last.oldest_base();
   files.remove_before(last.oldest_base());
-  const auto spans = read_catalog(files).spans;
-  if (spans.empty())
-    return {last.oldest_base(), {}};
-  return {oldest_needed_base(spans, wall_clock_ms() - keep.count()), {}};
+  const auto since_ms = wall_clock_ms() - keep.count();
+  const auto& needed = oldest_needed_base(catalog.spans, since_ms);
+  // Unreadable files, for example during an outage, can hide older bases that are still needed.
+  return catalog.damage.empty() || needed.first_time_ms() <= since_ms ? needed : last.oldest_base();
 }
 
 class backup_recorder {
@@ -314,15 +309,15 @@ private:
       *header.mutable_oldest_base() = oldest_needed_;
   }
 
-  /// Returns false if another writer was first.
+  /// Returns false if `last_` is no longer the end of the backup.
   bool append(BackupSegment& segment, const std::optional<BackupBase>& base) {
     stamp(*segment.mutable_header(), base);
     // After an exception, the segment may or may not exist.
     loaded_ = false;
-    // After a long pause, another writer may have used the number and already expired it.
-    if (!files_.append(segment)
-        || (wall_clock_ms() - last_.time_ms() > takeover_intervals * last_.interval_ms()
-            && read_tail(files_).header.oldest_base().replay_from() > segment.header().number())) {
+    // The last segment is gone if the location was emptied or remounted, or if another writer has
+    // expired it while this process was suspended.
+    if ((continuity_ == ChangesResponse::OK && !files_.has_segment(last_.number()))
+        || !files_.append(segment)) {
       yielding_ = true;
       healthy_ = false;
       return false;
@@ -360,7 +355,11 @@ private:
     if (!expiry_job_.is_pending() && steady_clock::now() >= expiry_due_) {
       expiry_due_ =
         steady_clock::now() + std::min(expiry_intervals * settings_.interval, settings_.keep);
-      expiry_job_ = background_job<expiry_result>{[this, last = last_](std::stop_token stop) {
+      if (!files_.exists(last_.base().file())) {
+        loaded_ = false;
+        return on_gap("backup file " + last_.base().file() + " is missing");
+      }
+      expiry_job_ = background_job<BackupBase>{[this, last = last_](std::stop_token stop) {
         auto files = open_files(stop);
         return expire_files(files, last, settings_.keep);
       }};
@@ -371,12 +370,8 @@ private:
     if (base_job_.is_done())
       attempt("failed to take a base; retrying", [this] { new_base_ = base_job_.take(); });
     if (expiry_job_.is_done())
-      attempt("failed to remove expired files; retrying", [this] {
-        const auto result = expiry_job_.take();
-        oldest_needed_ = result.oldest_needed;
-        if (result.missing_base == last_.base().file())
-          on_gap("backup file " + result.missing_base + " is missing");
-      });
+      attempt("failed to remove expired files; retrying",
+              [this] { oldest_needed_ = expiry_job_.take(); });
     if (source_->is_complete() != last_.base().complete()
         || (new_base_ && new_base_->complete() != last_.base().complete())) {
       reopen_source_ = true;
@@ -426,7 +421,7 @@ private:
 
   BackupBase oldest_needed_;
   steady_clock::time_point expiry_due_;
-  background_job<expiry_result> expiry_job_;
+  background_job<BackupBase> expiry_job_;
 };
 
 } // namespace
