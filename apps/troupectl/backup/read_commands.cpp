@@ -1,8 +1,8 @@
 // `troupectl backup list`, `verify` and `restore`.
 
-#include "apps/troupectl/backup/backup_commands.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/interrupt.hpp"
 

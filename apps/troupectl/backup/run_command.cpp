@@ -2,10 +2,10 @@
 
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
-#include "apps/troupectl/backup/backup_commands.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/backup/backup_recorder.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
 

@@ -1,4 +1,3 @@
-#include "apps/troupectl/backup/backup_commands.hpp"
 #include "apps/troupectl/commands/added.hpp"
 
 namespace troupe::ctl {
