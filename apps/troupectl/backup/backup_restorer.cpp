@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 #include <ostream>
+#include <ranges>
 
 namespace troupe::ctl {
 
@@ -125,14 +126,14 @@ backup_restorer::last_intact(const troupepb::BackupBase& base, std::uint64_t las
 
 void backup_restorer::fail(const std::string& damage, const moment_query& query) {
   shown_.hide();
-  for (auto span = catalog_.spans.rbegin(); span != catalog_.spans.rend(); ++span) {
-    for (auto base = span->bases.rbegin(); base != span->bases.rend(); ++base) {
-      if (starts_after(*base, query) || (query.timeline != 0 && query.timeline < base->timeline()))
+  for (const auto& span : std::views::reverse(catalog_.spans)) {
+    for (const auto& base : std::views::reverse(span.bases)) {
+      if (starts_after(base, query) || (query.timeline != 0 && query.timeline < base.timeline()))
         continue;
-      if (const auto end = last_intact(*base, span->end.number()))
+      if (const auto end = last_intact(base, span.end.number()))
         throw backup_damaged(
           fmt::format("{}; the last restorable revision is {} (timeline {}, --time={})", damage,
-                      end->position().revision(), base->timeline(), time_text(end->time_ms())));
+                      end->position().revision(), base.timeline(), time_text(end->time_ms())));
     }
   }
   throw backup_damaged(damage + "; there is no restorable revision before it");
