@@ -307,9 +307,11 @@ TEST(Added, IsUnknownToEtcdctl) {
   for (const auto& one : added_commands()) {
     auto path = std::string{one.path};
     EXPECT_THAT(call("etcdctl", {path}).err, HasSubstr("unknown command \"" + path + "\"")) << path;
-    const auto name = path.substr(path.rfind(' ') + 1);
-    EXPECT_THAT(completion_script("fish", "etcdctl"), Not(HasSubstr("-a " + name + " ")));
-    EXPECT_THAT(completion_script("fish", "troupectl"), HasSubstr("-a " + name + " "));
+    // The description distinguishes `backup list` from `member list`.
+    const auto offer = "-a " + path.substr(path.rfind(' ') + 1) + " -d '"
+                       + std::string{one.brief.substr(0, one.brief.find('\''))};
+    EXPECT_THAT(completion_script("fish", "etcdctl"), Not(HasSubstr(offer)));
+    EXPECT_THAT(completion_script("fish", "troupectl"), HasSubstr(offer));
     for (const auto* shell : {"bash", "zsh"})
       EXPECT_THAT(completion_script(shell, "troupectl"), HasSubstr(path)) << shell;
   }
