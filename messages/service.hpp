@@ -33,6 +33,8 @@ struct read_call {
   time_point deadline = time_point::max();
   /// The reader checks its permissions.
   caller_ptr sender;
+  /// Has the address of the client; may be null.
+  std::shared_ptr<const call_metadata> metadata = {};
 };
 
 /// To a reader: all of these from one snapshot, taken after this message arrived.

@@ -9,7 +9,7 @@
 namespace troupe::read {
 
 std::shared_ptr<const mvcc::snapshot> read_core::take_snapshot() {
-  std::shared_ptr<const mvcc::snapshot> source = store_.snapshot();
+  std::shared_ptr<const mvcc::snapshot> source = store_.snapshot(scanned_.get());
   auth_ = shared_auth_->get();
   return source;
 }

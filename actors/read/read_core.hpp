@@ -220,6 +220,8 @@ private:
     std::make_shared<const auth::shared_auth_state>();
   /// As of the last `take_snapshot`.
   auth::auth_state_ptr auth_;
+  /// Counts for the running read: the keys that other reads scan while it is suspended do not show.
+  std::unique_ptr<mvcc::scan_meter> scanned_ = std::make_unique<mvcc::scan_meter>();
   raft_status raft_;
   log_index applied_;
   std::map<call_id, range_stream> streams_;

@@ -32,6 +32,8 @@ errc committed::get(std::string_view key, std::int64_t at, std::optional<key_val
   found.reset();
   std::string value;
   const auto result = view_.get_version(key, at, value);
+  if (meter_ != nullptr)
+    meter_->add(key.size() + value.size());
   if (result == found_t::yes)
     found = to_key_value(key, std::move(value));
   return to_errc(result);
@@ -45,6 +47,8 @@ std::optional<errc> committed::get_cached(std::string_view key, std::int64_t at,
   const auto result = view_.get_cached_version(key, at, max_bytes, value);
   if (!result)
     return std::nullopt;
+  if (meter_ != nullptr)
+    meter_->add(key.size() + value.size());
   if (*result == found_t::yes)
     found = to_key_value(key, std::move(value));
   return to_errc(*result);
@@ -67,7 +71,7 @@ errc committed::scan(const key_range& range, std::int64_t at, scan_fields fields
   }
   if (at < engine_.floor())
     return errc::compacted;
-  range_scan read{view_, ranges_, at, fields, show};
+  range_scan read{view_, ranges_, at, fields, show, meter_};
   return mode_ == scan_mode::uncached ? read.run_uncached(range) : read.run(range);
 }
 

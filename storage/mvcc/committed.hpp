@@ -25,6 +25,10 @@ public:
       mode_ = mode;
   }
 
+  void set_meter(scan_meter* meter) {
+    meter_ = meter;
+  }
+
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const;
   /// See `snapshot::get_cached`.
   std::optional<errc> get_cached(std::string_view key, std::int64_t at, std::size_t max_bytes,
@@ -46,6 +50,7 @@ private:
   const count_index& counts_;
   range_cache& ranges_;
   scan_mode mode_ = scan_mode::cached;
+  scan_meter* meter_ = nullptr;
 };
 
 } // namespace troupe::mvcc

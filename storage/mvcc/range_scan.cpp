@@ -123,6 +123,8 @@ errc range_scan::scan_engine(const key_range& range, const storage::read_view::s
 }
 
 bool range_scan::show(const key_value_view& kv) {
+  if (meter_ != nullptr)
+    meter_->add(kv.key.size() + kv.value.size());
   stopped_ = !show_(kv);
   return !stopped_;
 }

@@ -2,6 +2,7 @@
 
 #include "storage/engine/engine.hpp"
 #include "storage/mvcc/range_cache.hpp"
+#include "storage/mvcc/scan_meter.hpp"
 #include "storage/mvcc/source.hpp"
 
 #include <cstddef>
@@ -21,8 +22,8 @@ public:
 
   /// The references must outlive the scan. `show` runs without a lock, and may use the store.
   range_scan(const storage::read_view& view, range_cache& cache, std::int64_t at,
-             scan_fields fields, const visitor& show)
-      : view_(view), cache_(cache), at_(at), fields_(fields), show_(show) {}
+             scan_fields fields, const visitor& show, scan_meter* meter)
+      : view_(view), cache_(cache), at_(at), fields_(fields), show_(show), meter_(meter) {}
 
   /// As `source::visit`. Returns errc::compacted after some keys if the engine's floor passes the
   /// revision meanwhile. @throws storage_error data_damaged if the engine lacks a cached key.
@@ -42,6 +43,8 @@ private:
   const std::int64_t at_;
   const scan_fields fields_;
   const visitor& show_;
+  /// May be null.
+  scan_meter* const meter_;
   range_cache::part part_;
   bool stopped_ = false;
   /// The cache memory of the keys so far. Loading ends before the scan would evict its own start.

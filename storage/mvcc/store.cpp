@@ -238,8 +238,10 @@ private:
 
 class store::reader final : public mvcc::snapshot {
 public:
-  explicit reader(const state& of)
-      : of_(of), below_(of.below), compacted_(of.compacted), revision_(of.revision) {}
+  reader(const state& of, scan_meter* meter)
+      : of_(of), below_(of.below), compacted_(of.compacted), revision_(of.revision) {
+    below_.set_meter(meter);
+  }
 
   std::int64_t revision() const override {
     return revision_;
@@ -481,8 +483,8 @@ change_journal& store::journal() const {
   return state_->journal;
 }
 
-std::unique_ptr<mvcc::snapshot> store::snapshot() const {
-  return std::make_unique<reader>(*state_);
+std::unique_ptr<mvcc::snapshot> store::snapshot(scan_meter* meter) const {
+  return std::make_unique<reader>(*state_, meter);
 }
 
 std::unique_ptr<mvcc::pinned> store::pin() const {

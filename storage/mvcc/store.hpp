@@ -7,6 +7,7 @@
 #include "storage/mvcc/event.hpp"
 #include "storage/mvcc/lease_walk.hpp"
 #include "storage/mvcc/pinned.hpp"
+#include "storage/mvcc/scan_meter.hpp"
 #include "storage/mvcc/snapshot.hpp"
 #include "storage/mvcc/source.hpp"
 
@@ -146,7 +147,8 @@ public:
   change_journal& journal() const;
 
   /// What is committed now; see `snapshot`.
-  std::unique_ptr<mvcc::snapshot> snapshot() const;
+  /// @param meter counts the keys that its gets, visits and counts read; outlives it.
+  std::unique_ptr<mvcc::snapshot> snapshot(scan_meter* meter = nullptr) const;
 
   /// The same with all records and all history, for who reads long; see `pinned`.
   std::unique_ptr<mvcc::pinned> pin() const;

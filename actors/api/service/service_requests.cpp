@@ -141,7 +141,7 @@ errc service_core::start_read(const admission& attempt, const judged_request& re
       || reads_.waiting_bytes() + call.body.size() > limits_.max_waiting_bytes)
     return errc::too_many_requests;
   // A running read is bounded only by its client's deadline, and so is a waiting hash.
-  gated_read read{{call.call, call.method, call.body, call.deadline, attempt.sender},
+  gated_read read{{call.call, call.method, call.body, call.deadline, attempt.sender, call.metadata},
                   request.point};
   read.cancellable = is_cancellable(call.method);
   if (!is_hash(call.method)) {
