@@ -61,6 +61,8 @@ constexpr auto shapes = std::to_array<rpc_shape>({
   {rpc_method::election_observe, "v3electionpb.Election", "Observe", false, true},
   {rpc_method::election_resign, "v3electionpb.Election", "Resign", false, false},
   {rpc_method::keys_list, "troupepb.Keys", "List", false, false},
+  {rpc_method::keys_usage, "troupepb.Keys", "Usage", false, false},
+  {rpc_method::keys_decode, "troupepb.Keys", "Decode", false, false},
   {rpc_method::changes_read, "troupepb.Changes", "Read", false, false},
   {rpc_method::relay_keep_alive, "troupepb.Relay", "KeepAlive", true, true},
   {rpc_method::relay_check_watch, "troupepb.Relay", "CheckWatch", false, false},

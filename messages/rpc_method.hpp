@@ -58,6 +58,8 @@ enum class rpc_method : std::uint8_t {
   election_observe,
   election_resign,
   keys_list,
+  keys_usage,
+  keys_decode,
   changes_read,
   relay_keep_alive,
   relay_check_watch,

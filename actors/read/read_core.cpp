@@ -196,6 +196,10 @@ rpc_answer read_core::answer(const read_call& call,
     return transaction(call, *source);
   case rpc_method::keys_list:
     return list(call, *source);
+  case rpc_method::keys_usage:
+    return usage(call, *source);
+  case rpc_method::keys_decode:
+    return decode(call);
   case rpc_method::changes_read:
     return read_changes(call);
   case rpc_method::cluster_member_list:

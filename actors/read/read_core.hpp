@@ -180,6 +180,8 @@ private:
 
   // In read_list.cpp.
   rpc_answer list(const read_call& call, const mvcc::snapshot& source);
+  rpc_answer usage(const read_call& call, const mvcc::snapshot& source);
+  rpc_answer decode(const read_call& call);
 
   // In read_changes.cpp.
   rpc_answer read_changes(const read_call& call);

@@ -181,6 +181,8 @@ void forwarder::classify(open_call& call) {
     traits = traits_of<pb::TxnRequest>(call.start.body);
     break;
   case rpc_method::keys_list:
+  case rpc_method::keys_usage:
+  case rpc_method::keys_decode:
   case rpc_method::changes_read:
     traits = {.lists = true};
     break;

@@ -153,6 +153,8 @@ bool never_writes(rpc_method method) {
   switch (method) {
   case rpc_method::kv_range:
   case rpc_method::keys_list:
+  case rpc_method::keys_usage:
+  case rpc_method::keys_decode:
   case rpc_method::changes_read:
   case rpc_method::relay_check_watch:
   case rpc_method::lease_time_to_live:

@@ -62,6 +62,8 @@ constexpr auto table = std::to_array<route>({
   {"election/observe", rpc_method::election_observe},
   {"election/resign", rpc_method::election_resign},
   {"keys/list", rpc_method::keys_list},
+  {"keys/usage", rpc_method::keys_usage},
+  {"keys/decode", rpc_method::keys_decode},
 });
 
 } // namespace

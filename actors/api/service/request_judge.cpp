@@ -145,6 +145,18 @@ judged_request request_judge::judge_read(const call_event& call) {
     result.serializable = list.serializable();
     return result;
   }
+  case rpc_method::keys_usage: {
+    troupepb::UsageRequest request;
+    auto result = take(request, call.body, nothing_to_refuse);
+    result.serializable = true;
+    return result;
+  }
+  case rpc_method::keys_decode: {
+    troupepb::DecodeRequest request;
+    auto result = take(request, call.body, nothing_to_refuse);
+    result.serializable = true;
+    return result;
+  }
   case rpc_method::changes_read: {
     troupepb::ChangesRequest changes;
     return take(changes, call.body, nothing_to_refuse);

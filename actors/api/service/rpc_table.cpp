@@ -59,6 +59,8 @@ constexpr auto rules = std::to_array<rpc_rule>({
   {rpc_method::election_observe, rpc_path::recipe, rpc_guard::per_message, true, false},
   {rpc_method::election_resign, rpc_path::recipe, rpc_guard::per_message, true, false},
   {rpc_method::keys_list, rpc_path::read, rpc_guard::key_permission, true, false},
+  {rpc_method::keys_usage, rpc_path::read, rpc_guard::key_permission, true, false},
+  {rpc_method::keys_decode, rpc_path::read, rpc_guard::valid_user, true, false},
   {rpc_method::changes_read, rpc_path::read, rpc_guard::root, true, false},
   {rpc_method::relay_keep_alive, rpc_path::recipe, rpc_guard::per_message, true, false},
   {rpc_method::relay_check_watch, rpc_path::watch_check, rpc_guard::optional_user, true, false},

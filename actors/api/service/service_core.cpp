@@ -345,6 +345,8 @@ bool service_core::is_beyond_a_learner(const call_event& call) const {
     v2::Request request;
     return !parse_accepted(request, call.body.view()) || request.quorum();
   }
+  if (call.method == rpc_method::keys_usage || call.method == rpc_method::keys_decode)
+    return false;
   if (call.method == rpc_method::keys_list) {
     troupepb::ListRequest request;
     return !parse_accepted(request, call.body.view()) || !request.serializable();
