@@ -4,6 +4,7 @@
 #include "messages/blob.hpp"
 #include "messages/clock.hpp"
 #include "messages/errc.hpp"
+#include "messages/resolved_user.hpp"
 #include "messages/rpc_method.hpp"
 
 #include <cstdint>
@@ -42,6 +43,8 @@ struct call_metadata {
   bool trusted = false;
   /// Metadata `troupe-relay-path`: ids of the relays that forwarded the call, separated by commas.
   std::string relay_path;
+  /// Set when the service has checked the credentials.
+  resolved_user user = {};
 };
 
 /// Something a client did. Order is kept per call.

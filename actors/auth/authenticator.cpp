@@ -63,6 +63,7 @@ caller_ptr authenticator::identify(const std::shared_ptr<const call_metadata>& m
   else if (!metadata->from_gateway)
     found = {.proven_by = caller::proof::certificate, .user = metadata->common_name};
   found.remote = metadata->remote;
+  metadata->user.set(found.user);
   last_metadata_ = metadata;
   last_time_ = now;
   last_caller_ = std::make_shared<const caller>(std::move(found));

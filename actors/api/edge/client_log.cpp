@@ -1,7 +1,7 @@
 #include "actors/api/edge/client_log.hpp"
 
+#include "actors/runtime/load/request_key.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "messages/varint.hpp"
 
 #include <fmt/format.h>
 #include <string_view>
@@ -28,24 +28,6 @@ std::string_view log_message_of(client_warning::what kind) {
     break;
   }
   return "reset stream of slow client";
-}
-
-/// Returns the first length-delimited field with this number among the leading fields of `message`.
-std::string_view first_bytes_field(std::string_view message, std::uint64_t number) {
-  constexpr std::uint64_t length_delimited = 2;
-  constexpr int max_fields = 512;
-  std::uint64_t tag = 0;
-  std::uint64_t size = 0;
-  for (int i = 0; i < max_fields && take_varint(message, tag) && take_varint(message, size); ++i) {
-    if (tag % 8 == 0)
-      continue;
-    if (tag % 8 != length_delimited || size > message.size())
-      break;
-    if (tag / 8 == number)
-      return message.substr(0, size);
-    message.remove_prefix(size);
-  }
-  return {};
 }
 
 std::string quoted_key(std::string_view key) {

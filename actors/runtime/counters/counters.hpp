@@ -2,6 +2,7 @@
 
 #include "actors/runtime/counters/counter.hpp"
 #include "actors/runtime/counters/recent_events.hpp"
+#include "actors/runtime/load/load_tracker.hpp"
 #include "messages/alarms.hpp"
 #include "messages/clock.hpp"
 #include "messages/errc.hpp"
@@ -14,6 +15,7 @@
 #include <cstdint>
 #include <iterator>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -341,6 +343,8 @@ struct node_counters {
   alarm_gauges alarms;
   maintenance_counters maintenance;
   health_counters health;
+  /// Never null.
+  std::shared_ptr<load_tracker> load = std::make_shared<load_tracker>();
 };
 
 } // namespace troupe::metrics

@@ -1,0 +1,92 @@
+#include "actors/runtime/load/request_key.hpp"
+
+#include "messages/varint.hpp"
+
+#include <cstddef>
+#include <initializer_list>
+
+namespace troupe {
+
+namespace {
+
+/// Returns the first field that is present. Each path has the field numbers of nested messages.
+std::string_view first_of_paths(std::string_view message,
+                                std::initializer_list<std::initializer_list<unsigned>> paths) {
+  for (const auto& path : paths) {
+    auto field = message;
+    for (const auto number : path)
+      field = first_bytes_field(field, number);
+    if (!field.empty())
+      return field;
+  }
+  return {};
+}
+
+/// Returns `key` up to and including the first slash at or after `from`, or all of it.
+std::string_view through_slash(std::string_view key, std::size_t from) {
+  const auto slash = key.find('/', from);
+  return slash == std::string_view::npos ? key : key.substr(0, slash + 1);
+}
+
+} // namespace
+
+std::string_view first_bytes_field(std::string_view message, std::uint64_t number) {
+  constexpr std::uint64_t length_delimited = 2;
+  constexpr int max_fields = 512;
+  std::uint64_t tag = 0;
+  std::uint64_t size = 0;
+  for (int i = 0; i < max_fields && take_varint(message, tag) && take_varint(message, size); ++i) {
+    if (tag % 8 == 0)
+      continue;
+    if (tag % 8 != length_delimited || size > message.size())
+      break;
+    if (tag / 8 == number)
+      return message.substr(0, size);
+    message.remove_prefix(size);
+  }
+  return {};
+}
+
+std::string_view first_key_of(rpc_method method, std::string_view message) {
+  using enum rpc_method;
+  switch (method) {
+  case kv_range:
+  case kv_range_stream:
+  case kv_put:
+  case kv_delete_range:
+  case keys_list:
+  case keys_usage:
+  case lock_lock:
+  case lock_unlock:
+  case election_campaign:
+  case election_leader:
+  case election_observe:
+    return first_bytes_field(message, 1);
+  case kv_txn: // the range, put or delete of `success`, else `compare`
+    return first_of_paths(message, {{2, 1, 1}, {2, 2, 1}, {2, 3, 1}, {1, 3}});
+  case watch_watch: // `events.kv`, else `create_request`
+    return first_of_paths(message, {{11, 2, 1}, {1, 1}});
+  case v2_read:
+  case v2_write:
+    return first_bytes_field(message, 2);
+  default:
+    return {};
+  }
+}
+
+std::string_view load_prefix_of(std::string_view key) {
+  const auto folder = through_slash(key, 1);
+  if (!folder.ends_with('/'))
+    return key.substr(0, key.find_first_of("0123456789", 1));
+  if (folder != "/registry/")
+    return folder;
+  const auto second = through_slash(key, folder.size());
+  const bool is_api_group = second.find('.') != std::string_view::npos;
+  return is_api_group ? through_slash(key, second.size()) : second;
+}
+
+std::string_view load_subprefix_of(std::string_view key) {
+  return through_slash(key, load_prefix_of(key).size());
+}
+
+} // namespace troupe

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace troupe::metrics {
+
+/// Finds the heaviest names of a stream in fixed memory, by the Space-Saving algorithm. It holds
+/// every name with more than 1/`capacity` of the total. Not thread-safe.
+class space_saving {
+public:
+  static constexpr std::size_t capacity = 128;
+
+  struct entry {
+    std::string name;
+    /// Since the name entered the table: a lower bound that is short by at most 1/`capacity` of
+    /// the total. The usual upper bound would make a name that was seen once look heavy.
+    std::uint64_t amount = 0;
+  };
+
+  void add(std::string_view name, std::uint64_t amount) {
+    const auto hash = std::hash<std::string_view>{}(name);
+    std::size_t slot = 0;
+    while (slot < hashes_.size() && (hashes_[slot] != hash || entries_[slot].name != name))
+      ++slot;
+    if (slot == capacity) {
+      slot = static_cast<std::size_t>(std::ranges::min_element(bounds_) - bounds_.begin());
+      hashes_[slot] = hash;
+      entries_[slot].name = name;
+      entries_[slot].amount = 0;
+    } else if (slot == hashes_.size()) {
+      hashes_.push_back(hash);
+      bounds_.push_back(0);
+      entries_.push_back({std::string{name}});
+    }
+    bounds_[slot] += amount;
+    entries_[slot].amount += amount;
+  }
+
+  const std::vector<entry>& entries() const {
+    return entries_;
+  }
+
+private:
+  // Parallel arrays keep the two linear searches within a few cache lines.
+  std::vector<std::size_t> hashes_;
+  /// Upper bounds: a name inherits the bound of the one that it replaces.
+  std::vector<std::uint64_t> bounds_;
+  std::vector<entry> entries_;
+};
+
+} // namespace troupe::metrics
