@@ -119,6 +119,7 @@ std::vector<rpc_answer> read_core::go_on(open_backups::iterator backup, bool can
 }
 
 std::vector<rpc_answer> read_core::on_tick(time_point now) {
+  spare_buffers_.clear();
   std::vector<rpc_answer> given_up;
   std::erase_if(backups_, [&](const auto& open) {
     if (!open.second.stream || now - open.second.last_taken < backup_patience)

@@ -97,19 +97,30 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
         answers.push_back(refuse_with(call.call, errc::too_many_requests));
       continue;
     }
-    auto answer = call.method == rpc_method::maintenance_snapshot ? start_backup(call, time)
-                                                                  : answer_newest(call, source);
-    if (std::exchange(left_, false))
+    const bool is_backup = call.method == rpc_method::maintenance_snapshot;
+    if (scheduler_ && !is_backup) {
+      queue_read(call, time);
       continue;
-    answer.only_read = answer.ends;
-    answers.push_back(std::move(answer));
-    bytes += answers.back().message.size();
+    }
+    auto answer = is_backup ? start_backup(call, time) : answer_newest(call, source);
+    bytes += answer.message.size();
+    add_answer(call, std::move(answer), answers);
     if (bytes >= portion_bytes) {
       send(std::exchange(answers, {}));
       bytes = 0;
     }
   }
   send(std::move(answers));
+}
+
+void read_core::add_answer(const read_call& call, rpc_answer answer,
+                           std::vector<rpc_answer>& answers) {
+  if (std::exchange(left_, false))
+    return;
+  answer.only_read = answer.ends;
+  if (const auto& user = caller_of(call.sender).user; !user.empty())
+    answer.user = client_named(user);
+  answers.push_back(std::move(answer));
 }
 
 void read_core::sample_disk_reads(time_point now) {
@@ -155,19 +166,25 @@ std::optional<rpc_answer> read_core::answer_from_memory(const read_call& call,
 std::vector<rpc_answer> read_core::on(const read_stream_event& event, time_point now) {
   if (auto backup = backups_.find(event.call); backup != backups_.end())
     return go_on(backup, event.cancelled, now);
-  if (event.cancelled)
-    hashes_.forget(event.call);
-  auto found = streams_.find(event.call);
-  if (found == streams_.end())
-    return {};
+  std::vector<rpc_answer> answers;
   if (event.cancelled) {
-    streams_.erase(found);
-    return {};
+    hashes_.forget(event.call);
+    close_stream(event.call);
+  } else if (const auto flow = stream_flows_.find(event.call); flow != stream_flows_.end()) {
+    queue_part(flow->second, event.call);
+  } else {
+    continue_stream(event.call, answers);
   }
-  std::vector<rpc_answer> answers{next_part(event.call, found->second)};
+  return answers;
+}
+
+void read_core::continue_stream(call_id call, std::vector<rpc_answer>& answers) {
+  const auto found = streams_.find(call);
+  if (found == streams_.end())
+    return;
+  answers.push_back(next_part(call, found->second));
   if (answers.back().ends)
     streams_.erase(found);
-  return answers;
 }
 
 rpc_answer read_core::answer_newest(const read_call& call,

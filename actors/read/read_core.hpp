@@ -2,6 +2,7 @@
 
 #include "actors/lease/lease_permissions.hpp"
 #include "actors/read/hash_queue.hpp"
+#include "actors/read/read_scheduler.hpp"
 #include "actors/runtime/counters/meter.hpp"
 #include "messages/ids.hpp"
 #include "messages/proto/rpc.pb.h"
@@ -51,8 +52,8 @@ struct converted_snapshot {
   bool store_is_damaged = false;
 };
 
-/// Answers reads, all of one batch from one snapshot. Holds the snapshots of streamed answers
-/// between their parts.
+/// Answers reads: all of a batch at once from one snapshot, or each in slices. Holds the snapshots
+/// of streamed responses between their parts.
 class read_core {
 public:
   /// A streamed answer comes in parts of about this size.
@@ -102,6 +103,17 @@ public:
     return std::exchange(long_, {});
   }
 
+  /// From now on `on` queues reads and the parts of streams for `run_slice`. The core must not be
+  /// moved afterwards, and the clock given to `on` must stay valid.
+  void run_in_slices(const slice_limits& limits);
+
+  bool has_queued_reads() const {
+    return scheduler_ && !(scheduler_->empty() && finished_.empty());
+  }
+
+  /// Runs the next slice, and returns the responses that are complete. @pre has_queued_reads().
+  std::vector<rpc_answer> run_slice();
+
   using converter = std::function<void(call_id, convert_snapshot)>;
 
   /// From now on, hands each backup to `start`, and answers its call after `on_converted`.
@@ -144,7 +156,7 @@ public:
     return hashes_.found_damage() || std::exchange(backup_found_damage_, false);
   }
 
-  /// Ends the backups that nobody takes.
+  /// Ends the backups whose clients do not read, and frees spare buffers.
   std::vector<rpc_answer> on_tick(time_point now);
 
 private:
@@ -159,6 +171,19 @@ private:
   };
 
   using open_backups = std::map<call_id, open_backup>;
+
+  struct range_buffers {
+    etcdserverpb::RangeRequest request;
+    etcdserverpb::RangeResponse response;
+    range_encoder keys;
+  };
+
+  static constexpr std::size_t max_spare_buffers = 16;
+
+  /// Appends the response to `answers`, unless the call was left to another reader.
+  void add_answer(const read_call& call, rpc_answer answer, std::vector<rpc_answer>& answers);
+  /// Appends the next part of a stream, if the stream still exists.
+  void continue_stream(call_id call, std::vector<rpc_answer>& answers);
 
   /// A snapshot does not hold on to its history: where a compaction took it away meanwhile, the
   /// call and those after it are answered from a newer one.
@@ -177,6 +202,13 @@ private:
   void note_duration(std::string_view prefix, const Request& request,
                      std::chrono::nanoseconds took) const;
   rpc_answer member_list(const read_call& call);
+
+  // In read_slices.cpp.
+  void queue_read(const read_call& call, const clock& time);
+  void queue_part(flow_id flow, call_id call);
+  void schedule(flow_id flow, call_id call, std::size_t request_bytes, std::function<void()> read);
+  void close_stream(call_id call);
+  void suspend_read();
 
   // In read_list.cpp.
   rpc_answer list(const read_call& call, const mvcc::snapshot& source);
@@ -249,6 +281,14 @@ private:
   etcdserverpb::RangeRequest range_request_;
   etcdserverpb::RangeResponse range_response_;
   range_encoder range_keys_;
+  /// Replace those three while a read is suspended.
+  std::vector<range_buffers> spare_buffers_;
+
+  /// Of the range streams that are queued or open.
+  std::map<call_id, flow_id> stream_flows_;
+  std::vector<rpc_answer> finished_;
+  /// Null unless reads run in slices. Last, because suspended reads refer to the other members.
+  std::unique_ptr<read_scheduler> scheduler_;
 };
 
 } // namespace troupe::read

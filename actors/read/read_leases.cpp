@@ -43,6 +43,7 @@ rpc_answer read_core::attached_keys(const read_call& call, const mvcc::snapshot&
   view->visit(storage::family::lease, attached.begin, attached.end,
               [&](std::string_view attachment, std::string_view) {
                 const auto key = mvcc::attached_key(attachment);
+                scanned_->add(key.size());
                 response.add_keys(std::string{key});
                 return room.take(key.size());
               });
@@ -60,11 +61,13 @@ rpc_answer read_core::lease_list(const read_call& call) {
     return leave(call);
   const auto view = engine_.snapshot();
   const auto state = shared_auth_->get();
-  for (const auto& listed : response.leases())
+  for (const auto& listed : response.leases()) {
+    scanned_->add(0);
     if (const auto denial = auth::check_lease(*state, caller_of(call.sender), auth::access::read,
                                               *view, {listed.id()});
         denial != errc::none)
       return deny(call, denial);
+  }
   return reply_with(call.call, call.body);
 }
 

@@ -10,6 +10,33 @@
 
 namespace troupe::read {
 
+namespace {
+
+/// A slice of a hash is this much longer than one of reads, and each gets half of the thread.
+constexpr std::size_t turns_per_hash_slice =
+  hash_queue::slice_records * mvcc::scan_meter::work_per_key / slice_limits{}.slice_work;
+
+/// Runs a slice unless one is scheduled, and passes on the reads that the core has left.
+void continue_reads(reader_actor::stateful_pointer<reader_state> self) {
+  auto& host = *self->state.host;
+  if (!host.slicing && host.core.has_queued_reads()) {
+    host.edges.send(host.core.run_slice());
+    host.slicing = host.core.has_queued_reads();
+    if (host.slicing)
+      self->send(self, read_slice{});
+  }
+  auto calls = host.core.take_long();
+  const auto parts = std::min(calls.size(), host.delegates.size());
+  for (std::size_t first = 0; first < parts; ++first) {
+    auto part = host.newest;
+    for (auto i = first; i < calls.size(); i += parts)
+      part.calls.push_back(std::move(calls[i]));
+    self->send(host.delegates[host.next_delegate++ % host.delegates.size()], std::move(part));
+  }
+}
+
+} // namespace
+
 std::int64_t disk_reads_of_thread() {
   rusage usage{};
   ::getrusage(RUSAGE_THREAD, &usage);
@@ -32,14 +59,8 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
       host.core.on(batch, *host.time,
                    [&](std::vector<rpc_answer>&& answers) { host.edges.send(std::move(answers)); });
       report_damage();
-      auto calls = host.core.take_long();
-      const auto parts = std::min(calls.size(), host.delegates.size());
-      for (std::size_t first = 0; first < parts; ++first) {
-        read_batch part{{}, batch.raft, batch.applied};
-        for (auto i = first; i < calls.size(); i += parts)
-          part.calls.push_back(std::move(calls[i]));
-        self->send(host.delegates[host.next_delegate++ % host.delegates.size()], std::move(part));
-      }
+      host.newest = {{}, batch.raft, batch.applied};
+      continue_reads(self);
       if (host.core.hashing() && !std::exchange(host.hashing, true))
         self->send(self, hash_slice{});
     },
@@ -47,7 +68,13 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
       auto& host = *self->state.host;
       host.edges.send(host.core.on(event, host.time->now()));
       report_damage();
+      continue_reads(self);
     },
+    [=](read_slice) {
+      self->state.host->slicing = false;
+      continue_reads(self);
+    },
+    [=](const slice_limits& limits) { self->state.host->core.run_in_slices(limits); },
     [=](const lease::renewal_check_request& request) { return self->state.host->core.on(request); },
     [=](const tick&) {
       auto& host = *self->state.host;
@@ -55,7 +82,7 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
     },
     [=](hash_slice) {
       auto& host = *self->state.host;
-      if (host.core.hashing())
+      if (host.core.hashing() && (!host.slicing || ++host.hash_turns % turns_per_hash_slice == 0))
         host.edges.send(host.core.hash_on(host.time->now()));
       report_damage();
       host.hashing = host.core.hashing();

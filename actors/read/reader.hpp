@@ -10,8 +10,11 @@
 
 namespace troupe::read {
 
-/// To itself: the next slice of a hash; what has come meanwhile is answered first.
+/// To itself: runs the next slice of a hash, after the messages that have arrived meanwhile.
 struct hash_slice {};
+
+/// The same for the queued reads.
+struct read_slice {};
 
 /// Introduces who is told when the state turns out to be damaged.
 struct tell_damage {
@@ -58,7 +61,9 @@ using reader_actor = caf::typed_actor<
   // Introduces an edge.
   caf::reacts_to<service::edge_joined>, caf::reacts_to<hash_slice>, caf::reacts_to<tell_damage>,
   caf::reacts_to<check_store>, caf::reacts_to<leave_long_reads>, caf::reacts_to<leave_cold_reads>,
-  caf::reacts_to<use_etcd_snapshots>>;
+  caf::reacts_to<use_etcd_snapshots>, caf::reacts_to<read_slice>,
+  // Makes the reader share its thread fairly among clients.
+  caf::reacts_to<slice_limits>>;
 
 struct reader_host {
   reader_host(read_core core, std::shared_ptr<const clock> time)
@@ -69,6 +74,11 @@ struct reader_host {
   service::answer_router edges;
   /// A `hash_slice` is under way.
   bool hashing = false;
+  /// A `read_slice` is under way.
+  bool slicing = false;
+  std::size_t hash_turns = 0;
+  /// The status of the newest batch, without its calls.
+  read_batch newest;
   tell_damage damage;
   /// Take the reads that the core leaves, in turn.
   std::vector<caf::typed_actor<caf::reacts_to<read_batch>>> delegates;
@@ -90,6 +100,8 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::use_etcd_snapshots)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::hash_slice)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::read_slice)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::slice_limits)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::tell_damage)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::check_store)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::read::leave_long_reads)

@@ -312,9 +312,11 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     for (const auto& reader : point_readers)
       caf::anon_send(reader, cold);
   }
-  for (int i = 0; i < 2; ++i)
+  for (int i = 0; i < 2; ++i) {
     core.readers.push_back(
       spawn_reader(system, threads.detach_list_readers, config, data, meter, core, time));
+    caf::anon_send(core.readers.back(), read::slice_limits{});
+  }
   if (config.etcd_snapshots)
     caf::anon_send(core.readers.back(), read::use_etcd_snapshots{data.directory});
   caf::anon_send(core.readers.back(), read::leave_long_reads{*(core.readers.end() - 2)});
