@@ -133,7 +133,10 @@ public:
 
   /// The applied and the flushed entry, as of the last result.
   applied progress() const {
-    return skipped_ ? applied{.upto = *skipped_, .flushed = {}, .alarms = {}} : store_.progress;
+    auto result =
+      skipped_ ? applied{.upto = *skipped_, .flushed = {}, .alarms = {}} : store_.progress;
+    result.answered_writes = pending_.taken();
+    return result;
   }
 
   const apply_identity& identity() const {

@@ -40,6 +40,11 @@ public:
     return waiting_;
   }
 
+  /// How many calls have left the table.
+  std::uint64_t taken() const {
+    return taken_;
+  }
+
 private:
   struct slot {
     awaited_call awaited;
@@ -54,6 +59,7 @@ private:
   /// waits; those that were taken before their turn stay until it has gone.
   std::deque<slot> calls_;
   std::size_t waiting_ = 0;
+  std::uint64_t taken_ = 0;
   std::uint64_t newest_ = 0;
   time_point last_deadline_ = time_point::min();
 };

@@ -263,18 +263,14 @@ void service_core::on(auth::password_job done, time_point now, service_output& o
 void service_core::propose_auth(const auth::password_job& job, time_point now,
                                 service_output& out) {
   const auto body = job.command.SerializeAsString();
-  if (!may_park(body.size())) {
-    out.answers.push_back(refuse_with(job.call, errc::too_many_requests));
-    return;
-  }
   blob response_tail;
   if (!job.token.empty()) {
     etcdserverpb::AuthenticateResponse response;
     response.set_token(job.token);
     response_tail = blob{response.SerializeAsString()};
   }
-  submit(job.call, entry_kind::command,
-         auth::encode_with_caller(*job.sender, command_kind::auth, body), now, out,
+  submit(job.call, nullptr, job.sender,
+         {.payload = auth::encode_with_caller(*job.sender, command_kind::auth, body)}, now, out,
          std::move(response_tail));
 }
 

@@ -48,7 +48,7 @@ std::vector<call_event>& sink_of(rpc_method method, service_output& out) {
 
 service_core::service_core(service_limits limits, catch_up replay)
     : limits_(std::move(limits)), replay_(replay), reads_(replay.applied(), replay.done()),
-      parked_(limits_.max_parked_writes, limits_.max_waiting_bytes), chance_(~limits_.seed),
+      writes_(limits_.write_window_bytes), chance_(~limits_.seed),
       early_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
       held_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
       role_checks_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
@@ -223,6 +223,8 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
 void service_core::on(const applied& done, service_output& out) {
   replay_.on_applied(done.upto);
   alarms_ = done.alarms;
+  writes_.on_answered(done.answered_writes);
+  admit_writes(out);
   if (replay_.done()) {
     for (const auto& event : early_.take())
       dispatch(event, false, now_, out);
@@ -239,11 +241,7 @@ void service_core::on(const raft_status& status, time_point now, service_output&
   if (news)
     if (auto command = own_.for_new_leader())
       submit(std::move(*command), out);
-  if (known)
-    for (auto& [write, caller] : parked_.take()) {
-      out.to_await.push_back(std::move(caller));
-      out.to_propose.push_back(std::move(write));
-    }
+  admit_writes(out);
   moves_.on(status, out.answers);
   if (known && held_.size() != 0) {
     const auto events = held_.take();
@@ -275,11 +273,7 @@ void service_core::on_tick(time_point now, service_output& out) {
   for (const auto& call : early_.expire(now))
     out.answers.push_back(
       refuse_with(call, raft_.leader == member_id{} ? errc::no_leader : errc::timeout));
-  // As in etcd. clientv3 repeats a write after this status, so no proposed write may get it.
-  for (const auto& call : parked_.expire(now)) {
-    out.answers.push_back(refuse_with(call, errc::deadline_exceeded));
-    ++out.writes_without_leader;
-  }
+  expire_writes(now, out);
   moves_.expire(now, out.answers);
   if (raft_.leader != member_id{})
     if (auto command = own_.on_tick(now))

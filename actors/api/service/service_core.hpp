@@ -4,10 +4,10 @@
 #include "actors/api/service/early_calls.hpp"
 #include "actors/api/service/grpc_health.hpp"
 #include "actors/api/service/own_member.hpp"
-#include "actors/api/service/parked_writes.hpp"
 #include "actors/api/service/read_gate.hpp"
 #include "actors/api/service/request_judge.hpp"
 #include "actors/api/service/rpc_table.hpp"
+#include "actors/api/service/write_queue.hpp"
 #include "actors/auth/authenticator.hpp"
 #include "actors/auth/password_queue.hpp"
 #include "messages/feature_commands.hpp"
@@ -84,14 +84,15 @@ struct service_limits {
   std::uint32_t probe_edge = std::numeric_limits<std::uint32_t>::max();
   /// For ids of leases where the client leaves the choice.
   std::uint64_t seed = 0;
-  /// Writes that may wait for a leader; one more is refused.
+  /// Writes that may wait for a leader; beyond that, the heaviest client's are refused.
   std::size_t max_parked_writes = 5'000;
   /// Reads that may wait for a read round or for the applier; one more is refused. The same bound
-  /// applies to the events of calls that wait for log replay, and of require-leader calls.
+  /// applies to the events of calls that wait for log replay, and of require-leader calls, and to
+  /// writes that wait for `write_window_bytes`.
   std::size_t max_waiting_reads = 200'000;
   /// Not empty: this member has nothing to serve from. Every call is refused with this text.
   std::string out_of_service = {};
-  /// Bytes of the requests in each of these queues.
+  /// Bytes of the requests in each of these queues; twice as many for those writes.
   std::size_t max_waiting_bytes = std::size_t{64} << 20;
   /// Written into the log entry of each transaction, once the cluster feature level allows it.
   txn_read_limit txn_reads;
@@ -103,6 +104,10 @@ struct service_limits {
   auth::token_settings tokens;
   std::uint32_t bcrypt_cost = 10;
   std::size_t password_workers = 1;
+  /// The cost of the writes in flight, at which further ones wait; see `write_queue`.
+  std::size_t write_window_bytes = std::size_t{32} << 20;
+  /// Selects the commands that do not wait for the window. May be null.
+  bool (*has_priority)(const blob& command) = nullptr;
 };
 
 /// Says what becomes of each call: refuses what must not be, turns writes into proposals and reads
@@ -220,10 +225,13 @@ private:
   /// When nobody waits for a read any more.
   time_point read_deadline(const call_event& call, time_point now) const;
   void release(service_output& out);
-  /// Whether a write of so many bytes finds room where it may have to wait for a leader.
-  bool may_park(std::size_t bytes) const;
-  void submit(call_id call, entry_kind kind, blob payload, time_point now, service_output& out,
-              blob response_tail = {});
+  /// Proposes a client's write, or queues it. `metadata` may be null.
+  void submit(call_id call, const call_metadata* metadata, const caller_ptr& sender, proposal write,
+              time_point now, service_output& out, blob response_tail = {});
+  void send_write(pending_write next, service_output& out);
+  /// Proposes the queued writes that fit into the window.
+  void admit_writes(service_output& out);
+  void expire_writes(time_point now, service_output& out);
   /// A command for which no client waits.
   void submit(blob command, service_output& out);
 
@@ -268,7 +276,9 @@ private:
   own_member own_;
   /// Members that have published something of themselves.
   std::vector<member_id> started_;
-  parked_writes parked_;
+  write_queue writes_;
+  /// Of the write that was proposed last.
+  time_point write_deadline_ = time_point::min();
   leader_moves moves_;
   /// Draws the ids of new members.
   std::mt19937_64 chance_;

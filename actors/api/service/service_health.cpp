@@ -16,7 +16,7 @@ void service_core::on(const member_health& health, service_output& out) {
       out.answers.push_back(refuse_with(call, errc::not_serving));
   };
   if (!health_.writable) {
-    refuse(parked_.expire(all));
+    refuse(writes_.expire(all));
     refuse(passwords_.expire(all));
   }
   if (health_.serving)

@@ -137,8 +137,12 @@ errc service_core::start_read(const admission& attempt, const judged_request& re
   const auto& call = attempt.call;
   if (!health_.serving && !(request.serializable && replay_.done()))
     return errc::not_serving;
-  if (reads_.waiting() >= limits_.max_waiting_reads
-      || reads_.waiting_bytes() + call.body.size() > limits_.max_waiting_bytes)
+  // Lists leave room for gets, which include health checks.
+  const auto usable = [&](std::size_t limit) {
+    return request.point ? limit : limit - (limit / 8);
+  };
+  if (reads_.waiting() >= usable(limits_.max_waiting_reads)
+      || reads_.waiting_bytes() + call.body.size() > usable(limits_.max_waiting_bytes))
     return errc::too_many_requests;
   // A running read is bounded only by its client's deadline, and so is a waiting hash.
   gated_read read{{call.call, call.method, call.body, call.deadline, attempt.sender, call.metadata},
@@ -160,8 +164,6 @@ errc service_core::start_read(const admission& attempt, const judged_request& re
 errc service_core::propose(const admission& attempt, const judged_request& request, time_point now,
                            service_output& out) {
   const auto& call = attempt.call;
-  if (!may_park(call.body.size()))
-    return errc::too_many_requests;
   auto kind = command_of(call.method);
   auto verdict = check_proposal_size(kind, call.body.size(), limits_.max_request_bytes);
   if (verdict == errc::none)
@@ -182,27 +184,58 @@ errc service_core::propose(const admission& attempt, const judged_request& reque
     payload = named ? auth::encode_with_caller(caller_of(attempt.sender), kind, body)
                     : encode_command(kind, body);
   }
-  submit(call.call, entry_kind::command, std::move(payload), now, out);
+  submit(call.call, call.metadata.get(), attempt.sender, {.payload = std::move(payload)}, now, out);
   return errc::none;
 }
 
-bool service_core::may_park(std::size_t bytes) const {
-  return raft_.leader != member_id{} || parked_.has_room(bytes);
-}
-
-void service_core::submit(call_id call, entry_kind kind, blob payload, time_point now,
-                          service_output& out, blob response_tail) {
+void service_core::submit(call_id call, const call_metadata* metadata, const caller_ptr& sender,
+                          proposal write, time_point now, service_output& out, blob response_tail) {
   if (!health_.writable) {
     out.answers.push_back(refuse_with(call, errc::not_serving));
     return;
   }
-  ++counter_;
-  awaited_call caller{counter_, call, now + limits_.request_timeout, std::move(response_tail)};
-  proposal write{counter_, kind, std::move(payload)};
-  if (raft_.leader == member_id{})
-    return parked_.add(std::move(write), std::move(caller));
-  out.to_await.push_back(std::move(caller));
-  out.to_propose.push_back(std::move(write));
+  const bool has_leader = raft_.leader != member_id{};
+  const bool passes = writes_.is_open() || write.kind == entry_kind::configuration
+                      || (limits_.has_priority != nullptr && limits_.has_priority(write.payload));
+  pending_write next{std::move(write),
+                     {0, call, now + limits_.request_timeout, std::move(response_tail)}};
+  if (has_leader && passes)
+    return send_write(std::move(next), out);
+  writes_.add(flow_of(call, metadata, sender), std::move(next));
+  const auto dropped = has_leader
+                         ? writes_.trim(limits_.max_waiting_reads, 2 * limits_.max_waiting_bytes)
+                         : writes_.trim(limits_.max_parked_writes, limits_.max_waiting_bytes);
+  for (const auto& each : dropped)
+    out.answers.push_back(refuse_with(each, errc::too_many_requests));
+}
+
+void service_core::send_write(pending_write next, service_output& out) {
+  next.write.counter = next.caller.counter = ++counter_;
+  // The applier needs deadlines in order, so a write that was overtaken gets more time.
+  next.caller.deadline = write_deadline_ = std::max(write_deadline_, next.caller.deadline);
+  writes_.on_proposed(next.write);
+  out.to_await.push_back(std::move(next.caller));
+  out.to_propose.push_back(std::move(next.write));
+}
+
+void service_core::admit_writes(service_output& out) {
+  if (raft_.leader != member_id{})
+    while (auto next = writes_.take())
+      send_write(std::move(*next), out);
+}
+
+void service_core::expire_writes(time_point now, service_output& out) {
+  if (raft_.leader != member_id{}) {
+    // A write that is proposed just before its timeout would end with an unknown outcome.
+    for (const auto& call : writes_.expire(now + (limits_.request_timeout / 4)))
+      out.answers.push_back(refuse_with(call, errc::too_many_requests));
+    return;
+  }
+  // As in etcd. clientv3 repeats a write after this status, so no proposed write may get it.
+  for (const auto& call : writes_.expire(now)) {
+    out.answers.push_back(refuse_with(call, errc::deadline_exceeded));
+    ++out.writes_without_leader;
+  }
 }
 
 void service_core::submit(blob command, service_output& out) {
@@ -212,13 +245,12 @@ void service_core::submit(blob command, service_output& out) {
 void service_core::change_members(const call_event& call, time_point now, service_output& out) {
   // A random 63-bit member id, never 0; collisions are negligible.
   auto wanted = change_of(call.method, call.body, {chance_() | 1});
-  if (wanted.error == errc::none && !may_park(call.body.size()))
-    wanted.error = errc::too_many_requests;
   wanted.change.started = started_;
   if (wanted.error != errc::none)
     out.answers.push_back(refuse_with(call.call, wanted.error, std::move(wanted.detail)));
   else
-    submit(call.call, entry_kind::configuration, encode(wanted.change), now, out);
+    submit(call.call, call.metadata.get(), nullptr,
+           {.kind = entry_kind::configuration, .payload = encode(wanted.change)}, now, out);
 }
 
 void service_core::start_transfer(const call_event& call, time_point now, service_output& out) {

@@ -192,6 +192,8 @@ service::service_core service_core_of(const node_config& config, const opened_da
   limits.request_timeout = request_timeout(config);
   limits.round_retry = round_retry(config);
   limits.leader_wait = election_timeout(config);
+  if (config.prioritize_revocations)
+    limits.has_priority = is_lease_revocation;
   limits.probe_edge = probe_edge;
   limits.min_lease_seconds = min_lease_seconds(config);
   limits.seed = seed_of(config, data);
