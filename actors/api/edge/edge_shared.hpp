@@ -20,6 +20,8 @@ struct postponed_read {
   std::int32_t stream = 0;
   /// Size of the dropped response.
   std::size_t bytes = 0;
+  /// See `flow_id`.
+  std::uint64_t client = 0;
 };
 
 /// Logged for a stream or connection that is evicted from the output budget.
@@ -38,7 +40,7 @@ struct edge_shared {
   request_account::total_ptr under_way = std::make_shared<std::atomic<std::size_t>>();
   /// Unsent responses of the whole node. Never null.
   std::shared_ptr<output_budget> output = std::make_shared<output_budget>();
-  /// Oldest first; at most one per open stream.
+  /// At most one per open stream.
   std::vector<postponed_read> postponed_reads;
   /// The broker logs and clears these after each round.
   std::vector<client_warning> warnings;

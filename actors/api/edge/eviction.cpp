@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 #include <functional>
+#include <map>
+#include <utility>
 
 namespace troupe {
 
@@ -25,7 +27,12 @@ std::vector<output_holder> choose_evictions(std::vector<output_holder> holders,
     if (!holder.is_watch && !is_stalled(holder, now))
       subtract(holder.bytes);
   std::erase_if(holders, [&](const auto& holder) { return !is_stalled(holder, now); });
-  std::ranges::stable_sort(holders, std::greater{}, &output_holder::bytes);
+  std::map<std::uint64_t, std::size_t> by_client;
+  for (const auto& holder : holders)
+    by_client[holder.client] += holder.bytes;
+  std::ranges::stable_sort(holders, std::greater{}, [&](const output_holder& holder) {
+    return std::pair{by_client.at(holder.client), holder.bytes};
+  });
   std::vector<output_holder> result;
   for (const auto& holder : holders) {
     if ((excess > 0 && holder.bytes > 0) || (holder.oversized && shortage.oversized)) {
@@ -34,6 +41,18 @@ std::vector<output_holder> choose_evictions(std::vector<output_holder> holders,
     }
   }
   return result;
+}
+
+void sort_lightest_first(std::vector<postponed_read>& reads, const output_budget& budget) {
+  std::map<std::uint64_t, std::size_t> by_client;
+  std::map<std::uint64_t, std::size_t> by_connection;
+  for (const auto& read : reads) {
+    by_client.try_emplace(read.client, budget.held_by(read.client)).first->second += read.bytes;
+    by_connection[read.connection] += read.bytes;
+  }
+  std::ranges::stable_sort(reads, {}, [&](const postponed_read& read) {
+    return std::pair{by_client.at(read.client), by_connection.at(read.connection)};
+  });
 }
 
 } // namespace troupe

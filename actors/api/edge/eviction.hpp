@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/api/edge/edge_shared.hpp"
 #include "actors/runtime/port/output_budget.hpp"
 #include "messages/clock.hpp"
 
@@ -22,12 +23,19 @@ struct output_holder {
   bool is_watch = false;
   /// When its client last accepted bytes.
   time_point last_progress;
+  /// `client_at` its address.
+  std::uint64_t client = 0;
 };
 
-/// Chooses the holders to evict during a shortage: as few as possible, largest first, and only
-/// those whose client has read nothing for 1 s (watches) or 5 s (other calls).
+/// Chooses the holders to evict during a shortage: the heaviest client's first, and of those the
+/// largest. It takes only those whose client has read nothing for 1 s (watches) or 5 s (other
+/// calls).
 std::vector<output_holder> choose_evictions(std::vector<output_holder> holders,
                                             const output_budget& budget, output_shortage shortage,
                                             time_point now);
+
+/// Sorts reads for their retry: by the bytes that their client holds and waits for, then by those
+/// that their connection waits for. The reads of one connection and client keep their order.
+void sort_lightest_first(std::vector<postponed_read>& reads, const output_budget& budget);
 
 } // namespace troupe

@@ -2,6 +2,7 @@
 
 #include "actors/api/edge/http1_parser.hpp"
 #include "actors/api/edge/http_message.hpp"
+#include "actors/runtime/fairness/flow_id.hpp"
 
 #include <algorithm>
 #include <boost/beast/core/string.hpp>
@@ -291,8 +292,10 @@ void http1_session::charge_output() {
   if (output_.bytes() <= charged && output_.bytes() > charged / 2)
     return;
   charge_ = {};
-  if (!output_.empty())
-    charge_ = shared_.output->charge(output_.bytes());
+  if (output_.empty())
+    return;
+  charge_ = shared_.output->charge(output_.bytes());
+  charge_.attribute_to(client_at(remote_));
 }
 
 void http1_session::list_output(std::vector<output_holder>& to, time_point last_progress) const {

@@ -1,6 +1,7 @@
 // The part of http2_session that keeps unsent responses within the output budget.
 
 #include "actors/api/edge/http2_session.hpp"
+#include "actors/runtime/fairness/flow_id.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -18,6 +19,10 @@ bool is_repeatable(const http2_stream& s, const rpc_answer& answer) {
   const auto method = s.shape->method;
   return !s.responded && method != rpc_method::maintenance_snapshot
          && (answer.only_read || method == rpc_method::kv_range_stream);
+}
+
+std::uint64_t recipient_of(const rpc_answer& answer, std::string_view remote) {
+  return answer.user != 0 ? answer.user : client_at(remote);
 }
 
 bool holds_overflow(const http2_stream* s) {
@@ -40,21 +45,31 @@ std::optional<output_charge> http2_session::charge_for(http2_stream& s, const rp
   const auto size = answer.message.size();
   const auto reserved = std::exchange(s.reservation, {}).bytes();
   set_read_bytes(s, 0);
-  if (size < min_postponed_bytes || !is_repeatable(s, answer))
+  if (size < min_postponed_bytes)
     return budget.charge(size);
+  const auto client = recipient_of(answer, remote_);
+  const bool repeatable = is_repeatable(s, answer);
   // A response that grew a little since its reservation is not postponed again.
-  auto result = size <= reserved + reserved / 8 ? std::optional{budget.charge(size)}
-                                                : budget.try_charge(size, read_priority(size));
-  if (result)
-    set_read_bytes(s, size);
+  auto result = !repeatable || size <= reserved + reserved / 8
+                  ? std::optional{budget.charge(size)}
+                  : budget.try_charge(size, read_priority(client, size));
+  if (result) {
+    result->attribute_to(client);
+    set_read_bytes(s, repeatable ? size : 0);
+  }
   return result;
 }
 
-output_priority http2_session::read_priority(std::size_t bytes) const {
-  const bool backlogged = read_bytes_ > shared_.output->limit() / 16;
-  if (bytes <= limits_.low_water_bytes)
-    return backlogged ? output_priority::large_read : output_priority::small_read;
-  return backlogged ? output_priority::backlogged_read : output_priority::large_read;
+output_priority http2_session::read_priority(std::uint64_t client, std::size_t bytes) const {
+  const auto& budget = *shared_.output;
+  const bool backlogged = read_bytes_ > budget.limit() / 16;
+  if (bytes > limits_.low_water_bytes)
+    return backlogged ? output_priority::backlogged_read
+                      : budget.large_read_priority(client, bytes);
+  if (backlogged)
+    return output_priority::large_read;
+  return budget.is_heavy(client) ? output_priority::heavy_client_small_read
+                                 : output_priority::small_read;
 }
 
 void http2_session::set_read_bytes(http2_stream& s, std::size_t bytes) {
@@ -65,17 +80,19 @@ void http2_session::set_read_bytes(http2_stream& s, std::size_t bytes) {
 void http2_session::postpone_read(http2_stream& s, const rpc_answer& answer) {
   if (!answer.ends)
     emit(s, call_event::what::cancel);
-  shared_.postponed_reads.push_back({origin_.connection, s.id, answer.message.size()});
+  shared_.postponed_reads.push_back(
+    {origin_.connection, s.id, answer.message.size(), recipient_of(answer, remote_)});
 }
 
 bool http2_session::retry_read(const postponed_read& read, heard& out) {
   auto* s = stream(read.stream);
   if (s == nullptr || s->ended || broken_)
     return true;
-  auto reservation = shared_.output->try_charge(read.bytes, read_priority(read.bytes));
+  auto reservation = shared_.output->try_charge(read.bytes, read_priority(read.client, read.bytes));
   if (!reservation)
     return false;
   s->reservation = std::move(*reservation);
+  s->reservation.attribute_to(read.client);
   set_read_bytes(*s, read.bytes);
   out.calls.push_back(event_of(*s, call_event::what::request, s->request));
   return true;

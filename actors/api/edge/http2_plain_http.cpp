@@ -5,6 +5,7 @@
 #include "actors/api/edge/http2_session.hpp"
 #include "actors/api/edge/http_message.hpp"
 #include "actors/api/edge/url_text.hpp"
+#include "actors/runtime/fairness/flow_id.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -263,6 +264,7 @@ void http2_session::push_http(http2_stream& s, std::string bytes,
   }
   unsent_bytes_ += size;
   auto charge = shared_.output->charge(size + output_budget::reference_bytes);
+  charge.attribute_to(client_at(remote_));
   if (generator)
     s.unsent.push_generated(std::move(generator), std::move(charge));
   else

@@ -162,7 +162,7 @@ private:
 
   /// Returns nothing for a read that has to be postponed.
   std::optional<output_charge> charge_for(http2_stream& s, const rpc_answer& answer);
-  output_priority read_priority(std::size_t bytes) const;
+  output_priority read_priority(std::uint64_t client, std::size_t bytes) const;
   void set_read_bytes(http2_stream& s, std::size_t bytes);
   void postpone_read(http2_stream& s, const rpc_answer& answer);
 

@@ -5,6 +5,7 @@
 #include "actors/api/edge/http_message.hpp"
 #include "actors/api/edge/request_account.hpp"
 #include "actors/api/gateway/routes.hpp"
+#include "actors/runtime/fairness/flow_id.hpp"
 #include "messages/answer_bundle.hpp"
 
 #include <algorithm>
@@ -304,7 +305,8 @@ bool gateway_core::postpone(call& c, const rpc_answer& answer, gateway_output& o
   awaits_edge_charge_ = awaits_edge_charge_ || reserved > 0;
   // A response that grew a little since its reservation is not postponed again.
   if (!answer.only_read || size < min_postponed_bytes || bytes <= reserved + reserved / 8
-      || config_.output->has_room(bytes, output_priority::large_read))
+      || config_.output->has_room(
+        bytes, config_.output->large_read_priority(client_at(c.metadata->remote), bytes)))
     return false;
   if (postponed_.empty())
     next_retry_ = now_ + retry_interval;
@@ -319,11 +321,14 @@ void gateway_core::retry_reads(gateway_output& out) {
   if (std::exchange(awaits_edge_charge_, false))
     return;
   std::erase_if(postponed_, [&](const auto& read) {
-    auto reservation = config_.output->try_charge(read.second, output_priority::large_read);
+    auto& c = open_.at(read.first);
+    const auto client = client_at(c.metadata->remote);
+    auto reservation = config_.output->try_charge(
+      read.second, config_.output->large_read_priority(client, read.second));
     if (!reservation)
       return false;
-    auto& c = open_.at(read.first);
     c.reservation = std::move(*reservation);
+    c.reservation.attribute_to(client);
     out.calls.push_back({.kind = call_event::what::request,
                          .call = {config_.edge, c.number, 1},
                          .method = c.shape->method,

@@ -110,8 +110,14 @@ output_budget::pool output_charge::pool() const {
   return buffer_ ? buffer_->second.charged_to : charged_to_;
 }
 
+void output_charge::attribute_to(std::uint64_t client) {
+  client_ = static_cast<int>(client % budget_->by_client_.size());
+  budget_->by_client_[client_].fetch_add(bytes_, std::memory_order_relaxed);
+}
+
 bool output_charge::merge(output_charge& other) {
-  if (buffer_ || other.buffer_ || is_oversized() || other.is_oversized())
+  if (buffer_ || other.buffer_ || is_oversized() || other.is_oversized() || client_ >= 0
+      || other.client_ >= 0)
     return false;
   if (other.budget_ != nullptr)
     budget_ = std::exchange(other.budget_, nullptr);
@@ -123,11 +129,14 @@ void output_charge::swap(output_charge& other) noexcept {
   std::swap(budget_, other.budget_);
   std::swap(bytes_, other.bytes_);
   std::swap(charged_to_, other.charged_to_);
+  std::swap(client_, other.client_);
   std::swap(buffer_, other.buffer_);
 }
 
 void output_charge::release() {
   budget_->release(bytes_, charged_to_);
+  if (client_ >= 0)
+    budget_->by_client_[client_].fetch_sub(bytes_, std::memory_order_relaxed);
   if (!buffer_)
     return;
   const std::lock_guard lock{budget_->mutex_};

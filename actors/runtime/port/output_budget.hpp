@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -17,8 +18,11 @@ class output_charge;
 enum class output_priority : std::uint8_t {
   /// A large read on a connection that already has many unread responses.
   backlogged_read = 8,
+  /// A large read of a client that has many, over all its connections.
+  heavy_client_large_read = 11,
   /// Other large reads, and remote subscriptions.
   large_read = 12,
+  heavy_client_small_read = 13,
   watch = 14,
   small_read = 15,
 };
@@ -78,6 +82,21 @@ public:
   /// Bytes that output of this priority may still take.
   std::size_t room(output_priority priority) const;
 
+  /// The bytes attributed to a `flow_id::client`, and to the few others that share its counter.
+  std::size_t held_by(std::uint64_t client) const {
+    return by_client_[client % by_client_.size()].load(std::memory_order_relaxed);
+  }
+
+  bool is_heavy(std::uint64_t client) const {
+    return held_by(client) > limit_ / 16;
+  }
+
+  /// The priority of a large read. It is never so low that an eviction leaves no room for the read.
+  output_priority large_read_priority(std::uint64_t client, std::size_t bytes) const {
+    return is_heavy(client) && bytes <= limit_ / 16 ? output_priority::heavy_client_large_read
+                                                    : output_priority::large_read;
+  }
+
   /// True above half of the limit. Streams then stop sending ahead of their clients.
   bool is_under_pressure() const {
     return used() > limit_ / 2;
@@ -118,6 +137,7 @@ private:
   std::atomic<std::size_t> overflow_ = 0;
   std::atomic<std::uint64_t> shortages_ = 0;
   std::atomic<std::uint64_t> oversized_shortages_ = 0;
+  std::array<std::atomic<std::size_t>, 509> by_client_{};
   std::mutex mutex_;
   buffer_table buffers_;
 };
@@ -150,8 +170,11 @@ public:
 
   bool is_overflow() const;
 
-  /// Takes over `other`, a charge to the same budget, unless one of the two is shared or oversized.
-  /// Returns whether it did.
+  /// Counts the charge in `output_budget::held_by`. @pre it is not empty or attributed already.
+  void attribute_to(std::uint64_t client);
+
+  /// Takes over `other`, a charge to the same budget, unless one of the two is shared, oversized or
+  /// attributed. Returns whether it did.
   bool merge(output_charge& other);
 
 private:
@@ -164,6 +187,8 @@ private:
   output_budget* budget_ = nullptr;
   std::size_t bytes_ = 0;
   output_budget::pool charged_to_ = output_budget::pool::regular;
+  /// Its position in `output_budget::by_client_`; -1 unless it is attributed.
+  int client_ = -1;
   /// Null unless the bytes are shared.
   output_budget::buffer_table::value_type* buffer_ = nullptr;
 };
