@@ -120,9 +120,12 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
   }
   s->only_read = answer.only_read;
   s->unread = 0;
-  if (shared_.calls && answer.has_message)
-    shared_.calls->sent(s->shape->method, std::max(answer.bundled, 1U));
   const auto method = s->shape->method;
+  if (shared_.calls && answer.has_message) {
+    shared_.calls->sent(method, std::max(answer.bundled, 1U));
+    shared_.calls->add_response_bytes({s->metadata.get(), method, s->request.view()},
+                                      answer.message.size());
+  }
   if (answer.has_message && !push(*s, answer, std::move(*charge))) {
     const std::string cause = "too many unread responses on this stream";
     shared_.warnings.push_back({client_warning::what::reset_stream, remote_, cause, s->shape});
@@ -137,7 +140,9 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
     s->owes_writable |= answer.wants_writable && s->shape->server_stream;
     respond(*s);
   }
-  s->request = {};
+  // The later parts of a range are counted under the key of its request.
+  if (s->ended || method != rpc_method::kv_range_stream)
+    s->request = {};
   if (s->withheld > 0 && may_send(*s))
     give_window(*s, 0);
   out_ = nullptr;
@@ -298,10 +303,13 @@ void http2_session::count_end(http2_stream& s, grpc_code code) {
     return;
   const auto* shape = s.shape;
   const auto took = now_ - s.dispatched_at;
-  if (shared_.calls)
+  const auto response_bytes = s.unsent.bytes() - std::min(s.unsent.bytes(), grpc_prefix_size);
+  if (shared_.calls) {
     shared_.calls->handled(shape->method, static_cast<std::size_t>(code), took, s.only_read);
+    shared_.calls->add_duration({s.metadata.get(), shape->method, s.request.view()}, took,
+                                response_bytes);
+  }
   if (is_slow_call(*shape, took, limits_.slow_call_duration)) {
-    const auto response_bytes = s.unsent.bytes() - std::min(s.unsent.bytes(), grpc_prefix_size);
     shared_.slow_calls.push_back({shape, remote_, took, s.request_bytes, response_bytes, code,
                                   request_content(shape->method, s.request.view())});
   }

@@ -386,8 +386,10 @@ bool gateway_core::take_message(call& c, const rpc_answer& answer, gateway_outpu
     answer.ends ? fail(c, why, out) : abandon(c, why, out);
     return false;
   }
-  if (counters_)
+  if (counters_) {
     counters_->sent(c.shape->method);
+    counters_->add_response_bytes({c.metadata.get(), c.shape->method, c.request.view()}, size);
+  }
   if (!c.shape->server_stream) {
     c.json = std::move(*json);
     return true;
@@ -437,8 +439,11 @@ void gateway_core::count_end(const call& c, grpc_code code, gateway_output& out)
   if (!c.opened)
     return;
   const auto took = now_ - c.started;
-  if (counters_)
+  if (counters_) {
     counters_->handled(c.shape->method, static_cast<std::size_t>(code), took, c.only_read);
+    counters_->add_duration({c.metadata.get(), c.shape->method, c.request.view()}, took,
+                            c.response_bytes);
+  }
   if (!is_slow_call(*c.shape, took, config_.slow_call_duration))
     return;
   out.slow_calls.push_back({c.shape, c.metadata->remote, took, c.request_bytes, c.response_bytes,

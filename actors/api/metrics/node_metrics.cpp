@@ -139,14 +139,16 @@ const std::shared_ptr<node_counters>& node_metrics::counters() const {
 
 std::shared_ptr<rpc_counters>
 node_metrics::add_edge(std::uint32_t number, std::shared_ptr<const edge_counters> counters) {
-  auto calls = std::make_shared<rpc_counters>(parts_->detail == metrics_detail::extensive);
+  auto calls = std::make_shared<rpc_counters>(parts_->detail == metrics_detail::extensive,
+                                              parts_->counters->load);
   std::lock_guard guard{parts_->mutex};
   parts_->edges.push_back({number, std::move(counters), calls});
   return calls;
 }
 
 std::shared_ptr<rpc_counters> node_metrics::add_caller() {
-  auto calls = std::make_shared<rpc_counters>(parts_->detail == metrics_detail::extensive);
+  auto calls = std::make_shared<rpc_counters>(parts_->detail == metrics_detail::extensive,
+                                              parts_->counters->load);
   std::lock_guard guard{parts_->mutex};
   parts_->callers.push_back({.edge = nullptr, .calls = calls});
   return calls;

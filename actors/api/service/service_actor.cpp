@@ -122,6 +122,14 @@ bool tells_of_leadership(const raft_status& before, const raft_status& now) {
   return now.role != before.role || now.term != before.term || now.leader != before.leader;
 }
 
+/// Must follow the core's step, which resolves the users.
+void count_requests(const call_batch& batch, metrics::load_tracker& load) {
+  for (const auto& event : batch.events)
+    if (event.kind == call_event::what::request || event.kind == call_event::what::message)
+      load.add({event.metadata.get(), event.method, event.body.view()},
+               {.calls = 1, .bytes = event.body.size()});
+}
+
 /// So that one can read later who led when.
 void log_leader(const raft_status& before, const raft_status& now) {
   if (now.leader != member_id{} && (now.leader != before.leader || now.term != before.term))
@@ -148,6 +156,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     [=](const call_batch& batch) {
       step([&](service_core& core, service_output& out) {
         core.on(batch, self->state.host->time->now(), out);
+        count_requests(batch, *self->state.host->meter->load);
       });
     },
     [=](const read_index_reply& reply) {
@@ -209,6 +218,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
         const auto& host = *self->state.host;
         host.note_failed_reads(out, errc::timeout, host.meter->reads.slow_rounds);
         host.meter->apply.proposals_failed.add(out.writes_without_leader);
+        host.meter->load->advance(host.time->now());
       });
     },
     [=](const edge_joined& edge) { self->state.host->edges.add(edge); },

@@ -113,14 +113,16 @@ void handler_core::send_call(open_request& request, handler_output& out) {
 
 void handler_core::emit(open_request& request, rpc_method method, blob body,
                         handler_output& out) const {
+  request.metadata =
+    std::make_shared<const call_metadata>(call_metadata{.token = request.session.token,
+                                                        .remote = request.remote,
+                                                        .common_name = request.common_name,
+                                                        .from_gateway = true});
+  request.called_at_ns = unix_ns_;
   out.calls.push_back({.call = {config_.edge, request.number, ++request.attempt},
                        .method = method,
                        .body = std::move(body),
-                       .metadata = std::make_shared<const call_metadata>(
-                         call_metadata{.token = request.session.token,
-                                       .remote = request.remote,
-                                       .common_name = request.common_name,
-                                       .from_gateway = true})});
+                       .metadata = request.metadata});
 }
 
 // -- logins
@@ -194,6 +196,8 @@ void handler_core::on(const rpc_answer& answer, handler_output& out) {
   if (found == open_.end() || found->second.attempt != answer.call.stream || !answer.ends)
     return;
   auto& request = found->second;
+  if (request.now != phase::logging_in)
+    count_result(request, answer.message.size());
   if (request.now == phase::logging_in)
     on_login(request, answer, out);
   else if (answer.error == errc::none)
@@ -202,6 +206,14 @@ void handler_core::on(const rpc_answer& answer, handler_output& out) {
     authenticate(request, out);
   else
     fail(request, answer.error, answer.detail, out);
+}
+
+void handler_core::count_result(const open_request& request, std::size_t bytes) const {
+  const metrics::load_source call{request.metadata.get(), request.call.method,
+                                  request.call.body.view()};
+  auto& load = *config_.member.counters->load;
+  load.add(call, {.bytes = bytes});
+  load.add_duration(call, std::chrono::nanoseconds{unix_ns_ - request.called_at_ns}, bytes);
 }
 
 void handler_core::on_result(open_request& request, std::string_view message, handler_output& out) {
@@ -314,8 +326,12 @@ void handler_core::on(const v2::applied_changes& applied, handler_output& out) {
       continue;
     const wait_event event{change.event.node().modified_index(),
                            blob{event_line(change.event, unix_ns_)}};
-    for (const auto number : woken)
+    for (const auto number : woken) {
       out.events[number].push_back(event);
+      config_.member.counters->load->add(
+        {.client = open_.at(number).metadata.get(), .key = change.event.node().key()},
+        {.bytes = event.line.size(), .watch_events = 1});
+    }
   }
 }
 

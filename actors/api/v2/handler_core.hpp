@@ -123,6 +123,9 @@ private:
     phase now = phase::calling;
     /// `call_id::stream` of the newest call. Answers to earlier ones are ignored.
     std::int32_t attempt = 0;
+    /// The metadata and the start of the newest call.
+    std::shared_ptr<const call_metadata> metadata;
+    std::int64_t called_at_ns = 0;
     /// The header of a wait's response was sent.
     bool responded = false;
   };
@@ -134,6 +137,7 @@ private:
   void emit(open_request& request, rpc_method method, blob body, handler_output& out) const;
   void cancel_login(const open_request& request, handler_output& out);
   void on_result(open_request& request, std::string_view message, handler_output& out);
+  void count_result(const open_request& request, std::size_t bytes) const;
   void on_history(open_request& request, const v2::Result& result, handler_output& out);
   bool has_access(const open_request& request) const;
   void fail(open_request& request, errc error, const std::string& detail, handler_output& out);

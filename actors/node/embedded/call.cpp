@@ -96,6 +96,8 @@ void call::close(grpc_code code, std::size_t response_bytes) {
     return;
   const auto took = loop().now() - created_;
   session_->server().count_end(shape_.method, code, took, only_read_);
+  settings().counters->add_duration({metadata_.get(), shape_.method, request_.view()}, took,
+                                    response_bytes);
   if (!is_slow_call(shape_, took, settings().limits.slow_call_duration))
     return;
   const slow_call slow{&shape_,
@@ -112,8 +114,11 @@ void call::close(grpc_code code, std::size_t response_bytes) {
 void call::on_answer(charged_answer&& received) {
   const auto& answer = received.answer;
   only_read_ = answer.only_read;
-  if (answer.has_message)
+  if (answer.has_message) {
     session_->server().count_responses(shape_.method, std::max(answer.bundled, 1U));
+    settings().counters->add_response_bytes({metadata_.get(), shape_.method, request_.view()},
+                                            answer.message.size());
+  }
   if (!answer.ends) {
     on_step(std::move(received), nullptr);
     return;

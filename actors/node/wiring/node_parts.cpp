@@ -275,6 +275,7 @@ void node::parts::take_subscriptions() {
   context.history = actors.history;
   context.use_budget(actors.output);
   context.auth = actors.auth;
+  context.load = metrics->counters()->load;
   context.max_subscriptions = config.max_remote_subscriptions;
   subscriptions = std::make_unique<watch::remote_port>(
     *core, std::move(context), watch::authenticator_config{actors.service, subscription_edge});

@@ -2,6 +2,7 @@
 
 #include "actors/runtime/counters/counter.hpp"
 #include "actors/runtime/counters/recent_events.hpp"
+#include "actors/runtime/load/load_tracker.hpp"
 #include "messages/clock.hpp"
 #include "messages/rpc_method.hpp"
 
@@ -10,6 +11,7 @@
 #include <cstddef>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe::metrics {
@@ -71,8 +73,9 @@ struct slow_request {
 class rpc_counters {
 public:
   /// @param extensive also keeps how long calls take.
-  explicit rpc_counters(bool extensive = false)
-      : durations_(extensive ? std::make_unique<durations>() : nullptr) {}
+  /// @param load may be null.
+  explicit rpc_counters(bool extensive = false, std::shared_ptr<load_tracker> load = nullptr)
+      : durations_(extensive ? std::make_unique<durations>() : nullptr), load_(std::move(load)) {}
 
   /// A call began.
   void started(rpc_method method, std::string_view client_api_version) {
@@ -103,6 +106,19 @@ public:
       latency_.observe_alone(took);
     if (durations_)
       (*durations_)[static_cast<std::size_t>(method)].observe_alone(took);
+  }
+
+  /// Counts a response as load. Watch sessions count their events themselves. Thread-safe.
+  void add_response_bytes(const load_source& call, std::size_t bytes) const {
+    if (load_ && call.method != rpc_method::watch_watch)
+      load_->add(call, {.bytes = bytes});
+  }
+
+  /// See `load_tracker::add_duration`. Thread-safe.
+  void add_duration(const load_source& call, std::chrono::nanoseconds took,
+                    std::size_t response_bytes) const {
+    if (load_ && has_latency(shape_of(call.method)))
+      load_->add_duration(call, took, response_bytes);
   }
 
   /// Of all calls with `has_latency`.
@@ -159,6 +175,7 @@ private:
   std::array<method_counters, rpc_method_count> methods_;
   std::array<std::array<counter, api_versions::count>, 2> clients_;
   std::unique_ptr<durations> durations_;
+  std::shared_ptr<load_tracker> load_;
   latency_histogram latency_;
   durations_by_success read_txns_;
   recent_events<slow_request> slow_;

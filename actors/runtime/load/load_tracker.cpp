@@ -84,6 +84,11 @@ std::string_view capped_name(std::string_view name) {
   return name.substr(0, max_load_name_bytes);
 }
 
+std::string_view capped_key_of(const load_source& source) {
+  return capped_name(source.message.empty() ? source.key
+                                            : first_key_of(source.method, source.message));
+}
+
 std::uint64_t whole_ms(std::chrono::nanoseconds time) {
   return static_cast<std::uint64_t>(time / std::chrono::milliseconds{1});
 }
@@ -133,8 +138,7 @@ struct load_tracker::state {
 
 void load_tracker::state::record(const load_source& source, const load_figures& figures) {
   const auto connection = capped_name(source.client->remote);
-  const auto subprefix =
-    load_subprefix_of(capped_name(first_key_of(source.method, source.message)));
+  const auto subprefix = load_subprefix_of(capped_key_of(source));
   const auto prefix = load_prefix_of(subprefix);
   const std::scoped_lock lock{mutex};
   auto& window = windows.back();
@@ -171,7 +175,7 @@ void load_tracker::add_duration(const load_source& source, std::chrono::nanoseco
   request.set_method(std::string{shape_of(source.method).name});
   request.set_connection(std::string{capped_name(source.client->remote)});
   request.set_user(std::string{capped_name(source.client->user.name())});
-  request.set_key(std::string{capped_name(first_key_of(source.method, source.message))});
+  request.set_key(std::string{capped_key_of(source)});
   request.set_duration_us(static_cast<std::uint64_t>(took / std::chrono::microseconds{1}));
   request.set_response_bytes(response_bytes);
   const std::scoped_lock lock{state_->mutex};

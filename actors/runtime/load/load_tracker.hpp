@@ -37,6 +37,8 @@ struct load_source {
   rpc_method method = rpc_method::kv_range;
   /// The serialized request, or the events of a `WatchResponse`. May be empty or malformed.
   std::string_view message = {};
+  /// Used if there is no message.
+  std::string_view key = {};
 };
 
 /// Counts a member's load of the last minute by client, connection, user and key prefix, in at most

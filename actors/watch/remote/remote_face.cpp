@@ -106,7 +106,8 @@ void start_watcher(face_pointer self, std::uint64_t number) {
                                         .number = number,
                                         .interest = entry.interest,
                                         .start_revision = entry.start_revision,
-                                        .progress_interval = entry.progress_interval});
+                                        .progress_interval = entry.progress_interval,
+                                        .user = entry.sender.user});
   self->monitor(entry.watcher);
   state.numbers[entry.watcher.address()] = number;
 }

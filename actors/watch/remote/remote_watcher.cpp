@@ -66,8 +66,13 @@ bool deliver(watcher_pointer self, const cursor_events& x) {
     std::min(window_of(*state.context), in_flight + budget.room(subscription_priority)));
   auto packed = state.flow->pack(x.events, x.upto);
   state.idle = state.idle && packed.messages.empty();
-  for (auto& message : packed.messages)
+  metrics::load_amounts sent{.bytes = state.flow->in_flight_bytes() - in_flight};
+  for (auto& message : packed.messages) {
+    sent.watch_events += message.events.size();
     post(self, std::move(message));
+  }
+  if (state.context->load)
+    state.context->load->add({.client = &state.client, .key = state.interest.keys.begin}, sent);
   update_charge(self);
   if (packed.next > x.upto)
     return true;
@@ -191,6 +196,7 @@ remote_watcher(watcher_pointer self, const std::shared_ptr<const remote_context>
   state.context = context;
   state.face = config.face;
   state.number = config.number;
+  state.client.user.set(config.user);
   state.interest = config.interest;
   state.flow.emplace(config.interest, context->flow);
   state.progress_interval = config.progress_interval;

@@ -1,11 +1,13 @@
 #pragma once
 
+#include "actors/runtime/load/load_tracker.hpp"
 #include "actors/runtime/port/output_budget.hpp"
 #include "actors/watch/cursor.hpp"
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/remote/remote_flow.hpp"
 #include "actors/watch/remote_handles.hpp"
 #include "actors/watch/watch_authority.hpp"
+#include "messages/rpc.hpp"
 #include "storage/auth/shared_auth_state.hpp"
 
 #include <atomic>
@@ -16,6 +18,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 
 namespace troupe::watch {
 
@@ -57,6 +60,8 @@ struct remote_context {
   std::shared_ptr<const auth::shared_auth_state> auth = std::make_shared<auth::shared_auth_state>();
   /// If set, it checks credentials and permissions in place of the authenticator and `auth`.
   std::shared_ptr<watch_authority> authority = {};
+  /// Counts the events that are sent. May be null.
+  std::shared_ptr<metrics::load_tracker> load = {};
   /// Further subscriptions end with `loss::too_many`.
   std::size_t max_subscriptions = 10'000;
 
@@ -73,6 +78,8 @@ struct remote_watcher_state {
   parcel_sink face;
   std::uint64_t number = 0;
   watch_interest interest;
+  /// The subscriber, as the load report shows it.
+  call_metadata client{.remote = "subscription port"};
   cursor position;
   std::optional<remote_flow> flow;
   bool started = false;
@@ -98,6 +105,7 @@ struct remote_watcher_config {
   std::int64_t start_revision = 0;
   /// 0: no progress messages.
   std::chrono::milliseconds progress_interval{0};
+  std::string user = {};
 };
 
 remote_watcher_actor spawn_remote_watcher(caf::actor_system& system,

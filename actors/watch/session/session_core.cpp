@@ -57,6 +57,8 @@ void session_core::on(const std::vector<call_event>& events, session_output& out
       end(out);
       break;
     case call_event::what::open:
+      client_ = event.metadata;
+      break;
     case call_event::what::request:
     case call_event::what::half_close: // the client still listens
       break;
@@ -214,7 +216,8 @@ void session_core::on_registered(std::int64_t published, std::int64_t floor, ter
                                  session_output& out) {
   if (over_)
     return;
-  ensure(!awaited_.empty() && !awaited_.front().creations.empty(), "watch hub responses are in order");
+  ensure(!awaited_.empty() && !awaited_.front().creations.empty(),
+         "watch hub responses are in order");
   auto creations = std::move(awaited_.front().creations);
   awaited_.pop_front();
   term_ = term;
@@ -290,6 +293,11 @@ void session_core::deliver(watch_delivery&& delivery, session_output& out) {
   x->quiet = false;
   told_ = std::max(told_, delivery.piece.frame ? delivery.piece.frame->revision : delivery.first);
   meter_->watches.events.add(delivery.events);
+  auto bytes = delivery.piece.bytes.size();
+  for (const auto& fragment : delivery.more)
+    bytes += fragment.bytes.size();
+  meter_->load->add({client_.get(), rpc_method::watch_watch, delivery.piece.bytes.view()},
+                    {.bytes = bytes, .watch_events = delivery.events});
   // The charge ends with the last fragment.
   auto* piece = &delivery.piece;
   for (auto& next : delivery.more)

@@ -338,6 +338,8 @@ private:
   response_identity identity_;
   session_limits limits_;
   metrics::meter meter_;
+  /// The stream's events count as the load of this client. May be null.
+  std::shared_ptr<const call_metadata> client_;
 
   // By ids that clients choose: a table by hash could be made slow by them.
   std::map<std::int64_t, watch> watches_;
