@@ -28,6 +28,8 @@ int defrag_online_or_offline(context& it) {
 // Parsing, help, completion and exit codes come from the line. A subcommand stands below its group,
 // whose path is the first word and which has no function; a group's flags are its commands' too.
 std::span<const command> troupectl_commands() {
+  constexpr std::string_view by_name =
+    "troupectl also accepts the member's name in place of its ID.";
   static const std::vector<flag> defrag_flags{cluster_flags.front(), stopped_member_flag};
   static const std::vector<command> table{
     {"put", "[options] <key> <value> (<value> can also be given from stdin)",
@@ -39,7 +41,8 @@ std::span<const command> troupectl_commands() {
      "When <value> begins with '-', it is read as a flag; put '--' before it:\n"
      "put <key> -- <value>\n"
      "Without <value> and without --ignore-value it is read from standard input."},
-    {"get", "[options] <key> [range_end]", "Gets the key or a range of keys", get, get_flags,
+    {"get", "[options] <key> [range_end]", "Gets the key or a range of keys", get,
+     get_command_flags,
      "get greeting\n"
      "get --prefix /services/ --keys-only\n"
      "get a c\n"
@@ -116,9 +119,11 @@ std::span<const command> troupectl_commands() {
      "Removes a member from the cluster",
      member_remove,
      {},
-     "member remove 5c76a90ae78bcee7"},
+     "member remove 5c76a90ae78bcee7",
+     by_name},
     {"member update", "<memberID> [options]", "Updates a member in the cluster", member_update,
-     member_update_flags, "member update 5c76a90ae78bcee7 --peer-urls=http://10.0.0.2:2380"},
+     member_update_flags, "member update 5c76a90ae78bcee7 --peer-urls=http://10.0.0.2:2380",
+     by_name},
     {"member list", "", "Lists all members in the cluster", member_list, member_list_flags,
      "member list -w table",
      "In the simple format: ID, status, name, peer URLs, client URLs, whether it is a learner."},
@@ -127,7 +132,8 @@ std::span<const command> troupectl_commands() {
      "Promotes a non-voting member in the cluster",
      member_promote,
      {},
-     "member promote 5c76a90ae78bcee7"},
+     "member promote 5c76a90ae78bcee7",
+     by_name},
     {"endpoint", "<subcommand>", "Endpoint related commands", nullptr, cluster_flags},
     {"endpoint health",
      "",
@@ -159,8 +165,9 @@ std::span<const command> troupectl_commands() {
      snapshot_save,
      {},
      "snapshot save backup.db --endpoints=10.0.0.1:2379",
-     "Requires a single endpoint. An existing file is replaced only after the new backup is\n"
-     "complete and verified. There is no timeout unless --command-timeout is set."},
+     "Of several endpoints, troupectl uses the first that serves a linearizable read. An existing\n"
+     "file is replaced only after the new backup is complete and verified. There is no timeout\n"
+     "unless --command-timeout is set."},
     {"snapshot status",
      "<filename>",
      "Verifies a backup file and prints its summary",
@@ -197,7 +204,8 @@ std::span<const command> troupectl_commands() {
      "Transfers leadership to another member",
      move_leader,
      {},
-     "move-leader 5c76a90ae78bcee7"},
+     "move-leader 5c76a90ae78bcee7",
+     by_name},
     {"downgrade",
      "<subcommand>",
      "Downgrades an etcd cluster to the previous minor version",

@@ -60,19 +60,23 @@ std::string alarm_problem(client& to) {
   }
 }
 
-/// Healthy: a linearizable read succeeds (that it is not permitted took the same way), and no alarm
-/// is raised.
-endpoint_health health_of(const context& it, const std::string& endpoint, client& to) {
-  endpoint_health result{.endpoint = endpoint};
-  auto start = std::chrono::steady_clock::now();
+/// Returns why a linearizable read fails, or an empty string. A denied read counts as a success.
+std::string read_problem(const context& it, client& to) {
   try {
     pb::RangeRequest request;
     request.set_key("health");
     to.call(request);
   } catch (const call_failed& error) {
     if (error.status != status_permission_denied)
-      result.error = it.with_cause(error);
+      return it.with_cause(error);
   }
+  return {};
+}
+
+/// Healthy: a linearizable read succeeds, and no alarm is raised.
+endpoint_health health_of(const context& it, const std::string& endpoint, client& to) {
+  auto start = std::chrono::steady_clock::now();
+  endpoint_health result{.endpoint = endpoint, .error = read_problem(it, to)};
   result.took = go::duration(std::chrono::steady_clock::now() - start);
   if (result.error.empty())
     result.error = alarm_problem(to);
@@ -108,6 +112,30 @@ std::string ask_each(context& it, const char* complaint, std::vector<of_endpoint
 }
 
 } // namespace
+
+client probe_client(context& it, const std::string& endpoint) {
+  auto options = it.client().options();
+  options.endpoints = {endpoint};
+  if (options.dial_timeout.count() > 0)
+    options.command_timeout = options.dial_timeout;
+  return client{options};
+}
+
+std::optional<std::string> first_healthy_endpoint(context& it) {
+  for (const auto& endpoint : it.connection().endpoints) {
+    std::string problem;
+    try {
+      auto probe = probe_client(it, endpoint);
+      problem = read_problem(it, probe);
+    } catch (const bad_endpoint& error) {
+      problem = error.what();
+    }
+    if (problem.empty())
+      return endpoint;
+    it.err << it.for_err("Skipping endpoint " + endpoint + " (" + problem + ")\n");
+  }
+  return std::nullopt;
+}
 
 int endpoint_health_command(context& it) {
   auto& display = it.display();

@@ -1,8 +1,11 @@
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/endpoints.hpp"
+#include "apps/troupectl/commands/ids.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 
+#include <algorithm>
+#include <fmt/ranges.h>
 #include <ostream>
 
 namespace troupe::ctl {
@@ -55,23 +58,30 @@ int defrag(context& it) {
 int move_leader(context& it) {
   if (it.arguments.size() != 1)
     throw command_failed(exit_bad_arguments, "move-leader command needs 1 argument");
-  auto target = go::parse_uint(it.arguments[0], 16);
-  if (!target.problem.empty())
-    throw command_failed(exit_bad_arguments, target.problem);
+  if (const auto id = go::parse_uint(it.arguments[0], 16);
+      it.how.as_etcdctl() && !id.problem.empty())
+    throw command_failed(exit_bad_arguments, id.problem);
   it.try_display([](printer& to) { to.move_leader(0, 0, {}); });
-  std::string asked;
-  for (const auto& endpoint : it.connection().endpoints) {
+  pb::MoveLeaderRequest request;
+  request.set_targetid(member_id(it, it.arguments[0]));
+  std::uint64_t leader = 0;
+  const auto move_if_leader = [&](const std::string& endpoint) {
     auto connection = it.client_of({endpoint});
-    auto status = connection->call(pb::StatusRequest{});
-    if (status.leader() == status.header().member_id()) {
-      pb::MoveLeaderRequest request;
-      request.set_targetid(target.value);
-      it.display().move_leader(status.leader(), target.value, connection->call(request));
-      return exit_success;
-    }
-    asked += (asked.empty() ? "" : " ") + endpoint;
-  }
-  throw command_failed(exit_bad_arguments, "no leader endpoint given at [" + asked + "]");
+    const auto status = connection->call(pb::StatusRequest{});
+    leader = status.leader();
+    if (leader != status.header().member_id())
+      return false;
+    it.display().move_leader(leader, request.targetid(), connection->call(request));
+    return true;
+  };
+  const auto& endpoints = it.connection().endpoints;
+  if (std::ranges::any_of(endpoints, move_if_leader))
+    return exit_success;
+  if (!it.how.as_etcdctl() && leader != 0
+      && std::ranges::any_of(find_member(it, go::hex(leader)).clienturls(), move_if_leader))
+    return exit_success;
+  throw command_failed(exit_bad_arguments,
+                       fmt::format("no leader endpoint given at [{}]", fmt::join(endpoints, " ")));
 }
 
 } // namespace troupe::ctl

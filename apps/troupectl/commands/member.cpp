@@ -1,12 +1,12 @@
 #include "apps/troupe/value.hpp"
 #include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/commands/commands.hpp"
+#include "apps/troupectl/commands/endpoints.hpp"
 #include "apps/troupectl/commands/ids.hpp"
 #include "apps/troupectl/commands/kv_requests.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 
-#include <algorithm>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <ostream>
@@ -35,10 +35,10 @@ namespace {
   throw command_failed(exit_bad_arguments, text);
 }
 
-std::uint64_t only_member(const context& it) {
+std::uint64_t only_member(context& it) {
   if (it.arguments.size() != 1)
     refuse("member ID is not provided");
-  return member_id(it.arguments[0]);
+  return member_id(it, it.arguments[0]);
 }
 
 /// Adds the comma separated URLs. @throws command_failed for what is none
@@ -82,25 +82,8 @@ void print_start_settings(const std::string& name, const std::string& urls,
       << "\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n";
 }
 
-pb::Member member_named(context& it, const std::string& name) {
-  pb::MemberListRequest request;
-  request.set_linearizable(true);
-  const auto list = it.client().call(request);
-  const auto has_name = [&](const pb::Member& one) { return one.name() == name; };
-  if (const auto count = std::ranges::count_if(list.members(), has_name); count != 1)
-    throw command_failed(exit_error,
-                         fmt::format("{} member has the name {}; see 'member list'",
-                                     count == 0 ? "no" : "more than one", go::quote(name)));
-  return *std::ranges::find_if(list.members(), has_name);
-}
-
 bool answers_at(context& it, const std::string& endpoint, std::uint64_t id) try {
-  // Shares the command's login, and waits no longer than a connection may take.
-  auto options = it.client().options();
-  options.endpoints = {endpoint};
-  if (options.dial_timeout.count() > 0)
-    options.command_timeout = options.dial_timeout;
-  return client{options}.call(pb::StatusRequest{}).header().member_id() == id;
+  return probe_client(it, endpoint).call(pb::StatusRequest{}).header().member_id() == id;
 } catch (const call_failed& failure) {
   // Any other error comes from a server that runs, and that may be this member.
   if (!failure.tls_problem.empty()
@@ -114,9 +97,8 @@ void refuse_if_running(context& it, const pb::Member& member) {
   endpoints.insert(it.connection().endpoints.begin(), it.connection().endpoints.end());
   for (const auto& endpoint : endpoints)
     if (answers_at(it, endpoint, member.id()))
-      throw command_failed(
-        exit_error,
-        fmt::format("member {:x} still answers at {}; stop it first", member.id(), endpoint));
+      throw command_failed(exit_error, fmt::format("member {:x} still answers at {}; stop it first",
+                                                   member.id(), endpoint));
 }
 
 } // namespace
@@ -136,8 +118,8 @@ int member_add(context& it) {
 }
 
 int member_remove(context& it) {
-  auto id = only_member(it);
   it.try_display([](printer& to) { to.member_remove(0, {}); });
+  auto id = only_member(it);
   pb::MemberRemoveRequest request;
   request.set_id(id);
   it.display().member_remove(id, it.client().call(request));
@@ -146,13 +128,15 @@ int member_remove(context& it) {
 
 int member_replace(context& it) {
   if (it.arguments.size() != 1 || it.arguments[0].empty())
-    refuse("member replace needs the name of one member");
-  const auto& name = it.arguments[0];
+    refuse("member replace needs the name or ID of one member");
   it.try_display([](printer& to) {
     to.member_remove(0, {});
     to.member_add({});
   });
-  const auto old = member_named(it, name);
+  const auto old = find_member(it, it.arguments[0]);
+  const auto& name = old.name();
+  if (name.empty())
+    refuse("the member has never started; start it, or use 'member remove'");
   refuse_if_running(it, old);
   const auto urls = fmt::format("{}", fmt::join(old.peerurls(), ","));
   pb::MemberRemoveRequest removal;
@@ -179,8 +163,8 @@ int member_replace(context& it) {
 }
 
 int member_update(context& it) {
-  auto id = only_member(it);
   it.try_display([](printer& to) { to.member_update(0, {}); });
+  auto id = only_member(it);
   pb::MemberUpdateRequest request;
   request.set_id(id);
   add_urls(peer_urls(it), request);
@@ -197,8 +181,8 @@ int member_list(context& it) {
 }
 
 int member_promote(context& it) {
-  auto id = only_member(it);
   it.try_display([](printer& to) { to.member_promote(0, {}); });
+  auto id = only_member(it);
   pb::MemberPromoteRequest request;
   request.set_id(id);
   it.display().member_promote(id, it.client().call(request));

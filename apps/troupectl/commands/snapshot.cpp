@@ -1,6 +1,7 @@
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/commands/commands.hpp"
+#include "apps/troupectl/commands/endpoints.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/commands/snapshot_download.hpp"
 #include "apps/troupectl/exit.hpp"
@@ -14,6 +15,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <fmt/ranges.h>
 #include <mutex>
 #include <ostream>
 #include <system_error>
@@ -22,6 +24,23 @@ namespace troupe::ctl {
 
 namespace {
 
+std::string snapshot_endpoint(context& it) {
+  const auto& endpoints = it.connection().endpoints;
+  if (endpoints.size() == 1)
+    return endpoints.front();
+  if (it.how.as_etcdctl())
+    throw command_failed(
+      exit_interrupted,
+      fmt::format("snapshot must be requested to one selected node, not multiple [{}]",
+                  fmt::join(endpoints, " ")));
+  const auto healthy = first_healthy_endpoint(it);
+  if (!healthy)
+    throw command_failed(exit_interrupted, "no endpoint is healthy; to save a member's data even "
+                                           "if it is stale, pass only its endpoint");
+  it.err << "Saving from endpoint " << it.for_err(*healthy) << '\n';
+  return *healthy;
+}
+
 /// Receives a snapshot. @returns what the server calls the version of its storage.
 std::string receive(context& it, const std::string& path) {
   std::optional<std::chrono::nanoseconds> timeout;
@@ -29,6 +48,7 @@ std::string receive(context& it, const std::string& path) {
     timeout = it.connection().command_timeout;
   std::atomic<bool> interrupted = false;
   std::mutex opening;
+  std::unique_ptr<client> source;
   std::unique_ptr<stream> parts;
   interrupt on_signal([&] {
     interrupted = true;
@@ -37,8 +57,9 @@ std::string receive(context& it, const std::string& path) {
       parts->cancel();
   });
   auto file = temporary_file::locked(path + ".part");
+  source = it.client_of({snapshot_endpoint(it)});
   {
-    auto opened = it.client().open(rpc_method::maintenance_snapshot, timeout);
+    auto opened = source->open(rpc_method::maintenance_snapshot, timeout);
     const std::lock_guard lock{opening};
     parts = std::move(opened);
   }
@@ -113,16 +134,8 @@ snapshot_status status_of_etcd_file(const std::string& path, restore_progress& s
 int snapshot_save(context& it) try {
   if (it.arguments.size() != 1)
     throw command_failed(exit_bad_arguments, "snapshot save expects one argument");
-  const auto& endpoints = it.connection().endpoints;
-  if (endpoints.size() != 1) {
-    std::string all;
-    for (const auto& one : endpoints)
-      all += (all.empty() ? "" : " ") + one;
-    throw command_failed(exit_interrupted,
-                         "snapshot must be requested to one selected node, not multiple [" + all
-                           + "]");
-  }
   const auto& path = it.arguments[0];
+  it.connection(); // prompts for a password before signals are blocked
   const auto version = retry_expired_token([&] { return receive(it, path); });
   it.out << "Snapshot saved at " << path << '\n';
   if (!version.empty())
