@@ -2,6 +2,7 @@
 
 #include "storage/storage_error.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -101,9 +102,10 @@ public:
   using version_visitor = std::function<void(std::string_view key, std::int64_t at,
                                              std::optional<std::string_view> value)>;
 
-  /// Scans all of `data`: the keys in ascending order, and the versions of each key from the newest
+  /// Scans [begin, end) of `data`: the keys ascending, and the versions of each key from the newest
   /// down. Versions that the floor hides are included until a compaction removes them.
-  virtual void visit_all_versions(const version_visitor& visitor) const = 0;
+  virtual void visit_all_versions(std::string_view begin, std::optional<std::string_view> end,
+                                  const version_visitor& visitor) const = 0;
 
   /// The following: every family but `data`.
   virtual bool get(family where, std::string_view key, std::string& value) const = 0;
@@ -133,6 +135,8 @@ struct engine_sizes {
   std::uint64_t unflushed = 0;
   /// Estimate of the versions in `data`, deletions and replaced ones included.
   std::uint64_t versions = 0;
+  /// The parts of `on_disk`, if the engine has files.
+  std::array<std::uint64_t, family_count> on_disk_by_family{};
 
   /// What the store takes, in files and in memory.
   std::uint64_t total() const {

@@ -156,11 +156,13 @@ public:
     return found::yes;
   }
 
-  void visit_all_versions(const version_visitor& visitor) const override {
+  void visit_all_versions(std::string_view begin, std::optional<std::string_view> end,
+                          const version_visitor& visitor) const override {
     const auto s = pin();
     for (const auto& [key, versions] : s.content->data)
-      for (auto version = versions.rbegin(); version != versions.rend(); ++version)
-        visitor(key, version->first, version->second);
+      if (key >= begin && (!end || key < *end))
+        for (auto version = versions.rbegin(); version != versions.rend(); ++version)
+          visitor(key, version->first, version->second);
   }
 
   bool get(family where, std::string_view key, std::string& value) const override {

@@ -432,19 +432,24 @@ std::optional<std::string> rocksdb_engine::read_checkpoint(const std::filesystem
 }
 
 engine_sizes rocksdb_engine::sizes() const {
+  const auto value_of = [&](rocksdb::ColumnFamilyHandle* handle, const std::string& property) {
+    std::uint64_t value = 0;
+    return db_->db->GetIntProperty(handle, property, &value) ? value : 0;
+  };
   const auto sum = [&](const std::string& property) {
     std::uint64_t total = 0;
-    for (auto* family : db_->families) {
-      std::uint64_t value = 0;
-      if (db_->db->GetIntProperty(family, property, &value))
-        total += value;
-    }
+    for (auto* handle : db_->families)
+      total += value_of(handle, property);
     return total;
   };
   engine_sizes sizes;
   // Not of files that are replaced, and stay only until somebody has read them to their end.
-  sizes.on_disk = sum(rocksdb::DB::Properties::kLiveSstFilesSize)
-                  + sum(rocksdb::DB::Properties::kLiveBlobFileSize);
+  for (std::size_t i = 0; i < family_count; ++i) {
+    auto* handle = db_->handle(static_cast<family>(i));
+    sizes.on_disk_by_family[i] = value_of(handle, rocksdb::DB::Properties::kLiveSstFilesSize)
+                                 + value_of(handle, rocksdb::DB::Properties::kLiveBlobFileSize);
+    sizes.on_disk += sizes.on_disk_by_family[i];
+  }
   sizes.live = std::min(sizes.on_disk, sum(rocksdb::DB::Properties::kEstimateLiveDataSize));
   // RocksDB counts the Bloom filter and whole arena blocks, 1.6 MB after the first write, which
   // would fill a small quota. Our own count misses automatic flushes. Both are upper bounds.

@@ -158,7 +158,8 @@ read_view::found rocksdb_view::visit_known(std::span<const std::string_view> key
   return found::yes;
 }
 
-void rocksdb_view::visit_all_versions(const version_visitor& visitor) const {
+void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std::string_view> end,
+                                      const version_visitor& visitor) const {
   const timestamp first{0};
   const timestamp last{UINT64_MAX};
   const auto from = first.slice();
@@ -168,20 +169,21 @@ void rocksdb_view::visit_all_versions(const version_visitor& visitor) const {
   options.timestamp = &to;
   options.fill_cache = false;
   std::string previous;
-  scan(options, family::data, {}, std::nullopt, INT64_MAX,
+  scan(options, family::data, begin, end, INT64_MAX,
        [&](std::string_view internal, std::string_view value) {
          // With a range of timestamps RocksDB returns internal keys: the user key, the timestamp,
-         // the entry type (1: a value), and 7 bytes of the sequence number.
+         // the entry type (1: a value, 17: a blob), and 7 bytes of the sequence number.
          constexpr std::size_t suffix_bytes = 16;
          ensure(internal.size() >= suffix_bytes, "an internal key has a timestamp and a type");
          const auto key = internal.substr(0, internal.size() - suffix_bytes);
          std::uint64_t stamp = 0;
          std::memcpy(&stamp, internal.data() + key.size(), sizeof stamp);
          const auto stamped = internal.substr(0, key.size() + sizeof stamp);
+         const auto type = internal[stamped.size()];
          // Of two writes at one revision the later comes first.
          if (!key.empty() && stamped != previous)
            visitor(key, static_cast<std::int64_t>(stamp / db_.per_revision),
-                   internal[stamped.size()] == 1 ? std::optional{value} : std::nullopt);
+                   type == 1 || type == 17 ? std::optional{value} : std::nullopt);
          previous = stamped;
          return true;
        });

@@ -56,4 +56,6 @@ struct key_range {
   friend bool operator==(const key_range&, const key_range&) = default;
 };
 
+key_range intersection_of(const key_range& a, const key_range& b);
+
 } // namespace troupe::mvcc

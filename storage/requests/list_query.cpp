@@ -14,10 +14,6 @@ namespace {
 /// About how many keys a count reads at the two ends of its range (see count_index.hpp).
 constexpr std::size_t keys_read_by_count = 256;
 
-mvcc::key_range intersection_of(const mvcc::key_range& a, const mvcc::key_range& b) {
-  return {std::max(a.begin, b.begin), !a.end || (b.end && *b.end < *a.end) ? b.end : a.end};
-}
-
 /// Builds one page. It reads keys in order, and starts again after each large folder.
 class page_builder {
 public:

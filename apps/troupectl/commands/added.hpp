@@ -11,6 +11,10 @@ int tree(context&);
 extern const std::vector<flag> ls_flags;
 extern const std::vector<flag> tree_flags;
 
+// du.cpp
+int du(context& it);
+extern const std::vector<flag> du_flags;
+
 // history.cpp
 int history(context&);
 

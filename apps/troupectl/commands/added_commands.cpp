@@ -19,6 +19,14 @@ std::span<const command> added_commands() {
      "tree /services/ --depth=2\n"
      "tree /services/ --width=0 -o json",
      "Keys are split at '/'. Keys beyond --depth or --width are counted but not listed."},
+    {"du", "[options] [prefix]", "Shows the folders and keys that take the most space", du,
+     du_flags,
+     "du\n"
+     "du /registry/ --depth=1\n"
+     "du --limit=100 -o json",
+     "Sizes are uncompressed bytes of keys and values. History is the overwritten and deleted\n"
+     "versions that a compaction would remove. A folder includes the entries below it. Only keys\n"
+     "that the user may read are counted. There is no timeout unless --command-timeout is set."},
     {"history",
      "<key>",
      "Prints every retained version of a key",
@@ -95,7 +103,7 @@ std::span<const command> added_commands() {
      "The directory belongs to a member of a new cluster, as after 'snapshot restore'. Restore\n"
      "every member to the same moment: the first restore prints the flags for the others."},
     {"member replace",
-     "<name>",
+     "<name or ID>",
      "Replaces a member that has lost its data with a new one at the same peer URLs",
      member_replace,
      {},

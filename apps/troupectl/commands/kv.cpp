@@ -1,3 +1,4 @@
+#include "actors/runtime/text/kubernetes_value.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/deleting.hpp"
 #include "apps/troupectl/commands/kv_requests.hpp"
@@ -27,6 +28,18 @@ pb::RangeResponse get_in_chunks(client& from, const pb::RangeRequest& request) {
   });
 }
 
+void decode_values(context& it, pb::RangeResponse& response, bool show_secrets) {
+  bool has_secret = false;
+  for (auto& kv : *response.mutable_kvs()) {
+    auto decoded = kubernetes::decode_value(kv.value(), show_secrets);
+    has_secret = has_secret || decoded.secret;
+    if (!decoded.json.empty())
+      kv.set_value(std::move(decoded.json));
+  }
+  if (has_secret && !show_secrets)
+    it.err << "The values of Secrets are hidden; --show-secrets prints them.\n";
+}
+
 } // namespace
 
 const std::vector<flag> compaction_flags{
@@ -48,6 +61,10 @@ int put(context& it) {
 int get(context& it) {
   it.refuse_surplus(2, "get takes a key and the end of a range: get a c");
   auto request = get_request(it.flags(), it.arguments);
+  const bool decode = !it.how.as_etcdctl() && it.flags().boolean("decode");
+  const bool show_secrets = !it.how.as_etcdctl() && it.flags().boolean("show-secrets");
+  if (show_secrets && !decode)
+    throw command_failed(exit_bad_arguments, "--show-secrets requires --decode");
   auto response =
     it.flags().boolean("stream") ? get_in_chunks(it.client(), request) : it.client().call(request);
   if (it.flags().boolean("count-only") && it.flags().text("write-out") != "fields")
@@ -55,6 +72,8 @@ int get(context& it) {
   bool values_only = it.flags().boolean("print-value-only");
   if (values_only && !it.simple())
     throw command_failed(exit_bad_arguments, "print-value-only is only for `--write-out=simple`");
+  if (decode)
+    decode_values(it, response, show_secrets);
   (values_only ? it.display_values_only() : it.display()).get(response);
   return exit_success;
 }

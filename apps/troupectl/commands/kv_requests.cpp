@@ -43,6 +43,15 @@ const std::vector<flag> get_flags{
    "Get only keys last modified at or before this revision; 0 means no limit"},
 };
 
+const std::vector<flag> get_command_flags = [] {
+  auto all = get_flags;
+  all.push_back({"decode", flag_kind::boolean, "false",
+                 "Print Kubernetes objects as JSON, and hide the values of Secrets", 0, "", true});
+  all.push_back({"show-secrets", flag_kind::boolean, "false",
+                 "With --decode, print the values of Secrets too", 0, "", true});
+  return all;
+}();
+
 const std::vector<flag> del_flags{
   {"prefix", flag_kind::boolean, "false", "Delete all keys that start with <key>"},
   {"prev-kv", flag_kind::boolean, "false", "Also print the deleted key-value pairs"},

@@ -16,6 +16,8 @@ namespace pb = clients::pb;
 
 extern const std::vector<flag> put_flags;
 extern const std::vector<flag> get_flags;
+/// Also has the flags that a `get` inside `txn` does not take.
+extern const std::vector<flag> get_command_flags;
 extern const std::vector<flag> del_flags;         // also within a txn
 extern const std::vector<flag> del_command_flags; // these and ours
 

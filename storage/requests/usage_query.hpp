@@ -1,0 +1,72 @@
+#pragma once
+
+#include "messages/proto/keys.pb.h"
+#include "storage/auth/range_set.hpp"
+#include "storage/engine/engine.hpp"
+#include "storage/mvcc/scan_meter.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace troupe::read {
+
+/// The figures of a troupepb::UsageEntry.
+struct key_usage {
+  storage::version_totals live;
+  storage::version_totals history;
+};
+
+/// Sums keys by folder in one pass, and keeps the largest entries. It drops the smallest when it
+/// has more than the request's limit, or more than `max_name_bytes` of names.
+class usage_ranking {
+public:
+  static constexpr std::size_t max_name_bytes = std::size_t{2} << 20;
+
+  explicit usage_ranking(const troupepb::UsageRequest& request);
+
+  /// @pre `key` starts with the prefix, and is not below the previous one.
+  void add(std::string_view key, const key_usage& usage);
+
+  /// Sets `entries`, `more` and `total`.
+  void finish(troupepb::UsageResponse& response);
+
+private:
+  struct node {
+    std::size_t name_length = 0;
+    bool folder = true;
+    std::size_t children = 0;
+    key_usage usage;
+  };
+
+  void move_to(std::string_view key);
+  void close_last();
+  void rank(const node& closed);
+
+  const std::size_t depth_;
+  const std::size_t limit_;
+  std::string key_;
+  /// The path from the prefix to `key_`. Each name is a prefix of `key_`.
+  std::vector<node> open_;
+  /// By negated size and name, so that the smallest is last.
+  std::multimap<std::pair<std::int64_t, std::string>, node> largest_;
+  std::size_t name_bytes_ = 0;
+  /// The size of the largest entry that was dropped.
+  std::int64_t dropped_bytes_ = 0;
+};
+
+/// Reads every stored version of the readable keys under the request's prefix. Leaves `header` and
+/// `database` unset. @param compacted the store's compaction revision.
+troupepb::UsageResponse measure_usage(const storage::read_view& view, std::int64_t compacted,
+                                      const auth::range_set& readable,
+                                      const troupepb::UsageRequest& request,
+                                      mvcc::scan_meter& meter);
+
+troupepb::DatabaseUsage database_usage(const storage::engine_sizes& sizes,
+                                       std::int64_t quota_bytes);
+
+} // namespace troupe::read
