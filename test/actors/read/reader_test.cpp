@@ -57,6 +57,26 @@ TEST_F(reader_test, long_list_is_answered_once_and_by_who_is_there_for_it) {
   EXPECT_EQ(response.kvs_size(), 3);
 }
 
+TEST_F(reader_test, takes_new_reads_between_the_slices_of_a_list) {
+  for (int i = 100; i < 200; ++i)
+    store.begin()->put(std::to_string(i), "value", {}, false);
+  store.commit({{1}, {1}});
+  const auto reader = spawn_reader();
+  send(reader, slice_limits{.slice_work = 10'000});
+  run();
+  for (const std::uint64_t end : {200, 102}) {
+    etcdserverpb::RangeRequest list;
+    list.set_key("100");
+    list.set_range_end(std::to_string(end));
+    const read_call call{.call = {.connection = end}, .body = blob{list.SerializeAsString()}};
+    send(reader, read_batch{{call}, {}, {1}});
+    EXPECT_TRUE(step(reader));
+  }
+  run();
+  ASSERT_EQ(edge.all<rpc_answers>().size(), 2U);
+  EXPECT_EQ(edge.all<rpc_answers>()[0].answers.at(0).call.connection, 102U);
+}
+
 TEST_F(reader_test, cold_gets_are_spread_over_readers_and_do_not_delay_cached_ones) {
   read_batch gets;
   // The memory engine has two of three keys cached.

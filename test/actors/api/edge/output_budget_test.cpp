@@ -1,10 +1,12 @@
 // The bound on unsent output: the budget, the choice of evictions, and a connection that uses both.
 
 #include "actors/api/edge/eviction.hpp"
+#include "actors/runtime/fairness/flow_id.hpp"
 #include "actors/runtime/port/output_budget.hpp"
 #include "test/actors/api/edge/conversation.hpp"
 #include "test/support/fill_budget.hpp"
 
+#include <algorithm>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -135,6 +137,24 @@ TEST_F(eviction, takes_the_oversized_holder_only_for_another_oversized_response)
   EXPECT_THAT(victims({large, watcher(2, 100'000, 1h)}, {.oversized = true}), ElementsAre(1));
 }
 
+TEST_F(eviction, takes_from_the_client_that_holds_most_over_all_its_connections) {
+  std::vector holders{watcher(1, 150'000, 9s), watcher(2, 100'000, 9s), watcher(3, 110'000, 9s)};
+  holders[0].client = 1;
+  EXPECT_THAT(victims(holders), ElementsAre(3, 2));
+}
+
+TEST(postponed_reads, are_retried_lightest_client_first_and_then_lightest_connection) {
+  output_budget budget{limit};
+  auto held = budget.charge(1000);
+  held.attribute_to(1);
+  // The fields are the connection, the expected position, the bytes and the client.
+  std::vector<postponed_read> reads{{1, 3, 10, 1}, {1, 4, 10, 1}, {2, 2, 15, 1}, {3, 1, 500, 2}};
+  sort_lightest_first(reads, budget);
+  EXPECT_TRUE(std::ranges::is_sorted(reads, {}, &postponed_read::stream));
+  held = {};
+  EXPECT_EQ(budget.held_by(1), 0U);
+}
+
 /// A client that reads only what the test allows.
 struct full_budget : testing::Test {
   full_budget() {
@@ -148,9 +168,10 @@ struct full_budget : testing::Test {
     return id;
   }
 
-  void answer_read(std::int32_t id, std::size_t bytes) {
+  void answer_read(std::int32_t id, std::size_t bytes, std::uint64_t user = 0) {
     auto answer = reply_with({7, 42, id}, blob{std::string(bytes, 'a')});
     answer.only_read = true;
+    answer.user = user;
     c.answer(std::move(answer));
     c.run();
   }
@@ -240,6 +261,16 @@ TEST_F(full_budget, one_connection_fills_at_most_half_with_large_reads) {
     answer_read(call(range), 100'000);
   EXPECT_EQ(budget->used(), limit / 2);
   EXPECT_EQ(c.shared.postponed_reads.size(), 12u);
+}
+
+TEST_F(full_budget, a_client_with_many_connections_leaves_room_for_another_user) {
+  auto other_connections = test::fill_budget(*budget, 1'100'000);
+  other_connections.attribute_to(client_at("10.0.0.1:1"));
+  answer_read(call(range), 100'000);
+  EXPECT_EQ(c.shared.postponed_reads.size(), 1U);
+  answer_read(call(range), 100'000, client_named("light"));
+  EXPECT_EQ(c.shared.postponed_reads.size(), 1U);
+  EXPECT_EQ(budget->held_by(client_named("light")), 100'000U);
 }
 
 TEST_F(full_budget, eviction_frees_the_memory_before_the_reset_is_sent) {

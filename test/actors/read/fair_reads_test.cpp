@@ -1,0 +1,245 @@
+// Reads in slices: the scheduler alone, and a reader's core on the real store.
+
+#include "actors/read/read_core.hpp"
+#include "actors/read/read_scheduler.hpp"
+#include "messages/proto/keys.pb.h"
+#include "storage/engine/memory_engine.hpp"
+#include "test/support/auth_fixture.hpp"
+#include "test/support/hand_clock.hpp"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <map>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+namespace troupe::read {
+namespace {
+
+constexpr int keys_per_slice = 20;
+constexpr slice_limits short_slices{.slice_work = keys_per_slice * mvcc::scan_meter::work_per_key,
+                                    .max_started = 6,
+                                    .max_started_per_client = 4,
+                                    .shared_bytes = 100'000,
+                                    .max_queued_bytes = 100'000};
+
+struct read_scheduler_test : testing::Test {
+  read_scheduler_test() {
+    meter.pause = [this] { scheduler.suspend(); };
+  }
+
+  /// Connections are numbered across clients. Returns the dropped calls.
+  std::vector<call_id> add(flow_id flow, int keys, std::size_t key_bytes = 0) {
+    return scheduler.add(flow, {.connection = flow.connection}, 0, [=, this] {
+      const auto held = std::make_shared<std::shared_ptr<int>>(running);
+      for (int i = 0; i < keys; ++i) {
+        ++scanned[flow.connection];
+        meter.add(key_bytes);
+      }
+      EXPECT_EQ(meter.keys, static_cast<std::uint64_t>(keys));
+      ++finished[flow.connection];
+    });
+  }
+
+  void run(int slices) {
+    while (slices-- > 0)
+      scheduler.run_slice();
+  }
+
+  /// Has one more owner for each read that has started and not ended.
+  std::shared_ptr<int> running = std::make_shared<int>();
+  std::map<std::uint64_t, int> scanned;
+  std::map<std::uint64_t, int> finished;
+  mvcc::scan_meter meter;
+  read_scheduler scheduler{meter, short_slices};
+};
+
+TEST_F(read_scheduler_test, shares_work_by_client_and_then_by_connection) {
+  for (const flow_id flow : {flow_id{1, 1}, {1, 1}, {1, 2}, {1, 3}, {2, 4}})
+    add(flow, 100'000);
+  run(60);
+  EXPECT_EQ(scanned, (std::map<std::uint64_t, int>{{1, 200}, {2, 200}, {3, 200}, {4, 600}}));
+}
+
+TEST_F(read_scheduler_test, a_long_read_finishes_although_new_clients_keep_arriving) {
+  add({1, 1}, 200);
+  for (std::uint64_t client = 2; client < 60; ++client) {
+    add({client, client}, keys_per_slice - 1);
+    run(1);
+  }
+  EXPECT_EQ(finished[1], 1);
+}
+
+TEST_F(read_scheduler_test, bounds_the_started_reads_and_finishes_all) {
+  for (std::uint64_t i = 0; i < 30; ++i)
+    add({i % 3, i}, 100);
+  while (!scheduler.empty()) {
+    run(1);
+    ASSERT_LE(running.use_count() - 1, 6);
+  }
+  EXPECT_EQ(finished.size(), 30U);
+}
+
+TEST_F(read_scheduler_test, only_the_oldest_read_grows_beyond_the_shared_memory) {
+  for (std::uint64_t i = 1; i <= 3; ++i)
+    add({i, i}, 1000, 1000);
+  run(30);
+  add({4, 4}, 25, 1000);
+  run(15);
+  EXPECT_EQ(finished[4], 1) << "it holds less than its share";
+  EXPECT_GT(scanned[1], 300);
+  EXPECT_LE(scanned[2] + scanned[3], 120);
+  run(300);
+  EXPECT_EQ(finished.size(), 4U);
+}
+
+TEST_F(read_scheduler_test, a_full_queue_drops_a_read_of_the_heaviest_client) {
+  for (int i = 0; i < 40; ++i)
+    add({1, 1}, 1);
+  add({2, 2}, 1);
+  for (std::uint64_t i = 0; add({2, 2 + (i % 5)}, 1).empty();)
+    ++i;
+  EXPECT_THAT(add({1, 1}, 1), testing::ElementsAre(call_id{.connection = 2}));
+}
+
+TEST_F(read_scheduler_test, cancel_unwinds_a_suspended_read) {
+  add({1, 1}, 1000);
+  run(1);
+  EXPECT_EQ(running.use_count(), 2);
+  scheduler.cancel({1, 1}, {.connection = 1});
+  EXPECT_EQ(running.use_count(), 1);
+  EXPECT_TRUE(scheduler.empty());
+  EXPECT_TRUE(finished.empty());
+}
+
+TEST_F(read_scheduler_test, rethrows_the_exception_of_a_read) {
+  scheduler.add({}, {}, 0, [] { throw std::runtime_error{"corrupt"}; });
+  EXPECT_THROW(run(1), std::runtime_error);
+}
+
+template <class Request = etcdserverpb::RangeRequest>
+read_call read_from_text(const std::string& text, rpc_method method = rpc_method::kv_range) {
+  return {.method = method, .body = blob{test::parse<Request>(text).SerializeAsString()}};
+}
+
+struct fair_reads_test : testing::Test {
+  fair_reads_test() {
+    write_all();
+    sliced.run_in_slices(short_slices);
+  }
+
+  void write_all() {
+    ++index;
+    for (int i = 0; i < 200; ++i)
+      store.begin()->put("k" + std::to_string(1000 + i), std::to_string(index * i % 7), {}, false);
+    store.commit({{1}, {index}});
+  }
+
+  /// Sends the call on a new connection of `host`.
+  call_id send(read_call call, const std::string& host) {
+    call.call.connection = ++port;
+    call.metadata =
+      std::make_shared<call_metadata>(call_metadata{.remote = host + ":" + std::to_string(port)});
+    sliced.on(read_batch{{call}, {}, {}}, time, [](auto&& early) { EXPECT_TRUE(early.empty()); });
+    return call.call;
+  }
+
+  /// Runs up to `slices` slices.
+  void run(int slices) {
+    while (slices-- > 0 && sliced.has_queued_reads())
+      for (const auto& answer : sliced.run_slice()) {
+        const auto text =
+          answer.has_message ? std::string{answer.message.view()} : to_string(answer.error);
+        EXPECT_TRUE(responses.emplace(answer.call, text).second) << "answered twice";
+      }
+  }
+
+  std::string unsliced(const read_call& call) {
+    std::string result;
+    read_core{store, engine, {}}.on(read_batch{{call}, {}, {}}, time, [&](auto&& answers) {
+      EXPECT_EQ(answers.at(0).error, errc::none);
+      result = answers.at(0).message.view();
+    });
+    return result;
+  }
+
+  const std::string all = "key: 'k' range_end: 'l' ";
+  const read_call small = read_from_text("key: 'k1000' range_end: 'k1010'");
+  storage::memory_disk disk;
+  storage::memory_engine engine{disk, "state"};
+  mvcc::store store{engine};
+  test::hand_clock time;
+  read_core sliced{store, engine, {}};
+  std::uint64_t index = 0;
+  std::uint64_t port = 0;
+  std::map<call_id, std::string> responses;
+};
+
+TEST_F(fair_reads_test, a_small_list_waits_for_at_most_one_slice_and_large_ones_finish) {
+  for (const auto& heavy : {
+         read_from_text(all),
+         read_from_text(all + "sort_target: VALUE sort_order: DESCEND limit: 5"),
+         read_from_text(all + "min_mod_revision: 190 keys_only: true"),
+         read_from_text(all, rpc_method::kv_range_stream),
+         read_from_text<etcdserverpb::TxnRequest>("success { request_range {" + all + "} }",
+                                                  rpc_method::kv_txn),
+         read_from_text<troupepb::ListRequest>("prefix: 'k'", rpc_method::keys_list),
+       }) {
+    responses.clear();
+    std::vector<call_id> lists(8);
+    for (auto& call : lists)
+      call = send(heavy, "10.0.0.1");
+    run(6);
+    ASSERT_TRUE(responses.empty());
+    for (int round = 0; round < 20; ++round) {
+      const auto call = send(small, "10.0.0.2");
+      run(2);
+      ASSERT_EQ(responses[call], unsliced(small));
+    }
+    run(200);
+    const auto expected = unsliced(heavy);
+    for (const auto& call : lists)
+      EXPECT_EQ(responses[call], expected);
+  }
+}
+
+TEST_F(fair_reads_test, a_user_is_one_client_on_all_hosts) {
+  auto heavy = read_from_text(all);
+  heavy.sender = std::make_shared<caller>(caller{.user = "lister"});
+  for (int host = 0; host < 20; ++host)
+    send(heavy, "10.0.0." + std::to_string(host));
+  const auto call = send(small, "10.0.0.1");
+  run(2);
+  EXPECT_EQ(responses[call], unsliced(small));
+}
+
+TEST_F(fair_reads_test, a_suspended_list_returns_one_revision_despite_constant_compaction) {
+  const auto list = read_from_text(all);
+  std::vector states{unsliced(list)};
+  const auto call = send(list, "10.0.0.1");
+  for (run(1); sliced.has_queued_reads(); run(2)) {
+    write_all();
+    store.compact(store.revision());
+    store.commit({{1}, {++index}});
+    store.remove_history(true);
+    states.push_back(unsliced(list));
+  }
+  EXPECT_GT(states.size(), 2U);
+  EXPECT_THAT(states, testing::Contains(responses[call]));
+}
+
+TEST_F(fair_reads_test, a_stream_that_is_cancelled_within_a_part_can_be_requested_again) {
+  const auto stream = read_from_text(all, rpc_method::kv_range_stream);
+  const auto call = send(stream, "10.0.0.1");
+  run(2);
+  sliced.on(read_stream_event{.call = call, .cancelled = true}, time.now());
+  EXPECT_FALSE(sliced.has_queued_reads());
+  --port;
+  send(stream, "10.0.0.1");
+  run(100);
+  EXPECT_EQ(responses[call], unsliced(stream));
+}
+
+} // namespace
+} // namespace troupe::read
