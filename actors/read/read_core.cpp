@@ -149,6 +149,7 @@ std::optional<rpc_answer> read_core::answer_from_memory(const read_call& call,
     return std::nullopt;
   range_response_.Clear();
   const auto start = meter_.now();
+  const auto before = scanned_->keys;
   const cached_source source{*snapshot, max_cached_read_bytes};
   answer_room room{limits_.response_bytes};
   try {
@@ -158,6 +159,7 @@ std::optional<rpc_answer> read_core::answer_from_memory(const read_call& call,
     return std::nullopt;
   }
   meter_->reads.batch_reads.observe(1);
+  count_scanned(call, before);
   auto answer = finish_range(call.call, errc::none, start);
   answer.only_read = true;
   return answer;
@@ -182,13 +184,17 @@ void read_core::continue_stream(call_id call, std::vector<rpc_answer>& answers) 
   const auto found = streams_.find(call);
   if (found == streams_.end())
     return;
-  answers.push_back(next_part(call, found->second));
+  auto& [request, stream] = found->second;
+  const auto before = scanned_->keys;
+  answers.push_back(next_part(call, stream));
+  count_scanned(request, before);
   if (answers.back().ends)
     streams_.erase(found);
 }
 
 rpc_answer read_core::answer_newest(const read_call& call,
                                     std::shared_ptr<const mvcc::snapshot>& source) {
+  const auto before = scanned_->keys;
   auto result = answer(call, source);
   for (int again = 0; again < 3 && result.error == errc::compacted; ++again) {
     auto newer = take_snapshot();
@@ -199,7 +205,15 @@ rpc_answer read_core::answer_newest(const read_call& call,
     source = again == 0 ? std::move(newer) : newer->with(mvcc::scan_mode::uncached);
     result = answer(call, source);
   }
+  if (!left_) // else the next reader starts over
+    count_scanned(call, before);
   return result;
+}
+
+void read_core::count_scanned(const read_call& call, std::uint64_t before) const {
+  if (scanned_->keys > before)
+    meter_->load->add({call.metadata.get(), call.method, call.body.view()},
+                      {.keys_scanned = scanned_->keys - before});
 }
 
 rpc_answer read_core::answer(const read_call& call,
@@ -380,7 +394,7 @@ rpc_answer read_core::open_stream(const read_call& call,
   range_stream stream{std::move(source), range_request_, stream_part_bytes};
   auto first = next_part(call.call, stream);
   if (!first.ends)
-    streams_.emplace(call.call, std::move(stream));
+    streams_.try_emplace(call.call, call, std::move(stream));
   return first;
 }
 

@@ -182,6 +182,8 @@ private:
 
   /// Appends the response to `answers`, unless the call was left to another reader.
   void add_answer(const read_call& call, rpc_answer answer, std::vector<rpc_answer>& answers);
+  /// Counts the keys scanned since `scanned_->keys` was `before` as the load of the call.
+  void count_scanned(const read_call& call, std::uint64_t before) const;
   /// Appends the next part of a stream, if the stream still exists.
   void continue_stream(call_id call, std::vector<rpc_answer>& answers);
 
@@ -258,7 +260,7 @@ private:
   std::unique_ptr<mvcc::scan_meter> scanned_ = std::make_unique<mvcc::scan_meter>();
   raft_status raft_;
   log_index applied_;
-  std::map<call_id, range_stream> streams_;
+  std::map<call_id, std::pair<read_call, range_stream>> streams_;
   open_backups backups_;
   converter convert_;
   bool backup_found_damage_ = false;
