@@ -64,6 +64,8 @@ constexpr auto shapes = std::to_array<rpc_shape>({
   {rpc_method::keys_usage, "troupepb.Keys", "Usage", false, false},
   {rpc_method::keys_decode, "troupepb.Keys", "Decode", false, false},
   {rpc_method::changes_read, "troupepb.Changes", "Read", false, false},
+  {rpc_method::diagnostics_status, "troupepb.Diagnostics", "Status", false, false},
+  {rpc_method::diagnostics_load, "troupepb.Diagnostics", "Load", false, false},
   {rpc_method::relay_keep_alive, "troupepb.Relay", "KeepAlive", true, true},
   {rpc_method::relay_check_watch, "troupepb.Relay", "CheckWatch", false, false},
   {rpc_method::health_check, "grpc.health.v1.Health", "Check", false, false},

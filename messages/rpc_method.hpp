@@ -61,6 +61,8 @@ enum class rpc_method : std::uint8_t {
   keys_usage,
   keys_decode,
   changes_read,
+  diagnostics_status,
+  diagnostics_load,
   relay_keep_alive,
   relay_check_watch,
   health_check,

@@ -63,6 +63,8 @@ constexpr auto table = std::to_array<route>({
   {"election/resign", rpc_method::election_resign},
   {"keys/list", rpc_method::keys_list},
   {"keys/usage", rpc_method::keys_usage},
+  {"diagnostics/status", rpc_method::diagnostics_status},
+  {"diagnostics/load", rpc_method::diagnostics_load},
   {"keys/decode", rpc_method::keys_decode},
 });
 

@@ -62,6 +62,8 @@ constexpr auto rules = std::to_array<rpc_rule>({
   {rpc_method::keys_usage, rpc_path::read, rpc_guard::key_permission, true, false},
   {rpc_method::keys_decode, rpc_path::read, rpc_guard::valid_user, true, false},
   {rpc_method::changes_read, rpc_path::read, rpc_guard::root, true, false},
+  {rpc_method::diagnostics_status, rpc_path::diagnostics, rpc_guard::valid_user, false, false},
+  {rpc_method::diagnostics_load, rpc_path::diagnostics, rpc_guard::root, false, false},
   {rpc_method::relay_keep_alive, rpc_path::recipe, rpc_guard::per_message, true, false},
   {rpc_method::relay_check_watch, rpc_path::watch_check, rpc_guard::optional_user, true, false},
   {rpc_method::health_check, rpc_path::health, rpc_guard::nothing, false, false},

@@ -37,6 +37,8 @@ enum class rpc_path : std::uint8_t {
   auth,
   /// Answered from the auth state, after a read-index round.
   watch_check,
+  /// Handed to the HTTP pages actor, which gathers the reports of all members.
+  diagnostics,
 };
 
 /// What a caller needs while auth is on.
