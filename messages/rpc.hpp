@@ -114,8 +114,6 @@ struct rpc_answer {
   /// If not 0, this gRPC code and `detail` replace the status of `error`, which must be set too.
   /// Relays pass on an upstream status with it.
   std::uint8_t grpc_status = 0;
-  /// The `flow_id::client` of the authenticated user whose read this is; otherwise 0.
-  std::uint64_t user = 0;
 };
 
 /// Answers for many connections of one edge, handed over with one wake-up; order is kept per call.

@@ -104,7 +104,7 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
     }
     auto answer = is_backup ? start_backup(call, time) : answer_newest(call, source);
     bytes += answer.message.size();
-    add_answer(call, std::move(answer), answers);
+    add_answer(std::move(answer), answers);
     if (bytes >= portion_bytes) {
       send(std::exchange(answers, {}));
       bytes = 0;
@@ -113,13 +113,10 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
   send(std::move(answers));
 }
 
-void read_core::add_answer(const read_call& call, rpc_answer answer,
-                           std::vector<rpc_answer>& answers) {
+void read_core::add_answer(rpc_answer answer, std::vector<rpc_answer>& answers) {
   if (std::exchange(left_, false))
     return;
   answer.only_read = answer.ends;
-  if (const auto& user = caller_of(call.sender).user; !user.empty())
-    answer.user = client_named(user);
   answers.push_back(std::move(answer));
 }
 
@@ -171,8 +168,8 @@ std::vector<rpc_answer> read_core::on(const read_stream_event& event, time_point
   std::vector<rpc_answer> answers;
   if (event.cancelled) {
     hashes_.forget(event.call);
-    close_stream(event.call);
-  } else if (const auto flow = stream_flows_.find(event.call); flow != stream_flows_.end()) {
+    end_call(event.call);
+  } else if (const auto flow = cancellable_.find(event.call); flow != cancellable_.end()) {
     queue_part(flow->second, event.call);
   } else {
     continue_stream(event.call, answers);

@@ -181,7 +181,7 @@ private:
   static constexpr std::size_t max_spare_buffers = 16;
 
   /// Appends the response to `answers`, unless the call was left to another reader.
-  void add_answer(const read_call& call, rpc_answer answer, std::vector<rpc_answer>& answers);
+  void add_answer(rpc_answer answer, std::vector<rpc_answer>& answers);
   /// Counts the keys scanned since `scanned_->keys` was `before` as the load of the call.
   void count_scanned(const read_call& call, std::uint64_t before) const;
   /// Appends the next part of a stream, if the stream still exists.
@@ -208,8 +208,8 @@ private:
   // In read_slices.cpp.
   void queue_read(const read_call& call, const clock& time);
   void queue_part(flow_id flow, call_id call);
-  void schedule(flow_id flow, call_id call, std::size_t request_bytes, std::function<void()> read);
-  void close_stream(call_id call);
+  void refuse_dropped(const std::vector<call_id>& calls);
+  void end_call(call_id call);
   void suspend_read();
 
   // In read_list.cpp.
@@ -286,8 +286,8 @@ private:
   /// Replace those three while a read is suspended.
   std::vector<range_buffers> spare_buffers_;
 
-  /// Of the range streams that are queued or open.
-  std::map<call_id, flow_id> stream_flows_;
+  /// Of the unfinished calls that can be cancelled: range streams and Keys.Usage.
+  std::map<call_id, flow_id> cancellable_;
   std::vector<rpc_answer> finished_;
   /// Null unless reads run in slices. Last, because suspended reads refer to the other members.
   std::unique_ptr<read_scheduler> scheduler_;

@@ -15,8 +15,9 @@ constexpr std::uint64_t work_per_turn = 4 * mvcc::scan_meter::work_per_key;
 } // namespace
 
 std::vector<call_id> read_scheduler::add(flow_id flow, call_id call, std::size_t request_bytes,
-                                         std::function<void()> read) {
-  queue_.push(flow, std::make_unique<job>(job{flow.client, call, std::move(read), nullptr}),
+                                         std::function<void()> read, bool keeps_data) {
+  queue_.push(flow,
+              std::make_unique<job>(job{flow.client, call, std::move(read), nullptr, keeps_data}),
               request_bytes + bytes_per_queued_read);
   std::vector<call_id> dropped;
   while (queue_.weight() > limits_.max_queued_bytes) {
@@ -75,7 +76,9 @@ void read_scheduler::start(job& chosen) {
   chosen.stack = std::move(idle_stacks_.back());
   idle_stacks_.pop_back();
   chosen.stack->assign(std::exchange(chosen.read, nullptr));
-  started_.push_back(&chosen);
+  started_.insert(chosen.keeps_data ? std::ranges::find(started_, false, &job::keeps_data)
+                                    : started_.end(),
+                  &chosen);
 }
 
 std::uint64_t read_scheduler::advance(job& chosen) {
@@ -98,9 +101,9 @@ std::uint64_t read_scheduler::advance(job& chosen) {
 bool read_scheduler::holds_too_much(const job& started) const {
   std::uint64_t total = 0;
   for (const auto* each : started_)
-    total += each == started_.front() ? 0 : each->bytes;
+    total += each == started_.front() || !each->keeps_data ? 0 : each->bytes;
   const auto share = total > 2 * limits_.shared_bytes ? 0 : limits_.shared_bytes / started_.size();
-  return total > limits_.shared_bytes && started.bytes > share;
+  return started.keeps_data && total > limits_.shared_bytes && started.bytes > share;
 }
 
 } // namespace troupe::read

@@ -35,8 +35,9 @@ public:
   read_scheduler(mvcc::scan_meter& meter, slice_limits limits) : meter_(meter), limits_(limits) {}
 
   /// Queues a read. Returns the calls that were dropped to make room, which may include this one.
+  /// @param keeps_data false if its memory does not grow with what it scans.
   std::vector<call_id> add(flow_id flow, call_id call, std::size_t request_bytes,
-                           std::function<void()> read);
+                           std::function<void()> read, bool keeps_data = true);
 
   /// Drops the reads of a call, and unwinds one that has started. Not for a running read to call.
   void cancel(flow_id flow, call_id call);
@@ -61,6 +62,7 @@ private:
     std::function<void()> read;
     /// Null before the start and after the end.
     std::unique_ptr<fiber> stack;
+    bool keeps_data = true;
     std::uint64_t keys = 0;
     std::uint64_t bytes = 0;
 
@@ -79,7 +81,7 @@ private:
   slice_limits limits_;
   /// A job that finishes in another's turn stays here until its own.
   fair_queue<std::unique_ptr<job>> queue_;
-  /// Oldest first.
+  /// Oldest first, but those that keep no data last: they may take minutes.
   std::vector<job*> started_;
   /// At most `max_started`.
   std::vector<std::unique_ptr<fiber>> idle_stacks_;

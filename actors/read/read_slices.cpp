@@ -13,32 +13,37 @@ void read_core::run_in_slices(const slice_limits& limits) {
 
 void read_core::queue_read(const read_call& call, const clock& time) {
   const auto flow = flow_of(call.call, call.metadata.get(), call.sender);
-  if (call.method == rpc_method::kv_range_stream)
-    stream_flows_[call.call] = flow;
-  schedule(flow, call.call, call.body.size(), [this, call, &time] {
+  const bool only_sums = call.method == rpc_method::keys_usage;
+  if (only_sums || call.method == rpc_method::kv_range_stream)
+    cancellable_[call.call] = flow;
+  auto read = [this, call, &time] {
     if (call.deadline <= time.now()) {
       finished_.push_back(refuse_with(call.call, errc::deadline_exceeded));
       return;
     }
     auto source = take_snapshot();
-    add_answer(call, answer_newest(call, source), finished_);
-  });
+    auto answer = answer_newest(call, source);
+    if (left_)
+      cancellable_.erase(call.call);
+    add_answer(std::move(answer), finished_);
+  };
+  refuse_dropped(scheduler_->add(flow, call.call, call.body.size(), std::move(read), !only_sums));
 }
 
 void read_core::queue_part(flow_id flow, call_id call) {
-  schedule(flow, call, 0, [this, call] { continue_stream(call, finished_); });
+  refuse_dropped(
+    scheduler_->add(flow, call, 0, [this, call] { continue_stream(call, finished_); }));
 }
 
-void read_core::schedule(flow_id flow, call_id call, std::size_t request_bytes,
-                         std::function<void()> read) {
-  for (const auto& dropped : scheduler_->add(flow, call, request_bytes, std::move(read))) {
-    close_stream(dropped);
+void read_core::refuse_dropped(const std::vector<call_id>& calls) {
+  for (const auto& dropped : calls) {
+    end_call(dropped);
     finished_.push_back(refuse_with(dropped, errc::too_many_requests));
   }
 }
 
-void read_core::close_stream(call_id call) {
-  if (const auto flow = stream_flows_.extract(call))
+void read_core::end_call(call_id call) {
+  if (const auto flow = cancellable_.extract(call))
     scheduler_->cancel(flow.mapped(), call);
   streams_.erase(call);
 }
@@ -47,7 +52,7 @@ std::vector<rpc_answer> read_core::run_slice() {
   scheduler_->run_slice();
   for (const auto& answer : finished_)
     if (answer.ends)
-      close_stream(answer.call);
+      end_call(answer.call);
   return std::exchange(finished_, {});
 }
 

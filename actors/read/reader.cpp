@@ -68,6 +68,9 @@ reader_actor::behavior_type reader_behavior(reader_actor::stateful_pointer<reade
       auto& host = *self->state.host;
       host.edges.send(host.core.on(event, host.time->now()));
       report_damage();
+      if (event.cancelled)
+        for (const auto& delegate : host.delegates)
+          self->send(delegate, event);
       continue_reads(self);
     },
     [=](read_slice) {

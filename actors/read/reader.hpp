@@ -21,9 +21,12 @@ struct tell_damage {
   caf::typed_actor<caf::reacts_to<state_damaged>> judge;
 };
 
+using delegate_reader =
+  caf::typed_actor<caf::reacts_to<read_batch>, caf::reacts_to<read_stream_event>>;
+
 /// Introduces who takes the long reads: the others are not to wait for them.
 struct leave_long_reads {
-  caf::typed_actor<caf::reacts_to<read_batch>> to;
+  delegate_reader to;
   /// Some 20 ms, which is done for nothing where a read turns out to be longer.
   brevity longest{.keys = 20'000, .bytes = std::size_t{16} << 20};
 };
@@ -35,7 +38,7 @@ std::int64_t disk_reads_of_thread();
 /// for the disk at a time and cached gets wait for none.
 struct leave_cold_reads {
   /// Not empty.
-  std::vector<caf::typed_actor<caf::reacts_to<read_batch>>> to;
+  std::vector<delegate_reader> to;
   std::function<std::int64_t()> disk_reads = disk_reads_of_thread;
 };
 
@@ -81,7 +84,7 @@ struct reader_host {
   read_batch newest;
   tell_damage damage;
   /// Take the reads that the core leaves, in turn.
-  std::vector<caf::typed_actor<caf::reacts_to<read_batch>>> delegates;
+  std::vector<delegate_reader> delegates;
   std::size_t next_delegate = 0;
 };
 

@@ -1,7 +1,6 @@
 #include "actors/api/edge/client_sockets.hpp"
 
 #include "actors/api/edge/hang_up.hpp"
-#include "actors/runtime/fairness/flow_id.hpp"
 
 #include <algorithm>
 #include <array>
@@ -455,8 +454,6 @@ void client_sockets::evict_stalled(time_point now, heard& out) {
   std::vector<output_holder> holders;
   clients_.for_each(
     [&](accepted_client& c) { c.link.list_output(holders, c.unsent > 0 ? c.last_progress : now); });
-  for (auto& holder : holders)
-    holder.client = client_at(clients_.find(holder.connection)->link.remote());
   for (const auto& victim : choose_evictions(std::move(holders), budget, shortage, now)) {
     auto& c = *clients_.find(victim.connection);
     if (victim.stream != 0)

@@ -23,7 +23,7 @@ struct output_holder {
   bool is_watch = false;
   /// When its client last accepted bytes.
   time_point last_progress;
-  /// `client_at` its address.
+  /// See `flow_id`.
   std::uint64_t client = 0;
 };
 

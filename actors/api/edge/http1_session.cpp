@@ -304,7 +304,8 @@ void http1_session::list_output(std::vector<output_holder>& to, time_point last_
                   .bytes = charge_.is_oversized() ? 0 : charge_.bytes(),
                   .oversized = charge_.is_oversized(),
                   .is_watch = streams_,
-                  .last_progress = last_progress});
+                  .last_progress = last_progress,
+                  .client = client_at(remote_)});
 }
 
 void http1_session::append_part(std::string&& bytes, bool last) {

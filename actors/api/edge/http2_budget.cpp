@@ -21,8 +21,8 @@ bool is_repeatable(const http2_stream& s, const rpc_answer& answer) {
          && (answer.only_read || method == rpc_method::kv_range_stream);
 }
 
-std::uint64_t recipient_of(const rpc_answer& answer, std::string_view remote) {
-  return answer.user != 0 ? answer.user : client_at(remote);
+std::uint64_t recipient_of(const http2_stream& s, std::string_view remote) {
+  return s.metadata ? client_of(*s.metadata) : client_at(remote);
 }
 
 bool holds_overflow(const http2_stream* s) {
@@ -47,7 +47,7 @@ std::optional<output_charge> http2_session::charge_for(http2_stream& s, const rp
   set_read_bytes(s, 0);
   if (size < min_postponed_bytes)
     return budget.charge(size);
-  const auto client = recipient_of(answer, remote_);
+  const auto client = recipient_of(s, remote_);
   const bool repeatable = is_repeatable(s, answer);
   // A response that grew a little since its reservation is not postponed again.
   auto result = !repeatable || size <= reserved + reserved / 8
@@ -81,7 +81,7 @@ void http2_session::postpone_read(http2_stream& s, const rpc_answer& answer) {
   if (!answer.ends)
     emit(s, call_event::what::cancel);
   shared_.postponed_reads.push_back(
-    {origin_.connection, s.id, answer.message.size(), recipient_of(answer, remote_)});
+    {origin_.connection, s.id, answer.message.size(), recipient_of(s, remote_)});
 }
 
 bool http2_session::retry_read(const postponed_read& read, heard& out) {
@@ -106,7 +106,8 @@ void http2_session::list_output(std::vector<output_holder>& to) const {
                          .stream = s->id,
                          .is_watch = s->http ? s->http->is_streamed
                                              : s->shape->method == rpc_method::watch_watch,
-                         .last_progress = s->unsent.empty() ? time_point::max() : s->last_progress};
+                         .last_progress = s->unsent.empty() ? time_point::max() : s->last_progress,
+                         .client = recipient_of(*s, remote_)};
     const auto add = [&](const output_charge& charge) {
       holder.oversized = holder.oversized || charge.is_oversized();
       holder.bytes += charge.is_oversized() ? 0 : charge.bytes();

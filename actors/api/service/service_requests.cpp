@@ -60,7 +60,7 @@ bool is_hash(rpc_method method) {
 
 /// Reads that stop when their client cancels. All others run to their end or their deadline.
 bool is_cancellable(rpc_method method) {
-  return is_read_stream(method) || is_hash(method);
+  return is_read_stream(method) || is_hash(method) || method == rpc_method::keys_usage;
 }
 
 } // namespace

@@ -25,6 +25,12 @@ inline std::uint64_t client_named(std::string_view user) {
   return ~std::hash<std::string_view>{}(user);
 }
 
+/// Returns the `flow_id::client` of a call that the service has seen.
+inline std::uint64_t client_of(const call_metadata& metadata) {
+  const auto& user = metadata.user.name();
+  return user.empty() ? client_at(metadata.remote) : client_named(user);
+}
+
 /// @param metadata may be null.
 inline flow_id flow_of(call_id call, const call_metadata* metadata, const caller_ptr& sender) {
   const std::hash<std::string_view> hash;

@@ -82,15 +82,21 @@ TEST_F(read_scheduler_test, bounds_the_started_reads_and_finishes_all) {
 }
 
 TEST_F(read_scheduler_test, only_the_oldest_read_grows_beyond_the_shared_memory) {
+  // An older read that keeps nothing, such as du, does not take that place.
+  const auto endless = [this] {
+    for (;;)
+      meter.add(1000);
+  };
+  scheduler.add({9, 9}, {}, 0, endless, false);
   for (std::uint64_t i = 1; i <= 3; ++i)
     add({i, i}, 1000, 1000);
-  run(30);
+  run(50);
   add({4, 4}, 25, 1000);
-  run(15);
+  run(20);
   EXPECT_EQ(finished[4], 1) << "it holds less than its share";
   EXPECT_GT(scanned[1], 300);
   EXPECT_LE(scanned[2] + scanned[3], 120);
-  run(300);
+  run(600);
   EXPECT_EQ(finished.size(), 4U);
 }
 
@@ -185,6 +191,7 @@ TEST_F(fair_reads_test, a_small_list_waits_for_at_most_one_slice_and_large_ones_
          read_from_text<etcdserverpb::TxnRequest>("success { request_range {" + all + "} }",
                                                   rpc_method::kv_txn),
          read_from_text<troupepb::ListRequest>("prefix: 'k'", rpc_method::keys_list),
+         read_from_text<troupepb::UsageRequest>("prefix: 'k'", rpc_method::keys_usage),
        }) {
     responses.clear();
     std::vector<call_id> lists(8);

@@ -77,6 +77,23 @@ TEST_F(reader_test, takes_new_reads_between_the_slices_of_a_list) {
   EXPECT_EQ(edge.all<rpc_answers>()[0].answers.at(0).call.connection, 102U);
 }
 
+TEST_F(reader_test, cancels_a_usage_scan_at_the_reader_of_long_reads) {
+  for (int i = 100; i < 200; ++i)
+    store.begin()->put(std::to_string(i), "value", {}, false);
+  store.commit({{1}, {1}});
+  const auto first = spawn_reader();
+  const auto second = spawn_reader();
+  for (const auto& reader : {first, second})
+    send(reader, slice_limits{.slice_work = 10'000});
+  send(first, leave_long_reads{second});
+  for (const int stream : {1, 2})
+    send(first, read_batch{{read_call{{.stream = stream}, rpc_method::keys_usage}}, {}, {1}});
+  send(first, read_stream_event{.call = {.stream = 1}, .cancelled = true});
+  run();
+  ASSERT_EQ(edge.all<rpc_answers>().size(), 1U);
+  EXPECT_EQ(edge.all<rpc_answers>()[0].answers.at(0).call.stream, 2);
+}
+
 TEST_F(reader_test, cold_gets_are_spread_over_readers_and_do_not_delay_cached_ones) {
   read_batch gets;
   // The memory engine has two of three keys cached.

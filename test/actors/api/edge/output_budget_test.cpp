@@ -168,10 +168,9 @@ struct full_budget : testing::Test {
     return id;
   }
 
-  void answer_read(std::int32_t id, std::size_t bytes, std::uint64_t user = 0) {
+  void answer_read(std::int32_t id, std::size_t bytes) {
     auto answer = reply_with({7, 42, id}, blob{std::string(bytes, 'a')});
     answer.only_read = true;
-    answer.user = user;
     c.answer(std::move(answer));
     c.run();
   }
@@ -268,7 +267,10 @@ TEST_F(full_budget, a_client_with_many_connections_leaves_room_for_another_user)
   other_connections.attribute_to(client_at("10.0.0.1:1"));
   answer_read(call(range), 100'000);
   EXPECT_EQ(c.shared.postponed_reads.size(), 1U);
-  answer_read(call(range), 100'000, client_named("light"));
+  const auto id = c.peer.call(range, framed("request"));
+  c.run();
+  c.take().at(0).metadata->user.set("light");
+  answer_read(id, 100'000);
   EXPECT_EQ(c.shared.postponed_reads.size(), 1U);
   EXPECT_EQ(budget->held_by(client_named("light")), 100'000U);
 }
