@@ -12,8 +12,11 @@ void read_core::run_in_slices(const slice_limits& limits) {
 }
 
 void read_core::queue_read(const read_call& call, const clock& time) {
-  const auto flow = flow_of(call.call, call.metadata.get(), call.sender);
+  auto flow = flow_of(call.call, call.metadata.get(), call.sender);
   const bool only_sums = call.method == rpc_method::keys_usage;
+  // A queue of its own, so that the connection's listings do not wait for it.
+  if (only_sums)
+    flow.connection = ~flow.connection;
   if (only_sums || call.method == rpc_method::kv_range_stream)
     cancellable_[call.call] = flow;
   auto read = [this, call, &time] {
