@@ -114,6 +114,8 @@ CASES = [
     Case("Election/Resign", KEYS, lambda s: {"leader": s.leader()}),
     Case("Keys/List", IDENTITY),
     Case("Keys/List", IDENTITY, lambda _: {"prefix": KEY, "serializable": True}),
+    Case("Keys/Usage", IDENTITY),
+    Case("Keys/Decode", IDENTITY),
     Case("Changes/Read", ROOT),
     Case("Relay/CheckWatch", KEYS, lambda _: {"ranges": [{"key": KEY}]}),
     Case("Relay/CheckWatch", IDENTITY),

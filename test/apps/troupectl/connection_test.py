@@ -40,6 +40,7 @@ class Connection(CommandCase):
             "snapshot save backup2 --user=u:p": 5,
             "check perf": 1,
             "downgrade cancel": 1,
+            "du": 1,
             "export": 1,
         }
         address = self.closed_port()

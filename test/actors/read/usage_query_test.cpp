@@ -1,0 +1,45 @@
+#include "storage/requests/usage_query.hpp"
+#include "test/support/text_message.hpp"
+
+#include <gtest/gtest.h>
+#include <map>
+#include <string>
+
+namespace troupe::read {
+namespace {
+
+using key_sizes = std::map<std::string, std::uint64_t>;
+
+std::string ranked(const std::string& request, const key_sizes& keys) {
+  usage_ranking ranking{test::parse<troupepb::UsageRequest>(request)};
+  for (const auto& [key, bytes] : keys)
+    ranking.add(key, {.live = {1, bytes}});
+  troupepb::UsageResponse response;
+  ranking.finish(response);
+  auto text = std::to_string(response.total().live_bytes());
+  for (const auto& entry : response.entries())
+    text += " " + entry.key() + (entry.folder() ? "*=" : "=") + std::to_string(entry.live_bytes());
+  return response.more() ? text + " ..." : text;
+}
+
+TEST(usage_ranking, ranks_all_levels_and_skips_folders_with_one_child) {
+  const key_sizes keys{{"/r/a/1", 1}, {"/r/a/2", 8}, {"/r/b/c/d", 4}, {"z", 2}};
+  EXPECT_EQ(ranked("", keys), "15 /r/*=13 /r/a/*=9 /r/a/2=8 /r/b/c/d=4 z=2 /r/a/1=1");
+  EXPECT_EQ(ranked("limit: 2", keys), "15 /r/*=13 /r/a/*=9 ...");
+  EXPECT_EQ(ranked("depth: 1", keys), "15 /*=13 z=2");
+  EXPECT_EQ(ranked("", {}), "0");
+}
+
+TEST(usage_ranking, separates_a_key_from_the_folder_of_the_same_name) {
+  EXPECT_EQ(ranked("prefix: 'a'", {{"a", 1}, {"a/", 2}, {"a//", 4}, {"ab", 8}}),
+            "15 ab=8 a/*=6 a//=4 a/=2 a=1");
+}
+
+TEST(usage_ranking, bounds_depth_and_names) {
+  EXPECT_EQ(ranked("depth: 99", {{std::string(99, '/'), 1}}), "1 " + std::string(16, '/') + "*=1");
+  const std::string huge(usage_ranking::max_name_bytes, 'b');
+  EXPECT_EQ(ranked("", {{"a", 3}, {huge, 2}, {"c", 1}}), "6 a=3 ...");
+}
+
+} // namespace
+} // namespace troupe::read

@@ -1,0 +1,60 @@
+"""Members by name, and the endpoint that `snapshot save` picks. Usage: members_test.py TROUPECTL TROUPE"""
+
+import sys
+
+from command_case import CommandCase, main
+
+# isort: split
+from auth_client import Caller
+from server_process import Server, free_port, wait_until
+
+
+class Members(CommandCase):
+    def setUp(self):
+        self.server = self.enterContext(Server(sys.argv[2], self.home / self.id(), ["--strict-reconfig-check=false"]))
+        self.caller = self.enterContext(Caller(self.server))
+
+    def members(self):
+        return {member.ID: member for member in self.caller.call("Cluster/MemberList", linearizable=True).members}
+
+    def add_learner(self, name):
+        learner = Server(sys.argv[2], self.server.directory / "learner", ["--initial-cluster-state=existing"])
+        learner.name = name
+        learner.initial_cluster = f"first={self.server.peer_url},{name}={learner.peer_url}"
+        added = self.caller.call("Cluster/MemberAdd", peerURLs=[learner.peer_url], isLearner=True).member.ID
+        self.assertIn("no member has the name", self.ctl("member", "remove", "", code=1)[1])
+        self.enterContext(learner)
+        wait_until(lambda: self.members()[added].name, "the learner's name")
+        return learner, added
+
+    def test_commands_take_a_name_even_if_it_is_hexadecimal(self):
+        learner, added = self.add_learner("db2")
+        self.assertIn(f"{added:x} updated", self.ctl("member", "update", "db2", f"--peer-urls={learner.peer_url}")[0])
+        self.assertIn(f"{added:x} promoted", self.ctl("member", "promote", "db2")[0])
+        self.assertIn(f"to {added:x}", self.ctl("move-leader", "db2")[0])
+        self.assertIn("Leadership transferred", self.ctl("move-leader", "m1")[0])  # through a follower
+        self.assertIn("member not found", self.ctl("member", "remove", "db2", program=self.etcdctl, code=1)[1])
+        self.ctl("member", "remove", "db2")
+        self.assertNotIn(added, self.members())
+
+    def test_a_duplicate_name_needs_the_id(self):
+        learner, added = self.add_learner("m1")
+        self.assertIn("more than one member", self.ctl("member", "remove", "m1", code=1)[1])
+        learner.kill()
+        self.assertIn(f"{added:x} removed", self.ctl("member", "replace", f"{added:x}")[0])
+
+    def test_snapshot_save_skips_unhealthy_endpoints_but_not_a_full_member(self):
+        learner, added = self.add_learner("m2")
+        self.caller.call("Maintenance/Alarm", action="ACTIVATE", alarm="NOSPACE", memberID=added)
+        endpoints = f"{learner.address},{self.server.address}"
+        _, notes = self.ctl("snapshot", "save", "saved", "--dial-timeout=30s", endpoints=endpoints)
+        self.assertIn(f"Saving from endpoint {self.server.address}", notes)
+        self.ctl("snapshot", "status", "saved")
+        endpoints = f"127.0.0.1:{free_port()},{learner.address}"
+        _, error = self.ctl("snapshot", "save", "none", "--dial-timeout=200ms", endpoints=endpoints, code=5)
+        self.assertIn("no endpoint is healthy", error)
+        self.assertEqual(list(self.home.glob("none*")), [])
+
+
+if __name__ == "__main__":
+    main()
