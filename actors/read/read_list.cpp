@@ -44,11 +44,10 @@ rpc_answer read_core::usage(const read_call& call, const mvcc::snapshot& source)
     return leave(call);
   troupepb::UsageRequest request;
   ensure(service::parse_accepted(request, call.body.view()), "a validated request can be parsed");
-  const auto state = auth_; // other reads replace auth_ while this one is suspended
   const auto& sender = caller_of(call.sender);
-  if (const auto denial = state->check_key_caller(sender); denial != errc::none)
+  if (const auto denial = auth_->check_key_caller(sender); denial != errc::none)
     return deny(call, denial);
-  const auto& granted = state->permissions_of(sender);
+  const auto& granted = auth_->permissions_of(sender);
   const auth::range_set all_keys{std::vector<mvcc::key_range>(1)};
   auto response =
     measure_usage(engine_.latest(), source.compacted(),
