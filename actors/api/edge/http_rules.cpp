@@ -80,6 +80,12 @@ std::optional<http_response> screen_console_request(const http_rules& rules,
   return redirect_to_clean_path(request);
 }
 
+/// Other clients get etcd's 404 for this path.
+bool is_browser_at_root(const http_request& request) {
+  return request.path == "/" && (request.method == "GET" || request.method == "HEAD")
+         && header_value(request, "accept").starts_with("text/html");
+}
+
 } // namespace
 
 bool is_console_path(std::string_view path) {
@@ -112,7 +118,7 @@ std::string_view http_rules::allowed_origin(std::string_view origin) const {
 
 std::optional<http_response> http_rules::answer_at_once(const http_request& request, bool tls,
                                                         bool serves_console) const {
-  if (is_console_path(request.path)) {
+  if (is_console_path(request.path) || is_browser_at_root(request)) {
     if (auto response = screen_console_request(*this, request, tls, serves_console))
       return with_console_headers(std::move(*response));
     return std::nullopt;

@@ -83,6 +83,8 @@ class Console(Running):
             self.assertEqual((again.status, again.body), (304, b""))
         self.assertLess(compressed, 300_000)
         self.assertEqual(fetch(server, "/console").headers["Location"], "/console/")
+        self.assertEqual(fetch(server, "/", Accept="text/html,*/*").headers["Location"], "/console/")
+        self.assertEqual(fetch(server, "/", Accept="*/*").body, b"404 page not found\n")
 
     def test_every_response_has_the_security_headers_and_no_cors(self):
         server = self.server("--cors=*", "--host-whitelist=*,proxy.example")
