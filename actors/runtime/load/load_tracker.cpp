@@ -122,7 +122,7 @@ void fill_table(load_table& table, const figures_by_name& sums) {
 } // namespace
 
 struct load_tracker::state {
-  void record(const load_source& source, const load_figures& figures);
+  void record(const load_source& source, const load_figures& figures, bool has_several_events);
 
   /// One in so many small records is kept. A power of two.
   std::atomic<std::uint64_t> sampling_interval = 1;
@@ -136,7 +136,8 @@ struct load_tracker::state {
   std::list<load_window> windows = std::list<load_window>(1);
 };
 
-void load_tracker::state::record(const load_source& source, const load_figures& figures) {
+void load_tracker::state::record(const load_source& source, const load_figures& figures,
+                                 bool has_several_events) {
   const auto connection = capped_name(source.client->remote);
   const auto subprefix = load_subprefix_of(capped_key_of(source));
   const auto prefix = load_prefix_of(subprefix);
@@ -147,7 +148,8 @@ void load_tracker::state::record(const load_source& source, const load_figures& 
   window.connections.add(connection, figures);
   window.users.add(capped_name(source.client->user.name()), figures);
   window.prefixes.add(prefix, figures);
-  if (subprefix != prefix)
+  // The first key of several events says too little about the others.
+  if (subprefix != prefix && !has_several_events)
     window.prefixes.add(subprefix, figures);
   if (++window.records % records_per_halving == 0)
     sampling_interval = 1U << std::min(window.records / records_per_halving, max_halvings);
@@ -164,12 +166,16 @@ void load_tracker::add(const load_source& source, const load_amounts& amounts) {
   const auto scale = std::max<std::uint64_t>(state_->sampling_interval >> std::bit_width(size), 1);
   if (is_in_sample(scale) && is_from_client(source))
     state_->record(source,
-                   {calls * scale, bytes * scale, keys_scanned * scale, watch_events * scale});
+                   {calls * scale, bytes * scale, keys_scanned * scale, watch_events * scale},
+                   watch_events > 1);
 }
 
 void load_tracker::add_duration(const load_source& source, std::chrono::nanoseconds took,
                                 std::uint64_t response_bytes) {
-  if (took <= state_->slow_threshold.load() || !is_from_client(source))
+  // These wait for a hung member by design, and would displace all other requests.
+  const bool is_diagnostic = source.method == rpc_method::diagnostics_load
+                             || source.method == rpc_method::diagnostics_status;
+  if (took <= state_->slow_threshold.load() || is_diagnostic || !is_from_client(source))
     return;
   troupepb::SlowRequest request;
   request.set_method(std::string{shape_of(source.method).name});

@@ -15,6 +15,10 @@ extern const std::vector<flag> tree_flags;
 int du(context& it);
 extern const std::vector<flag> du_flags;
 
+// top.cpp
+int show_top(context& it);
+extern const std::vector<flag> top_flags;
+
 // history.cpp
 int history(context&);
 

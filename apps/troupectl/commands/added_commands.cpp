@@ -27,6 +27,13 @@ std::span<const command> added_commands() {
      "Sizes are uncompressed bytes of keys and values. History is the overwritten and deleted\n"
      "versions that a compaction would remove. A folder includes the entries below it. Only keys\n"
      "that the user may read are counted. There is no timeout unless --command-timeout is set."},
+    {"top", "[options]", "Shows the last minute's load by client, user and key prefix", show_top,
+     top_flags,
+     "top\n"
+     "top --once --sort=scanned --limit=10\n"
+     "top --once -o json",
+     "Covers all members, and updates until it is interrupted. With authentication, it needs the\n"
+     "root role. JSON has one report per line, and ignores --limit."},
     {"history",
      "<key>",
      "Prints every retained version of a key",
