@@ -14,7 +14,10 @@ public:
 
   resolved_user(const resolved_user&) noexcept {}
 
-  resolved_user& operator=(const resolved_user&) = delete;
+  resolved_user& operator=(const resolved_user&) noexcept {
+    known_ = false;
+    return *this;
+  }
 
   /// Keeps the first name that is not empty.
   void set(const std::string& name) const {

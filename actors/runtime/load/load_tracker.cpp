@@ -30,7 +30,7 @@ constexpr std::uint64_t records_per_halving = 1024;
 constexpr std::uint64_t max_halvings = 8;
 
 /// A subprefix gets its own entry from this share of its prefix on.
-constexpr double min_subprefix_share = 0.5;
+constexpr double min_subprefix_share = 0.2;
 
 using figures_by_name = std::map<std::string, load_figures, std::less<>>;
 

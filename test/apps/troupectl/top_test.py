@@ -37,8 +37,8 @@ class Top(CommandCase):
         root = self.enterContext(Caller(cluster[0])).enable_auth()
         clients = []
         for number, name in enumerate(("lister", "writer", "watcher", "quiet", HOSTILE)):
-            token = root.add_user(name, prefix("READWRITE", b"/")).token
-            clients.append(self.enterContext(Caller(cluster[number % 3], token)))
+            root.add_user(name, prefix("READWRITE", b"/"))
+            clients.append(self.enterContext(Caller(cluster[number % 3])).login(name))
         lister, writer, watcher, *quiet = clients
         root.call("KV/Txn", success=[{"request_put": {"key": b"/registry/pods/%d/web" % n}} for n in range(100)])
 
