@@ -1,14 +1,17 @@
 // Starts the console, and shows the view that the URL names.
 
 import { monitor } from "./api/monitor";
+import { setReadOnly } from "./api/read_only";
 import { loginEvents } from "./api/session";
 import { clusterView } from "./cluster/view";
 import { keysView } from "./keys/view";
 import { locksView } from "./leases/locks_view";
 import { leasesView } from "./leases/view";
 import { liveView } from "./live/view";
+import { loadView } from "./load/view";
 import { currentRoute, type Route, type View } from "./route";
 import { createShell } from "./shell";
+import { sizeView } from "./size/view";
 import { label } from "./text/bytes";
 import { showLogin } from "./ui/login";
 
@@ -21,11 +24,15 @@ interface Page {
 const HOME: Page = { name: "cluster", title: "Cluster", create: clusterView };
 const PAGES: Page[] = [
   HOME,
+  { name: "load", title: "Load", create: loadView },
+  { name: "size", title: "Size", create: sizeView },
   { name: "keys", title: "Keys", create: keysView },
   { name: "live", title: "Live", create: liveView },
   { name: "leases", title: "Leases", create: leasesView },
   { name: "locks", title: "Locks", create: locksView },
 ];
+
+if (new URLSearchParams(location.search).has("read-only")) setReadOnly(true);
 
 const { main, markView } = createShell(new Map(PAGES.map((page) => [page.name, page.title])));
 let shown: { page: Page; view: View; lifetime: AbortController } | undefined;

@@ -2,8 +2,9 @@
 
 import { failedWith, messageOf } from "./api/http";
 import { memberName, monitor, servingMember } from "./api/monitor";
+import { isReadOnly, onReadOnlyChange, setReadOnly } from "./api/read_only";
 import { logOut } from "./api/session";
-import { assess } from "./cluster/health";
+import { healthLabel } from "./cluster/health";
 import { href } from "./route";
 import { nameLabel } from "./text/bytes";
 import { formatClock } from "./text/format";
@@ -23,13 +24,13 @@ function bannerContent(): Child {
 }
 
 function statusContent(): Child {
-  const { report, error } = monitor;
+  const { report } = monitor;
   if (!report) return undefined;
-  const tone = error === undefined ? assess(report)[0]?.tone ?? "good" : "bad";
-  const state = error !== undefined ? "Disconnected" : tone === "good" ? "Healthy" : "Needs attention";
+  const [tone, state] = healthLabel();
   return [
     h("a", { class: `health ${tone}`, href: href("cluster") }, state),
     h("span", { class: "muted via" }, `via ${memberName(report, report.memberId)}`),
+    h("button", { "aria-pressed": `${isReadOnly()}`, "onclick": () => { setReadOnly(!isReadOnly()); } }, "Read-only"),
     report.auth.enabled && [h("span", { id: "user" }, nameLabel(report.auth.user)), button("Log out", logOut)],
   ];
 }
@@ -45,11 +46,15 @@ export function createShell(titles: Map<string, string>) {
   const skip = button("Skip to content", () => { main.focus(); }, "skip");
   document.body.append(h("header", { id: "top" }, skip, brand, nav, status), banner, main, toasts);
 
-  monitor.subscribe(new AbortController().signal, () => {
-    patch(banner, bannerContent());
+  const render = () => {
+    patch(banner, bannerContent(), isReadOnly() && notice("plain", "Read-only mode",
+      "It prevents accidents in this browser, and is not access control: anyone can turn it off."));
     patch(status, statusContent());
     main.classList.toggle("stale", monitor.error !== undefined);
-  });
+  };
+  const { signal } = new AbortController();
+  monitor.subscribe(signal, render);
+  onReadOnlyChange(signal, render);
   const markView = (current: string) => {
     patch(nav, [...titles].map(([view, title]) => (
       h("a", { "href": href(view), "aria-current": view === current && "page" }, title)

@@ -17,8 +17,8 @@ export async function authorized<T>(request: (token: string) => Promise<T>): Pro
 }
 
 /** Calls a unary method of the JSON gateway. In a response, int64 fields are strings and zero values are omitted. */
-export function call<T>(method: string, request: object): Promise<T> {
-  return authorized((used) => fetchJson<T>(`../v3/${method}`, request, used, 30_000));
+export function call<T>(method: string, request: object, signal?: AbortSignal): Promise<T> {
+  return authorized((used) => fetchJson<T>(`../v3/${method}`, request, used, signal ?? AbortSignal.timeout(30_000)));
 }
 
 /** Maps with three requests in flight, which leaves some of the browser's six connections to the rest of the page. */

@@ -45,6 +45,17 @@ const KNOWN_ERRORS: [RegExp, Failure, string][] = [
 /** The gRPC codes that mean that the server did not execute the request. */
 const REJECTIONS = [3, 5, 6, 8, 9, 11, 12, 15];
 
+const CODE_NAMES = [
+  "OK", "Canceled", "Unknown error", "Invalid request", "Timed out", "Not found", "Already exists", "Permission denied",
+  "Limit exceeded", "Precondition failed", "Aborted", "Out of range", "Not supported", "Internal error",
+  "Cluster unavailable", "Corrupt data", "Not logged in",
+];
+
+/** A gRPC status code in words. */
+export function codeName(code: number): string {
+  return CODE_NAMES[code] ?? "Unknown error";
+}
+
 export interface Status {
   code?: number;
   message?: string;
@@ -53,7 +64,7 @@ export interface Status {
 export function errorOf({ code = 2, message = "" }: Status): ApiError {
   const known = KNOWN_ERRORS.find(([pattern]) => pattern.test(message));
   if (known) return new ApiError(known[1], known[2]);
-  const reason = message.replace(/^etcdserver: |\.?\s*$/g, "");
+  const reason = message.replace(/^etcdserver: |\.?\s*$/g, "") || codeName(code);
   return new ApiError(REJECTIONS.includes(code) ? "rejected" : "unavailable", `The server reports: ${reason}.`);
 }
 
@@ -85,8 +96,8 @@ export async function send(path: string, body: object | undefined, token: string
   throw errorOf(status);
 }
 
-export async function fetchJson<T>(path: string, body: object | undefined, token: string, timeoutMs: number) {
-  const response = await send(path, body, token, AbortSignal.timeout(timeoutMs));
+export async function fetchJson<T>(path: string, body: object | undefined, token: string, signal: AbortSignal) {
+  const response = await send(path, body, token, signal);
   try {
     return await response.json() as T;
   } catch {

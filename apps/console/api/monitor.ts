@@ -46,7 +46,6 @@ export interface Report {
   memberId: string;
   revision: number;
   auth: { enabled: boolean; user: string; root: boolean };
-  membersKnown: boolean;
   members: Member[];
   alarms: { member: string; type: string }[];
   counters: Counters;
@@ -57,6 +56,23 @@ export interface Report {
   slowRequests: { time: number; method: string; durationMs: number; responseBytes: number; code: number }[] | null;
 }
 
+export interface Finding {
+  /** Omitted for a warning. */
+  severity?: "DEGRADED" | "CRITICAL";
+  title: string;
+  advice?: string;
+  commands?: string[];
+}
+
+/** A part of the response to Diagnostics.Status, or why there is none. */
+interface Health {
+  /** The most severe first. */
+  findings?: Finding[];
+  degraded?: boolean;
+  failures_tolerated?: number;
+  error?: unknown;
+}
+
 const INTERVAL_MS = 2000;
 /** Longer than the 8 s after which the server gives up by itself. */
 const TIMEOUT_MS = 10_000;
@@ -65,6 +81,7 @@ const KEPT_COUNTERS = 150;
 class Monitor extends EventTarget {
   /** The latest report. It stays while the server is lost. */
   report: Report | undefined;
+  health: Health = {};
   /** Why the latest poll failed. */
   error: unknown;
   /** The counters of the latest reports, oldest first. */
@@ -72,7 +89,13 @@ class Monitor extends EventTarget {
 
   start(): void {
     poll(new AbortController().signal, INTERVAL_MS, async () => {
-      this.report = await authorized((token) => fetchJson<Report>("api/cluster", undefined, token, TIMEOUT_MS));
+      [this.report, this.health] = await authorized((token) => {
+        const timeout = AbortSignal.timeout(TIMEOUT_MS);
+        return Promise.all([
+          fetchJson<Report>("api/cluster", undefined, token, timeout),
+          fetchJson<Health>("../v3/diagnostics/status", {}, token, timeout).catch((error: unknown) => ({ error })),
+        ]);
+      });
       this.error = undefined;
       this.samples.push({ ...this.report.counters, receivedAt: Date.now() });
       this.samples.splice(0, this.samples.length - KEPT_COUNTERS);

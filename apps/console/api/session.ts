@@ -31,7 +31,8 @@ export async function renewToken(refused: string): Promise<void> {
 
 /** Returns true if the page is being reloaded for a different user. */
 export async function logIn(name: string, password: string): Promise<boolean> {
-  const reply = await fetchJson<{ token: string }>("../v3/auth/authenticate", { name, password }, "", 30_000);
+  const timeout = AbortSignal.timeout(30_000);
+  const reply = await fetchJson<{ token: string }>("../v3/auth/authenticate", { name, password }, "", timeout);
   const otherUser = lastUser() !== "" && name !== lastUser();
   sessionStorage.setItem(TOKEN, reply.token);
   sessionStorage.setItem(USER, name);

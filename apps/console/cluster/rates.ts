@@ -14,7 +14,7 @@ export interface Interval {
   meanFsyncMs: number;
 }
 
-export function meanMs(before: Histogram, after: Histogram): number {
+function meanMs(before: Histogram, after: Histogram): number {
   return after.count > before.count ? (after.sumMs - before.sumMs) / (after.count - before.count) : NaN;
 }
 

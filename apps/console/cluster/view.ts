@@ -1,14 +1,16 @@
 // The Cluster view: health, members, charts, elections and slow requests.
 
+import { codeName } from "../api/http";
 import { type Member, memberName, monitor, type Report } from "../api/monitor";
 import type { View } from "../route";
 import { nameLabel } from "../text/bytes";
 import { formatMs, formatNumber, formatSeconds, formatSize } from "../text/format";
 import { type Child, h, patch } from "../ui/dom";
-import { badge, card, emptyState, meter, notice, pageHeader, table } from "../ui/widgets";
+import { badge, card, emptyState, meter, pageHeader, table } from "../ui/widgets";
 import { createCharts } from "./charts";
-import { assess, healthySummary, QUOTA_WARNING_SHARE } from "./health";
+import { healthNotices } from "./health";
 
+const QUOTA_WARNING_SHARE = 0.8;
 const STATES = { ok: "", unreachable: "Unreachable", silent: "Not reporting", unstarted: "Not started" };
 const ROLES = { leader: "Leader", follower: "Follower", candidate: "Candidate", learner: "Learner" };
 
@@ -73,7 +75,7 @@ function slowRequests(report: Report): Child {
     ago(report, each.time),
     each.method.replace(/^.*\./, ""),
     formatMs(each.durationMs),
-    each.code === 0 ? formatSize(each.responseBytes) : badge("bad", `Failed, code ${each.code}`),
+    each.code === 0 ? formatSize(each.responseBytes) : badge("bad", codeName(each.code)),
   ]));
 }
 
@@ -88,13 +90,10 @@ export function clusterView(signal: AbortSignal): View {
   monitor.subscribe(signal, () => {
     const { report } = monitor;
     if (!report) return;
-    const findings = assess(report).map(({ tone, title, advice }) => notice(tone, title, advice));
     const sorted = [...report.members].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
     const id = h("span", { class: "id" }, report.clusterId);
     patch(header, pageHeader("Cluster", ["ID ", id, ` · revision ${report.revision}`]));
-    if (monitor.error !== undefined) patch(health, notice("plain", "The cluster's health is unknown"));
-    else if (findings.length > 0) patch(health, findings);
-    else patch(health, notice("good", "The cluster is healthy", healthySummary(report)));
+    patch(health, healthNotices());
     patch(members, card("Members", null, table("members",
       ["Name", "Role", "ID", "Client URL", ">Term", ">Lag", "Size", "Alarms"],
       sorted.map((member) => memberRow(report, member)))));

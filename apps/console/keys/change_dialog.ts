@@ -1,5 +1,6 @@
 // The dialogs that create, edit, delete and restore a key. Each writes only if the key is still as the user saw it.
 
+import type { Decoder } from "../api/decode";
 import { type KeyValue, swap } from "../api/kv";
 import { href } from "../route";
 import { type Bytes, unescapeBytes } from "../text/bytes";
@@ -43,7 +44,7 @@ function openChange(change: Change, written: () => void): void {
     const lease = !current && change.seen?.lease ? " If you write it again, it has no lease." : "";
     dialog.show(notice("warn", conflictTitle(change.seen, current),
       kept + lease + (current ? " The other change:" : ""),
-      current && diffView(change.seen?.value, current.value),
+      current && await diffView(change.seen?.value, current.value),
       button(current ? change.override : "Create it again",
         () => void dialog.run(() => write(current, key)), "danger")));
   };
@@ -110,13 +111,15 @@ export function deleteKey(seen: KeyValue, written: () => void): void {
   }, written);
 }
 
-export function restoreKey(seen: KeyValue | undefined, old: KeyValue, written: () => void): void {
+export function restoreKey(seen: KeyValue | undefined, old: KeyValue, decode: Decoder, written: () => void): void {
+  const diff = h("div");
+  void diffView(seen?.value, old.value, decode).then((changes) => { diff.append(changes); });
   const effect = seen
     ? "This writes the old value as a new version:"
     : `This creates the key again${old.lease === 0n ? "" : ", without its former lease"}:`;
   openChange({
     title: `Restore version ${old.version}?`,
-    body: [subject(old, seen), h("p", { class: "muted" }, effect), diffView(seen?.value, old.value)],
+    body: [subject(old, seen), h("p", { class: "muted" }, effect), diff],
     action: "Restore",
     seen,
     read: () => ({ key: old.key, value: old.value }),

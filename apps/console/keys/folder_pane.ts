@@ -4,32 +4,43 @@ import { type Access, currentAccess } from "../api/access";
 import { clip, covers, prefixRange } from "../api/key_range";
 import { type Entry, type Level, list } from "../api/kv";
 import { monitor } from "../api/monitor";
+import { isReadOnly } from "../api/read_only";
 import { href } from "../route";
 import { type Bytes, label } from "../text/bytes";
-import { formatSize, plural } from "../text/format";
+import { formatNumber, formatSize, plural } from "../text/format";
 import { type Child, h, patch } from "../ui/dom";
 import { poll } from "../ui/poll";
-import { button, emptyState, failureNotice, leaseLink, loading, pager, table } from "../ui/widgets";
+import { button, emptyState, failureNotice, gauge, leaseLink, loading, pager, table } from "../ui/widgets";
 import { createKey } from "./change_dialog";
 import { confirmDeletePrefix } from "./delete_prefix";
 import { pathHeader } from "./path_header";
 
 const PAGE = 100;
 
-function entryRow(folder: Bytes, entry: Entry): Child[] {
+function entryLink(folder: Bytes, entry: Entry): Child {
   const name = label(entry.key.slice(folder.length)) || h("em", {}, "(empty name)");
   const target = href("keys", entry.folder ? { prefix: entry.key } : { key: entry.key });
-  const link = h("a", { class: `key ${entry.folder ? "folder" : "leaf"}`, href: target }, name);
-  if (entry.folder) return [link, plural(entry.count, "key"), "", "", ""];
-  const lease = entry.lease !== 0n && leaseLink(entry.lease);
-  return [link, formatSize(entry.valueSize), `${entry.version}`, `${entry.modRevision}`, lease];
+  return h("a", { class: `key ${entry.folder ? "folder" : "leaf"}`, href: target }, name);
+}
+
+/** `count` is the number of keys on all pages, at any depth. */
+function entryTables(folder: Bytes, entries: Entry[], count: number): Child {
+  const folders = entries.filter((entry) => entry.folder)
+    .map((entry) => [entryLink(folder, entry), gauge(entry.count, count, formatNumber)]);
+  const keys = entries.filter((entry) => !entry.folder).map((entry) => [
+    entryLink(folder, entry), formatSize(entry.valueSize), `${entry.version}`, `${entry.modRevision}`,
+    entry.lease === 0n ? h("span", { class: "muted" }, "None") : leaseLink(entry.lease),
+  ]);
+  return h("div", { class: "scroll" },
+    folders.length > 0 && table("entries", ["Folder", ">Keys"], folders),
+    keys.length > 0 && table("entries", ["Key", ">Size", ">Version", ">Revision", "Lease"], keys));
 }
 
 /** `changed` is called after each write that the pane makes. */
 export function folderPane(signal: AbortSignal, prefix: Bytes, changed: () => void): HTMLElement {
   const range = prefixRange(prefix);
   const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
-  const header = h("div", {}, pathHeader(prefix, "\u00a0"));
+  const header = h("div", {}, pathHeader("keys", prefix, "\u00a0"));
   const failure = h("div", { role: "alert" });
   const body = h("section", { class: "card" }, loading());
   /** The token of each page up to the wanted one. */
@@ -49,13 +60,15 @@ export function folderPane(signal: AbortSignal, prefix: Bytes, changed: () => vo
 
   const render = (level: Level, count: number, shown: string[], access: Access) => {
     const readsAll = covers(access.read, range);
+    const writable = isReadOnly() ? [] : access.write;
     const summary = plural(count, "key") + (prefix === folder ? "" : " with this prefix")
       + (readsAll ? "" : " that you may read");
-    patch(header, pathHeader(prefix, summary,
+    patch(header, pathHeader("keys", prefix, summary,
+      h("a", { class: "button", href: href("size", { prefix }) }, "Size map"),
       readsAll && h("a", { class: "button", href: href("live", { prefix }) }, "Follow"),
-      prefix !== "" && count > 0 && readsAll && covers(access.write, range)
+      prefix !== "" && count > 0 && readsAll && covers(writable, range)
       && button("Delete all…", () => { confirmDeletePrefix(prefix, written); }, "danger"),
-      clip(access.write, range).length > 0 && button("New key", () => { createKey(prefix, written); }, "primary")));
+      clip(writable, range).length > 0 && button("New key", () => { createKey(prefix, written); }, "primary")));
     if (count === 0) {
       patch(body, readsAll
         ? emptyState(prefix ? "No keys have this prefix" : "The store is empty",
@@ -64,8 +77,7 @@ export function folderPane(signal: AbortSignal, prefix: Bytes, changed: () => vo
       return;
     }
     patch(body,
-      table("entries", ["Name", ">Size", ">Version", ">Revision", "Lease"],
-        level.entries.map((each) => entryRow(folder, each))),
+      entryTables(folder, level.entries, count),
       pager(`Page ${shown.length}`,
         shown.length > 1 && turnTo(shown.slice(0, -1)), level.nextPage !== "" && turnTo([...shown, level.nextPage])));
   };

@@ -1,5 +1,6 @@
 // A key's history: the list of versions, and the selected one compared with another.
 
+import type { Decoder } from "../api/decode";
 import { failedWith, messageOf } from "../api/http";
 import { type KeyValue, readKey } from "../api/kv";
 import { href } from "../route";
@@ -37,7 +38,10 @@ export class HistoryCard {
   /** Counts the updates of the detail, so that a slow one cannot replace a later one. */
   private detailTurn = 0;
 
-  constructor(private readonly signal: AbortSignal, private readonly key: Bytes, private readonly written: () => void) {
+  constructor(
+    private readonly signal: AbortSignal, private readonly key: Bytes,
+    private readonly decode: Decoder, private readonly written: () => void,
+  ) {
     this.history = new History(key);
     this.toolbar = h("div", { class: "toolbar", hidden: true },
       this.tabs, this.baseChoice, this.value.formats, this.restore);
@@ -114,7 +118,7 @@ export class HistoryCard {
     try {
       const created = this.base === undefined && version?.version === 1n;
       const base = created ? undefined : await this.read(this.base ?? (version?.modRevision ?? revision) - 1n);
-      return diffView(base?.value, version?.value);
+      return await diffView(base?.value, version?.value, this.decode);
     } catch (error) {
       if (!failedWith(error, "compacted")) throw error;
       return emptyState("Nothing to compare with", "The earlier version has been compacted.");
@@ -138,6 +142,7 @@ export class HistoryCard {
     } catch (error) {
       content = emptyState(`Cannot show revision ${revision}`, messageOf(error));
     }
+    const decoded = version && content === undefined && await this.decode(version.value);
     if (turn !== this.detailTurn) return;
 
     patch(this.tabs, segmented("Show", ["Changes", "Value"], tab, (chosen) => {
@@ -153,10 +158,10 @@ export class HistoryCard {
     this.value.formats.hidden = content !== undefined;
     const old = version?.modRevision === this.current?.modRevision ? undefined : version;
     patch(this.restore, old && this.writable && button("Restore this version…", () => {
-      restoreKey(this.current, old, this.written);
+      restoreKey(this.current, old, this.decode, this.written);
     }));
-    if (version && content === undefined) {
-      this.value.show(version.value);
+    if (decoded) {
+      this.value.show(decoded);
       if (!this.value.element.isConnected) replace(this.detail, this.value.element);
     } else {
       this.value.element.remove();

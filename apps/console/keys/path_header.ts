@@ -1,4 +1,4 @@
-// The heading of a folder or key, in which each parent folder is a link.
+// The heading of a folder or key, in which each parent folder is a link within the same view.
 
 import { href } from "../route";
 import { type Bytes, label } from "../text/bytes";
@@ -6,11 +6,11 @@ import { type Child, h } from "../ui/dom";
 
 const MAX_LINKS = 32;
 
-export function pathHeader(path: Bytes, summary: Child, ...tools: Child[]): HTMLElement {
+export function pathHeader(view: string, path: Bytes, summary: Child, ...tools: Child[]): HTMLElement {
   const links: Child[] = [];
   let start = 0;
   for (const { index } of [...path.slice(0, -1).matchAll(/\//g)].slice(0, MAX_LINKS)) {
-    const target = href("keys", { prefix: path.slice(0, index + 1) });
+    const target = href(view, { prefix: path.slice(0, index + 1) });
     links.push(h("a", { href: target }, label(path.slice(start, index + 1))));
     start = index + 1;
   }

@@ -1,7 +1,8 @@
 // The Keys view: the tree, and beside it the selected folder or key.
 
 import { readKey } from "../api/kv";
-import { href, type Route, type View } from "../route";
+import { onReadOnlyChange } from "../api/read_only";
+import { currentRoute, href, type Route, type View } from "../route";
 import type { Bytes } from "../text/bytes";
 import { h, replace } from "../ui/dom";
 import { keyInput, searchForm } from "../ui/widgets";
@@ -23,12 +24,19 @@ export function keysView(signal: AbortSignal, first: Route): View {
   let open: { key: Bytes; select: (revision: bigint | undefined) => void } | undefined;
   signal.addEventListener("abort", () => { paneLifetime.abort(); });
 
-  const navigate = ({ key, prefix = "", rev = "" }: Route) => {
+  const reopen = (showSecrets = false) => {
+    const focused = pane.contains(document.activeElement);
+    open = undefined;
+    navigate(currentRoute(), showSecrets);
+    if (focused) pane.focus();
+  };
+  const navigate = ({ key, prefix = "", rev = "" }: Route, showSecrets = false) => {
     const revision = /^[1-9]\d{0,17}$/.test(rev) ? BigInt(rev) : undefined;
     if (!key || open?.key !== key) {
       paneLifetime.abort();
       paneLifetime = new AbortController();
-      const shown = key ? keyPane(paneLifetime.signal, key, tree.refresh) : undefined;
+      const secrets = { shown: showSecrets, toggle: () => { reopen(!showSecrets); } };
+      const shown = key ? keyPane(paneLifetime.signal, key, secrets, tree.refresh) : undefined;
       open = key && shown ? { key, select: shown.select } : undefined;
       replace(pane, shown?.element ?? folderPane(paneLifetime.signal, prefix, tree.refresh));
       pane.scrollTo(0, 0);
@@ -37,5 +45,6 @@ export function keysView(signal: AbortSignal, first: Route): View {
     open?.select(revision);
   };
   navigate(first);
+  onReadOnlyChange(signal, reopen);
   return { element: h("div", { class: "browser" }, h("aside", {}, search, tree.element), pane), navigate };
 }

@@ -1,5 +1,7 @@
 // Converts keys and values to text and back. Every conversion is lossless, or refuses its input.
 
+import { isSecret, protobufKind } from "./kubernetes";
+
 /** A byte string with one character (0 to 255) per byte. `<` compares such strings in the server's key order. */
 export type Bytes = string;
 
@@ -79,8 +81,10 @@ export function nameLabel(name: string): string {
   return label(fromText(name), 100);
 }
 
-/** The start of a value on one line, with each run of white space as one space. */
+/** The start of a value on one line, with each run of white space as one space. A Secret is never shown. */
 export function preview(value: Bytes): string {
+  const kind = isSecret(value) ? "Secret" : protobufKind(value);
+  if (kind !== undefined) return `(Kubernetes ${label(kind)})`;
   const start = value.slice(0, 2000);
   const complete = start.length < value.length ? start.replace(LAST_SEQUENCE, "") : start;
   if (toText(complete) === undefined) return `(binary)${toHex(start.slice(0, 32), " ")}`;

@@ -1,6 +1,7 @@
 // A modal dialog around one write.
 
 import { ApiError, messageOf } from "../api/http";
+import { isReadOnly } from "../api/read_only";
 import { type Child, h, replace } from "./dom";
 import { button, notice } from "./widgets";
 
@@ -67,6 +68,8 @@ export class Dialog {
     if (this.busy) return;
     this.setBusy(true);
     try {
+      // Another tab can turn the mode on while the dialog is open.
+      if (isReadOnly()) throw new Error("The console is in read-only mode.");
       await write();
     } catch (error) {
       this.show(error instanceof ApiError && error.transient

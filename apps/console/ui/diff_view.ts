@@ -1,6 +1,7 @@
 // Shows the difference between two values, line by line.
 
 import { type ArrayChange, diffArrays } from "diff";
+import { type Decoder, decodeValue } from "../api/decode";
 import type { Bytes } from "../text/bytes";
 import { plural } from "../text/format";
 import { indentJson } from "../text/json";
@@ -49,8 +50,15 @@ function changesOf(before: string[], after: string[]): ArrayChange<string>[] {
 }
 
 /** An absent key compares as an empty value. */
-export function diffView(before: Bytes = "", after: Bytes = ""): HTMLElement {
+export async function diffView(before: Bytes = "", after: Bytes = "", decode: Decoder = decodeValue) {
   if (before === after) return emptyState(before ? "The values are equal" : "The value is empty");
+  const [a, b] = await Promise.all([decode(before), decode(after)]);
+  if (a.readable !== b.readable) return lineDiff(a.readable, b.readable);
+  if (a.stored === undefined || b.stored === undefined) return emptyState("Only hidden values of the Secret differ");
+  return lineDiff(a.stored, b.stored);
+}
+
+function lineDiff(before: Bytes, after: Bytes): HTMLElement {
   const [a, b, format = ""] = comparable(before, after);
   const changes = changesOf(splitLines(a), splitLines(b));
   const rows: HTMLElement[] = [];

@@ -1,11 +1,12 @@
-// Shows a value as JSON, text or hex.
+// Shows a value as JSON, text or hex, or as a decoded object.
 
+import type { Decoded } from "../api/decode";
 import { type Bytes, escapeBytes, fromText, HIDDEN_IN_VALUE, toHex, toText } from "../text/bytes";
 import { indentJson, JSON_TOKEN } from "../text/json";
 import { type Child, h, patch } from "./dom";
 import { button, emptyState, segmented } from "./widgets";
 
-type Format = "JSON" | "Text" | "Hex";
+type Format = "Decoded" | "JSON" | "Text" | "Hex";
 
 /** The characters of text, and the bytes of a hex dump, that are shown at first. Each "Show more" quadruples them. */
 const FIRST_CHARACTERS = 32_768;
@@ -51,35 +52,43 @@ export class ValueView {
   private value: Bytes = "";
   private text: string | undefined;
   private json: string | undefined;
+  private options: Format[] = [];
   /** The user's choice. It stays when the value changes. */
   private chosen: Format | undefined;
   private scale = 1;
 
-  show(value: Bytes): void {
-    this.value = value;
-    this.text = toText(value);
-    this.json = this.text === undefined ? undefined : indentJson(this.text);
+  show({ readable, stored }: Decoded): void {
+    this.value = stored ?? readable;
+    this.text = toText(this.value);
+    const source = (readable === this.value ? this.text : toText(readable)) ?? "";
+    this.json = indentJson(source);
+    if (readable === stored) {
+      this.options = this.json === undefined ? ["Text", "Hex"] : ["JSON", "Text", "Hex"];
+    } else {
+      this.json ??= source;
+      this.options = stored === undefined ? ["Decoded"] : ["Decoded", "Text", "Hex"];
+    }
     this.render();
   }
 
   private render(): void {
-    const { value, text, json } = this;
-    const options: Format[] = json === undefined ? ["Text", "Hex"] : ["JSON", "Text", "Hex"];
-    const natural = json !== undefined ? "JSON" : text === undefined || value.includes("\0") ? "Hex" : "Text";
+    const { value, text, json, options } = this;
+    const binary = json === undefined && (text === undefined || value.includes("\0"));
+    const natural = binary ? "Hex" : options[0] ?? "Text";
     const format = this.chosen && options.includes(this.chosen) ? this.chosen : natural;
-    patch(this.formats, value && segmented("Format", options, format, (option) => {
+    patch(this.formats, value && options.length > 1 && segmented("Format", options, format, (option) => {
       this.chosen = option;
       this.scale = 1;
       this.render();
     }));
 
-    const whole = (format === "Hex" ? undefined : format === "JSON" ? json : text) ?? value;
+    const whole = (format === "Hex" ? undefined : format === "Text" ? text : json) ?? value;
     const part = whole.slice(0, this.scale * (format === "Hex" ? FIRST_BYTES : FIRST_CHARACTERS));
     let content: Child;
     if (format === "Hex") content = hexDump(part);
-    else if (text === undefined) content = escapeBytes(part, HIDDEN_IN_VALUE);
+    else if (format === "Text" && text === undefined) content = escapeBytes(part, HIDDEN_IN_VALUE);
     // Thousands of colored spans would make a larger part slow.
-    else content = format === "JSON" && this.scale === 1 ? highlightJson(part) : visibleText(part);
+    else content = format !== "Text" && this.scale === 1 ? highlightJson(part) : visibleText(part);
     patch(this.element,
       value ? h("pre", { class: format.toLowerCase(), tabindex: "0" }, content) : emptyState("The value is empty"),
       part.length < whole.length && h("footer", {},

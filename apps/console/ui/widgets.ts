@@ -16,10 +16,8 @@ export function badge(tone: Tone, text: string): HTMLElement {
   return h("span", { class: `badge ${tone}` }, text);
 }
 
-/** In `body`, text between backquotes is shown as code, so it must not contain a user's text. */
-export function notice(tone: Tone, title: string, body = "", ...more: Child[]): HTMLElement {
-  const parts = body.split("`").map((part, index) => index % 2 ? h("code", {}, part) : part);
-  return h("div", { class: `notice ${tone}` }, h("strong", {}, title), body && h("p", {}, parts), more);
+export function notice(tone: Tone, title: Child, body: Child = "", ...more: Child[]): HTMLElement {
+  return h("div", { class: `notice ${tone}` }, h("strong", {}, title), body && h("p", {}, body), more);
 }
 
 /** Shows why a refresh failed. A lost server has the page's banner instead. */
@@ -73,6 +71,12 @@ export function segmented<T extends string>(name: string, options: T[], chosen: 
 
 export function meter(value: number, max: number, name: string, tone: Tone = "info"): HTMLElement {
   return h("progress", { "class": tone, "value": `${value}`, "max": `${max}`, "aria-label": name });
+}
+
+/** A figure for a table, with a bar for its share of `total`. */
+export function gauge(value: number, total: number, format: (value: number) => string): HTMLElement {
+  return h("div", { class: value > 0 ? "gauge" : "gauge muted" },
+    h("span", { class: "end" }, format(value)), meter(value, total, "Share of the total"));
 }
 
 export function keyText(key: Bytes): HTMLElement {

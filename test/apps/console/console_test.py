@@ -1,5 +1,6 @@
 """Uses the console in Chromium on a three-member cluster. Usage: console_test.py TROUPE [unittest arguments]"""
 
+import json
 import sys
 import tempfile
 import unittest
@@ -17,6 +18,17 @@ MEMBER_MARKUP = "<i>m3<img>"
 LARGE_ID = 2**62 + 1  # not a double
 NAMES = ".entries td:first-child"
 CHANGED_KEYS = ".changes td:nth-child(4)"
+
+
+def field(number, *parts):
+    """A protobuf field of fewer than 16,384 bytes."""
+    data = b"".join(part.encode() if isinstance(part, str) else part for part in parts)
+    high, low = divmod(len(data), 128)
+    return bytes([number << 3 | 2, *([low | 128, high] if high else [low])]) + data
+
+
+def kubernetes_object(kind, name, *fields):
+    return b"k8s\0" + field(1, field(1, "v1"), field(2, kind)) + field(2, field(1, field(1, name)), *fields)
 
 
 class Console(unittest.TestCase):
@@ -41,6 +53,9 @@ class Console(unittest.TestCase):
         self.assertEqual(problems, [])
         self.assertEqual(self.browser.get_cookies(), [])
 
+    def assert_no_markup(self):
+        self.assertIsNone(self.browser.execute_script("return document.querySelector('main :is(img, script, i)')"))
+
     def open_key(self, key, value):
         self.page.open("keys", key=key)
         self.page.see(".value pre", value)
@@ -49,7 +64,8 @@ class Console(unittest.TestCase):
         self.client.put_all([f"/browse/many/{n:03}" for n in range(250)])
         self.client.put("/browse/json", '{"id":12345678901234567890,"e":1.0}')
         self.page.open("keys", prefix="/browse/")
-        self.page.see_all(NAMES, ["json", "many/"])
+        self.page.see_all(NAMES, ["many/", "json"])
+        self.assertNotIn("", self.page.texts(".entries td"))
         self.page.see("[role=treeitem]", "browse/251")
         self.page.click("many/", "[role=treeitem] .label")
         self.page.see(".page-header", "250 keys")
@@ -123,7 +139,7 @@ class Console(unittest.TestCase):
     def test_deleting_a_prefix_asks_again_after_a_change(self):
         self.client.put_all(["/doomed/a", "/doomed/b/c", "/doomed0"])
         self.page.open("keys", prefix="/doomed/")
-        self.page.see_all(NAMES, ["a", "b/"])
+        self.page.see_all(NAMES, ["b/", "a"])
         self.page.click("Delete all")
         self.page.see("dialog", "This deletes 2 keys")
         self.client.put("/doomed/late", "v")
@@ -142,9 +158,96 @@ class Console(unittest.TestCase):
         self.page.click("/markup/", ".changes a")
         for selector in ("h1", ".value pre", ".history ins", "[role=treeitem]"):
             self.page.see(selector, MARKUP)
-        self.assertEqual(self.browser.execute_script("return document.querySelector('main img, main script')"), None)
+        self.assert_no_markup()
         self.page.open("cluster")
         self.page.see(".members .name", MEMBER_MARKUP)
+
+    def test_decodes_kubernetes_objects_as_text(self):
+        for image in ("old", "new\u202e"):
+            self.client.put("/k8s/pod", kubernetes_object("Pod", MARKUP, field(2, field(7, image))))
+        self.open_key("/k8s/pod", f'"kind": "Pod",\n  "metadata": {{\n    "name": "{MARKUP}"')
+        self.page.see_all(".history del, .history ins", ['    "7": "old"', r'    "7": "new\xe2\x80\xae"'])
+        self.assert_no_markup()
+        self.page.click("Hex")
+        self.page.see(".value pre", "6b 38 73 00")
+
+    def test_hides_secrets_until_asked(self):
+        def see_without_secret(selector, text):
+            self.page.see(selector, text)
+            self.assertNotIn("hunter", self.browser.page_source)
+
+        self.page.open("live", prefix="/secrets/")
+        self.page.see("#follow-state", "Following")
+        self.client.put("/secrets/json", json.dumps({"kind": "Secret", "data": {"token": "hunter0"}}))
+        for password in ("hunter1", "hunter2"):
+            self.client.put("/secrets/db", kubernetes_object("Secret", "db", field(2, field(1, "pw"), field(2, password))))
+        self.page.see_all(".changes td:nth-child(5)", ["(Kubernetes Secret)"] * 3)
+        self.open_key("/secrets/db", '"pw": "(hidden)"')
+        see_without_secret(".history", "Only hidden values")
+        self.assertNotIn("Hex", self.page.texts("button"))
+        self.assertEqual(self.page.texts("button:disabled"), ["Edit"])
+        self.page.click("Version 1")
+        self.page.click("Restore this version")
+        see_without_secret("dialog", "Only hidden values")
+        self.page.confirm("Cancel")
+        self.page.click("Show values")
+        self.page.see(".value pre", "hunter2")
+        self.page.see(".history ins", "hunter1")
+
+        self.client.call("kv/deleterange", key=encode("/secrets/json"))
+        self.page.open("keys", key="/secrets/json")
+        see_without_secret(".history ins", '"token": "(hidden)"')
+        self.page.click("Show values")
+        self.page.see(".history ins", "hunter0")
+        self.page.click("Hide values")
+        see_without_secret(".history ins", "(hidden)")
+
+    def test_read_only_mode_offers_and_sends_no_write(self):
+        self.addCleanup(self.browser.execute_script, "localStorage.clear()")
+        self.client.put("/frozen/key", "old")
+        self.open_key("/frozen/key", "old")
+        self.page.click("Delete")
+        first_tab = self.browser.current_window_handle
+        self.browser.switch_to.new_window()
+        self.browser.get(f"{self.page.url}?read-only#/keys?prefix=/frozen/")
+        self.page.see_all(".pane .tools > *", ["Size map", "Follow"])
+        self.browser.close()
+        self.browser.switch_to.window(first_tab)
+        self.page.see("#banner", "not access control")
+        self.page.see_all(".pane .tools > *", ["Read only"])
+        self.page.click("Delete")
+        self.page.see("dialog", "read-only mode")
+        self.assertEqual(self.client.value("/frozen/key"), b"old")
+        self.page.confirm("Cancel")
+        self.page.click("Read-only")
+        self.page.see(".pane .tools", "Edit")
+
+    def test_size_map_shows_live_bytes_and_history_to_scale(self):
+        for _ in range(3):
+            self.client.put_all([f"/size/{MARKUP}/a", f"/size/{MARKUP}/b"], "x" * 51200)
+        self.client.put("/size/still", "x" * 102400)
+        Gateway(self.members[0]).get("/")  # waits until the page's member has applied the puts
+        self.page.open("size", prefix="/size/")
+        self.page.see_all(".size-map .key", [f"{MARKUP}/", "a", "b", "still"])
+        self.assertEqual(self.page.texts(".entries tr:first-child td"),
+                         [f"/size/{MARKUP}/", "2", "4", "100 KiB", "200 KiB", "300 KiB"])
+        tile, row = (self.page.field(f".size-map {each}").size["width"] for each in ("a", ".row"))
+        self.assertAlmostEqual(tile / row, 0.75, delta=0.01)
+        self.assert_no_markup()
+        self.page.click(MARKUP, ".size-map a")
+        self.page.see_all(".size-map .key", ["a", "b"])
+        self.page.open("size")
+        self.page.see("h2", "% of its quota")
+
+    def test_load_names_a_lister_on_another_member(self):
+        self.client.put_all([f"/{MARKUP}/{n}" for n in range(100)])
+        scan = {"request_range": {"key": encode(f"/{MARKUP}/"), "range_end": encode(f"/{MARKUP}0")}}
+        self.client.call("kv/txn", success=[scan] * 30)
+        self.browser.get(f"{self.members[0].url}/#/load")
+        self.page.click("Keys scanned")
+        self.page.see(".prefixes tr:first-child", f"/{MARKUP}/")
+        self.page.see(".clients", "127.0.0.1")
+        self.assert_no_markup()
 
     def test_binary_keys_and_values_survive_links_and_edits(self):
         key = b"/binary/\xff\x00%&#\\" + "\u202e".encode()
@@ -231,6 +334,11 @@ class Console(unittest.TestCase):
         try:
             self.page.see("#health", f"{successor.name} is unreachable")
             self.page.see("#health", "One more failure would stop all writes")
+            self.page.see("#health pre", "troupectl member")
+            self.assert_no_markup()
+            self.page.open("load")
+            self.page.see(".notice", f"No figures from {successor.name}")
+            self.page.open("cluster")
         finally:
             successor.start()
             successor.wait_ready()
@@ -264,7 +372,7 @@ class Console(unittest.TestCase):
         for kind, folder in (("READWRITE", "/team/own"), ("READ", "/team/shared")):
             permission = {"permType": kind, "key": encode(folder + "/"), "range_end": encode(folder + "0")}
             call("auth/role/grant", name="team", perm=permission)
-        for user, role in (("root", "root"), ("app", "team")):
+        for user, role in (("root", "root"), (MARKUP, "team")):
             call("auth/user/add", name=user, password="secret")
             call("auth/user/grant", user=user, role=role)
         self.page.until(lambda: self.members[1].metric("troupe_cluster_feature_level") >= 2, "the feature level")
@@ -283,9 +391,9 @@ class Console(unittest.TestCase):
         self.page.click("New key")
         self.page.fill("textarea", "early draft")
         self.enable_auth()
-        self.page.log_in("app", "wrong")
+        self.page.log_in(MARKUP, "wrong")
         self.page.see("#login", "The user name or password is wrong")
-        self.page.log_in("app", "secret")
+        self.page.log_in(MARKUP, "secret")
         self.page.see_all("#login", [])
         self.assertEqual(self.page.field("textarea").get_property("value"), "early draft")
         self.page.confirm("Cancel")
@@ -298,6 +406,10 @@ class Console(unittest.TestCase):
         self.page.see_all(".pane .tools > *", ["Read only"])
         self.page.open("cluster")
         self.page.see_all(".events .empty", ["Only root can see these"] * 2)
+        self.page.open("load")
+        self.page.see(".notice", "Only root")
+        self.page.open("size")
+        self.page.see(".page-header", "3 keys that you may read")
         self.page.open("leases")
         self.page.see_all(".leases a.key", ["/team/own/leased"])
         self.page.open("live")
@@ -308,15 +420,19 @@ class Console(unittest.TestCase):
         self.open_key("/team/own/a", "old")
         self.page.click("Edit")
         self.page.fill("textarea", "draft")
-        self.client.call("auth/user/changepw", name="app", password="other")
+        self.client.call("auth/user/changepw", name=MARKUP, password="other")
         self.page.see("#login", "Your session has ended")
-        self.page.log_in("app", "other")
+        self.page.log_in(MARKUP, "other")
         self.page.see_all("#login", [])
         self.page.confirm("Save")
         self.assertEqual(self.client.value("/team/own/a"), b"draft")
         self.page.click("Log out")
         self.page.see("#login", "requires a user name")
         self.assertEqual(self.page.texts("main"), [""])
+        self.page.log_in("root", "secret")
+        self.page.open("load")
+        self.page.see(".users", MARKUP)
+        self.assert_no_markup()
 
 
 if __name__ == "__main__":

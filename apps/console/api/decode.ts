@@ -1,0 +1,25 @@
+// Prepares a value for display: decodes Kubernetes' objects, and hides the values of Secrets.
+
+import { type Bytes, fromText } from "../text/bytes";
+import { isSecret } from "../text/kubernetes";
+import { call } from "./gateway";
+import { messageOf } from "./http";
+
+export interface Decoded {
+  /** The object as JSON, or why it cannot be decoded. Other values are unchanged. */
+  readable: Bytes;
+  /** Undefined for a hidden Secret. */
+  stored: Bytes | undefined;
+}
+
+export type Decoder = (value: Bytes) => Promise<Decoded>;
+
+/** Never rejects. A Secret stays hidden if the request fails. */
+export async function decodeValue(value: Bytes, showSecrets = false): Promise<Decoded> {
+  if (!/^k8s(\0|:enc:)/.test(value) && !isSecret(value)) return { readable: value, stored: value };
+  const request = { value: btoa(value), show_secrets: showSecrets };
+  const { json, secret } = await call<{ json?: string; secret?: boolean }>("keys/decode", request)
+    .catch((error: unknown) => ({ json: `Cannot decode this value. ${messageOf(error)}`, secret: false }));
+  const stored = showSecrets || !(secret === true || isSecret(value)) ? value : undefined;
+  return { readable: json ? fromText(json) : stored ?? "(hidden)", stored };
+}

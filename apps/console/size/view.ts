@@ -1,0 +1,82 @@
+// The Size view: what fills the store. A measurement reads every version, so it is repeated only on request.
+
+import { messageOf } from "../api/http";
+import { monitor } from "../api/monitor";
+import { measure, type Usage } from "../api/usage";
+import { pathHeader } from "../keys/path_header";
+import { href, type Route, type View } from "../route";
+import { label } from "../text/bytes";
+import { formatClock, formatNumber, formatSize, plural } from "../text/format";
+import { type Child, h, patch, replace } from "../ui/dom";
+import { button, card, emptyState, gauge, notice, table } from "../ui/widgets";
+import { sizeMap, usageLink } from "./map";
+
+const MAP_ENTRIES = 300;
+const TABLE_ENTRIES = 20;
+
+const DATABASE_PARTS = {
+  key_bytes: "Keys and their history, partly compressed",
+  event_bytes: "Index of events, which compaction trims",
+  lease_bytes: "Leases",
+  v2_bytes: "v2 keys",
+  other_bytes: "Users, roles, members and metadata",
+  memtable_bytes: "Recent writes in memtables",
+};
+
+function databaseCard(database: Record<string, string>): Child {
+  const size = (field: string) => Number(database[field] ?? 0);
+  const [total, quota] = [size("total_bytes"), size("quota_bytes")];
+  const share = quota > 0 && `, ${Math.floor(100 * total / quota)}% of its quota of ${formatSize(quota)}`;
+  const rows = Object.entries(DATABASE_PARTS).filter(([field]) => size(field) > 0)
+    .map(([field, name]) => [name, gauge(size(field), total, formatSize)]);
+  return card([`This member's database takes ${formatSize(total)}`, share], null,
+    table("database", ["Part", ">Size"], rows));
+}
+
+function usageCards(total: Usage, entries: Usage[]): Child {
+  if (total.bytes === 0) return h("section", { class: "card" }, emptyState("No keys and no history"));
+  const legend = h("div", { class: "legend" },
+    h("span", { class: "series-0" }, "Live ", h("strong", {}, formatSize(total.liveBytes))),
+    h("span", { class: "series-1" }, "History ", h("strong", {}, formatSize(total.historyBytes))));
+  const rows = entries.slice(0, TABLE_ENTRIES).map((entry) => [
+    h("a", { class: `key ${entry.folder ? "folder" : "leaf"}`, href: usageLink(entry) }, label(entry.key)),
+    formatNumber(entry.keys),
+    formatNumber(entry.oldVersions),
+    formatSize(entry.liveBytes),
+    formatSize(entry.historyBytes),
+    gauge(entry.bytes, total.bytes, formatSize),
+  ]);
+  return [
+    card("Size map", legend, sizeMap(total, entries)),
+    card("Largest folders and keys", null,
+      table("entries", ["Name", ">Keys", ">Old versions", ">Live", ">History", ">Total"], rows)),
+  ];
+}
+
+export function sizeView(signal: AbortSignal, { prefix = "" }: Route): View {
+  const header = h("div");
+  const content = h("div", { class: "stack" });
+  let busy = false;
+  const summarize = (...summary: Child[]) => {
+    patch(header, pathHeader("size", prefix, summary,
+      h("a", { class: "button", href: href("keys", { prefix }) }, "Browse"),
+      button("Measure again", () => { if (!busy) void refresh(); })));
+  };
+  const refresh = async () => {
+    busy = true;
+    summarize("Measuring…");
+    try {
+      const { total, entries, compactedBytes, database } = await measure(prefix, MAP_ENTRIES, signal);
+      summarize(plural(total.keys, "key"), !monitor.report?.auth.root && " that you may read",
+        compactedBytes > 0 && ` · ${formatSize(compactedBytes)} compacted, but not yet removed from storage`,
+        ` · measured at ${formatClock(Date.now())}`);
+      replace(content, usageCards(total, entries), prefix === "" && database && databaseCard(database));
+    } catch (error) {
+      summarize("Not measured");
+      replace(content, notice("bad", messageOf(error)));
+    }
+    busy = false;
+  };
+  void refresh();
+  return { element: h("div", { class: "page stack" }, header, content) };
+}
