@@ -4,6 +4,7 @@
 #include "messages/raft.hpp"
 
 #include <cstdint>
+#include <string>
 
 namespace troupe {
 
@@ -43,6 +44,26 @@ template <class Inspector>
 typename Inspector::result_type inspect(Inspector& f, status_report_v1& x) {
   return f(x.round, x.member, x.role, x.term, x.leader, x.commit, x.applied, x.db_bytes,
            x.db_bytes_in_use, x.quota_bytes, x.quarantined);
+}
+
+/// `status_details_v1` is sent only to peers that support this feature level.
+inline constexpr std::uint32_t status_details_level = 4;
+
+/// Asks a peer for further figures, which it returns in the same message. It precedes the
+/// `status_request_v1` of its round, so a report without details comes from an older release.
+struct status_details_v1 {
+  std::uint64_t round = 0;
+  bool with_load = false;
+  /// In the response: its sender, and a troupepb.MemberDetails.
+  member_id member = {};
+  std::string details = {};
+
+  friend bool operator==(const status_details_v1&, const status_details_v1&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, status_details_v1& x) {
+  return f(x.round, x.with_load, x.member, x.details);
 }
 
 } // namespace troupe

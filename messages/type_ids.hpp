@@ -1,5 +1,6 @@
 #pragma once
 
+#include "messages/diagnostics_call.hpp"
 #include "messages/errc.hpp"
 #include "messages/features.hpp"
 #include "messages/health.hpp"
@@ -75,6 +76,7 @@ CAF_ADD_TYPE_ID(troupe, (troupe::lead_promise))
 CAF_ADD_TYPE_ID(troupe, (troupe::features_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::status_request_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::status_report_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::status_details_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::lag_report_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::rejoin_request_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::rejoin_status_v1))
@@ -96,6 +98,7 @@ CAF_ERROR_CODE_ENUM(troupe::errc, "troupe")
 // Inside one node: these never leave the process, share buffers and need no inspect().
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::tick)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::retire)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::diagnostics_call)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::persist)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::persisted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::release_log)

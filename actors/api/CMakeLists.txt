@@ -5,3 +5,4 @@ troupe_library(troupe_grpc_wire SOURCES ${wire} LINKS troupe_messages PkgConfig:
 troupe_library(troupe_api ACTORS
   SOURCES *.cpp EXCEPT ${wire} UNITS edge
   LINKS troupe_auth troupe_grpc_wire troupe_peer troupe_storage prometheus-cpp::core PkgConfig::troupe_nghttp2)
+target_compile_definitions(troupe_api PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")

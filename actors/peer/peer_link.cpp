@@ -244,19 +244,21 @@ void on_pong(link_pointer self, const pong_v1& pong) {
 void offer_status_requests(link_pointer self) {
   const auto& host = *self->state.host;
   host.network.counters->status().set_link(
-    host.config.peer, [link = self->address()](const status_request_v1& request) {
+    host.config.peer, [link = self->address()](const status_query& request) {
       if (const auto alive = caf::actor_cast<caf::actor>(link))
-        caf::anon_send(alive, request);
+        std::visit([&](const auto& message) { caf::anon_send(alive, message); }, request);
     });
 }
 
-void ask_status(link_pointer self, const status_request_v1& request) {
-  using responder = caf::typed_actor<caf::reacts_to<status_request_v1>>;
+template <class Request>
+void ask_status(link_pointer self, const Request& request) {
+  using responder = caf::typed_actor<caf::reacts_to<Request>>;
   if (self->state.core->up() && !from_other_end(self))
     self->send(caf::actor_cast<responder>(self->state.remote), request);
 }
 
-void on_status(link_pointer self, const status_report_v1& report) {
+template <class Report>
+void on_status(link_pointer self, const Report& report) {
   const auto& host = *self->state.host;
   if (self->state.core->up() && from_other_end(self) && report.member == host.config.peer)
     host.network.counters->status().deliver(report);
@@ -391,6 +393,12 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
     [=](const pong_v1& pong) { on_pong(self, pong); },
     [=](const status_request_v1& request) { ask_status(self, request); },
     [=](const status_report_v1& report) { on_status(self, report); },
+    [=](const status_details_v1& details) {
+      if (from_other_end(self))
+        on_status(self, details);
+      else if (self->state.peer_features.supported_level >= status_details_level)
+        ask_status(self, details);
+    },
     [=](const end_peers& order) {
       self->state.outdated = true;
       if (!order.when_lost || !self->state.core->up())

@@ -33,7 +33,8 @@ using peer_link_actor =
                             // From the manager.
                             caf::reacts_to<end_peers>,
                             // From the `status_exchange`, and the response of the other end.
-                            caf::reacts_to<status_request_v1>, caf::reacts_to<status_report_v1>>;
+                            caf::reacts_to<status_request_v1>, caf::reacts_to<status_report_v1>,
+                            caf::reacts_to<status_details_v1>>;
 
 /// What a link and a session need to know of their network.
 struct network_parts {

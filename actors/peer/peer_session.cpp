@@ -92,13 +92,14 @@ void pass_on(session_pointer self, member_id named) {
   raft::forward_current(self, state.host->member);
 }
 
-void report_status(session_pointer self, const status_request_v1& request) {
-  using requester = caf::typed_actor<caf::reacts_to<status_report_v1>>;
+template <class Report>
+void report_status(session_pointer self, const status_query& request) {
+  using requester = caf::typed_actor<caf::reacts_to<Report>>;
   const auto& state = self->state;
   if (state.peer == member_id{} || !from_other_end(self))
     return;
   if (const auto report = state.host->network.counters->status().respond(request))
-    self->send(caf::actor_cast<requester>(state.remote), *report);
+    self->send(caf::actor_cast<requester>(state.remote), std::get<Report>(*report));
 }
 
 void answer_back(session_pointer self, const say_back& answer) {
@@ -195,7 +196,8 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
         self->send(caf::actor_cast<link_face>(self->state.remote), pong_v1{ping.number});
     },
     [=](const tick&) { on_tick(self); },
-    [=](const status_request_v1& request) { report_status(self, request); },
+    [=](const status_request_v1& request) { report_status<status_report_v1>(self, request); },
+    [=](const status_details_v1& request) { report_status<status_details_v1>(self, request); },
     [=](const end_session&) { self->quit(); },
     [=](const say_back& answer) { answer_back(self, answer); },
   });

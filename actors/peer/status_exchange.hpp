@@ -7,16 +7,20 @@
 #include <mutex>
 #include <optional>
 #include <utility>
+#include <variant>
 
 namespace troupe::peer {
+
+using status_query = std::variant<status_request_v1, status_details_v1>;
+using status_reply = std::variant<status_report_v1, status_details_v1>;
 
 /// Carries status requests and reports between the console and the peer connections, which live in
 /// different actor systems. Thread-safe. Callbacks run under a lock and must not block.
 class status_exchange {
 public:
-  using source = std::function<status_report_v1()>;
-  using report_sink = std::function<void(const status_report_v1&)>;
-  using request_sink = std::function<void(const status_request_v1&)>;
+  using source = std::function<std::optional<status_reply>(const status_query&)>;
+  using report_sink = std::function<void(const status_reply&)>;
+  using request_sink = std::function<void(const status_query&)>;
 
   /// Sets where this member's figures come from and where the peers' reports go.
   void connect(source own, report_sink reports) {
@@ -35,23 +39,21 @@ public:
   }
 
   /// Sends `request` to all peers. One that is not connected does not respond.
-  void ask(const status_request_v1& request) const {
+  void ask(const status_query& request) const {
     const std::scoped_lock lock{mutex_};
     for (const auto& [peer, link] : links_)
       link(request);
   }
 
   /// Returns this member's response to a peer's request; nothing before `connect`.
-  std::optional<status_report_v1> respond(const status_request_v1& request) const {
+  std::optional<status_reply> respond(const status_query& request) const {
     const std::scoped_lock lock{mutex_};
     if (!own_)
       return std::nullopt;
-    auto report = own_();
-    report.round = request.round;
-    return report;
+    return own_(request);
   }
 
-  void deliver(const status_report_v1& report) const {
+  void deliver(const status_reply& report) const {
     const std::scoped_lock lock{mutex_};
     if (reports_)
       reports_(report);

@@ -22,6 +22,11 @@ public:
 
   void on_vote_received(const request_vote_reply& reply) const;
 
+  /// An append, or a response to one, has arrived.
+  void on_contact(term_t term) const {
+    meter_->raft.elections.note_contact(term, meter_.now());
+  }
+
 private:
   void report_role(std::string_view reason) const;
   void report_vote(member_id candidate, const request_vote_reply& reply) const;

@@ -143,6 +143,13 @@ void step(role_pointer self, const Message& message) {
     forward_current(self, state.world->member());
 }
 
+template <class Message>
+void step_contact(role_pointer self, const Message& message) {
+  if (self->state.report)
+    self->state.report->on_contact(message.term);
+  step(self, message);
+}
+
 template <class Link>
 void step_link(role_pointer self, const Link& link, bool up) {
   if (!self->state.ended)
@@ -174,8 +181,8 @@ role_actor::behavior_type role_behavior(role_pointer self,
         self->state.report->on_vote_received(reply);
       step(self, reply);
     },
-    [=](const append& rpc) { step(self, rpc); },
-    [=](const append_reply& reply) { step(self, reply); },
+    [=](const append& rpc) { step_contact(self, rpc); },
+    [=](const append_reply& reply) { step_contact(self, reply); },
     [=](const lead_promise& promise) { step(self, promise); },
     [=](const timeout_now& rpc) { step(self, rpc); },
     [=](const forward_propose& request) { step(self, request); },

@@ -4,6 +4,7 @@
 #include "actors/peer/peer_counters.hpp"
 #include "messages/clock.hpp"
 #include "messages/member_status.hpp"
+#include "messages/proto/diagnostics.pb.h"
 #include "messages/proto/rpc.pb.h"
 
 #include <chrono>
@@ -23,11 +24,14 @@ struct local_sources {
   time_point started;
   /// `--warning-unary-request-duration`.
   std::chrono::nanoseconds slow_threshold{0};
+  cluster_id cluster = {};
+  std::string name = {};
+  bool auto_compaction = false;
 
   bool is_connected(member_id peer) const;
 };
 
-/// What one request for the cluster view has collected.
+/// What one poll has collected.
 struct cluster_report {
   etcdserverpb::StatusResponse status;
   /// Empty if MemberList did not respond in time. The caller has then been checked only by Status,
@@ -35,6 +39,8 @@ struct cluster_report {
   std::optional<etcdserverpb::MemberListResponse> members;
   /// Of the members that have responded, and of the serving one.
   std::map<member_id, status_report_v1> reports;
+  /// Only for a Diagnostics call. Older releases send none.
+  std::map<member_id, troupepb::MemberDetails> details;
   bool auth_enabled = false;
   std::string user;
   /// Also true while auth is off.

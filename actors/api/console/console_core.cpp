@@ -1,5 +1,6 @@
 #include "actors/api/console/console_core.hpp"
 
+#include "actors/api/console/diagnostics_response.hpp"
 #include "actors/api/console/static_files.hpp"
 #include "actors/api/edge/answer_status.hpp"
 #include "actors/api/edge/call_header.hpp"
@@ -46,7 +47,8 @@ grpc_refusal refusal_of(errc error) {
 
 } // namespace
 
-console_core::console_core(console_config config) : config_(std::move(config)) {}
+console_core::console_core(console_config config)
+    : config_(std::move(config)), reporter_(config_.local, config_.auth) {}
 
 void console_core::on(const http_request& request, console_output& out) {
   if (request.path != cluster_path)
@@ -107,6 +109,45 @@ void console_core::collect(poll_table::iterator poll, console_output& out) {
   out.calls.push_back(call_of(poll, rpc_method::cluster_member_list));
 }
 
+void console_core::on(const diagnostics_call& call, console_output& out) {
+  // Anonymous callers must not crowd out the others.
+  const bool is_checked = call.granted == diagnostics_call::access::full;
+  if (polls_.size() >= config_.max_polls / (is_checked ? 1 : 2))
+    return out.answers.push_back(refuse_with(call.call, errc::too_many_requests));
+  const auto deadline = config_.local.time->now() + config_.collect_timeout;
+  const auto poll = polls_.emplace_hint(
+    polls_.end(), ++last_poll_, open_poll{.deadline = deadline, .admitted = true, .rpc = call});
+  const bool with_load = call.method == rpc_method::diagnostics_load;
+  auto& report = poll->second.report;
+  const auto own = config_.local.metrics->status();
+  report.reports[own.member] = own;
+  report.details[own.member] = reporter_.details(with_load);
+  auto& header = *report.status.mutable_header();
+  header.set_cluster_id(config_.local.cluster.value);
+  header.set_member_id(own.member.value);
+  header.set_revision(report.details[own.member].status().revision());
+  header.set_raft_term(own.term.value);
+  out.detail_requests.push_back({poll->first, with_load});
+  out.status_requests.push_back({poll->first});
+  finish_if_complete(poll, out);
+}
+
+peer::status_reply console_core::respond(const peer::status_query& query) const {
+  auto own = config_.local.metrics->status();
+  if (const auto* asked = std::get_if<status_details_v1>(&query))
+    return status_details_v1{asked->round, asked->with_load, own.member,
+                             reporter_.details(asked->with_load).SerializeAsString()};
+  own.round = std::get<status_request_v1>(query).round;
+  return own;
+}
+
+void console_core::on(const status_details_v1& details, console_output&) {
+  troupepb::MemberDetails parsed;
+  if (const auto poll = polls_.find(details.round);
+      poll != polls_.end() && parsed.ParseFromString(details.details))
+    poll->second.report.details.try_emplace(details.member, std::move(parsed));
+}
+
 void console_core::on(const status_report_v1& report, console_output& out) {
   if (const auto poll = polls_.find(report.round); poll != polls_.end() && poll->second.admitted) {
     poll->second.report.reports.try_emplace(report.member, report);
@@ -122,6 +163,7 @@ void console_core::on_caller(std::uint64_t poll, const caller& sender, console_o
 }
 
 void console_core::on_tick(console_output& out) {
+  reporter_.on_tick();
   const auto now = config_.local.time->now();
   for (auto next = polls_.begin(); next != polls_.end();) {
     const auto poll = next++;
@@ -142,18 +184,22 @@ time_point console_core::next_deadline() const {
 }
 
 void console_core::finish_if_complete(poll_table::iterator poll, console_output& out) {
-  const auto& report = poll->second.report;
-  const auto is_awaited = [&](const etcdserverpb::Member& member) {
-    return !report.reports.contains({member.id()}) && config_.local.is_connected({member.id()});
+  const auto& state = poll->second;
+  const auto is_awaited = [&](const auto& peer) {
+    return !state.report.reports.contains(peer.first) && config_.local.is_connected(peer.first);
   };
-  if (poll->second.sender && report.members
-      && std::none_of(report.members->members().begin(), report.members->members().end(),
-                      is_awaited))
+  if ((state.rpc || (state.sender && state.report.members))
+      && std::ranges::none_of(config_.local.peers->all(), is_awaited))
     finish(poll, out);
 }
 
 void console_core::finish(poll_table::iterator poll, console_output& out) {
   auto& report = poll->second.report;
+  if (const auto& rpc = poll->second.rpc) {
+    out.answers.push_back(reply_with(rpc->call, diagnostics_response(*rpc, report, config_.local)));
+    polls_.erase(poll);
+    return;
+  }
   const auto sender = poll->second.sender.value_or(caller{});
   const auto auth = config_.auth->get();
   report.auth_enabled = auth->enabled;

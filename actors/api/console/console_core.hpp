@@ -1,9 +1,11 @@
 #pragma once
 
 #include "actors/api/console/cluster_report.hpp"
+#include "actors/api/console/member_reporter.hpp"
 #include "actors/api/edge/grpc_wire.hpp"
 #include "messages/auth.hpp"
 #include "messages/console_file.hpp"
+#include "messages/diagnostics_call.hpp"
 #include "messages/http.hpp"
 #include "messages/member_status.hpp"
 #include "messages/rpc.hpp"
@@ -30,7 +32,7 @@ struct console_config {
   std::chrono::nanoseconds status_timeout = std::chrono::seconds{7};
   /// For the rest. What has not arrived by then is reported as missing.
   std::chrono::nanoseconds collect_timeout = std::chrono::seconds{1};
-  /// Requests for the cluster view in progress; a further one is refused.
+  /// Polls in progress; a further one is refused.
   std::size_t max_polls = 256;
 };
 
@@ -45,17 +47,21 @@ struct console_output {
   /// To the service.
   std::vector<call_event> calls;
   std::vector<token_query> token_queries;
-  /// To all peers.
+  /// To all peers, in this order.
+  std::vector<status_details_v1> detail_requests;
   std::vector<status_request_v1> status_requests;
   /// To the edges.
   std::vector<http_response> responses;
+  std::vector<rpc_answer> answers;
 };
 
-/// Serves the console's files, and the cluster view at /console/api/cluster. No I/O; one thread.
+/// Serves the console's files, the cluster view at /console/api/cluster, and the Diagnostics RPCs.
+/// No I/O; one thread.
 ///
 /// A request for the cluster view (a poll) calls Status with the client's credentials, so that the
 /// service checks them as for any gateway call. Only then does it call MemberList, again as the
-/// client, and ask the peers for their figures. None of this needs a leader.
+/// client, and ask the peers for their figures. A Diagnostics call is a poll that the service has
+/// already checked. None of this needs a leader.
 class console_core {
 public:
   explicit console_core(console_config config);
@@ -66,6 +72,8 @@ public:
   /// Ignores responses to calls of others.
   void on(const rpc_answers& answers, console_output& out);
 
+  void on(const diagnostics_call& call, console_output& out);
+  void on(const status_details_v1& details, console_output& out);
   void on(const status_report_v1& report, console_output& out);
   void on_caller(std::uint64_t poll, const caller& sender, console_output& out);
 
@@ -74,6 +82,9 @@ public:
 
   /// `time_point::max()` if no poll is in progress.
   time_point next_deadline() const;
+
+  /// Returns this member's response to a peer. Thread-safe.
+  peer::status_reply respond(const peer::status_query& query) const;
 
 private:
   struct open_poll {
@@ -84,6 +95,8 @@ private:
     bool admitted = false;
     std::optional<caller> sender = {};
     cluster_report report = {};
+    /// Empty for the cluster view.
+    std::optional<diagnostics_call> rpc = {};
   };
 
   using poll_table = std::map<std::uint64_t, open_poll>;
@@ -96,6 +109,7 @@ private:
   void fail(poll_table::iterator poll, const grpc_refusal& why, console_output& out);
 
   console_config config_;
+  member_reporter reporter_;
   /// By a number that is also the `call_id::connection` of its calls and the round of its status
   /// request.
   poll_table polls_;

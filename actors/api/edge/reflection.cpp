@@ -3,6 +3,7 @@
 #include "actors/api/edge/status_table.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/changes.pb.h"
+#include "messages/proto/diagnostics.pb.h"
 #include "messages/proto/health.pb.h"
 #include "messages/proto/keys.pb.h"
 #include "messages/proto/reflection.pb.h"
@@ -73,6 +74,7 @@ public:
     copy(v3electionpb::LeaderRequest::descriptor()->file());
     copy(troupepb::ListRequest::descriptor()->file());
     copy(troupepb::ChangesRequest::descriptor()->file());
+    copy(troupepb::ClusterStatus::descriptor()->file());
     copy(troupepb::RenewalRequest::descriptor()->file());
     copy(grpc::health::v1::HealthCheckRequest::descriptor()->file());
     add(reflection_schema("v1"));

@@ -156,6 +156,8 @@ bool never_writes(rpc_method method) {
   case rpc_method::keys_usage:
   case rpc_method::keys_decode:
   case rpc_method::changes_read:
+  case rpc_method::diagnostics_status:
+  case rpc_method::diagnostics_load:
   case rpc_method::relay_check_watch:
   case rpc_method::lease_time_to_live:
   case rpc_method::lease_leases:

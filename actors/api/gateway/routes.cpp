@@ -63,9 +63,9 @@ constexpr auto table = std::to_array<route>({
   {"election/resign", rpc_method::election_resign},
   {"keys/list", rpc_method::keys_list},
   {"keys/usage", rpc_method::keys_usage},
+  {"keys/decode", rpc_method::keys_decode},
   {"diagnostics/status", rpc_method::diagnostics_status},
   {"diagnostics/load", rpc_method::diagnostics_load},
-  {"keys/decode", rpc_method::keys_decode},
 });
 
 } // namespace

@@ -4,6 +4,7 @@
 #include "actors/api/gateway/request_json.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/changes.pb.h"
+#include "messages/proto/diagnostics.pb.h"
 #include "messages/proto/health.pb.h"
 #include "messages/proto/keys.pb.h"
 #include "messages/proto/relay.pb.h"
@@ -35,6 +36,7 @@ const google::protobuf::DescriptorPool& schemas() {
   ensure(v3electionpb::LeaderRequest::descriptor() != nullptr, "the schema of Election is linked");
   ensure(troupepb::ListRequest::descriptor() != nullptr, "the schema of Keys is linked");
   ensure(troupepb::ChangesRequest::descriptor() != nullptr, "the schema of Changes is linked");
+  ensure(troupepb::ClusterStatus::descriptor() != nullptr, "the schema of Diagnostics is linked");
   ensure(troupepb::RenewalRequest::descriptor() != nullptr, "the schema of Relay is linked");
   ensure(grpc::health::v1::HealthCheckRequest::descriptor() != nullptr,
          "the schema of Health is linked");

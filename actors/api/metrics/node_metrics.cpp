@@ -3,6 +3,7 @@
 #include "actors/api/metrics/families.hpp"
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/process_stats.hpp"
+#include "actors/api/metrics/tls_families.hpp"
 #include "actors/runtime/log/line_queue.hpp"
 #include "messages/peer.hpp"
 
@@ -44,6 +45,7 @@ struct node_metrics::parts {
   /// Whose calls come through no edge: without counters of one.
   std::vector<edge_source> callers;
   std::function<store_numbers()> store;
+  tls_ports certificates;
   std::vector<std::function<void(family_writer&)>> more;
 
   prometheus::Registry registry;
@@ -112,6 +114,8 @@ std::vector<prometheus::MetricFamily> node_metrics::parts::collect() const {
     auto calling = edges;
     std::ranges::copy(callers, std::back_inserter(calling));
     write_calls(calling, to);
+    for (const auto& [port, context] : certificates)
+      write_tls(*context, port, to);
     for (const auto& write : more)
       write(to);
   }
@@ -164,6 +168,17 @@ void node_metrics::add_families(std::function<void(family_writer&)> more) {
   parts_->more.push_back(std::move(more));
 }
 
+void node_metrics::set_certificates(tls::port which,
+                                    std::shared_ptr<const tls::tls_context> context) {
+  const std::scoped_lock lock{parts_->mutex};
+  parts_->certificates[which] = std::move(context);
+}
+
+node_metrics::tls_ports node_metrics::certificates() const {
+  const std::scoped_lock lock{parts_->mutex};
+  return parts_->certificates;
+}
+
 void node_metrics::health_answered(bool healthy) {
   (healthy ? parts_->health_success : parts_->health_failures).Increment();
 }
@@ -185,11 +200,15 @@ std::vector<std::shared_ptr<const rpc_counters>> node_metrics::calls() const {
   return result;
 }
 
+store_numbers node_metrics::store() const {
+  const std::scoped_lock lock{parts_->mutex};
+  return parts_->store ? parts_->store() : store_numbers{};
+}
+
 status_report_v1 node_metrics::status() const {
   const auto number = [](const gauge& of) { return static_cast<std::uint64_t>(of.value()); };
   const auto& from = *parts_->counters;
-  const std::scoped_lock lock{parts_->mutex};
-  const auto store = parts_->store ? parts_->store() : store_numbers{};
+  const auto sizes = store();
   return {.member = parts_->member,
           .role = from.raft.learner.value() != 0 ? raft_role::learner
                                                  : static_cast<raft_role>(from.raft.role.value()),
@@ -197,8 +216,8 @@ status_report_v1 node_metrics::status() const {
           .leader = {number(from.raft.leader)},
           .commit = {number(from.raft.committed_index)},
           .applied = {number(from.apply.applied_index)},
-          .db_bytes = store.bytes.value_or(0),
-          .db_bytes_in_use = store.bytes_in_use.value_or(0),
+          .db_bytes = sizes.bytes.value_or(0),
+          .db_bytes_in_use = sizes.bytes_in_use.value_or(0),
           .quota_bytes = parts_->quota_bytes,
           .quarantined = from.maintenance.quarantined.value() != 0};
 }

@@ -8,11 +8,19 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+namespace troupe::tls {
+
+class tls_context;
+enum class port : std::uint8_t;
+
+} // namespace troupe::tls
 
 namespace troupe::metrics {
 
@@ -79,6 +87,12 @@ public:
   /// block.
   void add_families(std::function<void(family_writer&)> more);
 
+  using tls_ports = std::map<tls::port, std::shared_ptr<const tls::tls_context>>;
+
+  /// Shows the certificates and handshakes of a port.
+  void set_certificates(tls::port which, std::shared_ptr<const tls::tls_context> context);
+  tls_ports certificates() const;
+
   /// A /health page was answered.
   void health_answered(bool healthy);
 
@@ -91,6 +105,7 @@ public:
 
   /// Returns this member's present figures.
   status_report_v1 status() const;
+  store_numbers store() const;
 
   /// The page of a scrape, in Prometheus' text format 0.0.4.
   std::string text() const;

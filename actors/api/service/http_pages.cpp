@@ -49,8 +49,12 @@ void carry_out_console(pages_pointer self, console::console_output&& out) {
   auto& host = *self->state.host;
   if (!out.calls.empty())
     caf::anon_send(host.probes, call_batch{std::move(out.calls)});
+  for (const auto& request : out.detail_requests)
+    host.console.peers->status().ask(request);
   for (const auto& request : out.status_requests)
-    host.console.ask_peers(request);
+    host.console.peers->status().ask(request);
+  if (!out.answers.empty())
+    caf::anon_send(host.console.service, rpc_answers{std::move(out.answers)});
   for (auto& query : out.token_queries)
     self->request(host.console.service, caf::infinite, identify_token{std::move(query.token)})
       .then(
@@ -81,7 +85,7 @@ void pass_to_console(pages_pointer self, const Message& message) {
 
 void tick_console(pages_pointer self) {
   auto& host = *self->state.host;
-  if (host.console_tick == time_point::max())
+  if (!host.console.core)
     return;
   // The node's periodic ticks also arrive here, and must not schedule a second one.
   if (self->current_sender() == self->ctrl())
@@ -161,7 +165,9 @@ http_pages_behavior(http_pages_actor::stateful_pointer<http_pages_state> self,
     },
     [=](const page_edge_joined& joined) { self->state.host->edges[joined.edge] = joined.handle; },
     [=](const serve_console& given) { self->state.host->console = given; },
+    [=](const diagnostics_call& call) { pass_to_console(self, call); },
     [=](const status_report_v1& report) { pass_to_console(self, report); },
+    [=](const status_details_v1& details) { pass_to_console(self, details); },
   };
 }
 

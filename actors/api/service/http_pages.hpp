@@ -3,13 +3,13 @@
 #include "actors/api/edge/edge_actor.hpp"
 #include "actors/api/metrics/node_metrics.hpp"
 #include "actors/api/service/page_core.hpp"
+#include "actors/peer/peer_counters.hpp"
 #include "messages/clock.hpp"
 #include "messages/type_ids.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 
@@ -30,14 +30,14 @@ struct page_edge_joined {
   page_edge handle;
 };
 
-using token_identifier = caf::typed_actor<caf::replies_to<identify_token>::with<caller>>;
+using console_service =
+  caf::typed_actor<caf::replies_to<identify_token>::with<caller>, caf::reacts_to<rpc_answers>>;
 
 /// Gives the pages the console's routes. It must precede the first request for one.
 struct serve_console {
   std::shared_ptr<console::console_core> core;
-  token_identifier service;
-  /// Sends a request to all peers.
-  std::function<void(const status_request_v1&)> ask_peers;
+  console_service service;
+  std::shared_ptr<peer::peer_counters> peers;
 };
 
 /// Serves the pages of the client port that are no API.
@@ -53,8 +53,10 @@ using http_pages_actor = caf::typed_actor<
   caf::reacts_to<page_edge_joined>,
   // From the node of a member.
   caf::reacts_to<serve_console>,
+  // From the service, which also forwards the response.
+  caf::reacts_to<diagnostics_call>,
   // From a peer link, for the console.
-  caf::reacts_to<status_report_v1>>;
+  caf::reacts_to<status_report_v1>, caf::reacts_to<status_details_v1>>;
 
 /// What the pages work with.
 struct http_pages_host {

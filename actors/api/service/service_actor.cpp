@@ -83,6 +83,8 @@ void service_host::carry_out(service_output&& out, service_actor::pointer self) 
   delegate(peers.watches, std::move(out.watches));
   delegate(peers.leases, std::move(out.leases));
   delegate(peers.recipes, std::move(out.recipes));
+  for (auto& call : out.diagnostics)
+    caf::anon_send(diagnostics, std::move(call));
   for (auto& job : out.password_jobs)
     start(std::move(job), self);
   log_failures(out, core.limits());
@@ -211,6 +213,8 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
       host.core.on(news);
       host.meter->raft.learner.set(host.core.is_learner() ? 1 : 0);
     },
+    [=](const diagnose_by& given) { self->state.host->diagnostics = given.sink; },
+    [=](const rpc_answers& done) { self->state.host->edges.send(std::vector(done.answers)); },
     [=](const tick&) {
       step([&](service_core& core, service_output& out) {
         core.set_unix_seconds(self->state.host->time->unix_seconds());

@@ -25,6 +25,13 @@ struct follow_health {
   health_listener listener;
 };
 
+using diagnostics_sink = caf::typed_actor<caf::reacts_to<diagnostics_call>>;
+
+/// Names the actor that serves the Diagnostics RPCs. It must precede the first of them.
+struct diagnose_by {
+  diagnostics_sink sink;
+};
+
 /// Where every call of a client arrives, whatever edge it came through; simulated clients enter
 /// here too.
 using service_actor = caf::typed_actor<
@@ -46,6 +53,8 @@ using service_actor = caf::typed_actor<
   caf::reacts_to<member_health>, caf::reacts_to<follow_health>,
   // From the subscription port.
   caf::replies_to<identify_token>::with<caller>,
+  // From the node; and from that actor, its responses.
+  caf::reacts_to<diagnose_by>, caf::reacts_to<rpc_answers>,
   // Looks after deadlines.
   caf::reacts_to<tick>,
   // Introduces an edge.
@@ -108,6 +117,7 @@ struct service_host {
   service_peers peers;
   std::shared_ptr<const clock> time;
   answer_router edges;
+  diagnostics_sink diagnostics;
   std::vector<health_listener> health_listeners;
   std::size_t next_reader = 0;
   metrics::meter meter;
@@ -126,5 +136,6 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
 
 } // namespace troupe::service
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::service::diagnose_by)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::service::follow_health)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::service::get_readiness)

@@ -7,6 +7,7 @@
 #include "actors/auth/audit_log.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/proto/diagnostics.pb.h"
 #include "messages/proto/relay.pb.h"
 #include "storage/auth/auth_commands.hpp"
 #include "storage/requests/request_parser.hpp"
@@ -68,7 +69,7 @@ errc service_core::check_guard(rpc_guard guard, const caller& sender) const {
 bool service_core::needs_current_state(const call_event& call) const {
   if (call.method == rpc_method::auth_authenticate || call.method == rpc_method::relay_check_watch)
     return true;
-  if (call.metadata && call.metadata->trusted)
+  if ((call.metadata && call.metadata->trusted) || call.method == rpc_method::diagnostics_status)
     return false;
   const auto& rule = rule_of(call.method);
   // These change the cluster, and nothing checks their callers later. A stalled leader cannot
@@ -175,6 +176,26 @@ void service_core::start_auth(const call_event& call, const caller_ptr& sender, 
   if (error != errc::none)
     out.answers.push_back(refuse_with(call.call, error));
   start_password_jobs(out);
+}
+
+// A login needs a quorum, and the status is needed most when there is none.
+void service_core::start_diagnostics(const admission& attempt, time_point now,
+                                     service_output& out) {
+  using enum diagnostics_call::access;
+  const auto& call = attempt.call;
+  troupepb::ClusterStatusRequest empty;
+  if (auto [error, detail] = parse(empty, call.body.view()); error != errc::none)
+    return out.answers.push_back(refuse_with(call.call, error, std::move(detail)));
+  const auto verdict = check_guard(rule_of(call.method).guard, caller_of(attempt.sender));
+  const bool is_stale = !replay_.done() || !limits_.out_of_service.empty()
+                        || (limits_.joined && !own_.was_ever_announced());
+  const bool can_log_in = raft_.leader != member_id{} && health_.writable && !own_.is_learner();
+  const bool is_status = call.method == rpc_method::diagnostics_status;
+  if (is_status && (is_stale || (verdict != errc::none && !can_log_in)))
+    out.diagnostics.push_back(
+      {call.call, call.method, is_stale ? unverified : restricted, members_});
+  else if (admit(attempt, verdict, now, out))
+    out.diagnostics.push_back({call.call, call.method, full, members_});
 }
 
 rpc_answer service_core::check_watch(const admission& attempt) const {

@@ -67,7 +67,7 @@ void service_core::on(const call_batch& batch, time_point now, service_output& o
 
 void service_core::on(const call_event& event, time_point now, service_output& out) {
   const bool begins = begins_call(event);
-  if (!limits_.out_of_service.empty()) {
+  if (!limits_.out_of_service.empty() && event.method != rpc_method::diagnostics_status) {
     if (begins)
       out.answers.push_back(refuse_with(event.call, errc::unhealthy, limits_.out_of_service));
     return;
@@ -287,6 +287,7 @@ void service_core::on(const members_applied& news) {
   for (const auto& [id, published] : news.published)
     started_.push_back(id);
   own_.on(news);
+  members_ = news;
 }
 
 void service_core::release(service_output& out) {
@@ -328,6 +329,7 @@ bool service_core::is_beyond_a_learner(const call_event& call) const {
     return false;
   switch (rule_of(call.method).path) {
   case rpc_path::local_read:
+  case rpc_path::diagnostics:
   case rpc_path::edge:
     return false;
   default:

@@ -10,6 +10,7 @@
 #include "actors/api/service/write_queue.hpp"
 #include "actors/auth/authenticator.hpp"
 #include "actors/auth/password_queue.hpp"
+#include "messages/diagnostics_call.hpp"
 #include "messages/feature_commands.hpp"
 #include "messages/features.hpp"
 #include "messages/health.hpp"
@@ -50,6 +51,8 @@ struct service_output {
   std::vector<call_event> watches;
   std::vector<call_event> leases;
   std::vector<call_event> recipes;
+  /// To the HTTP pages actor.
+  std::vector<diagnostics_call> diagnostics;
   /// To the password workers, one to each idle worker.
   std::vector<auth::password_job> password_jobs;
   /// To the edges.
@@ -256,6 +259,7 @@ private:
   bool names_caller(const caller_ptr& sender, rpc_guard guard) const;
   void start_auth(const call_event& call, const caller_ptr& sender, time_point now,
                   service_output& out);
+  void start_diagnostics(const admission& attempt, time_point now, service_output& out);
   /// Serves `Relay.CheckWatch`.
   rpc_answer check_watch(const admission& attempt) const;
   /// Fills a login job from the current state. @returns errc::none, or why the login fails.
@@ -274,6 +278,7 @@ private:
   /// Counter of the newest proposal of this boot.
   std::uint64_t counter_ = 0;
   own_member own_;
+  members_applied members_;
   /// Members that have published something of themselves.
   std::vector<member_id> started_;
   write_queue writes_;

@@ -76,6 +76,8 @@ void service_core::cancel(const call_event& event, service_output& out) {
 void service_core::start(const admission& attempt, time_point now, service_output& out) {
   const auto& call = attempt.call;
   const auto& rule = rule_of(call.method);
+  if (rule.path == rpc_path::diagnostics)
+    return start_diagnostics(attempt, now, out);
   const bool judged =
     rule.path == rpc_path::proposal || rule.path == rpc_path::either || rule.path == rpc_path::read;
   if (!judged && !admit(attempt, check_guard(rule.guard, caller_of(attempt.sender)), now, out))
@@ -107,6 +109,7 @@ void service_core::start(const admission& attempt, time_point now, service_outpu
   case rpc_path::watch:
   case rpc_path::lease:
   case rpc_path::recipe:
+  case rpc_path::diagnostics:
   case rpc_path::health:
   case rpc_path::edge:
     fail_invariant("the RPC is one that the service handles itself",

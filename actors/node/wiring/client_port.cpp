@@ -4,7 +4,6 @@
 #include "actors/api/gateway/routes.hpp"
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/node_metrics.hpp"
-#include "actors/api/metrics/tls_families.hpp"
 #include "actors/node/config/console_listeners.hpp"
 #include "actors/node/config/message_limit.hpp"
 #include "actors/node/node_config.hpp"
@@ -161,9 +160,7 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
                         metrics::node_metrics& metrics, const std::shared_ptr<const clock>& time) {
   load_certificates(config);
   if (certificates_)
-    metrics.add_families([from = certificates_](metrics::family_writer& to) {
-      metrics::write_tls(*from, tls::port::client, to);
-    });
+    metrics.set_certificates(tls::port::client, certificates_);
   metrics.add_families(
     [total = config.memory_budget_bytes, output = actors.output](metrics::family_writer& to) {
       to.gauge("troupe_memory_budget_bytes", "The memory budget in use; see --memory-budget-bytes.",

@@ -3,7 +3,6 @@
 #include "actors/api/console/console_core.hpp"
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/api/metrics/peer_families.hpp"
-#include "actors/api/metrics/tls_families.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/data/log_directory.hpp"
 #include "actors/node/joining/joining.hpp"
@@ -98,19 +97,19 @@ void keep_ports(const peer::peer_network& network, node_config& config) {
 /// A member reports its figures to the consoles of its peers even if it serves none itself.
 void start_console(const node_config& config, const core_actors& actors,
                    const console::local_sources& local) {
-  local.peers->status().connect([metrics = local.metrics] { return metrics->status(); },
-                                [pages = actors.pages.address()](const status_report_v1& report) {
-                                  if (const auto alive = caf::actor_cast<caf::actor>(pages))
-                                    caf::anon_send(alive, report);
-                                });
-  caf::anon_send(
-    actors.pages,
-    service::serve_console{.core = std::make_shared<console::console_core>(console::console_config{
-                             config.console_files, local, actors.auth, probe_edge}),
-                           .service = actors.service,
-                           .ask_peers = [peers = local.peers](const status_request_v1& request) {
-                             peers->status().ask(request);
-                           }});
+  const auto core = std::make_shared<console::console_core>(
+    console::console_config{config.console_files, local, actors.auth, probe_edge});
+  local.peers->status().connect(
+    [weak = std::weak_ptr{core}](const peer::status_query& query) {
+      const auto alive = weak.lock();
+      return alive ? std::optional{alive->respond(query)} : std::nullopt;
+    },
+    [pages = actors.pages.address()](const peer::status_reply& reply) {
+      if (const auto alive = caf::actor_cast<caf::actor>(pages))
+        std::visit([&](const auto& message) { caf::anon_send(alive, message); }, reply);
+    });
+  caf::anon_send(actors.pages, service::serve_console{core, actors.service, local.peers});
+  caf::anon_send(actors.service, service::diagnose_by{actors.pages});
 }
 
 } // namespace
@@ -182,9 +181,7 @@ void node::parts::start() {
       peer::write_peers(of.counters(), own, to);
     });
     if (peer_certificates)
-      metrics->add_families([from = peer_certificates](metrics::family_writer& to) {
-        metrics::write_tls(*from, tls::port::peer, to);
-      });
+      metrics->set_certificates(tls::port::peer, peer_certificates);
     around.join = [&](const raft::member_actor& member) {
       peers = network->start(caf::actor_cast<raft::peer_handle>(member),
                              caf::actor_cast<peer::network_listener>(member));
@@ -206,8 +203,11 @@ void node::parts::start() {
     for (auto& actor : network->vital())
       caf::anon_send(actors.supervisor, vital_actor{"peer network", std::move(actor)});
   }
-  start_console(config, actors,
-                {metrics, peer_counters, time, time->now(), config.warning_unary_request_duration});
+  start_console(
+    config, actors,
+    {metrics, peer_counters, time, time->now(), config.warning_unary_request_duration,
+     identity.cluster, config.name,
+     config.auto_compaction.period.count() > 0 || config.auto_compaction.revisions > 0});
   actors.start_ticking(*core);
   failures->connect(actors.supervisor);
   if (!data.quarantine)

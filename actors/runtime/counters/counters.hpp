@@ -9,6 +9,7 @@
 #include "messages/health.hpp"
 #include "messages/raft.hpp"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>
@@ -49,7 +50,7 @@ struct election {
   member_id leader;
   /// 0 for the first leader since this member started.
   member_id previous_leader;
-  /// How long this member knew no leader before.
+  /// The time since the last contact with the previous leader, or as that leader with a follower.
   std::chrono::nanoseconds leaderless{0};
 };
 
@@ -65,8 +66,21 @@ public:
     const auto since = std::exchange(leaderless_since_, std::nullopt).value_or(now);
     if (status.term == last_.term)
       return;
-    last_ = {now, status.term, status.leader, last_.leader, now - since};
+    const std::scoped_lock lock{mutex_};
+    const auto contact = contact_term_ < status.term ? contact_ : earlier_contact_;
+    last_ = {now, status.term, status.leader, last_.leader, now - std::min(since, contact)};
     events_.add(last_);
+  }
+
+  /// Records a message between a leader and a follower. A member notices that its leader has failed
+  /// only an election timeout after the last one. Thread-safe.
+  void note_contact(term_t term, time_point now) {
+    const std::scoped_lock lock{mutex_};
+    if (term < contact_term_)
+      return;
+    if (std::exchange(contact_term_, term) != term)
+      earlier_contact_ = contact_;
+    contact_ = now;
   }
 
   /// Thread-safe.
@@ -78,6 +92,10 @@ private:
   election last_;
   std::optional<time_point> leaderless_since_;
   recent_events<election> events_;
+  /// Guards the last contact in `contact_term_`, and the last one before that term.
+  std::mutex mutex_;
+  term_t contact_term_;
+  time_point contact_ = time_point::max(), earlier_contact_ = time_point::max();
 };
 
 /// Leadership, as member tells of it.

@@ -11,6 +11,9 @@ int tree(context&);
 extern const std::vector<flag> ls_flags;
 extern const std::vector<flag> tree_flags;
 
+// status.cpp
+int cluster_status(context& it);
+
 // du.cpp
 int du(context& it);
 extern const std::vector<flag> du_flags;

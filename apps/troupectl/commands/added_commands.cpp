@@ -5,6 +5,17 @@ namespace troupe::ctl {
 // As the table in command_table.cpp.
 std::span<const command> added_commands() {
   static const std::vector<command> table{
+    {"status",
+     "",
+     "Shows the health of the whole cluster, and how to fix what is wrong",
+     cluster_status,
+     {},
+     "status\n"
+     "status -w json",
+     "One endpoint is enough, and no quorum is needed. The exit status is 1 if the cluster is\n"
+     "degraded or does not respond, and 0 if it is healthy or has only warnings. Of etcd, it "
+     "shows\n"
+     "what the members' client URLs and metrics provide."},
     {"ls", "[options] [prefix]",
      "Lists the keys and prefixes one level below a prefix, with counts and sizes", ls, ls_flags,
      "ls\n"

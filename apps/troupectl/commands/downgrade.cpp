@@ -13,7 +13,7 @@ namespace {
 bool is_troupe_cluster(const client_options& options) {
   for (const auto& address : options.addresses()) {
     try {
-      return fetch_metrics(address, options.credentials, options.dial_timeout).find("\ntroupe_")
+      return fetch_page(address, options.credentials, options.dial_timeout).find("\ntroupe_")
              != std::string::npos;
     } catch (const std::runtime_error&) {
       continue; // The member is down.

@@ -14,13 +14,13 @@ namespace troupe::ctl {
 
 // HTTP/1.0: the answer comes as it is and ends with the connection, so that there is nothing to
 // parse; a library for one page would be a tenth of this program's compile time.
-std::string fetch_metrics(const dial::address& from,
-                          const std::shared_ptr<const dial::tls_credentials>& credentials,
-                          std::chrono::nanoseconds timeout) {
+std::string fetch_page(const dial::address& from,
+                       const std::shared_ptr<const dial::tls_credentials>& credentials,
+                       std::chrono::nanoseconds timeout, const std::string& method_and_path) {
   constexpr std::size_t max_bytes = 64 << 20;
   const auto until = std::chrono::steady_clock::now() + timeout;
   const auto socket = dial::open_socket(from, timeout);
-  auto request = "GET /metrics HTTP/1.0\r\nHost: "
+  auto request = method_and_path + " HTTP/1.0\r\nHost: "
                  + (from.unix_path.empty() ? from.name() : "localhost") + "\r\n\r\n";
   std::vector<char> output;
   std::optional<dial::tls_layer> tls;
@@ -47,7 +47,7 @@ std::string fetch_metrics(const dial::address& from,
     if (tls && tls->established())
       tls->send(std::exchange(request, {}), output);
     if (page.size() > max_bytes)
-      throw std::runtime_error("the /metrics response is larger than 64 MiB");
+      throw std::runtime_error("the response is larger than 64 MiB");
   }
   if (tls && !tls->handshake_problem().empty())
     throw std::runtime_error(tls->handshake_problem());

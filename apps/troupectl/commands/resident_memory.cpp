@@ -15,7 +15,7 @@ resident_memory resident_memory_in(std::string_view page) {
 resident_memory resident_memory_of(const client_options& options) {
   try {
     return resident_memory_in(
-      fetch_metrics(options.addresses().at(0), options.credentials, std::chrono::seconds{10}));
+      fetch_page(options.addresses().at(0), options.credentials, std::chrono::seconds{10}));
   } catch (const std::runtime_error& error) {
     return {0, std::string{"fetch error: "} + error.what()};
   }

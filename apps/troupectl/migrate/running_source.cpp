@@ -102,7 +102,7 @@ std::size_t sum_of_member_keys(context& it, client& member, std::int64_t revisio
 /// Returns 0 if the member's client port does not serve that metric.
 std::uint64_t auth_revision_metric(const client_options& member) try {
   const auto page =
-    fetch_metrics(member.addresses().at(0), member.credentials, member.command_timeout);
+    fetch_page(member.addresses().at(0), member.credentials, member.command_timeout);
   return static_cast<std::uint64_t>(metric_value(page, "etcd_debugging_auth_revision").value_or(0));
 } catch (const std::runtime_error&) {
   return 0;

@@ -1,0 +1,12 @@
+#pragma once
+
+#include "apps/troupectl/command.hpp"
+#include "messages/proto/diagnostics.pb.h"
+
+namespace troupe::ctl {
+
+/// Returns the response of Diagnostics.Status. For etcd and older releases, it assembles one from
+/// each member's Status and metrics. @throws command_failed, call_failed
+troupepb::ClusterStatus fetch_cluster_status(context& it);
+
+} // namespace troupe::ctl
