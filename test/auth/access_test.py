@@ -117,6 +117,8 @@ CASES = [
     Case("Keys/Usage", IDENTITY),
     Case("Keys/Decode", IDENTITY),
     Case("Changes/Read", ROOT),
+    Case("Diagnostics/Status", IDENTITY),
+    Case("Diagnostics/Load", ROOT),
     Case("Relay/CheckWatch", KEYS, lambda _: {"ranges": [{"key": KEY}]}),
     Case("Relay/CheckWatch", IDENTITY),
     Case("Relay/KeepAlive", KEYS, lambda s: {"lease": s.lease_with_key()}),

@@ -41,7 +41,8 @@ class EtcdApi:
         out = tempfile.mkdtemp(prefix="troupe-api-")
         schemas = [
             SOURCE_ROOT / "messages/proto" / f"{name}.proto"
-            for name in ("kv", "auth", "rpc", "v3lock", "v3election", "keys", "changes", "relay", "health")
+            for name in ("kv", "auth", "rpc", "v3lock", "v3election", "keys", "changes", "relay", "health",
+                         "load", "diagnostics")
         ]
         reflection = (SOURCE_ROOT / "messages/proto/reflection.proto").read_text()
         for version in REFLECTION_VERSIONS:  # renamed as the server does it
@@ -58,9 +59,10 @@ class EtcdApi:
         changes = importlib.import_module("messages.proto.changes_pb2")
         relay = importlib.import_module("messages.proto.relay_pb2")
         health = importlib.import_module("messages.proto.health_pb2")
+        diagnostics = importlib.import_module("messages.proto.diagnostics_pb2")
         self.methods = {
             f"{service.name}/{method.name}": method
-            for module in (self._rpc, self.v3lockpb, self.v3electionpb, keys, changes, relay, health)
+            for module in (self._rpc, self.v3lockpb, self.v3electionpb, keys, changes, relay, health, diagnostics)
             for service in module.DESCRIPTOR.services_by_name.values()
             for method in service.methods
         }

@@ -271,6 +271,12 @@ void check_backup(ClusterStatus& cluster) {
          {"troupectl backup run --to=LOCATION"}});
 }
 
+/// A member that is quarantined for good closes its peer connections.
+bool is_isolated_by_quarantine(const ClusterStatus& cluster) {
+  return std::count_if(cluster.members().begin(), cluster.members().end(), is_connected) == 1
+         && highest(cluster, is_connected).quarantined();
+}
+
 void derive_figures(ClusterStatus& cluster) {
   auto& members = *cluster.mutable_members();
   std::sort(members.pointer_begin(), members.pointer_end(),
@@ -294,6 +300,12 @@ void assess(ClusterStatus& cluster) {
   if (cluster.members().empty())
     return;
   derive_figures(cluster);
+  if (is_isolated_by_quarantine(cluster)) {
+    add(cluster, "member_quarantined", Finding::DEGRADED, highest(cluster, is_connected),
+        "found its data corrupt, is quarantined, and reaches no peer",
+        {"It cannot judge the cluster. Check its log, and run this command at another member."});
+    return cluster.set_degraded(true);
+  }
   check_quorum(cluster);
   for (const auto& member : cluster.members()) {
     if (member.state() == MemberStatus::OK)

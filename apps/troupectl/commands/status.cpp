@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/case_conv.hpp>
+#include <boost/algorithm/string/erase.hpp>
+#include <cstdlib>
 #include <fmt/format.h>
 #include <google/protobuf/util/json_util.h>
 #include <ostream>
@@ -73,13 +75,31 @@ void print_verdict(std::ostream& out, const troupepb::ClusterStatus& cluster) {
   out << '\n';
 }
 
-void print_finding(context& it, const troupepb::Finding& finding) {
+/// A member that is a learner or unwell would refuse the commands, so they then go to the leader.
+std::string fix_arguments(context& it, const troupepb::ClusterStatus& cluster) {
+  bool refuses = false;
+  std::string leader_url;
+  for (const auto& member : cluster.members()) {
+    if (member.id() == cluster.header().member_id())
+      refuses = member.learner() || member.quarantined() || !member.degradation().empty();
+    else if (member.id() == cluster.leader() && !member.client_urls().empty())
+      leader_url = member.client_urls(0);
+  }
+  auto words = connection_arguments(it);
+  if (refuses && !leader_url.empty() && std::getenv("ETCDCTL_ENDPOINTS") == nullptr) {
+    boost::erase_first(words, " --endpoints=" + shell_word(it.flags().text("endpoints")));
+    words += " --endpoints=" + shell_word(leader_url);
+  }
+  return words;
+}
+
+void print_finding(context& it, const troupepb::Finding& finding, const std::string& arguments) {
   constexpr std::string_view program = "troupectl ";
   it.out << fmt::format("\n{}: {}\n  {}\n", troupepb::Finding::Severity_Name(finding.severity()),
                         safe_line(finding.title()), safe_line(finding.advice()));
   for (auto line : finding.commands()) {
     if (line.starts_with(program))
-      line.insert(program.size() - 1, connection_arguments(it));
+      line.insert(program.size() - 1, arguments);
     it.out << "    " << safe_line(line) << '\n';
   }
 }
@@ -106,7 +126,7 @@ int cluster_status(context& it) {
     print_verdict(it.out, cluster);
     print_member_rows(it.out, cluster);
     for (const auto& finding : cluster.findings())
-      print_finding(it, finding);
+      print_finding(it, finding, fix_arguments(it, cluster));
   }
   return cluster.degraded() ? exit_error : exit_success;
 }

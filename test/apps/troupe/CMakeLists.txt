@@ -35,7 +35,7 @@ troupe_python_test(troupe_configuration SCRIPT configuration_test.py ARGUMENTS $
 
 troupe_test_program(spoil_state SOURCES spoil_state.cpp LINKS troupe_storage)
 troupe_python_test(troupe_quarantine SCRIPT quarantine_test.py
-  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:spoil_state> WAITS COST 30)
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:spoil_state> $<TARGET_FILE:troupectl> WAITS COST 30)
 troupe_python_test(troupe_volumes SCRIPT volumes_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:spoil_state> WAITS COST 15)
 troupe_python_test(troupe_etcd_data SCRIPT etcd_data_test.py

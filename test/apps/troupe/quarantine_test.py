@@ -1,4 +1,4 @@
-"""One member's state becomes wrong behind its back. Usage: quarantine_test.py TROUPE SPOIL_STATE"""
+"""One member's state becomes wrong behind its back. Usage: quarantine_test.py TROUPE SPOIL_STATE TROUPECTL"""
 
 import json
 import os
@@ -11,8 +11,8 @@ import urllib.request
 from running_cluster import Running, attempt, etcdctl
 from server_process import wait_until
 
-PROGRAM, SPOIL_STATE = (os.path.abspath(path) for path in sys.argv[1:3])
-del sys.argv[1:3]
+PROGRAM, SPOIL_STATE, TROUPECTL = (os.path.abspath(path) for path in sys.argv[1:4])
+del sys.argv[1:4]
 REPLACED = "applying snapshot from another member"  # in its log
 
 
@@ -150,6 +150,9 @@ class Quarantine(Running):
             etcdctl(members[number % 3:] + members[:number % 3], "put", "later", "v")
         self.assertEqual(members[2].metric("etcd_network_client_grpc_sent_bytes_total"), 0)
         self.assertIn("this member is quarantined", members[2].log_path.read_text())
+        status = attempt(TROUPECTL, members[2:], "status", "--command-timeout=1s")
+        self.assertIn("found its data corrupt", status.stdout, status.stderr)
+        self.assertEqual(status.returncode, 1)
 
 
 if __name__ == "__main__":

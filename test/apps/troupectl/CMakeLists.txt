@@ -29,3 +29,10 @@ foreach(topic auth auth_tour tls)
 endforeach()
 troupe_python_test(troupectl_undo_beside_etcd SCRIPT undo_test.py ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM}
   LABELS long)
+troupe_python_test(troupectl_status SCRIPT status_test.py
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Members Store WAITS COST 12)
+troupe_python_test(troupectl_status_outages SCRIPT status_test.py
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Outages LABELS long)
+if(NOT TROUPE_SANITIZE)
+  set_property(TEST troupectl_status_outages APPEND PROPERTY ENVIRONMENT LIBUNSYNCED=$<TARGET_FILE:unsynced>)
+endif()

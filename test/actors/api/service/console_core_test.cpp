@@ -71,6 +71,12 @@ protected:
     return nlohmann::json::parse(out.responses.at(0).body);
   }
 
+  troupepb::ClusterStatus diagnosis() const {
+    troupepb::ClusterStatus cluster;
+    EXPECT_TRUE(cluster.ParseFromString(std::string{out.answers.back().message.view()}));
+    return cluster;
+  }
+
   void pass(std::chrono::nanoseconds duration) {
     time->at += duration;
     core.on_tick(out);
@@ -180,6 +186,37 @@ TEST_F(console_poll, leaves_calls_that_wait_by_design_out_of_the_latency) {
   EXPECT_EQ(counters["latency"]["sumMs"], 2.0);
 }
 
+TEST_F(console_poll, a_report_without_details_is_from_an_older_release) {
+  core.on(diagnostics_call{}, out);
+  report_of_leader(out.status_requests.at(0).round);
+  ASSERT_EQ(diagnosis().findings_size(), 1);
+  EXPECT_EQ(diagnosis().findings(0).kind(), "mixed_versions");
+}
+
+TEST_F(console_poll, an_unverified_caller_sees_names_only_if_the_leader_has_auth_off) {
+  for (const bool disabled : {false, true}) {
+    core.on(diagnostics_call{.granted = diagnostics_call::access::unverified}, out);
+    const auto round = out.detail_requests.back().round;
+    troupepb::MemberDetails details;
+    details.mutable_status()->set_name("b");
+    details.set_auth_disabled(disabled);
+    core.on(status_details_v1{round, false, {2}, details.SerializeAsString()}, out);
+    report_of_leader(round);
+    EXPECT_EQ(diagnosis().members(1).name(), disabled ? "b" : "");
+  }
+}
+
+TEST(election_history, counts_from_the_last_contact_with_the_old_leader) {
+  metrics::election_history history;
+  history.note({.term = {2}, .leader = {7}}, time_point{1s});
+  history.note_contact({2}, time_point{2s});
+  history.note({.term = {3}}, time_point{4s});
+  history.note_contact({3}, time_point{5s});
+  history.note_contact({2}, time_point{5s});
+  history.note({.term = {3}, .leader = {8}}, time_point{5s});
+  EXPECT_EQ(history.newest_first().at(0).leaderless, 3s);
+}
+
 TEST(election_history, records_each_term_with_a_leader_once) {
   metrics::election_history history;
   history.note({.term = {2}, .leader = {7}}, time_point{1s});
@@ -208,6 +245,7 @@ TEST(member_status, survives_serialization) {
     EXPECT_EQ(received, sent);
   };
   expect_unchanged(status_request_v1{1});
+  expect_unchanged(status_details_v1{1, true, {2}, "3"});
   expect_unchanged(
     status_report_v1{1, {2}, raft_role::learner, {3}, {4}, {5}, {6}, 7, 8, -9, true});
 }

@@ -46,7 +46,7 @@ struct require_leader_test : testing::Test {
     return out.to_propose.size() + out.to_transfer.size() + (out.to_confirm ? 1 : 0)
            + out.points.size() + out.lists.size() + out.stream_events.size()
            + out.to_defragment.size() + out.watches.size() + out.leases.size() + out.recipes.size()
-           + out.answers.size() + out.password_jobs.size();
+           + out.answers.size() + out.password_jobs.size() + out.diagnostics.size();
   }
 
   /// The calls that were refused with "no leader".

@@ -117,7 +117,7 @@ TEST_F(service_core_test, every_method_has_a_rule_and_an_outcome) {
     auto outcomes = out.to_propose.size() + out.points.size() + out.lists.size()
                     + (out.to_confirm ? 1 : 0) + out.answers.size() + out.watches.size()
                     + out.leases.size() + out.recipes.size() + out.to_defragment.size()
-                    + out.to_transfer.size() + out.password_jobs.size();
+                    + out.to_transfer.size() + out.password_jobs.size() + out.diagnostics.size();
     EXPECT_EQ(outcomes, 1u);
     if (out.to_confirm) {
       service_output done;

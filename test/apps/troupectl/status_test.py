@@ -1,0 +1,215 @@
+"""Stages the findings of `troupectl status`, and runs their commands. Usage: status_test.py TROUPECTL TROUPE"""
+
+import json
+import os
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from datetime import timedelta
+
+from command_case import ENVIRONMENT, TIMEOUT_SECONDS, CommandCase, main
+
+# isort: split
+from auth_client import CHEAP_HASHES, OK, Caller, password_of
+from pki import Authority
+from relay_process import Relay
+from server_process import ETCD, Server, founding, wait_until
+
+# A loaded machine can cause these at any time.
+NOISE = {"slow_disk", "frequent_elections"}
+
+
+class StatusCase(CommandCase):
+    def setUp(self):
+        self.directory = self.home / self._testMethodName
+        self.flags = []
+
+    def cluster(self, count, *arguments, program=None):
+        return self.enterContext(founding(count, program or sys.argv[2], self.directory, arguments)).leader_first()
+
+    def command(self, server, *arguments):
+        return [self.troupectl, f"--endpoints={server.url}", *self.flags, *arguments]
+
+    def run_ctl(self, server, *arguments):
+        return subprocess.run(self.command(server, *arguments), env=ENVIRONMENT, capture_output=True, text=True,
+                              timeout=TIMEOUT_SECONDS)
+
+    def expect(self, server, *kinds, code=0):
+        """Waits for exactly these kinds of findings, and returns the status."""
+
+        def matches():
+            self.last = self.run_ctl(server, "status", "-w", "json")
+            status = json.loads(self.last.stdout or "{}")
+            self.findings = {each["kind"]: each for each in status.get("findings", [])}
+            return set(kinds) <= set(self.findings) <= {*kinds, *NOISE} and status
+
+        status = wait_until(matches, lambda: f"{kinds}: {self.last}")
+        self.assertEqual(self.last.returncode, code)
+        return status
+
+    def commands(self, kind):
+        self.assertTrue(self.findings[kind]["commands"])
+        return [shlex.split(line) for line in self.findings[kind]["commands"]]
+
+    def fix(self, server, kind):
+        for _, *arguments in self.commands(kind):
+            # A leader refuses membership changes until it has been connected for a while.
+            def succeeds(arguments=arguments):
+                self.last = self.run_ctl(server, *arguments)
+                return self.last.returncode == 0
+
+            wait_until(succeeds, lambda: self.last)
+
+
+class Members(StatusCase):
+    def test_a_healthy_cluster_loses_one_member_and_then_its_quorum(self):
+        first, second, third = members = self.cluster(3, "--console=false")
+        self.assertEqual(self.expect(second)["failures_tolerated"], 1)
+        screen = self.run_ctl(second, "status").stdout
+        self.assertRegex(screen, rf"\n{members.leader().name} +\w+ +leader +ok +\d+ +[\d.]+ ms .* of 2.1 GB \(0%\)")
+        third.kill()
+        self.assertEqual(self.expect(second, "member_down", code=1)["failures_tolerated"], 0)
+        self.assertRegex(self.run_ctl(second, "status").stdout,
+                         rf"{third.name} is unreachable\n.*\n +troupectl --endpoints={second.url} member replace")
+        first.kill()
+        self.expect(second, "no_quorum", "member_down", code=1)
+        second.kill()
+        second.arguments += self.commands("no_quorum")[0][2:]
+        self.expect(self.enterContext(second))
+
+    def test_a_learner_is_unstarted_and_then_forgotten(self):
+        (leader,) = self.cluster(1)
+        learner = Server(sys.argv[2], self.directory / "learner", ["--initial-cluster-state=existing"])
+        learner.name = "m\x1b[2J$(x)"
+        learner.initial_cluster = f"m1={leader.peer_url},{learner.name}={learner.peer_url}"
+        caller = self.enterContext(Caller(leader))
+        caller.call("Cluster/MemberAdd", peerURLs=[learner.peer_url], isLearner=True)
+        self.expect(leader, "member_unstarted")
+        self.fix(leader, "member_unstarted")
+        self.expect(leader)
+        caller.call("Cluster/MemberAdd", peerURLs=[learner.peer_url], isLearner=True)
+        self.expect(self.enterContext(learner), "forgotten_learner")
+        screen = self.run_ctl(learner, "status").stdout
+        self.assertIn(r"m\x1b[2J$(x) has caught up", screen)
+        self.assertNotIn("\x1b", screen)
+        self.assertIn(f"--endpoints={leader.url} member promote", screen)
+        self.fix(leader, "forgotten_learner")
+        self.expect(learner)
+
+    def test_with_auth_and_no_quorum_it_works_without_names(self):
+        leader, follower = self.cluster(2, CHEAP_HASHES)
+        anonymous = self.enterContext(Caller(leader))
+        anonymous.enable_auth().add_user("guest")
+        self.assertIn("user name is empty", self.run_ctl(leader, "status").stderr)
+        self.assertIn("authentication failed", self.run_ctl(leader, "status", "--user=guest:wrong").stderr)
+        self.flags = [f"--user=guest:{password_of('guest')}", "--command-timeout=1s", "--dial-timeout=1s"]
+        self.assertEqual([each["name"] for each in self.expect(leader)["members"]], ["m1", "m2"])
+        follower.kill()
+        self.assertTrue(self.expect(leader, "no_quorum", "member_down", code=1)["restricted"])
+        self.assertNotRegex(self.last.stdout, r"m1|m2|127\.0")
+        self.assertNotEqual(anonymous.status("Diagnostics/Load"), OK)
+
+
+class Store(StatusCase):
+    def test_history_fills_the_quota(self):
+        (member,) = self.cluster(1, "--quota-backend-bytes=4000000")
+        caller = self.enterContext(Caller(member))
+
+        def fill(size):
+            while caller.call("Maintenance/Status").dbSize < size:
+                if caller.status("KV/Put", key=b"k", value=os.urandom(200_000)) != OK:
+                    break
+
+        fill(2_200_000)
+        self.expect(member, "no_compaction")
+        self.fix(member, "no_compaction")
+        caller.call("Maintenance/Defragment")
+        self.expect(member)
+        for size, kind, code in (3_300_000, "quota_nearly_full", 0), (9_000_000, "alarm_nospace", 1):
+            fill(size)
+            self.expect(member, kind, code=code)
+            self.fix(member, kind)
+            self.expect(member)
+
+    def test_a_corrupt_alarm_is_seen_through_a_relay(self):
+        relay = self.enterContext(Relay(sys.argv[2], self.directory, [self.server]))
+        self.expect(relay)
+        self.enterContext(Caller(self.server)).call("Maintenance/Alarm", action="ACTIVATE", alarm="CORRUPT", memberID=1)
+        self.expect(relay, "alarm_corrupt", code=1)
+        self.fix(self.server, "alarm_corrupt")
+        self.expect(relay)
+
+    def test_a_stale_backup(self):
+        caller = self.enterContext(Caller(self.server))
+        caller.call("Changes/Read", after=caller.call("Changes/Read").next, stored_until=int(time.time()) - 3 * 3600)
+        self.expect(self.server, "stale_backup")
+        self.assertIn("3 hours", self.findings["stale_backup"]["title"])
+        arguments = [word.replace("LOCATION", str(self.directory)) for word in self.commands("stale_backup")[0][1:]]
+        backup = self.enterContext(subprocess.Popen(self.command(self.server, *arguments), env=ENVIRONMENT))
+        self.addCleanup(backup.kill)
+        self.expect(self.server)
+
+    def test_a_certificate_about_to_expire(self):
+        authority = Authority(self.directory / "pki")
+        old, new = authority.issue("old", lifetime=timedelta(days=3, hours=1)), authority.issue("new")
+        member = Server(sys.argv[2], self.directory, old.server_flags(mutual=False))
+        member.client_scheme = "https"
+        self.flags = authority.anonymous().ctl_flags()
+        self.expect(self.enterContext(member), "certificate_expiry")
+        self.assertIn("--cert-file that expires in 3 days", self.findings["certificate_expiry"]["title"])
+        for files in (new.key, old.key), (new.certificate, old.certificate):
+            subprocess.run([*self.commands("certificate_expiry")[0][:-2], *files], check=True)
+        self.expect(member)
+
+
+class Outages(StatusCase):
+    def test_a_paused_leader_is_replaced(self):
+        leader, follower, _ = self.cluster(3)
+        self.expect(follower)
+        leader.signal(signal.SIGSTOP)
+        self.expect(follower, "member_down", code=1)
+        view = json.loads(self.enterContext(Caller(follower)).page("/console/api/cluster")[1])
+        self.assertGreater(view["elections"][0]["leaderlessMs"], 500, "includes the election timeout")
+        leader.kill()
+        self.fix(follower, "member_down")
+        shutil.rmtree(leader.data_dir)
+        leader.arguments.append("--initial-cluster-state=existing")
+        self.expect(self.enterContext(leader))
+
+    def test_etcd(self):
+        first, second, third = self.cluster(3, program=ETCD)
+        for member in self.expect(second)["members"]:
+            self.assertRegex(member["version"], r"^etcd 3\.")
+            self.assertGreater(int(member["fsync_us"]), 0)
+            self.assertEqual(int(member["quota_bytes"]), 2 << 30)
+        self.enterContext(Caller(first)).call("Maintenance/Alarm", action="ACTIVATE", alarm="NOSPACE", memberID=1)
+        self.expect(first, "alarm_nospace", code=1)
+        self.fix(first, "alarm_nospace")
+        third.kill()
+        self.expect(first, "member_down", code=1)
+        second.kill()
+        self.expect(first, "no_quorum", "member_down", code=1)
+
+    def test_a_hung_disk(self):
+        if not os.environ.get("LIBUNSYNCED"):
+            self.skipTest("the preload library does not work with sanitizers")
+        sick, other, _ = members = founding(3, sys.argv[2], self.directory)
+        hold = self.directory / "hold"
+        sick.environment = {"LD_PRELOAD": os.environ["LIBUNSYNCED"], "UNSYNCED_ROOT": sick.data_dir / "log",
+                            "UNSYNCED_HOLD": hold}
+        self.enterContext(members)
+        self.expect(sick)
+        hold.touch()
+        self.run_ctl(other, "put", "k", "v")
+        for member in sick, other:
+            self.expect(member, "member_sick", code=1)
+            self.assertIn("m1 is sick: an fsync", self.findings["member_sick"]["title"])
+        self.fix(other, "member_sick")
+        self.expect(other)
+
+
+if __name__ == "__main__":
+    main()
