@@ -1,11 +1,10 @@
 #include "actors/cluster/cluster_member.hpp"
 #include "actors/cluster/leader_probe.hpp"
 #include "actors/node/wiring/embedded_client.hpp"
+#include "actors/runtime/files/temporary_directory.hpp"
 
 #include <algorithm>
 #include <atomic>
-#include <cerrno>
-#include <cstdlib>
 #include <mutex>
 #include <set>
 #include <system_error>
@@ -20,43 +19,19 @@ namespace {
 constexpr std::size_t max_cluster_members = 15;
 constexpr std::chrono::milliseconds cluster_poll_interval{10};
 
-/// A new directory that is removed with its content.
-class temporary_directory {
-public:
-  explicit temporary_directory(std::filesystem::path parent) {
-    std::error_code error;
-    parent = parent.empty() ? std::filesystem::temp_directory_path(error)
-                            : std::filesystem::absolute(parent, error);
-    if (error)
-      throw launch_error{"failed to find the cluster's parent directory: " + error.message()};
-    auto pattern = (parent / "troupe-cluster-XXXXXX").string();
-    if (mkdtemp(pattern.data()) == nullptr)
-      throw launch_error{"failed to create a directory in " + parent.string() + ": "
-                         + std::generic_category().message(errno)};
-    path_ = pattern;
-  }
-
-  ~temporary_directory() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-
-  temporary_directory(const temporary_directory&) = delete;
-  temporary_directory& operator=(const temporary_directory&) = delete;
-
-  const std::filesystem::path& path() const {
-    return path_;
-  }
-
-private:
-  std::filesystem::path path_;
-};
+temporary_directory make_cluster_directory(const std::filesystem::path& parent) try {
+  return {parent.empty() ? std::filesystem::temp_directory_path()
+                         : std::filesystem::absolute(parent),
+          "troupe-cluster-"};
+} catch (const std::system_error& error) {
+  throw launch_error{error.what()};
+}
 
 } // namespace
 
 struct cluster::impl {
   explicit impl(cluster_options wanted)
-      : options(std::move(wanted)), directory(options.parent_dir) {
+      : options(std::move(wanted)), directory(make_cluster_directory(options.parent_dir)) {
     for (std::size_t i = 0; i < options.members; ++i)
       members.push_back(std::make_unique<clusters::cluster_member>(i, directory.path()));
   }

@@ -4,31 +4,18 @@
 #include "storage/mvcc/digest.hpp"
 #include "storage/requests/key_value_message.hpp"
 
-#include <cerrno>
-#include <cstdlib>
-
 namespace troupe::ctl {
 
-scratch_store::temporary_directory::temporary_directory()
-    : path((scratch_directory() / "troupectl-XXXXXX").string()) {
-  if (::mkdtemp(path.data()) == nullptr)
-    throw std::system_error{errno, std::generic_category(), "cannot create " + path};
-}
-
-scratch_store::temporary_directory::~temporary_directory() {
-  std::error_code ignored;
-  std::filesystem::remove_all(path, ignored);
-}
-
-scratch_store::scratch_store(backup_restorer& from, const backup_moment& moment) {
+scratch_store::scratch_store(backup_restorer& from, const backup_moment& moment)
+    : directory_(scratch_directory(), "troupectl-") {
   restore_order order;
-  order.data_dir = directory_.path;
+  order.data_dir = directory_.path();
   order.name = "scratch";
   order.initial_cluster = {{.name = order.name, .peer_urls = {"http://localhost:2380"}}};
   // The caller has no flag for it, and no member ever starts on this directory.
   order.import_options.ignore_corrupt_alarm = true;
   from.restore(moment, order);
-  restored_ = std::make_unique<stopped_store>(directory_.path);
+  restored_ = std::make_unique<stopped_store>(directory_.path());
 }
 
 scratch_store::~scratch_store() = default;
@@ -39,12 +26,15 @@ page_source scratch_store::pages(const paged_range& range) const {
     page.Clear();
     std::size_t bytes = 0;
     const auto snapshot = restored_->store().snapshot();
-    snapshot->visit(rest, snapshot->revision(), [&](const mvcc::key_value_view& kv) {
-      auto& added = *page.add_kvs();
-      troupe::read::assign(added, kv, true);
-      bytes += added.ByteSizeLong();
-      return bytes < page_bytes;
-    });
+    const auto result =
+      snapshot->visit(rest, snapshot->revision(), [&](const mvcc::key_value_view& kv) {
+        auto& added = *page.add_kvs();
+        troupe::read::assign(added, kv, true);
+        bytes += added.ByteSizeLong();
+        return bytes < page_bytes;
+      });
+    if (result != errc::none)
+      throw command_failed(exit_error, "cannot read the keys restored to " + directory_.path());
     if (page.kvs().empty())
       return false;
     rest.begin = page.kvs().rbegin()->key() + '\0';
@@ -61,7 +51,7 @@ void scratch_store::check_keys(const restore_progress& shown) const {
     walk.step(1000);
   }
   if (walk.result() != store.digest().keys)
-    throw command_failed(exit_error, "the keys restored to " + directory_.path
+    throw command_failed(exit_error, "the keys restored to " + directory_.path()
                                        + " do not match their hash; check that disk");
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/runtime/files/temporary_directory.hpp"
 #include "apps/troupectl/backup/backup_restorer.hpp"
 #include "apps/troupectl/commands/range_pages.hpp"
 
@@ -24,13 +25,6 @@ public:
   void check_keys(const restore_progress& shown) const;
 
 private:
-  struct temporary_directory {
-    temporary_directory();
-    ~temporary_directory();
-
-    std::string path;
-  };
-
   temporary_directory directory_;
   std::unique_ptr<stopped_store> restored_;
 };
