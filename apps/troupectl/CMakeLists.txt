@@ -7,5 +7,5 @@ target_link_libraries(troupe_ctl PUBLIC PkgConfig::troupe_curl PkgConfig::troupe
 
 add_executable(troupectl main.cpp)
 target_compile_options(troupectl PRIVATE ${TROUPE_WARNINGS})
-target_link_libraries(troupectl PRIVATE troupe_ctl)
+target_link_libraries(troupectl PRIVATE troupe_ctl troupe_node_allocator)
 install(TARGETS troupectl)

@@ -48,6 +48,8 @@ void pack_stream(const std::string& name, const std::function<std::string_view()
   };
   emit(packed_preamble);
   const std::shared_ptr<ZSTD_CCtx> compressor{ZSTD_createCCtx(), ZSTD_freeCCtx};
+  // The default level is three times slower on incompressible values, such as encrypted ones.
+  ZSTD_CCtx_setParameter(compressor.get(), ZSTD_c_compressionLevel, 1);
   std::string buffer(ZSTD_CStreamOutSize(), '\0');
   for (bool last = false; !last;) {
     const auto content = next();
