@@ -164,6 +164,7 @@ restored_directory fill(data_directory& directory, const state_loader& load,
     } else {
       digest = load(engine, rules, result);
     }
+    result.store_bytes = engine.sizes().on_disk;
   }
   const auto cluster = found_cluster(order, digest);
   fs::create_directories(log.parent_path());

@@ -62,6 +62,8 @@ struct restored_directory {
   std::optional<etcd::import_report> imported = std::nullopt;
   /// The size of the cluster that the backup was taken from.
   std::uint64_t source_members = 0;
+  /// The size of the new store, which counts against the quota.
+  std::uint64_t store_bytes = 0;
 };
 
 /// Makes the checks of the member and the target directories with which `restore_backup` starts.

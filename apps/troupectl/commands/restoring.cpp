@@ -11,10 +11,12 @@
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cctype>
 #include <filesystem>
 #include <ostream>
 #include <system_error>
+#include <utility>
 
 namespace troupe::ctl {
 
@@ -186,6 +188,16 @@ void print_restored(context& it, const restored_directory& made) {
   summary_output(it) << "Member " << go::hex(made.identity.member.value, 16) << " of cluster "
                      << go::hex(made.identity.cluster.value, 16) << ", revision "
                      << made.state.revision << '\n';
+  if (const auto flag = quota_flag_for(made.store_bytes); !flag.empty())
+    it.err << "Warning: the store has " << (made.store_bytes >> 20)
+           << " MiB, so under the default quota it may refuse writes; start each member with"
+           << flag << '\n';
+}
+
+std::string quota_flag_for(std::uint64_t store_bytes) {
+  if (std::cmp_less(store_bytes, node_config{}.quota_bytes / 5 * 4))
+    return "";
+  return " --quota-backend-bytes=" + std::to_string(std::bit_ceil(2 * store_bytes));
 }
 
 void warn_of_single_member(context& it, const restore_order& order,

@@ -67,6 +67,10 @@ void print_import(context& it, const etcd::import_report& report);
 /// Prints the new member's IDs and, for an etcd file, what was and was not imported.
 void print_restored(context& it, const restored_directory& made);
 
+/// A space and a --quota-backend-bytes flag of at least twice the store's size. Empty if the store
+/// takes less than 80% of the default quota.
+std::string quota_flag_for(std::uint64_t store_bytes);
+
 /// Warns if the data of a cluster with several members has become a cluster of one.
 void warn_of_single_member(context& it, const restore_order& order, const restored_directory& made);
 

@@ -58,14 +58,15 @@ std::string steps_for_other_members(const context& it, const restore_order& orde
   return text + "Each must print the same cluster ID; another ID means other data or flags.\n";
 }
 
-void print_next_steps(context& it, const restore_order& order) {
+void print_next_steps(context& it, const restore_order& order, const restored_directory& made) {
   if (order.initial_cluster.size() > 1)
     it.out << it.for_out(steps_for_other_members(it, order));
   it.out << "\nWith etcd stopped, start Troupe. Add etcd's flags for listening and TLS:\n"
          << it.for_out(
               "  troupe --name=" + shell_word(order.name)
               + " --data-dir=" + shell_word(order.data_dir)
-              + repeated_flags(it, {"wal-dir", "initial-advertise-peer-urls", "initial-cluster"}))
+              + repeated_flags(it, {"wal-dir", "initial-advertise-peer-urls", "initial-cluster"})
+              + quota_flag_for(made.store_bytes))
          << '\n';
 }
 
@@ -277,7 +278,8 @@ int migrate_serving_cluster(context& it, restore_order order) {
          << "1. Stop every etcd member. A fenced etcd still serves reads and renews leases.\n"
             "2. Start Troupe. Add etcd's flags for listening and TLS:\n"
          << it.for_out("  troupe " + own_flags(*own) + " --data-dir=" + shell_word(order.data_dir)
-                       + repeated_flags(it, {"wal-dir", "initial-cluster"}))
+                       + repeated_flags(it, {"wal-dir", "initial-cluster"})
+                       + quota_flag_for(made.store_bytes))
          << "\nTo stay with etcd instead, delete the new data directories and lift the fence:\n"
          << it.for_out(lift_fence_command(it)) << '\n';
   return exit_success;
@@ -297,7 +299,7 @@ int migrate(context& it) try {
          << '\n';
   print_restored(it, made);
   warn_of_single_member(it, order, made);
-  print_next_steps(it, order);
+  print_next_steps(it, order, made);
   return exit_success;
 } catch (const restore_canceled&) {
   throw command_failed(exit_interrupted, "interrupted; nothing was migrated");

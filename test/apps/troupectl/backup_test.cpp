@@ -1,5 +1,6 @@
 #include "apps/troupectl/backup/backup_moment.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/commands/restoring.hpp"
 #include "storage/backup/sha256.hpp"
 
 #include <cstdlib>
@@ -149,6 +150,12 @@ TEST_F(backup_directory, time_selects_the_last_segment_unless_its_successor_is_m
   EXPECT_EQ(revision_at(9985), 998);
   EXPECT_EQ(revision_at(9990), 999);
   EXPECT_THROW(revision_at(9991), backup_damaged);
+}
+
+TEST(restored_store, needs_a_quota_flag_from_80_percent_of_the_default) {
+  EXPECT_EQ(quota_flag_for(1600ULL << 20), "");
+  EXPECT_EQ(quota_flag_for(1700ULL << 20), " --quota-backend-bytes=4294967296");
+  EXPECT_EQ(quota_flag_for(3ULL << 30), " --quota-backend-bytes=8589934592");
 }
 
 } // namespace
