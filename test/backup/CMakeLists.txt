@@ -3,6 +3,9 @@ set(programs $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>)
 troupe_python_test(backup_run SCRIPT run_test.py ARGUMENTS ${programs} Run WAITS COST 10)
 troupe_python_test(backup_restore SCRIPT restore_test.py ARGUMENTS ${programs} Restore WAITS COST 5)
 troupe_python_test(backup_run_long SCRIPT run_test.py ARGUMENTS ${programs} LongRun LABELS long)
+troupe_python_test(backup_of_b4b2afb SCRIPT run_test.py ARGUMENTS ${programs} Release LABELS release SERIAL TIMEOUT 7200)
+troupe_python_test(backup_second_etcd SCRIPT ../judge/second_etcd.py
+  ARGUMENTS ${CMAKE_CURRENT_SOURCE_DIR}/run_test.py ${programs} -k follows_etcd -k bases_taken LABELS release)
 troupe_python_test(backup_every_file_damaged SCRIPT restore_test.py ARGUMENTS ${programs} EveryFile
   LABELS long TIMEOUT 1200)
 troupe_python_test(backup_undo SCRIPT undo_test.py ARGUMENTS ${programs} Undo WAITS)

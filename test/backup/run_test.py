@@ -4,7 +4,9 @@ import os
 import re
 import shutil
 import signal
+import sys
 import urllib.request
+from pathlib import Path
 
 from backup_case import TROUPE, BackupCase, main
 
@@ -12,6 +14,13 @@ from backup_case import TROUPE, BackupCase, main
 from auth_client import password_of
 from random_history import ALL_KEYS, RandomHistory, observe
 from server_process import Cluster, wait_until
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "upgrade"))
+import previous_release
+
+
+def keys_and_leases(client):
+    return {name: seen for name, seen in observe(client, 0).items() if name.startswith(("range", "lease"))}
 
 
 class Run(BackupCase):
@@ -121,10 +130,7 @@ class LongRun(BackupCase):
             recorder.stop()
             self.assertEqual(len(self.spans()), 1)
             self.backup("verify")
-            restored, expected = (
-                {name: seen for name, seen in observe(each, 0).items() if name.startswith(("range", "lease"))}
-                for each in (self.caller(self.restored()), client))
-            self.assertEqual(restored, expected)
+            self.assertEqual(keys_and_leases(self.caller(self.restored())), keys_and_leases(client))
 
     def test_stores_the_last_writes_after_sigterm(self):
         member = self.running_troupe()
@@ -226,6 +232,25 @@ class LongRun(BackupCase):
         recorder.stop()
         self.assertIn("the backup has a gap", recorder.log())
         self.assertEqual(self.value(self.restored()), b"kept")
+
+
+class Release(BackupCase):
+    def test_follows_a_release_without_the_change_feed_through_its_upgrade(self):
+        (member,) = self.cluster(str(previous_release.build("b4b2afb") / "troupe"), "old", 1)
+        self.start(member)
+        recorder = self.record([member])
+        for lease in (1, 2):
+            client = self.caller(member)
+            recorder.sync()
+            client.call("Lease/LeaseGrant", ID=lease, TTL=5000)
+            client.call("KV/Put", key=b"leased%d" % lease, lease=lease)
+            recorder.sync()
+            self.assertEqual(keys_and_leases(self.caller(self.restored())), keys_and_leases(client))
+            member.kill()
+            member._command = [TROUPE]
+            self.start(member)
+        recorder.stop()
+        self.backup("verify")
 
 
 if __name__ == "__main__":

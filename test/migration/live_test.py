@@ -238,6 +238,14 @@ class Thorough(Case):
         self.start(target)
         self.assertTrue(self.caller(target).login("alice").token)
 
+    def test_detects_an_auth_change_without_the_metrics_page(self):
+        etcd, target = self.etcd(), self.troupe()
+        root = self.caller(etcd).enable_auth()
+        with pausing_proxy(etcd.address, lambda: root.add_user("alice"), grpc_only=True) as address:
+            self.assertIn("starting again", self.begin(target, address, ROOT, "--yes").finish())
+        self.start(target)
+        self.assertTrue(self.caller(target).login("alice").token)
+
     def test_refuses_another_alarm_and_a_troupe_source(self):
         etcd, troupe, target = self.etcd(), self.troupe("source"), self.troupe()
         run = self.begin(target, etcd.url)

@@ -10,7 +10,7 @@ BBOLT_MAGIC = b"\xed\xda\x0c\xed"
 
 
 @contextlib.contextmanager
-def pausing_proxy(target: str, action: Callable[[], object]) -> Iterator[str]:
+def pausing_proxy(target: str, action: Callable[[], object], grpc_only: bool = False) -> Iterator[str]:
     """Yields an address that leads to `target`. Holds back the first snapshot until `action` has returned."""
     host, port = target.split(":")
     first = threading.Lock()
@@ -28,6 +28,8 @@ def pausing_proxy(target: str, action: Callable[[], object]) -> Iterator[str]:
 
     class Handler(socketserver.BaseRequestHandler):
         def handle(self) -> None:
+            if grpc_only and self.request.recv(3, socket.MSG_PEEK | socket.MSG_WAITALL) != b"PRI":
+                return
             with socket.create_connection((host, int(port))) as upstream:
                 requests = threading.Thread(target=forward, args=(self.request, upstream))
                 requests.start()
