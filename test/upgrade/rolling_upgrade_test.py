@@ -130,6 +130,19 @@ class RollingUpgrade:
         self.wait(lambda: len(self.cluster.hashes(revision)) == len(self.cluster.names), "HashKV of all members")
         hashes = self.cluster.hashes(revision)
         self.run.must(len(set(hashes.values())) == 1, f"{what}: hashes differ at revision {revision}: {hashes}")
+        if self.old_level > 0:  # the first release does not report its status to its peers
+            for name in self.cluster.names:
+                self.status_reports_versions(name)
+
+    def status_reports_versions(self, name):
+        mixed = 0 < len(self.upgraded) < len(self.cluster.names)
+        command = [self.new_troupectl, f"--endpoints={self.cluster[name].address}", "status"]
+
+        def reported():
+            done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
+            return done.returncode == 0 and ("different versions" in done.stdout) == mixed
+
+        self.wait(reported, f"status at {name}")
 
     def auth_calls_are_refused(self):
         requests = {

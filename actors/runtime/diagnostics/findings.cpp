@@ -52,7 +52,7 @@ std::string span_text(std::int64_t seconds) {
   if (seconds >= 2 * day)
     return fmt::format("{} days", seconds / day);
   return seconds >= 2 * hour ? fmt::format("{} hours", seconds / hour)
-                             : fmt::format("{} minutes", seconds / minute);
+                             : fmt::format("{} min", seconds / minute);
 }
 
 bool is_connected(const MemberStatus& member) {
@@ -156,6 +156,9 @@ void check_progress(ClusterStatus& cluster, const MemberStatus& member) {
     add(cluster, "member_sick", Finding::DEGRADED, member, "is sick: " + member.degradation(),
         or_change(cluster, "It recovers by itself when the cause ends.",
                   "If it cannot be repaired, remove it and add another:", "remove", member));
+  else if (member.leader() == 0 && cluster.leader() != 0)
+    add(cluster, "member_leaderless", Finding::DEGRADED, member, "has no contact with the leader",
+        {"Unless it has just started, check the network between their peer URLs."});
   else if (member.lag() > max_lag)
     add(cluster, "member_lagging", Finding::WARNING, member,
         fmt::format("is {} entries behind", member.lag()),
@@ -205,9 +208,9 @@ void check_alarms_and_quota(ClusterStatus& cluster) {
   const bool corrupt = types.erase(etcdserverpb::CORRUPT) != 0;
   if (corrupt)
     add(cluster, "alarm_corrupt", Finding::CRITICAL, "All writes are refused (CORRUPT alarm)",
-        {"A member's data is corrupt, or a migration has fenced this cluster. Compare the members, "
-         "and clear the alarm only after you have replaced a corrupt one:",
-         {"troupectl endpoint hashkv --cluster", "troupectl alarm disarm"}});
+        {"A member's data is corrupt, or a migration has fenced this cluster. Replace a member "
+         "whose hash differs, and only then run 'troupectl alarm disarm'. To compare them:",
+         {"troupectl endpoint hashkv --cluster"}});
   const auto& fullest = highest(cluster, quota_percent);
   auto fix = free_space(cluster);
   if (types.erase(etcdserverpb::NOSPACE) != 0) {
@@ -237,12 +240,18 @@ void check_compaction(ClusterStatus& cluster) {
     return;
   const auto kept = newest.revision() - std::max<std::int64_t>(newest.compact_revision(), 1);
   const auto obsolete = kept - newest.keys();
-  if (obsolete >= max_history || (obsolete > newest.keys() && quota_percent(newest) >= 50))
-    add(cluster, "no_compaction", Finding::WARNING,
-        fmt::format("The history is not being compacted: it has {} revisions", kept),
-        {"Start the members with --auto-compaction-retention=1h. To discard all but the newest "
-         "tenth now:",
-         {fmt::format("troupectl compaction {}", newest.revision() - (kept / 10))}});
+  // Kubernetes first compacts after 10 minutes. By then it has few revisions per key.
+  const bool is_due = cluster.time() - quiet_since > 15 * minute || obsolete > 100 * newest.keys();
+  const auto percent = quota_percent(highest(cluster, quota_percent));
+  if ((obsolete < max_history || !is_due) && (obsolete <= newest.keys() || percent < 50))
+    return;
+  remedy fix{"Start the members with --auto-compaction-retention=1h."};
+  if (percent < quota_warning_percent) { // Otherwise another finding compacts further.
+    fix.advice += " To discard all but the newest tenth now:";
+    fix.commands = {fmt::format("troupectl compaction {}", newest.revision() - (kept / 10))};
+  }
+  add(cluster, "no_compaction", Finding::WARNING,
+      fmt::format("The history is not being compacted: it has {} revisions", kept), fix);
 }
 
 void check_versions(ClusterStatus& cluster) {

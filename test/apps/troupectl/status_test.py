@@ -66,7 +66,7 @@ class StatusCase(CommandCase):
 
 class Members(StatusCase):
     def test_a_healthy_cluster_loses_one_member_and_then_its_quorum(self):
-        first, second, third = members = self.cluster(3, "--console=false")
+        first, second, third = members = self.cluster(3, "--console=off")
         self.assertEqual(self.expect(second)["failures_tolerated"], 1)
         screen = self.run_ctl(second, "status").stdout
         self.assertRegex(screen, rf"\n{members.leader().name} +\w+ +leader +ok +\d+ +[\d.]+ ms .* of 2.1 GB \(0%\)")
@@ -140,6 +140,7 @@ class Store(StatusCase):
         self.enterContext(Caller(self.server)).call("Maintenance/Alarm", action="ACTIVATE", alarm="CORRUPT", memberID=1)
         self.expect(relay, "alarm_corrupt", code=1)
         self.fix(self.server, "alarm_corrupt")
+        self.ctl("alarm", "disarm")
         self.expect(relay)
 
     def test_a_stale_backup(self):
@@ -197,6 +198,7 @@ class Outages(StatusCase):
         if not os.environ.get("LIBUNSYNCED"):
             self.skipTest("the preload library does not work with sanitizers")
         sick, other, _ = members = founding(3, sys.argv[2], self.directory)
+        sick.data_dir.mkdir(mode=0o700)
         hold = self.directory / "hold"
         sick.environment = {"LD_PRELOAD": os.environ["LIBUNSYNCED"], "UNSYNCED_ROOT": sick.data_dir / "log",
                             "UNSYNCED_HOLD": hold}

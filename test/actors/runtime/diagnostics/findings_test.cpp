@@ -63,7 +63,7 @@ TEST_F(cluster_findings, an_isolated_quarantined_member_does_not_judge_the_other
 TEST_F(cluster_findings, the_leader_is_that_of_the_newest_term) {
   change(2, "term: 3 leader: 2 recent_elections: 4");
   change(3, "term: 4 leader: 0");
-  EXPECT_EQ(kinds(), "frequent_elections");
+  EXPECT_EQ(kinds(), "member_leaderless frequent_elections");
   EXPECT_EQ(cluster.leader(), 2U);
   change_all("leader: 0");
   EXPECT_EQ(kinds(), "no_leader frequent_elections");
@@ -80,7 +80,9 @@ TEST_F(cluster_findings, a_slow_leader_is_moved_to_a_voter_that_keeps_up) {
 TEST_F(cluster_findings, history_is_reported_only_if_nothing_compacts_it) {
   change_all("revision: 900000 keys: 899000");
   EXPECT_EQ(kinds(), "");
-  change_all("keys: 10");
+  change_all("keys: 20000 start_time: 99500");
+  EXPECT_EQ(kinds(), "");
+  change_all("start_time: 1");
   EXPECT_EQ(kinds(), "no_compaction");
   change_all("compact_revision: 600000 compaction_time: 99700");
   EXPECT_EQ(kinds(), "");
