@@ -35,6 +35,8 @@ struct read_call {
   caller_ptr sender;
   /// Has the address of the client; may be null.
   std::shared_ptr<const call_metadata> metadata = {};
+  /// The client has set `deadline`, so it also ends a read that has started.
+  bool has_client_deadline = false;
 };
 
 /// To a reader: all of these from one snapshot, taken after this message arrived.

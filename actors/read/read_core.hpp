@@ -207,6 +207,7 @@ private:
 
   // In read_slices.cpp.
   void queue_read(const read_call& call, const clock& time);
+  rpc_answer run_read(const read_call& call, const clock& time);
   void queue_part(flow_id flow, call_id call);
   void refuse_dropped(const std::vector<call_id>& calls);
   void end_call(call_id call);
@@ -289,6 +290,8 @@ private:
   /// Of the unfinished calls that can be cancelled: range streams and Keys.Usage.
   std::map<call_id, flow_id> cancellable_;
   std::vector<rpc_answer> finished_;
+  /// Valid only while a queued read runs: whether its client has given up. May be null.
+  std::function<bool()> is_expired_;
   /// Null unless reads run in slices. Last, because suspended reads refer to the other members.
   std::unique_ptr<read_scheduler> scheduler_;
 };

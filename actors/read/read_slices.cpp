@@ -6,6 +6,12 @@
 
 namespace troupe::read {
 
+namespace {
+
+struct read_expired {};
+
+} // namespace
+
 void read_core::run_in_slices(const slice_limits& limits) {
   scheduler_ = std::make_unique<read_scheduler>(*scanned_, limits);
   scanned_->pause = [this] { suspend_read(); };
@@ -19,23 +25,29 @@ void read_core::queue_read(const read_call& call, const clock& time) {
     flow.connection = ~flow.connection;
   if (only_sums || call.method == rpc_method::kv_range_stream)
     cancellable_[call.call] = flow;
-  auto read = [this, call, &time] {
-    if (call.deadline <= time.now()) {
-      finished_.push_back(refuse_with(call.call, errc::deadline_exceeded));
-      return;
-    }
-    auto source = take_snapshot();
-    auto answer = answer_newest(call, source);
-    if (left_)
-      cancellable_.erase(call.call);
-    add_answer(std::move(answer), finished_);
-  };
+  auto read = [this, call, &time] { add_answer(run_read(call, time), finished_); };
   refuse_dropped(scheduler_->add(flow, call.call, call.body.size(), std::move(read), !only_sums));
 }
 
+rpc_answer read_core::run_read(const read_call& call, const clock& time) try {
+  if (call.deadline <= time.now())
+    return refuse_with(call.call, errc::deadline_exceeded);
+  is_expired_ = [&] { return call.has_client_deadline && call.deadline <= time.now(); };
+  auto source = take_snapshot();
+  auto answer = answer_newest(call, source);
+  if (left_)
+    cancellable_.erase(call.call);
+  return answer;
+} catch (const read_expired&) {
+  count_scanned(call, 0);
+  return refuse_with(call.call, errc::deadline_exceeded);
+}
+
 void read_core::queue_part(flow_id flow, call_id call) {
-  refuse_dropped(
-    scheduler_->add(flow, call, 0, [this, call] { continue_stream(call, finished_); }));
+  refuse_dropped(scheduler_->add(flow, call, 0, [this, call] {
+    is_expired_ = nullptr;
+    continue_stream(call, finished_);
+  }));
 }
 
 void read_core::refuse_dropped(const std::vector<call_id>& calls) {
@@ -72,8 +84,12 @@ void read_core::suspend_read() {
     std::swap(range_keys_, aside.keys);
   };
   auto auth = auth_;
+  auto is_expired = is_expired_;
   swap_buffers();
   scheduler_->suspend();
+  is_expired_ = std::move(is_expired);
+  if (is_expired_ && is_expired_())
+    throw read_expired{};
   swap_buffers();
   auth_ = std::move(auth);
   if (spare_buffers_.size() < max_spare_buffers)

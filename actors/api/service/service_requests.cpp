@@ -150,6 +150,7 @@ errc service_core::start_read(const admission& attempt, const judged_request& re
   // A running read is bounded only by its client's deadline, and so is a waiting hash.
   gated_read read{{call.call, call.method, call.body, call.deadline, attempt.sender, call.metadata},
                   request.point};
+  read.call.has_client_deadline = call.deadline != time_point::max();
   read.cancellable = is_cancellable(call.method);
   if (!is_hash(call.method)) {
     read.patience = now + limits_.request_timeout;

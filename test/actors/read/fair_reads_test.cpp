@@ -236,6 +236,20 @@ TEST_F(fair_reads_test, a_suspended_list_returns_one_revision_despite_constant_c
   EXPECT_THAT(states, testing::Contains(responses[call]));
 }
 
+TEST_F(fair_reads_test, only_the_deadline_of_a_client_ends_a_list_that_has_started) {
+  auto list = read_from_text(all);
+  const auto expected = unsliced(list);
+  list.deadline = time.at + std::chrono::seconds{1};
+  const auto patient = send(list, "10.0.0.1");
+  list.has_client_deadline = true;
+  const auto impatient = send(list, "10.0.0.1");
+  run(4);
+  time.at = list.deadline;
+  run(100);
+  EXPECT_EQ(responses[patient], expected);
+  EXPECT_EQ(responses[impatient], to_string(errc::deadline_exceeded));
+}
+
 TEST_F(fair_reads_test, a_stream_that_is_cancelled_within_a_part_can_be_requested_again) {
   const auto stream = read_from_text(all, rpc_method::kv_range_stream);
   const auto call = send(stream, "10.0.0.1");
