@@ -39,9 +39,6 @@ std::optional<std::size_t> top_sort_measure(const std::string& name) {
   for (std::size_t i = 0; i < names.size(); ++i)
     if (name == names[i])
       return i;
-  if (name != "share")
-    throw command_failed(exit_bad_arguments,
-                         "--sort must be share, calls, bytes, scanned or events");
   return std::nullopt;
 }
 

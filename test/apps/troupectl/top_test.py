@@ -136,7 +136,8 @@ class Top(CommandCase):
         self.assertLess(screens[1].count(b"\n"), 24)
 
     def test_rejects_bad_flags_and_etcd(self):
-        for flag in "--sort=size", "--limit=0", "--interval=0s":
+        self.assertIn("expecting one of", self.ctl("top", "--sort=size", code=4)[1])
+        for flag in "--limit=0", "--interval=0s":
             self.assertIn(flag.split("=")[0] + " must be", self.ctl("top", flag, code=128)[1])
         with Server(ETCD, self.home / "etcd") as etcd:
             self.assertIn("does not record its load", self.ctl("top", code=4, endpoints=etcd.address)[1])
