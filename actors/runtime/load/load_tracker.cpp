@@ -34,6 +34,8 @@ constexpr double min_subprefix_share = 0.2;
 
 using figures_by_name = std::map<std::string, load_figures, std::less<>>;
 
+} // namespace
+
 /// The heaviest names by each measure.
 class load_dimension {
 public:
@@ -65,6 +67,8 @@ struct load_window {
   /// By duration, with the time at which each ended.
   std::multimap<std::chrono::nanoseconds, std::pair<time_point, troupepb::SlowRequest>> slowest;
 };
+
+namespace {
 
 /// Returns true once in `interval` calls on average. Counting would lock onto periodic traffic.
 /// @param interval a power of two.

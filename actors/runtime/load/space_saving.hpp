@@ -25,11 +25,9 @@ public:
 
   void add(std::string_view name, std::uint64_t amount) {
     const auto hash = std::hash<std::string_view>{}(name);
-    std::size_t slot = 0;
-    while (slot < hashes_.size() && (hashes_[slot] != hash || entries_[slot].name != name))
-      ++slot;
+    auto slot = position_of(hash, hashes_);
     if (slot == capacity) {
-      slot = static_cast<std::size_t>(std::ranges::min_element(bounds_) - bounds_.begin());
+      slot = position_of(std::ranges::min(bounds_), bounds_);
       hashes_[slot] = hash;
       entries_[slot].name = name;
       entries_[slot].amount = 0;
@@ -47,8 +45,13 @@ public:
   }
 
 private:
-  // Parallel arrays keep the two linear searches within a few cache lines.
-  std::vector<std::size_t> hashes_;
+  static std::size_t position_of(std::uint64_t value, const std::vector<std::uint64_t>& all) {
+    return static_cast<std::size_t>(std::find(all.begin(), all.end(), value) - all.begin());
+  }
+
+  // Parallel arrays keep the linear searches within a few cache lines.
+  /// Names with the same hash share an entry.
+  std::vector<std::uint64_t> hashes_;
   /// Upper bounds: a name inherits the bound of the one that it replaces.
   std::vector<std::uint64_t> bounds_;
   std::vector<entry> entries_;
