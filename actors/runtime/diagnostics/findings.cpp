@@ -82,6 +82,10 @@ const MemberStatus& highest(const ClusterStatus& cluster, Figure figure) {
     [&](const auto& a, const auto& b) { return std::invoke(figure, a) < std::invoke(figure, b); });
 }
 
+std::string server_program(const ClusterStatus& cluster) {
+  return highest(cluster, &MemberStatus::version).version().starts_with("etcd") ? "etcd" : "troupe";
+}
+
 std::uint64_t quota_percent(const MemberStatus& member) {
   return member.quota_bytes() > 0
            ? 100 * member.db_bytes() / static_cast<std::uint64_t>(member.quota_bytes())
@@ -111,9 +115,10 @@ void check_quorum(ClusterStatus& cluster) {
   if (spare_voters(cluster, is_connected) < 0)
     add(cluster, "no_quorum", Finding::CRITICAL,
         "No quorum: this member cannot reach a majority of the voters",
-        {"Start the others or repair the network. Only if they are lost for good, stop one "
-         "survivor and start it once as a cluster of its own:",
-         {"troupe ITS_USUAL_FLAGS --force-new-cluster"}});
+        {"Start the others or repair the network. Check their status first: they may have a "
+         "quorum without this member. Only if they are lost for good, restart one survivor as "
+         "below, which can lose acknowledged writes and splits the cluster if they return:",
+         {server_program(cluster) + " ITS_USUAL_FLAGS --force-new-cluster"}});
   else if (cluster.leader() == 0)
     add(cluster, "no_leader", Finding::CRITICAL, "There is no leader",
         {"An election normally ends within seconds. If not, check the members' logs."});
@@ -265,10 +270,9 @@ void check_versions(ClusterStatus& cluster) {
   for (const auto& [version, members] : names)
     title += fmt::format(" {} on {};", version, fmt::join(members, ", "));
   title.pop_back();
-  const auto& version = names.begin()->first;
   add(cluster, "mixed_versions", Finding::WARNING, title,
       {"Install the newest release on the others, and restart one at a time. With systemd:",
-       {version.starts_with("etcd") ? "systemctl restart etcd" : "systemctl restart troupe"}});
+       {"systemctl restart " + server_program(cluster)}});
 }
 
 void check_backup(ClusterStatus& cluster) {

@@ -193,6 +193,7 @@ class Outages(StatusCase):
         self.expect(first, "member_down", code=1)
         second.kill()
         self.expect(first, "no_quorum", "member_down", code=1)
+        self.assertEqual(self.commands("no_quorum")[0][0], "etcd")
 
     def test_a_hung_disk(self):
         if not os.environ.get("LIBUNSYNCED"):
