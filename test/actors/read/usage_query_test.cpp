@@ -1,3 +1,5 @@
+#include "storage/engine/memory_engine.hpp"
+#include "storage/mvcc/store.hpp"
 #include "storage/requests/usage_query.hpp"
 #include "test/support/text_message.hpp"
 
@@ -39,6 +41,22 @@ TEST(usage_ranking, bounds_depth_and_names) {
   EXPECT_EQ(ranked("depth: 99", {{std::string(99, '/'), 1}}), "1 " + std::string(16, '/') + "*=1");
   const std::string huge(usage_ranking::max_name_bytes, 'b');
   EXPECT_EQ(ranked("", {{"a", 3}, {huge, 2}, {"c", 1}}), "6 a=3 ...");
+}
+
+TEST(measure_usage, separates_history_from_compacted_versions_and_meters_each) {
+  storage::memory_disk disk;
+  storage::memory_engine engine{disk, "db"};
+  mvcc::store store{engine};
+  for (const auto* value : {"1", "22", "333"})
+    store.begin()->put("k", value, {}, false);
+  store.commit({{1}, {1}});
+  mvcc::scan_meter meter;
+  const auth::range_set readable{{mvcc::key_range::with_prefix("k")}};
+  const auto usage = measure_usage(engine.latest(), 3, readable, {}, meter);
+  EXPECT_EQ(usage.total().live_bytes(), 4);
+  EXPECT_EQ(usage.total().history_bytes(), 3);
+  EXPECT_EQ(usage.compacted_bytes(), 2);
+  EXPECT_EQ(meter.keys, 3U);
 }
 
 } // namespace

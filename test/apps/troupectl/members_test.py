@@ -6,19 +6,18 @@ from command_case import CommandCase, main
 
 # isort: split
 from auth_client import Caller
-from server_process import Server, free_port, wait_until
+from server_process import ETCD, Server, free_port, wait_until
 
 
 class Members(CommandCase):
-    def setUp(self):
-        self.server = self.enterContext(Server(sys.argv[2], self.home / self.id(), ["--strict-reconfig-check=false"]))
-        self.caller = self.enterContext(Caller(self.server))
-
     def members(self):
         return {member.ID: member for member in self.caller.call("Cluster/MemberList", linearizable=True).members}
 
-    def add_learner(self, name):
-        learner = Server(sys.argv[2], self.server.directory / "learner", ["--initial-cluster-state=existing"])
+    def add_learner(self, name, program=sys.argv[2]):
+        """Starts a cluster of the voter m1 and a learner."""
+        self.server = self.enterContext(Server(program, self.home / self.id(), ["--strict-reconfig-check=false"]))
+        self.caller = self.enterContext(Caller(self.server))
+        learner = Server(program, self.server.directory / "learner", ["--initial-cluster-state=existing"])
         learner.name = name
         learner.initial_cluster = f"first={self.server.peer_url},{name}={learner.peer_url}"
         added = self.caller.call("Cluster/MemberAdd", peerURLs=[learner.peer_url], isLearner=True).member.ID
@@ -38,7 +37,7 @@ class Members(CommandCase):
         self.assertNotIn(added, self.members())
 
     def test_a_duplicate_name_needs_the_id(self):
-        learner, added = self.add_learner("m1")
+        learner, added = self.add_learner("m1", ETCD)  # Troupe refuses a duplicate name
         self.assertIn("more than one member", self.ctl("member", "remove", "m1", code=1)[1])
         learner.kill()
         self.assertIn(f"{added:x} removed", self.ctl("member", "replace", f"{added:x}")[0])
