@@ -95,7 +95,8 @@ void print_database_usage(std::ostream& out, const troupepb::DatabaseUsage& data
                        du_size(database.quota_bytes()));
   out << ":\n";
   const auto print_part = [&](std::int64_t bytes, std::string_view name) {
-    if (bytes > 0)
+    // Even an empty column family has a small file.
+    if (bytes > database.total_bytes() / 100)
       out << fmt::format("{:>10}  {}\n", du_size(bytes), name);
   };
   print_part(database.key_bytes(), "keys and their history, partly compressed");

@@ -51,7 +51,7 @@ TEST(measure_usage, separates_history_from_compacted_versions_and_meters_each) {
     store.begin()->put("k", value, {}, false);
   store.commit({{1}, {1}});
   mvcc::scan_meter meter;
-  const auth::range_set readable{{mvcc::key_range::with_prefix("k")}};
+  const auth::range_set readable{std::vector{mvcc::key_range::with_prefix("k")}};
   const auto usage = measure_usage(engine.latest(), 3, readable, {}, meter);
   EXPECT_EQ(usage.total().live_bytes(), 4);
   EXPECT_EQ(usage.total().history_bytes(), 3);
