@@ -180,7 +180,8 @@ class Console(unittest.TestCase):
         self.page.see("#follow-state", "Following")
         self.client.put("/secrets/json", json.dumps({"kind": "Secret", "data": {"token": "hunter0"}}))
         for password in ("hunter1", "hunter2"):
-            self.client.put("/secrets/db", kubernetes_object("Secret", "db", field(2, field(1, "pw"), field(2, password))))
+            data = field(2, field(1, "pw"), field(2, password))
+            self.client.put("/secrets/db", kubernetes_object("Secret", "db", data))
         self.page.see_all(".changes td:nth-child(5)", ["(Kubernetes Secret)"] * 3)
         self.open_key("/secrets/db", '"pw": "(hidden)"')
         see_without_secret(".history", "Only hidden values")
