@@ -3,6 +3,7 @@
 import { monitor } from "./api/monitor";
 import { setReadOnly } from "./api/read_only";
 import { loginEvents } from "./api/session";
+import { healthNotices } from "./cluster/health";
 import { clusterView } from "./cluster/view";
 import { keysView } from "./keys/view";
 import { locksView } from "./leases/locks_view";
@@ -13,6 +14,7 @@ import { currentRoute, type Route, type View } from "./route";
 import { createShell } from "./shell";
 import { sizeView } from "./size/view";
 import { label } from "./text/bytes";
+import { h, patch } from "./ui/dom";
 import { showLogin } from "./ui/login";
 
 interface Page {
@@ -43,7 +45,10 @@ function showRoute(): void {
   document.title = [label(route.key ?? route.prefix ?? "", 80), page.title, "Troupe"].filter(Boolean).join(" · ");
   markView(page.name);
   // The first report says who the user is, which the views depend on.
-  if (!monitor.report) return;
+  if (!monitor.report) {
+    patch(main, monitor.health?.findings && h("div", { class: "page stack" }, healthNotices()));
+    return;
+  }
   const focused = document.activeElement;
   if (shown?.page === page && shown.view.navigate) {
     shown.view.navigate(route);

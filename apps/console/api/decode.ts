@@ -10,7 +10,10 @@ export interface Decoded {
   readable: Bytes;
   /** Undefined for a hidden Secret. */
   stored: Bytes | undefined;
+  failed?: boolean;
 }
+
+type Reply = Partial<{ json: string; secret: boolean; failed: boolean }>;
 
 export type Decoder = (value: Bytes) => Promise<Decoded>;
 
@@ -18,8 +21,9 @@ export type Decoder = (value: Bytes) => Promise<Decoded>;
 export async function decodeValue(value: Bytes, showSecrets = false): Promise<Decoded> {
   if (!/^k8s(\0|:enc:)/.test(value) && !isSecret(value)) return { readable: value, stored: value };
   const request = { value: btoa(value), show_secrets: showSecrets };
-  const { json, secret } = await call<{ json?: string; secret?: boolean }>("keys/decode", request)
-    .catch((error: unknown) => ({ json: `Cannot decode this value. ${messageOf(error)}`, secret: false }));
-  const stored = showSecrets || !(secret === true || isSecret(value)) ? value : undefined;
-  return { readable: json ? fromText(json) : stored ?? "(hidden)", stored };
+  const reply: Reply = await call<Reply>("keys/decode", request)
+    .catch((error: unknown) => ({ json: `Cannot decode this value. ${messageOf(error)}`, failed: true }));
+  const { json, secret = false, failed = false } = reply;
+  const stored = showSecrets || !(secret || isSecret(value)) ? value : undefined;
+  return { readable: json ? fromText(json) : stored ?? "(hidden)", stored, failed };
 }

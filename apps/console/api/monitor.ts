@@ -4,6 +4,7 @@ import { poll } from "../ui/poll";
 import { nameLabel } from "../text/bytes";
 import { authorized } from "./gateway";
 import { fetchJson } from "./http";
+import { token } from "./session";
 
 export interface Member {
   /** Hexadecimal, as are all member IDs in a report. */
@@ -81,21 +82,26 @@ const KEPT_COUNTERS = 150;
 class Monitor extends EventTarget {
   /** The latest report. It stays while the server is lost. */
   report: Report | undefined;
-  health: Health = {};
+  /** Polled separately: a member serves it even if it is quarantined, or cannot process a login. */
+  health: Health | undefined;
   /** Why the latest poll failed. */
   error: unknown;
   /** The counters of the latest reports, oldest first. */
   readonly samples: (Counters & { receivedAt: number })[] = [];
 
   start(): void {
-    poll(new AbortController().signal, INTERVAL_MS, async () => {
-      [this.report, this.health] = await authorized((token) => {
-        const timeout = AbortSignal.timeout(TIMEOUT_MS);
-        return Promise.all([
-          fetchJson<Report>("api/cluster", undefined, token, timeout),
-          fetchJson<Health>("../v3/diagnostics/status", {}, token, timeout).catch((error: unknown) => ({ error })),
-        ]);
-      });
+    const { signal } = new AbortController();
+    const timeout = () => AbortSignal.timeout(TIMEOUT_MS);
+    const setHealth = (health: Health) => {
+      this.health = health;
+      this.dispatchEvent(new Event("change"));
+    };
+    const refreshHealth = poll(signal, INTERVAL_MS, async () => {
+      setHealth(await fetchJson("../v3/diagnostics/status", {}, token(), timeout()));
+    }, (error) => { setHealth({ error }); });
+    poll(signal, INTERVAL_MS, async () => {
+      this.report = await authorized((used) => fetchJson<Report>("api/cluster", undefined, used, timeout()));
+      if (this.health?.error !== undefined) refreshHealth();
       this.error = undefined;
       this.samples.push({ ...this.report.counters, receivedAt: Date.now() });
       this.samples.splice(0, this.samples.length - KEPT_COUNTERS);

@@ -15,17 +15,18 @@ function toneOf({ severity }: Finding): Tone {
 export function healthLabel(): [Tone, string] {
   const { error, health } = monitor;
   if (error !== undefined) return ["bad", "Disconnected"];
-  if (health.error !== undefined) return ["plain", "Health unknown"];
+  if (!health || health.error !== undefined) return ["plain", "Health unknown"];
   const worst = health.findings?.[0];
   return worst ? [toneOf(worst), health.degraded ? "Degraded" : "Needs attention"] : ["good", "Healthy"];
 }
 
 export function healthNotices(): Child {
-  const { error = monitor.error, findings = [], failures_tolerated: spare = 0 } = monitor.health;
+  if (!monitor.health) return undefined;
+  const { error, findings = [], failures_tolerated: spare = 0 } = monitor.health;
   if (error !== undefined) return notice("plain", "The cluster's health is unknown", messageOf(error));
   const tolerance = spare > 0
     ? `The cluster tolerates the failure of ${plural(spare, "more member")}.`
-    : "One more failure would stop all writes.";
+    : "The cluster cannot tolerate a member failure now.";
   if (findings.length === 0) {
     return notice("good", "The cluster is healthy", spare > 0
       ? `It tolerates the failure of ${plural(spare, "member")}.`

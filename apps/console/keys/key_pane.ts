@@ -1,7 +1,7 @@
 // Shows one key, and keeps it up to date.
 
 import { currentAccess } from "../api/access";
-import { decodeValue } from "../api/decode";
+import { type Decoded, decodeValue } from "../api/decode";
 import { ApiError, failedWith } from "../api/http";
 import { covers, singleKey } from "../api/key_range";
 import { type KeyValue, readKey } from "../api/kv";
@@ -56,27 +56,28 @@ export function keyPane(signal: AbortSignal, key: Bytes, secrets: SecretsChoice,
     changed();
   };
   const history = new HistoryCard(signal, key, decode, written);
-  let shown: { current: KeyValue | undefined; hidden: boolean } | undefined;
+  let shown: { current: KeyValue | undefined; decoded: Decoded } | undefined;
 
   const refresh = poll(signal, 2000, async () => {
     const access = await currentAccess();
     if (!covers(access.read, singleKey(key))) throw new ApiError("denied", "Your user may not read this key.");
     const writable = !isReadOnly() && covers(access.write, singleKey(key));
-    if (!shown || (await readKey(key, { keys_only: true }))?.modRevision !== shown.current?.modRevision) {
+    if (!shown || shown.decoded.failed
+      || (await readKey(key, { keys_only: true }))?.modRevision !== shown.current?.modRevision) {
       const latest = await readKey(key);
       const decoded = await decode(latest?.value ?? "");
       value.show(decoded);
       if (!shown || !latest !== !shown.current) replace(content, latest ? valueCard : absent, history.element);
-      shown = { current: latest, hidden: decoded.stored === undefined };
+      shown = { current: latest, decoded };
     }
-    const { current, hidden } = shown;
+    const { current, decoded: { stored } } = shown;
     history.update(current, writable);
     patch(failure);
     patch(header, pathHeader("keys", key, current ? summary(current) : "No current value",
       !writable && badge("plain", "Read only"),
       writable && current && button("Delete…", () => { deleteKey(current, written); }, "danger"),
       writable && (current
-        ? button("Edit", () => { editKey(current, written); }, "primary", hidden)
+        ? button("Edit", () => { editKey(current, written); }, "primary", stored === undefined)
         : button("Create", () => { createKey(key, written); }, "primary"))));
   }, (error) => {
     patch(failure, failureNotice(error));

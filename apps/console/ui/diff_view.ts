@@ -53,6 +53,7 @@ function changesOf(before: string[], after: string[]): ArrayChange<string>[] {
 export async function diffView(before: Bytes = "", after: Bytes = "", decode: Decoder = decodeValue) {
   if (before === after) return emptyState(before ? "The values are equal" : "The value is empty");
   const [a, b] = await Promise.all([decode(before), decode(after)]);
+  if (a.failed || b.failed) return emptyState((a.failed ? a : b).readable);
   if (a.readable !== b.readable) return lineDiff(a.readable, b.readable);
   if (a.stored === undefined || b.stored === undefined) return emptyState("Only hidden values of the Secret differ");
   return lineDiff(a.stored, b.stored);

@@ -1,6 +1,7 @@
 // The login form. It covers the page, which keeps its state and any draft for when the same user returns.
 
 import { messageOf } from "../api/http";
+import { monitor } from "../api/monitor";
 import { lastUser, logIn } from "../api/session";
 import { h, replace } from "./dom";
 import { notice } from "./widgets";
@@ -36,7 +37,7 @@ export function showLogin(): void {
       dialog.remove();
     }, (error: unknown) => {
       dialog.ariaBusy = "false";
-      replace(status, notice("bad", messageOf(error)));
+      replace(status, notice("bad", messageOf(error), monitor.health?.findings?.[0]?.title));
       password.select();
     });
   };

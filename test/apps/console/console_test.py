@@ -334,7 +334,7 @@ class Console(unittest.TestCase):
         successor.kill()
         try:
             self.page.see("#health", f"{successor.name} is unreachable")
-            self.page.see("#health", "One more failure would stop all writes")
+            self.page.see("#health", "cannot tolerate a member failure")
             self.page.see("#health pre", "troupectl member")
             self.assert_no_markup()
             self.page.open("load")
