@@ -1,6 +1,7 @@
 // Fuzzes the decoder of Kubernetes' values. An input is a value, and also the data of a Secret.
 
 #include "actors/runtime/text/kubernetes_value.hpp"
+#include "actors/runtime/text/utf8.hpp"
 #include "messages/ensure.hpp"
 #include "test/support/kubernetes_objects.hpp"
 
@@ -19,6 +20,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     ensure(shown.json.empty()
              || (nlohmann::json::accept(shown.json) && nlohmann::json::accept(hidden.json)),
            "the output is JSON");
+    ensure(is_utf8(shown.json), "the output is UTF-8");
     ensure(hidden.secret == shown.secret && (hidden.secret || hidden.json == shown.json),
            "only Secrets are hidden");
   }

@@ -232,7 +232,7 @@ decoded_value decode_json_secret(std::string_view text, bool show_secrets) {
   if (!object.is_object() || object["kind"] != "Secret")
     return {};
   if (show_secrets)
-    return {std::string{text}, true};
+    return {std::string{text.substr(0, text.find('\0'))}, true}; // the parser stops there too
   hide_secret(object);
   hide_below(object, max_depth);
   return {object.dump(), true};
