@@ -55,6 +55,7 @@ protected:
     core.on(status_report_v1{.round = round,
                              .member = {2},
                              .role = raft_role::leader,
+                             .leader = {2},
                              .commit = {100},
                              .applied = {100}},
             out);
