@@ -27,10 +27,11 @@ function statusContent(): Child {
   const { report } = monitor;
   if (!report) return undefined;
   const [tone, state] = healthLabel();
+  const readOnly = isReadOnly();
   return [
     h("a", { class: `health ${tone}`, href: href("cluster") }, state),
     h("span", { class: "muted via" }, `via ${memberName(report, report.memberId)}`),
-    h("button", { "aria-pressed": `${isReadOnly()}`, "onclick": () => { setReadOnly(!isReadOnly()); } }, "Read-only"),
+    button(`Read-only: ${readOnly ? "on" : "off"}`, () => { setReadOnly(!readOnly); }, readOnly ? "on" : ""),
     report.auth.enabled && [h("span", { id: "user" }, nameLabel(report.auth.user)), button("Log out", logOut)],
   ];
 }

@@ -35,6 +35,6 @@ export function healthNotices(): Child {
   return [
     findings.map((finding) => notice(toneOf(finding), visibleText(finding.title), visibleText(finding.advice ?? ""),
       finding.commands && h("pre", {}, visibleText(finding.commands.join("\n"))))),
-    spare >= 0 && findings[0]?.severity !== "CRITICAL" && h("p", { class: "muted" }, tolerance),
+    spare >= 0 && h("p", { class: "muted" }, tolerance),
   ];
 }

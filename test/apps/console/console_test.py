@@ -35,7 +35,8 @@ class Console(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         directory = Path(cls.enterClassContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True)))
-        cls.members = founding(3, sys.argv[1], directory, ["--bcrypt-cost", "4", "--election-timeout", "5000"])
+        flags = ["--bcrypt-cost=4", "--election-timeout=5000", "--warning-unary-request-duration=1us"]
+        cls.members = founding(3, sys.argv[1], directory, flags)
         cls.members[2].name = MEMBER_MARKUP
         for member in cls.members:
             member.initial_cluster = ",".join(f"{each.name}={each.peer_url}" for each in cls.members)
@@ -246,7 +247,9 @@ class Console(unittest.TestCase):
         self.client.call("kv/txn", success=[scan] * 30)
         self.browser.get(f"{self.members[0].url}/#/load")
         self.page.click("Keys scanned")
-        self.page.see(".prefixes tr:first-child", f"/{MARKUP}/")
+        self.page.see(".prefixes", f"/{MARKUP}/")
+        scanned = [int(text.replace(",", "")) for text in self.page.texts(".prefixes td:nth-child(4)")]
+        self.assertEqual(scanned, sorted(scanned, reverse=True))
         self.page.see(".clients", "127.0.0.1")
         self.assert_no_markup()
 
@@ -322,6 +325,13 @@ class Console(unittest.TestCase):
         self.page.field("textarea").send_keys("not ", Keys.CONTROL, Keys.ENTER)
         self.page.see(".value pre", "not old")
         self.assertEqual(self.client.value("~keys/b"), b"not old")
+
+    def test_names_the_error_of_a_slow_request(self):
+        self.page.open("cluster")
+        with self.assertRaisesRegex(AssertionError, "lease not found"):
+            Gateway(self.members[0]).put("/failed", "v", lease=1)
+        self.page.see(".slow .badge", "Not found")
+        self.assertNotIn("Diagnostics/Status", self.page.texts(".slow td"))
 
     def test_shows_a_leader_change_and_a_failed_member(self):
         self.page.open("cluster")
