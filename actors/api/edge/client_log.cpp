@@ -68,12 +68,7 @@ std::string request_content(rpc_method method, std::string_view request) {
 
 bool is_slow_call(const rpc_shape& method, std::chrono::nanoseconds took,
                   std::chrono::nanoseconds threshold) {
-  return took > threshold && !method.client_stream && !method.server_stream
-         && method.method != rpc_method::lock_lock
-         && method.method != rpc_method::election_campaign
-         // These wait for silent members, and an open console repeats them.
-         && method.method != rpc_method::diagnostics_status
-         && method.method != rpc_method::diagnostics_load;
+  return took > threshold && metrics::has_latency(method);
 }
 
 void write_log(const client_warning& warning) {

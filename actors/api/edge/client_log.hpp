@@ -44,7 +44,7 @@ struct slow_call {
   }
 };
 
-/// False for streams, and for Lock and Campaign, which wait by design.
+/// False for methods without `metrics::has_latency`.
 bool is_slow_call(const rpc_shape& method, std::chrono::nanoseconds took,
                   std::chrono::nanoseconds threshold);
 

@@ -48,10 +48,12 @@ struct api_versions {
   }
 };
 
-/// False for streams, and for Lock and Campaign, which wait by design.
+/// False for streams, and for Lock, Campaign and Diagnostics, which wait by design.
 inline bool has_latency(const rpc_shape& method) {
   return !method.client_stream && !method.server_stream && method.method != rpc_method::lock_lock
-         && method.method != rpc_method::election_campaign;
+         && method.method != rpc_method::election_campaign
+         && method.method != rpc_method::diagnostics_status
+         && method.method != rpc_method::diagnostics_load;
 }
 
 /// 25 us to 13 s.

@@ -176,10 +176,7 @@ void load_tracker::add(const load_source& source, const load_amounts& amounts) {
 
 void load_tracker::add_duration(const load_source& source, std::chrono::nanoseconds took,
                                 std::uint64_t response_bytes) {
-  // These wait for a hung member by design, and would displace all other requests.
-  const bool is_diagnostic = source.method == rpc_method::diagnostics_load
-                             || source.method == rpc_method::diagnostics_status;
-  if (took <= state_->slow_threshold.load() || is_diagnostic || !is_from_client(source))
+  if (took <= state_->slow_threshold.load() || !is_from_client(source))
     return;
   troupepb::SlowRequest request;
   request.set_method(std::string{shape_of(source.method).name});
