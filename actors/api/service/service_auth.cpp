@@ -189,7 +189,7 @@ void service_core::start_diagnostics(const admission& attempt, time_point now,
   const auto verdict = check_guard(rule_of(call.method).guard, caller_of(attempt.sender));
   const bool is_stale = !replay_.done() || !limits_.out_of_service.empty()
                         || (limits_.joined && !own_.was_ever_announced());
-  const bool can_log_in = raft_.leader != member_id{} && health_.writable && !own_.is_learner();
+  const bool can_log_in = raft_.leader != member_id{} && health_.writable;
   const bool is_status = call.method == rpc_method::diagnostics_status;
   if (is_status && (is_stale || (verdict != errc::none && !can_log_in)))
     out.diagnostics.push_back(

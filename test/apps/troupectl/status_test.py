@@ -96,6 +96,9 @@ class Members(StatusCase):
         self.assertIn(r"m\x1b[2J$(x) has caught up", screen)
         self.assertNotIn("\x1b", screen)
         self.assertIn(f"--endpoints={leader.url} member promote", screen)
+        caller.enable_auth()
+        wait_until(lambda: "user name is empty" in self.run_ctl(learner, "status").stderr, "a refusal")
+        self.flags = [f"--user=root:{password_of('root')}"]
         self.fix(leader, "forgotten_learner")
         self.expect(learner)
 
