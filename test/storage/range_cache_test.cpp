@@ -209,7 +209,7 @@ TEST_F(cached_range, failed_scan_is_not_cached) {
   range_cache cache{1 << 20, 8, 3};
   engine.raise_floor(4);
   for (int i = 0; i < 2; ++i)
-    EXPECT_EQ(range_scan(engine.latest(), cache, 3, scan_fields::all, ignore).run(all),
+    EXPECT_EQ(range_scan(engine.latest(), cache, 3, scan_fields::all, ignore, nullptr).run(all),
               errc::compacted);
 }
 
@@ -227,7 +227,8 @@ TEST_F(cached_range, memory_stays_within_the_budget) {
     most = std::max(most, cache.memory_bytes());
     const auto range = key_range::with_prefix(prefix());
     for (int again = 0; again < 3; ++again) {
-      range_scan{engine.latest(), cache, kv.revision(), scan_fields::all, ignore}.run(range);
+      range_scan{engine.latest(), cache, kv.revision(), scan_fields::all, ignore, nullptr}.run(
+        range);
       most = std::max(most, cache.memory_bytes());
     }
   }
