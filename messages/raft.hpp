@@ -336,8 +336,8 @@ struct applied {
   /// As of `upto`.
   raised_alarms alarms;
   std::uint32_t feature_level = 0;
-  /// How many calls of `await_applied` have been applied, refused or timed out since the start.
-  std::uint64_t answered_writes = 0;
+  /// The summed `awaited_call::cost` of the calls that were applied, refused or timed out.
+  std::uint64_t answered_cost = 0;
 };
 
 /// To member: append these, in this order. The leader appends all or refuses all; only a

@@ -135,7 +135,7 @@ public:
   applied progress() const {
     auto result =
       skipped_ ? applied{.upto = *skipped_, .flushed = {}, .alarms = {}} : store_.progress;
-    result.answered_writes = pending_.taken();
+    result.answered_cost = pending_.taken_cost();
     return result;
   }
 

@@ -61,7 +61,7 @@ call_id pending_calls::take_at(std::size_t place) {
   const auto call = calls_[place].awaited.call;
   calls_[place].taken = true;
   --waiting_;
-  ++taken_;
+  taken_cost_ += calls_[place].awaited.cost;
   while (!calls_.empty() && calls_.front().taken)
     calls_.pop_front();
   return call;

@@ -40,9 +40,9 @@ public:
     return waiting_;
   }
 
-  /// How many calls have left the table.
-  std::uint64_t taken() const {
-    return taken_;
+  /// The summed cost of the calls that have left the table.
+  std::uint64_t taken_cost() const {
+    return taken_cost_;
   }
 
 private:
@@ -59,7 +59,7 @@ private:
   /// waits; those that were taken before their turn stay until it has gone.
   std::deque<slot> calls_;
   std::size_t waiting_ = 0;
-  std::uint64_t taken_ = 0;
+  std::uint64_t taken_cost_ = 0;
   std::uint64_t newest_ = 0;
   time_point last_deadline_ = time_point::min();
 };

@@ -217,7 +217,7 @@ void service_core::send_write(pending_write next, service_output& out) {
   next.write.counter = next.caller.counter = ++counter_;
   // The applier needs deadlines in order, so a write that was overtaken gets more time.
   next.caller.deadline = write_deadline_ = std::max(write_deadline_, next.caller.deadline);
-  writes_.on_proposed(next.write);
+  next.caller.cost = writes_.on_proposed(next.write);
   out.to_await.push_back(std::move(next.caller));
   out.to_propose.push_back(std::move(next.write));
 }

@@ -1,5 +1,6 @@
 #include "actors/api/service/write_queue.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::service {
@@ -34,20 +35,18 @@ std::vector<call_id> write_queue::expire(time_point limit) {
 }
 
 std::optional<pending_write> write_queue::take() {
-  if (waiting_.empty() || in_flight_bytes_ >= window_bytes_)
+  if (waiting_.empty() || proposed_ >= answered_ + window_bytes_)
     return std::nullopt;
   return waiting_.pop(admission_cost(waiting_.front().write));
 }
 
-void write_queue::on_proposed(const proposal& write) {
-  in_flight_bytes_ += in_flight_.emplace_back(admission_cost(write));
+std::uint64_t write_queue::on_proposed(const proposal& write) {
+  proposed_ += admission_cost(write);
+  return admission_cost(write);
 }
 
 void write_queue::on_answered(std::uint64_t total) {
-  for (; answered_ < total && !in_flight_.empty(); ++answered_) {
-    in_flight_bytes_ -= in_flight_.front();
-    in_flight_.pop_front();
-  }
+  answered_ = std::max(answered_, total);
 }
 
 } // namespace troupe::service

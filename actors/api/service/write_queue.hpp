@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <vector>
 
@@ -31,7 +30,7 @@ public:
 
   /// Whether a new write may be proposed without waiting.
   bool is_open() const {
-    return waiting_.empty() && in_flight_bytes_ < window_bytes_;
+    return waiting_.empty() && proposed_ < answered_ + window_bytes_;
   }
 
   void add(flow_id flow, pending_write write);
@@ -45,19 +44,17 @@ public:
   /// Returns the next write, if one waits and the window has room.
   std::optional<pending_write> take();
 
-  /// Counts a write as in flight, whether it has waited or not.
-  void on_proposed(const proposal& write);
+  /// Counts a write as in flight, whether it has waited or not. Returns its cost.
+  std::uint64_t on_proposed(const proposal& write);
 
-  /// @param total see `applied::answered_writes`.
+  /// @param total see `applied::answered_cost`.
   void on_answered(std::uint64_t total);
 
 private:
   std::size_t window_bytes_;
   fair_queue<pending_write> waiting_;
-  /// The costs of the writes in flight, oldest first. Any response frees the oldest, so a lost
-  /// proposal does not hold up the window.
-  std::deque<std::size_t> in_flight_;
-  std::size_t in_flight_bytes_ = 0;
+  /// Summed costs since the start. Their difference is in flight.
+  std::uint64_t proposed_ = 0;
   std::uint64_t answered_ = 0;
 };
 

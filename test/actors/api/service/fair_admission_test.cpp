@@ -30,9 +30,10 @@ struct fair_admission_test : testing::Test {
   /// Answers writes until none is left. Returns their connections in the order of proposal.
   std::vector<std::uint64_t> drain() {
     std::vector<std::uint64_t> order;
-    while (order.size() < out.to_await.size()) {
+    for (std::uint64_t cost = 0; order.size() < out.to_await.size();) {
+      cost += out.to_await[order.size()].cost;
       order.push_back(out.to_await[order.size()].call.connection);
-      core.on(applied{.upto = {{2}, {5}}, .answered_writes = order.size()}, out);
+      core.on(applied{.upto = {{2}, {5}}, .answered_cost = cost}, out);
     }
     EXPECT_TRUE(std::ranges::is_sorted(out.to_await, {}, &awaited_call::counter));
     EXPECT_TRUE(std::ranges::is_sorted(out.to_await, {}, &awaited_call::deadline));
@@ -68,6 +69,14 @@ TEST_F(fair_admission_test, a_large_write_counts_as_many_small_ones) {
   for (int i = 0; i < 3; ++i)
     send(21);
   EXPECT_THAT(drain(), testing::ElementsAre(11, 11, 21, 21, 21, 11));
+}
+
+TEST_F(fair_admission_test, a_lost_small_write_does_not_hold_the_room_of_a_large_one) {
+  send(11);
+  send(11, put("a", std::string(100'000, 'x')));
+  core.on(applied{.upto = {{2}, {5}}, .answered_cost = out.to_await.at(1).cost}, out);
+  send(21);
+  EXPECT_EQ(out.to_propose.size(), 3U);
 }
 
 TEST_F(fair_admission_test, a_full_queue_refuses_a_write_of_the_heaviest_client) {
