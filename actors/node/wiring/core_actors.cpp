@@ -455,9 +455,11 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
       caf::anon_send(reader, read::tell_damage{core.comparer});
   }
   caf::anon_send(core.member, std::move(known));
-  core.ticks = {{{core.member}, raft_tick(config)},
-                {{core.service, core.applier, core.leases, core.watches}, request_tick},
-                {{core.pages, core.keeper, core.recipes, core.readers.back()}, slow_tick}};
+  core.ticks = {
+    {{core.member}, raft_tick(config)},
+    {{core.service, core.applier, core.leases, core.watches}, request_tick},
+    {{core.pages, core.keeper, core.recipes, core.readers.back(), *(core.readers.end() - 2)},
+     slow_tick}};
   if (core.comparer)
     core.ticks.back().sinks.push_back(core.comparer);
   core.introduce({probe_edge, core.pages});
