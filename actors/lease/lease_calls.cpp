@@ -228,7 +228,7 @@ void lease_calls::time_to_live(const call_event& event, time_point now, call_out
   }
   auto number = desk_.ask(lease_question::what::time_to_live, {request.id()}, now);
   const auto deadline = std::min(event.deadline, now + limits_.request_timeout);
-  read_call call{event.call, event.method, event.body, deadline, event.sender};
+  read_call call{event.call, event.method, event.body, deadline, event.sender, event.metadata};
   positions_[event.call] = unary_.emplace(number, std::move(call)).first;
   ++waiting_;
 }
