@@ -68,8 +68,12 @@ members_of(const diagnostics_call& call, const cluster_report& report, const loc
 troupepb::ClusterStatus cluster_status(const diagnostics_call& call, const cluster_report& report,
                                        const local_sources& local) {
   using enum diagnostics_call::access;
-  const bool auth_disabled = std::ranges::any_of(
-    report.details, [](const auto& entry) { return entry.second.auth_disabled(); });
+  // A leader that replays its log may not have applied AuthEnable yet.
+  const bool auth_disabled = std::ranges::any_of(report.details, [&](const auto& entry) {
+    const auto leader = report.reports.find(entry.first);
+    return entry.second.auth_disabled() && entry.first.value != report.status.header().member_id()
+           && leader != report.reports.end() && leader->second.applied >= leader->second.commit;
+  });
   troupepb::ClusterStatus cluster;
   *cluster.mutable_header() = report.status.header();
   cluster.set_time(local.time->unix_seconds());
