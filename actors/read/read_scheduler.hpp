@@ -13,8 +13,9 @@
 namespace troupe::read {
 
 struct slice_limits {
-  /// The `scan_meter::work` after which a read is suspended.
-  std::uint64_t slice_work = 256 * mvcc::scan_meter::work_per_key;
+  /// The `scan_meter::work` after which a read is suspended. A page of 500 small keys fits:
+  /// interleaving such pages costs a third more CPU time.
+  std::uint64_t slice_work = 1024 * mvcc::scan_meter::work_per_key;
   /// Reads that have started and not finished. A further one waits until one of them finishes.
   std::size_t max_started = 64;
   std::size_t max_started_per_client = 16;
