@@ -141,7 +141,7 @@ class Server(InChroot):
             self.assertIn("EXAMPLES", self.client("man", program))
             self.assertNotIn(".symtab", run("readelf", "--sections", self.system.path(f"/usr/bin/{program}")))
         self.assertIn("--keys-only", self.client("man", "troupectl", "get"))
-        self.assertEqual(self.completions("troupectl", "t"), ["tree", "txn"])
+        self.assertEqual(self.completions("troupectl", "t"), ["top", "tree", "txn"])
 
         self.system.run("systemctl", "enable", "troupe")
         self.assertEqual(len(list(self.system.path("/etc/systemd").rglob("troupe*"))), 1)

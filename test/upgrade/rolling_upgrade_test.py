@@ -109,7 +109,7 @@ class RollingUpgrade:
     def levels(self):
         return {self.cluster[name].metric(LEVEL) for name in self.upgraded}
 
-    def stage(self, what):
+    def stage(self, what, degraded=False):
         """Keeps the load running on this mix of releases, and checks each member meanwhile."""
         print(what, flush=True)
         self.run.all_serve("after a step")
@@ -132,15 +132,15 @@ class RollingUpgrade:
         self.run.must(len(set(hashes.values())) == 1, f"{what}: hashes differ at revision {revision}: {hashes}")
         if self.old_level > 0:  # the first release does not report its status to its peers
             for name in self.cluster.names:
-                self.status_reports_versions(name)
+                self.status_reports_versions(name, degraded)
 
-    def status_reports_versions(self, name):
+    def status_reports_versions(self, name, degraded):
         mixed = 0 < len(self.upgraded) < len(self.cluster.names)
         command = [self.new_troupectl, f"--endpoints={self.cluster[name].address}", "status"]
 
         def reported():
             done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_SECONDS)
-            return done.returncode == 0 and ("different versions" in done.stdout) == mixed
+            return done.returncode == int(degraded) and ("different versions" in done.stdout) == mixed
 
         self.wait(reported, f"status at {name}")
 
@@ -254,7 +254,7 @@ class RollingUpgrade:
                 return any(REFUSAL in line and f"{added:x}" in line for line in lines)
 
             self.wait(refused, "the leader to log that it refuses the old member")
-            self.stage("an old member tries to join")
+            self.stage("an old member tries to join", degraded=True)
             listed = self.call(leader.name, "Cluster/MemberList", self.api.MemberListRequest())
             names = {each.name for each in self.api.MemberListResponse.FromString(listed).members}
             self.run.must("m4" not in names, "the old member has joined")
