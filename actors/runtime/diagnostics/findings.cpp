@@ -106,7 +106,7 @@ remedy relieve(const ClusterStatus& cluster, const MemberStatus& slow, const std
     if (slow.id() == cluster.leader() && other.id() != slow.id() && !other.learner()
         && is_working(other) && other.fsync_us() <= max_fsync_us && other.lag() <= max_lag)
       return {advice + " Meanwhile, let another member lead:",
-              {fmt::format("troupectl move-leader {:x}", other.id())}};
+              {fmt::format("troupectl move-leader --find-leader {:x}", other.id())}};
   return {advice + " To see whether a client overloads it:", {"troupectl top --once"}};
 }
 

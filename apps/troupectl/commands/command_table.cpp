@@ -31,6 +31,9 @@ std::span<const command> troupectl_commands() {
   constexpr std::string_view by_name =
     "troupectl also accepts the member's name in place of its ID.";
   static const std::vector<flag> defrag_flags{cluster_flags.front(), stopped_member_flag};
+  static const std::vector<flag> move_leader_flags{
+    {"find-leader", flag_kind::boolean, "false",
+     "Contact the leader even if it is not among the endpoints", 0, "", true}};
   static const std::vector<command> table{
     {"put", "[options] <key> <value> (<value> can also be given from stdin)",
      "Puts the given key into the store", put, put_flags,
@@ -199,13 +202,8 @@ std::span<const command> troupectl_commands() {
      "It is built and verified in the directory <snapshot>.part, which needs up to twice the\n"
      "snapshot's size. An interrupted conversion leaves no snapshot; run it again.",
      "", true},
-    {"move-leader",
-     "<transferee-member-id>",
-     "Transfers leadership to another member",
-     move_leader,
-     {},
-     "move-leader 5c76a90ae78bcee7",
-     by_name},
+    {"move-leader", "<transferee-member-id>", "Transfers leadership to another member", move_leader,
+     move_leader_flags, "move-leader 5c76a90ae78bcee7", by_name},
     {"downgrade",
      "<subcommand>",
      "Downgrades an etcd cluster to the previous minor version",

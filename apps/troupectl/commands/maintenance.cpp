@@ -77,7 +77,7 @@ int move_leader(context& it) {
   const auto& endpoints = it.connection().endpoints;
   if (std::ranges::any_of(endpoints, move_if_leader))
     return exit_success;
-  if (!it.how.as_etcdctl() && leader != 0
+  if (!it.how.as_etcdctl() && it.flags().boolean("find-leader") && leader != 0
       && std::ranges::any_of(find_member(it, go::hex(leader)).clienturls(), move_if_leader))
     return exit_success;
   throw command_failed(exit_bad_arguments,

@@ -31,7 +31,7 @@ class Members(CommandCase):
         self.assertIn(f"{added:x} updated", self.ctl("member", "update", "db2", f"--peer-urls={learner.peer_url}")[0])
         self.assertIn(f"{added:x} promoted", self.ctl("member", "promote", "db2")[0])
         self.assertIn(f"to {added:x}", self.ctl("move-leader", "db2")[0])
-        self.assertIn("Leadership transferred", self.ctl("move-leader", "m1")[0])  # through a follower
+        self.assertIn("Leadership transferred", self.ctl("move-leader", "--find-leader", "m1")[0])
         self.assertIn("member not found", self.ctl("member", "remove", "db2", program=self.etcdctl, code=1)[1])
         self.ctl("member", "remove", "db2")
         self.assertNotIn(added, self.members())

@@ -73,7 +73,7 @@ TEST_F(cluster_findings, a_slow_leader_is_moved_to_a_voter_that_keeps_up) {
   change(1, "fsync_us: 60000 recent_fsyncs: 10");
   change(2, "applied_index: 1");
   ASSERT_EQ(kinds(), "slow_disk member_lagging");
-  EXPECT_EQ(cluster.findings(0).commands(0), "troupectl move-leader 3");
+  EXPECT_EQ(cluster.findings(0).commands(0), "troupectl move-leader --find-leader 3");
   EXPECT_FALSE(cluster.degraded());
 }
 
