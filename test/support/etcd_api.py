@@ -15,6 +15,7 @@ as bytes, so that a test can also send what no client library would.
 import importlib
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -29,6 +30,12 @@ import grpc
 SOURCE_ROOT = pathlib.Path(__file__).resolve().parents[2]
 MAX_MESSAGE_BYTES = 64 << 20
 REFLECTION_VERSIONS = ("v1", "v1alpha")
+
+
+def supported_feature_level():
+    """The level that a cluster of this source tree reaches."""
+    header = (SOURCE_ROOT / "messages/feature_level.hpp").read_text()
+    return int(re.search(r"supported_feature_level = (\d+);", header)[1])
 
 
 class EtcdApi:

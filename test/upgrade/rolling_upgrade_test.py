@@ -27,13 +27,13 @@ sys.path[1:1] = [str(TEST / "support"), str(TEST / "faults")]
 import namespaces
 import previous_release
 from cluster import CLIENT_PORT, PEER_PORT, Timing
-from etcd_api import EtcdApi
+from etcd_api import EtcdApi, supported_feature_level
 from fault_run import BrokenPromise, FaultRun, Settings
 from network import HOST
 from server_process import Server, ServerFailed, wait_until
 
 LEVEL = "troupe_cluster_feature_level"
-NEW_LEVEL = 4
+NEW_LEVEL = supported_feature_level()
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth
 STAGE_SECONDS = 4  # of load on each mix of releases; members compare state hashes once a second

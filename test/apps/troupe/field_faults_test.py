@@ -11,7 +11,7 @@ import unittest
 from running_cluster import API, Running, etcdctl, until
 
 from auth_client import Caller  # isort: skip
-from etcd_api import Client  # isort: skip
+from etcd_api import Client, supported_feature_level  # isort: skip
 from server_process import founding  # isort: skip
 
 
@@ -37,7 +37,8 @@ class Faults(Running):
         return client.call(method, request.SerializeToString(), 60.0)
 
     def await_level(self, members):
-        until(lambda: all(each.metric("troupe_cluster_feature_level") == 4 for each in members), "feature level 4")
+        level = supported_feature_level()
+        until(lambda: all(each.metric("troupe_cluster_feature_level") == level for each in members), f"level {level}")
 
     def test_founders_may_name_and_order_their_peers_differently(self):
         members = founding(3, self.program, self.directory)
