@@ -24,7 +24,12 @@ troupe_python_test(faults_lease_reads SCRIPT faults_test.py
   ARGUMENTS ${troupe} --server-flag=--leader-lease-reads --long LABELS long TIMEOUT 1800)
 
 troupe_python_test(faults_peer_links SCRIPT peer_links_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+set(overload SCRIPT overload_test.py ARGUMENTS $<TARGET_FILE:troupe>)
+troupe_python_test(faults_slow_majority ${overload} SlowMajority LABELS long)
+troupe_python_test(faults_slow_links ${overload} SlowLinks WAITS)
+troupe_python_test(faults_watch_across_restart ${overload} Restart WAITS)
 if(NOT TROUPE_SANITIZE)
+  troupe_python_test(faults_lagging_follower ${overload} SlowLog ${preload} LABELS long)
   troupe_python_test(faults_partial SCRIPT partial_faults_test.py
     ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:unsynced> $<TARGET_FILE:check_history>
       hung_log hung_store slow_log slow_store no_egress no_ingress pause lost_volume
