@@ -27,6 +27,9 @@ troupe_python_test(live_migration_short SCRIPT live_migration
   ARGUMENTS ${programs} ${on_disk} --troupectl $<TARGET_FILE:troupectl> --gib 0.02 --members 3 LABELS long)
 troupe_python_test(listing_short SCRIPT listing ARGUMENTS ${programs} --keys 20000 --calls 2 LABELS long)
 troupe_python_test(fair_service_short SCRIPT fair_service ARGUMENTS ${programs} --keys 2000 --seconds 1 LABELS long)
+troupe_python_test(overload_short SCRIPT overload
+  ARGUMENTS ${programs} --factors 2 --seconds 4 --keys 10000 500 --chart ${CMAKE_CURRENT_BINARY_DIR}/overload.svg
+  LABELS long)
 troupe_python_test(backup_bench_short SCRIPT backup
   ARGUMENTS ${programs} --ctl $<TARGET_FILE:troupectl> ${on_disk} --sizes 0.01 --puts 20000 --rounds 1 LABELS long)
 troupe_python_test(idle_short SCRIPT idle ARGUMENTS ${programs} --seconds 2 --connections 500 --calls 2000 LABELS long)

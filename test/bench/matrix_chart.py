@@ -29,6 +29,13 @@ def rectangle(x: float, y: float, width: float, height: float, style: str) -> st
     return f'<rect x="{x:.1f}" y="{y:.1f}" width="{width:.1f}" height="{height:.1f}" class="{style}"/>'
 
 
+def document(title: str, width: int, height: int, parts: list[str], style: str = "") -> str:
+    size = f'width="{width}" height="{height}" viewBox="0 0 {width} {height}"'
+    head = [f'<svg xmlns="http://www.w3.org/2000/svg" {size} role="img">', f"<title>{escape(title)}</title>"]
+    page = rectangle(0, 0, width, height, "page")
+    return "\n".join([*head, f"<style>{STYLE}{style}</style>", page, *parts, "</svg>\n"])
+
+
 def svg(results: Results) -> str:
     """All panels share one logarithmic scale. A bar starts at parity and points right if the first server is better."""
     rows = list(results["rows"].values())
@@ -43,7 +50,6 @@ def svg(results: Results) -> str:
     legend = f"A bar to the right of the line: {ours['name']} is better. To the left: worse. Logarithmic scale."
 
     parts = [
-        rectangle(0, 0, width, bottom + MARGIN, "page"),
         text(MARGIN, 24, title, style="heading"),
         text(MARGIN, 44, legend, style="note"),
     ]
@@ -62,6 +68,4 @@ def svg(results: Results) -> str:
                 length = sign * math.log2(value) * pixels
                 parts.append(rectangle(parity + min(length, 0), y + (LINE - BAR) / 2, abs(length), BAR, "bar"))
         parts.append(f'<line x1="{parity:.1f}" y1="{TOP}" x2="{parity:.1f}" y2="{bottom}" class="axis"/>')
-    size = f'width="{width}" height="{bottom + MARGIN}" viewBox="0 0 {width} {bottom + MARGIN}"'
-    head = [f'<svg xmlns="http://www.w3.org/2000/svg" {size} role="img">', f"<title>{escape(title)}</title>"]
-    return "\n".join([*head, f"<style>{STYLE}</style>", *parts, "</svg>\n"])
+    return document(title, width, bottom + MARGIN, parts)

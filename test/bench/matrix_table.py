@@ -10,8 +10,6 @@ from typing import Any
 
 Results = dict[str, Any]
 
-BEGIN = "<!-- compare_etcd: begin -->"
-END = "<!-- compare_etcd: end -->"
 NONE = "–"
 # Latencies that only some rows have.
 DETAILS = {
@@ -142,11 +140,12 @@ def markdown(results: Results, chart: str | None = None) -> str:
     return "\n\n".join([*parts, speed_table(results), cost_table(results), *detail_tables(results)])
 
 
-def replace_marked(page: str, text: str) -> str:
-    """Returns the page with `text` between its two markers. Raises ValueError if they are missing."""
-    if page.count(BEGIN) != 1 or page.count(END) != 1 or page.index(END) < page.index(BEGIN):
-        raise ValueError(f"the page needs one line {BEGIN} and after it one line {END}")
-    return f"{page[: page.index(BEGIN)]}{BEGIN}\n\n{text}\n\n{page[page.index(END) :]}"
+def replace_marked(page: str, text: str, script: str = "compare_etcd") -> str:
+    """Returns the page with `text` between the script's two markers. Raises ValueError if they are missing."""
+    begin, end = f"<!-- {script}: begin -->", f"<!-- {script}: end -->"
+    if page.count(begin) != 1 or page.count(end) != 1 or page.index(end) < page.index(begin):
+        raise ValueError(f"the page needs one line {begin} and after it one line {end}")
+    return f"{page[: page.index(begin)]}{begin}\n\n{text}\n\n{page[page.index(end) :]}"
 
 
 def over_cpu_limit(results: Results, percent: float) -> list[str]:

@@ -14,6 +14,7 @@ import matrix_table
 import measure
 from process_usage import usage_of
 
+BEGIN, END = "<!-- compare_etcd: begin -->", "<!-- compare_etcd: end -->"
 SCRIPT = pathlib.Path(__file__).with_name("compare_etcd")
 
 
@@ -42,7 +43,7 @@ class SavedResults(unittest.TestCase):
         self.docs.mkdir()
         self.readme = self.docs.parent / "README.md"
         self.page = self.docs / "performance.md"
-        self.original = f"before\n{matrix_table.BEGIN}\nstale\n{matrix_table.END}\nafter\n"
+        self.original = f"before\n{BEGIN}\nstale\n{END}\nafter\n"
         self.page.write_text(self.original)
         self.readme.write_text(self.original)
 
@@ -102,7 +103,7 @@ class SavedResults(unittest.TestCase):
         self.assertIn("no row matches 'putt'", self.report(results(), "putt", status=2))
         self.assertIn("cannot read results", self.report([], status=2))
         self.page.write_text("no markers\n")
-        self.assertIn(matrix_table.BEGIN, self.report(results(), "--publish", self.docs, status=2))
+        self.assertIn(BEGIN, self.report(results(), "--publish", self.docs, status=2))
 
     def test_chart_draws_a_loss_as_long_as_an_equal_gain(self):
         self.report(results(), "put-1", "get-1", "--chart", self.docs / "chart.svg")

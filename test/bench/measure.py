@@ -5,7 +5,9 @@ tables.
 import argparse
 import contextlib
 import json
+import os
 import pathlib
+import re
 import shlex
 import shutil
 import subprocess
@@ -27,6 +29,10 @@ HOLD_SECONDS = 3600  # longer than anything that watchers are held for
 
 class LoadFailed(Exception):
     """The load generator reported failed calls or broke off."""
+
+
+class UsageError(Exception):
+    """The command line or a file that it names is wrong."""
 
 
 class Cost(NamedTuple):
@@ -140,6 +146,37 @@ def parser(description):
         help="parent of all data directories (default: the system's directory for temporary files)",
     )
     return result
+
+
+def absolute(command: str) -> str:
+    """Resolves the program of a command line, because servers start in directories of their own."""
+    program, *flags = shlex.split(command) or [""]
+    found = shutil.which(program)
+    if not found:
+        raise UsageError(f"cannot find the program '{program}'")
+    return shlex.join([os.path.abspath(found), *flags])
+
+
+def version(command: str) -> str:
+    """Returns the server's release or commit, followed by the flags of `command`."""
+    program, *flags = shlex.split(command)
+    done = subprocess.run([program, "--version"], capture_output=True, text=True)
+    fields = dict(re.findall(r"(?m)^(.+?): (.+)$", done.stdout))
+    if "Troupe Version" in fields:
+        return " ".join(["Troupe at commit", fields["Git SHA"], *flags])
+    if "etcd Version" in fields:
+        return " ".join(["etcd", fields["etcd Version"], *flags])
+    raise UsageError(f"{program} --version printed no version: {done.stderr.strip()}")
+
+
+def machine(directory: str | None) -> str:
+    model = re.search(r"(?m)^model name\s*: (.+)$", pathlib.Path("/proc/cpuinfo").read_text())
+    line = ["df", "--output=fstype", directory or tempfile.gettempdir()]
+    file_system = subprocess.run(line, capture_output=True, text=True).stdout.split()[1:]
+    if not file_system:
+        raise UsageError(f"cannot find the directory {line[-1]}")
+    cores = len(os.sched_getaffinity(0))
+    return f"{cores} cores of {model[1] if model else os.uname().machine}, data on {file_system[0]}"
 
 
 def resident_mib(server):
