@@ -120,7 +120,7 @@ std::vector<rpc_answer> read_core::go_on(open_backups::iterator backup, bool can
 
 std::vector<rpc_answer> read_core::on_tick(time_point now) {
   spare_buffers_.clear();
-  std::vector<rpc_answer> given_up;
+  auto given_up = end_overdue_streams(now);
   std::erase_if(backups_, [&](const auto& open) {
     if (!open.second.stream || now - open.second.last_taken < backup_patience)
       return false;

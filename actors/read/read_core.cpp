@@ -80,7 +80,7 @@ read_core::read_core(const mvcc::store& store, const storage::engine& engine,
 void read_core::on(const read_batch& batch, const clock& time, const sender& send) {
   raft_ = batch.raft;
   applied_ = batch.applied;
-  auto source = take_snapshot();
+  const auto source = take_snapshot();
   meter_->reads.batch_reads.observe(batch.calls.size());
   std::vector<rpc_answer> answers;
   answers.reserve(batch.calls.size());
@@ -102,7 +102,7 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
       queue_read(call, time);
       continue;
     }
-    auto answer = is_backup ? start_backup(call, time) : answer_newest(call, source);
+    auto answer = is_backup ? start_backup(call, time) : answer_and_count(call, source);
     bytes += answer.message.size();
     add_answer(std::move(answer), answers);
     if (bytes >= portion_bytes) {
@@ -140,8 +140,8 @@ std::optional<rpc_answer> read_core::answer_from_memory(const read_call& call,
   raft_ = raft;
   const auto snapshot = take_snapshot();
   parse(range_request_, call.body);
-  // Every failure is left to a reader: it writes the audit record of a denial, retries after a
-  // compaction and reports corruption.
+  // Every failure is left to a reader: it writes the audit record of a denial, and reports
+  // corruption.
   if (auth::check_request(*auth_, caller_of(call.sender), range_request_) != errc::none)
     return std::nullopt;
   range_response_.Clear();
@@ -181,27 +181,31 @@ void read_core::continue_stream(call_id call, std::vector<rpc_answer>& answers) 
   const auto found = streams_.find(call);
   if (found == streams_.end())
     return;
-  auto& [request, stream] = found->second;
   const auto before = scanned_->keys;
-  answers.push_back(next_part(call, stream));
-  count_scanned(request, before);
+  answers.push_back(next_part(call, found->second.stream));
+  count_scanned(found->second.request, before);
   if (answers.back().ends)
     streams_.erase(found);
 }
 
-rpc_answer read_core::answer_newest(const read_call& call,
-                                    std::shared_ptr<const mvcc::snapshot>& source) {
+std::vector<rpc_answer> read_core::end_overdue_streams(time_point now) {
+  const auto compacted = store_.snapshot()->compacted();
+  std::vector<rpc_answer> ended;
+  for (auto& [call, open] : streams_) {
+    if (open.revision < compacted && !open.compacted_at)
+      open.compacted_at = now;
+    if (open.compacted_at && now - *open.compacted_at >= max_compaction_delay)
+      ended.push_back(refuse_with(call, errc::timeout));
+  }
+  for (const auto& each : ended)
+    end_call(each.call);
+  return ended;
+}
+
+rpc_answer read_core::answer_and_count(const read_call& call,
+                                       const std::shared_ptr<const mvcc::snapshot>& source) {
   const auto before = scanned_->keys;
   auto result = answer(call, source);
-  for (int again = 0; again < 3 && result.error == errc::compacted; ++again) {
-    auto newer = take_snapshot();
-    // The floor stands where it stood: the call itself names what is gone.
-    if (newer->compacted() == source->compacted())
-      break;
-    // Frequent compactions could interrupt a long list through the cache every time.
-    source = again == 0 ? std::move(newer) : newer->with(mvcc::scan_mode::uncached);
-    result = answer(call, source);
-  }
   if (!left_) // else the next reader starts over
     count_scanned(call, before);
   return result;
@@ -388,10 +392,11 @@ rpc_answer read_core::open_stream(const read_call& call,
     return deny(call, denial);
   if (!needs_values(range_request_))
     source = source->with(mvcc::scan_mode::keys_only);
+  const auto revision = source->revision();
   range_stream stream{std::move(source), range_request_, stream_part_bytes};
   auto first = next_part(call.call, stream);
   if (!first.ends)
-    streams_.try_emplace(call.call, call, std::move(stream));
+    streams_.emplace(call.call, open_range{call, std::move(stream), revision});
   return first;
 }
 

@@ -63,6 +63,8 @@ public:
   static constexpr std::size_t max_cached_read_bytes = 32 << 10;
   /// Streams that may be open; each pins a snapshot. One more is refused.
   static constexpr std::size_t max_streams = 1024;
+  /// A stream that has kept compacted history on disk for so long ends with errc::timeout.
+  static constexpr std::chrono::minutes max_compaction_delay{5};
   /// Backups that may be under way; each holds back what compactions would remove.
   static constexpr std::size_t max_backups = 16;
   /// A backup whose client takes nothing for so long is given up.
@@ -156,7 +158,8 @@ public:
     return hashes_.found_damage() || std::exchange(backup_found_damage_, false);
   }
 
-  /// Ends the backups whose clients do not read, and frees spare buffers.
+  /// Ends the backups whose clients do not read and the streams that exceed
+  /// `max_compaction_delay`, and frees spare buffers.
   std::vector<rpc_answer> on_tick(time_point now);
 
 private:
@@ -171,6 +174,15 @@ private:
   };
 
   using open_backups = std::map<call_id, open_backup>;
+
+  struct open_range {
+    read_call request;
+    range_stream stream;
+    /// The revision that the stream's snapshot keeps readable.
+    std::int64_t revision = 0;
+    /// The first tick that found that revision compacted.
+    std::optional<time_point> compacted_at = {};
+  };
 
   struct range_buffers {
     etcdserverpb::RangeRequest request;
@@ -187,9 +199,12 @@ private:
   /// Appends the next part of a stream, if the stream still exists.
   void continue_stream(call_id call, std::vector<rpc_answer>& answers);
 
-  /// A snapshot does not hold on to its history: where a compaction took it away meanwhile, the
-  /// call and those after it are answered from a newer one.
-  rpc_answer answer_newest(const read_call& call, std::shared_ptr<const mvcc::snapshot>& source);
+  /// Ends the streams that exceed `max_compaction_delay`, and returns their responses.
+  std::vector<rpc_answer> end_overdue_streams(time_point now);
+
+  /// Calls `answer`, and counts the keys that it scans as the load of the call.
+  rpc_answer answer_and_count(const read_call& call,
+                              const std::shared_ptr<const mvcc::snapshot>& source);
   rpc_answer answer(const read_call& call, const std::shared_ptr<const mvcc::snapshot>& source);
   rpc_answer range(const read_call& call, const mvcc::snapshot& source);
   /// Counts the range in `range_request_` and replies with its result.
@@ -261,7 +276,7 @@ private:
   std::unique_ptr<mvcc::scan_meter> scanned_ = std::make_unique<mvcc::scan_meter>();
   raft_status raft_;
   log_index applied_;
-  std::map<call_id, std::pair<read_call, range_stream>> streams_;
+  std::map<call_id, open_range> streams_;
   open_backups backups_;
   converter convert_;
   bool backup_found_damage_ = false;

@@ -33,8 +33,7 @@ rpc_answer read_core::run_read(const read_call& call, const clock& time) try {
   if (call.deadline <= time.now())
     return refuse_with(call.call, errc::deadline_exceeded);
   is_expired_ = [&] { return call.has_client_deadline && call.deadline <= time.now(); };
-  auto source = take_snapshot();
-  auto answer = answer_newest(call, source);
+  auto answer = answer_and_count(call, take_snapshot());
   if (left_)
     cancellable_.erase(call.call);
   return answer;

@@ -71,8 +71,7 @@ errc committed::scan(const key_range& range, std::int64_t at, scan_fields fields
   }
   if (at < engine_.floor())
     return errc::compacted;
-  range_scan read{view_, ranges_, at, fields, show, meter_};
-  return mode_ == scan_mode::uncached ? read.run_uncached(range) : read.run(range);
+  return range_scan{view_, ranges_, at, fields, show, meter_}.run(range);
 }
 
 errc committed::visit_keys(const key_range& range, std::int64_t at,

@@ -21,8 +21,7 @@ public:
 
   /// See `snapshot::with`.
   void set_mode(scan_mode mode) {
-    if (mode_ != scan_mode::uncached)
-      mode_ = mode;
+    mode_ = mode;
   }
 
   void set_meter(scan_meter* meter) {

@@ -12,17 +12,16 @@ namespace troupe::mvcc {
 
 /// How a snapshot reads ranges.
 enum class scan_mode : std::uint8_t {
-  /// Through the `range_cache`. A visit can fail with errc::compacted after it has shown some keys.
+  /// Keys and values, through the `range_cache`.
   cached,
   /// The same, but `visit` may show empty values, which saves reading them.
-  keys_only,
-  /// From the engine alone. A visit that has shown a key completes despite any compaction.
-  uncached
+  keys_only
 };
 
 /// What was committed when it was made: revision() and compacted() stay as they are, whatever is
-/// written meanwhile. For one thread at a time; must end before its store. It holds no resources:
-/// if history that it could read is removed while it is used, reads answer errc::compacted.
+/// written meanwhile. For one thread at a time; must end before its store. It keeps revision()
+/// readable despite later compactions, so it must not live for long. A read of an older revision
+/// that is removed meanwhile fails with errc::compacted, possibly after it has shown some keys.
 class snapshot : public source {
 public:
   /// As `get`, but from memory only: it never waits for the disk. @returns none if only `get` can
@@ -31,7 +30,7 @@ public:
                                          std::size_t max_bytes,
                                          std::optional<key_value>& found) const = 0;
 
-  /// Returns a copy that reads ranges in `mode`. A copy of an uncached snapshot stays uncached.
+  /// Returns a copy that reads ranges in `mode`.
   virtual std::unique_ptr<snapshot> with(scan_mode mode) const = 0;
 
   /// Changes below it may be gone, and are for good soon: at least compacted(), and above it once a

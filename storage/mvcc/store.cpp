@@ -8,12 +8,12 @@
 #include "storage/mvcc/obsolete_versions.hpp"
 #include "storage/mvcc/open_batch.hpp"
 #include "storage/mvcc/record.hpp"
+#include "storage/mvcc/revision_holds.hpp"
 #include "storage/mvcc/store_summary.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <mutex>
-#include <set>
 #include <utility>
 
 namespace troupe::mvcc {
@@ -118,22 +118,7 @@ public:
 
   std::mutex refining;
 
-  /// The engine's floor is raised, and histories are pinned, one at a time.
-  std::mutex pinning;
-  /// Under `pinning`: the floors of what is pinned.
-  std::multiset<std::int64_t> pins;
-
-  /// How far the engine's floor may rise on the way to `floor`. @pre `pinning` is held.
-  std::int64_t removable(std::int64_t floor) const {
-    return pins.empty() ? floor : std::min(floor, *pins.begin());
-  }
-
-  /// As far as what is pinned allows. @returns the engine's floor from then on.
-  std::int64_t raise_floor(std::int64_t wanted) {
-    const std::lock_guard lock{pinning};
-    engine.raise_floor(removable(wanted));
-    return engine.floor();
-  }
+  revision_holds holds;
 
   // @pre `removing` is held.
   void measure_obsolete_at_open();
@@ -238,13 +223,13 @@ private:
 
 class store::reader final : public mvcc::snapshot {
 public:
-  reader(const state& of, scan_meter* meter)
-      : of_(of), below_(of.below), compacted_(of.compacted), revision_(of.revision) {
+  reader(state& of, scan_meter* meter)
+      : of_(of), below_(of.below), compacted_(of.compacted), hold_(of.holds, of.revision) {
     below_.set_meter(meter);
   }
 
   std::int64_t revision() const override {
-    return revision_;
+    return hold_.revision();
   }
 
   std::int64_t compacted() const override {
@@ -285,7 +270,7 @@ public:
 
   errc visit_events(std::int64_t first, std::int64_t last,
                     const std::function<bool(event&&)>& show) const override {
-    ensure(first > 0 && last <= revision_, "requested events are within revisions 1 to current");
+    ensure(first > 0 && last <= revision(), "requested events are within revisions 1 to current");
     if (first > last)
       return errc::none;
     const std::int64_t floor = of_.events_floor;
@@ -351,29 +336,18 @@ private:
   committed below_;
   // In this order: the floor is read before the revision.
   const std::int64_t compacted_;
-  const std::int64_t revision_;
+  const revision_holds::hold hold_;
 };
 
 class store::pin_holder final : public mvcc::pinned {
 public:
-  explicit pin_holder(store::state& of) : of_(of) {
-    const std::lock_guard lock{of_.pinning};
-    view_ = of_.engine.snapshot();
-    state_ = read_state(*view_);
+  explicit pin_holder(store::state& of)
+      : hold_(of.holds, of.compacted), view_(of.engine.snapshot()), state_(read_state(*view_)) {
     // Every commit stores a digest, so a state without one is still the state that was opened.
     if (!state_.digest)
-      state_.digest = of_.opened.digest;
-    ensure(std::max<std::int64_t>(state_.compacted, 0) >= of_.engine.floor(),
+      state_.digest = of.opened.digest;
+    ensure(std::max<std::int64_t>(state_.compacted, 0) >= of.engine.floor(),
            "the engine's compaction revision <= the store's");
-    place_ = of_.pins.insert(state_.compacted);
-  }
-
-  pin_holder(const pin_holder&) = delete;
-  pin_holder& operator=(const pin_holder&) = delete;
-
-  ~pin_holder() override {
-    const std::lock_guard lock{of_.pinning};
-    of_.pins.erase(place_);
   }
 
   const store_state& state() const override {
@@ -385,10 +359,9 @@ public:
   }
 
 private:
-  store::state& of_;
+  const revision_holds::hold hold_;
   std::unique_ptr<storage::read_view> view_;
   store_state state_;
-  std::multiset<std::int64_t>::iterator place_;
 };
 
 store::store(storage::engine& engine, store_options options)
@@ -507,8 +480,7 @@ void store::flush() {
 }
 
 bool store::history_to_remove() const {
-  const std::lock_guard lock{state_->pinning};
-  return state_->removable(state_->compacted) > state_->engine.floor();
+  return state_->holds.limit(state_->compacted) > state_->engine.floor();
 }
 
 history_removal store::remove_history(bool all, std::uint64_t max_rewrite_ratio) {
@@ -530,7 +502,10 @@ history_removal store::state::remove_history(bool all, std::uint64_t max_rewrite
   engine.flush();
   const auto record = engine.durable(state_key);
   history_removal result;
-  result.floor = raise_floor(record ? decode_state(*record).compacted : 0);
+  // A batch can become durable before the applier has published it.
+  engine.raise_floor(
+    holds.limit(std::min(record ? decode_state(*record).compacted : 0, compacted.load())));
+  result.floor = engine.floor();
   result.released = obsolete.take_through(result.floor);
   reclaimable += result.released;
   result.rewritten = all || worth_rewriting(max_rewrite_ratio);

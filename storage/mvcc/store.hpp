@@ -164,14 +164,14 @@ public:
   entry_id checkpoint(const std::filesystem::path& directory) const;
 
   /// Whether history below the floor waits to be removed and may be; true at once after a crash
-  /// that came between the two, and again when a `pinned` that held on to some has ended.
+  /// that came between the two, and again when a snapshot or `pinned` that held some has ended.
   bool history_to_remove() const;
 
   /// Removes history below the floor from the engine. Blocks for long; readers and the applier
   /// continue. Removing obsolete versions rewrites all of `data`, so that is done only if `all`, or
   /// if it rewrites at most `max_rewrite_ratio` bytes per reclaimed byte. The engine's floor never
-  /// passes a pinned floor or the floor that survives a crash, so replayed entries read what they
-  /// read the first time.
+  /// passes a snapshot's revision or a pinned floor. Nor does it pass the floor that survives a
+  /// crash, so replayed entries read what they read the first time.
   history_removal remove_history(bool all, std::uint64_t max_rewrite_ratio = 4);
 
   /// As `remove_history(true)`, but rewrites `data` even if the floor has not moved.

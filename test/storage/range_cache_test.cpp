@@ -42,9 +42,14 @@ public:
     open();
   }
 
-  /// Thread-safe. Calls `between` after each key of the cached scan.
+  /// Thread-safe. Calls `between` after each key of the cached scan, and in its pauses.
   void compare(std::mt19937_64& random, const std::function<void()>& between) const {
-    const auto view = store_->snapshot();
+    scan_meter meter{.pause_at = 1};
+    meter.pause = [&] {
+      meter.pause_at = meter.work() + 1 + (random() % (8 * scan_meter::work_per_key));
+      between();
+    };
+    const auto view = store_->snapshot(&meter);
     const auto lag = static_cast<std::int64_t>(random() % (1U << (random() % 4 * 2)));
     const auto at = std::max({view->revision() - lag, view->compacted(), std::int64_t{1}});
     const key_range range{key(random),
@@ -68,11 +73,14 @@ public:
       shown.push_back(hash(kv));
       return shown.size() < limit;
     };
+    range_cache unused{2000, 1, 0};
     for (const auto error :
-         {view->with(scan_mode::uncached)->visit(range, at, expect),
+         {range_scan{engine_->latest(), unused, at, scan_fields::all, expect, nullptr}.run_uncached(
+            range),
           view->with(mode)->visit(range, at, show), view->count(range, at, count)})
       if (error != errc::none) {
-        EXPECT_TRUE(error == errc::compacted && at < engine_->floor()) << "seed " << seed_;
+        EXPECT_TRUE(error == errc::compacted && at < engine_->floor() && at < view->revision())
+          << "seed " << seed_;
         return;
       }
     EXPECT_EQ(count, std::ssize(expected)) << "seed " << seed_;
@@ -173,10 +181,10 @@ protected:
     kv.commit({{1}, {1}});
   }
 
-  errc visit_during_compaction(const snapshot& view) {
-    return view.visit(all, view.revision(), [&](const key_value_view&) {
+  errc visit_during_compaction(std::int64_t at) {
+    return kv.snapshot()->visit(all, at, [&](const key_value_view&) {
       kv.begin()->put("c", "later", {}, false);
-      kv.compact(kv.revision());
+      kv.compact(kv.revision() - 1);
       kv.commit({{1}, {1}});
       kv.remove_history(true);
       return true;
@@ -189,12 +197,10 @@ protected:
   store kv{engine, {.range_page_keys = 1}};
 };
 
-TEST_F(cached_range, compaction_interrupts_only_a_cached_scan) {
+TEST_F(cached_range, compaction_interrupts_only_a_scan_of_an_older_revision) {
   kv.snapshot()->visit(all, 4, ignore);
-  EXPECT_EQ(visit_during_compaction(*kv.snapshot()), errc::compacted);
-  EXPECT_EQ(
-    visit_during_compaction(*kv.snapshot()->with(scan_mode::uncached)->with(scan_mode::keys_only)),
-    errc::none);
+  EXPECT_EQ(visit_during_compaction(4), errc::none);
+  EXPECT_EQ(visit_during_compaction(kv.revision() - 1), errc::compacted);
 }
 
 TEST_F(cached_range, key_that_the_engine_lost_is_reported_as_corruption) {

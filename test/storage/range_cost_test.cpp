@@ -226,7 +226,9 @@ TEST_P(range_cost, transaction_steps_over_a_deleted_key_once) {
   put('m', 0, 1001);
   erase('m', 0, 1000);
   run_background_work();
-  const auto one_scan = list(under('m'), 0, 0, scan_mode::uncached);
+  const auto one_scan = engine_steps([&] {
+    engine->latest().visit_versions("m", "n", kv->revision(), [](auto, auto) { return true; });
+  });
   std::string reads;
   std::string deletes;
   for (int i = 100; i < 130; ++i) {

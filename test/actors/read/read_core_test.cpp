@@ -50,8 +50,7 @@ struct read_core_test : testing::Test {
   }
 
   /// Lets `between` happen after each portion.
-  void read(
-    std::vector<read_call> calls, const std::function<void()>& between = [] {}) {
+  void read(std::vector<read_call> calls, const std::function<void()>& between = [] {}) {
     core.on(read_batch{std::move(calls), {.term = {4}}, {index}}, time,
             [&](std::vector<rpc_answer>&& answers) {
               portions.push_back(std::move(answers));
@@ -293,33 +292,47 @@ TEST_F(read_core_test, time_runs_out_while_a_batch_is_read) {
   EXPECT_EQ(answers().back(), "deadline exceeded");
 }
 
-TEST_F(read_core_test, newest_is_read_anew_when_a_compaction_takes_the_snapshot_away) {
+TEST_F(read_core_test, a_compaction_during_a_batch_removes_only_older_revisions) {
   put("a", large);
   put("b", "old");
-  bool done = false;
-  read({get("a"), get("a"), get("b")}, [&] {
-    if (std::exchange(done, true))
-      return;
+  read({get("a"), get("a"), get("a", 2), get("b")}, [&] {
     put("b", "newer");
-    put("b", "newest");
     compact();
   });
-  EXPECT_THAT(answers(), ElementsAre("xxxxx @3", "xxxxx @3", "newes @5"))
-    << "without the second look it would be refused, though it asks for what is there";
+  EXPECT_THAT(answers(), ElementsAre("xxxxx @3", "xxxxx @3", "compacted", "old @3"));
 }
 
-TEST_F(read_core_test, what_a_call_itself_names_stays_compacted) {
-  put("a", large);
-  put("b", "old");
-  bool done = false;
-  read({get("a"), get("a"), get("b", 3), get("b")}, [&] {
-    if (std::exchange(done, true))
-      return;
-    put("b", "newer");
-    put("b", "newest");
+struct stream_compaction_test : read_core_test {
+  /// Opens a stream of three parts, and compacts its revision.
+  stream_compaction_test() {
+    for (const auto* key : {"a", "b", "c"})
+      put(key, large);
+    const auto request = test::parse<etcdserverpb::RangeRequest>("key: 'a' range_end: 'z'");
+    read({{.method = rpc_method::kv_range_stream, .body = blob{request.SerializeAsString()}}});
+    put("c", "newer");
     compact();
-  });
-  EXPECT_THAT(answers(), ElementsAre("xxxxx @3", "xxxxx @3", "compacted", "newes @5"));
+  }
+
+  rpc_answer next_part() {
+    return core.on(read_stream_event{}, now).at(0);
+  }
+};
+
+TEST_F(stream_compaction_test, a_stream_completes_at_its_revision) {
+  EXPECT_EQ(next_part().error, errc::none);
+  const auto last = next_part();
+  EXPECT_TRUE(last.ends);
+  EXPECT_GT(last.message.size(), large.size());
+  EXPECT_TRUE(store.history_to_remove());
+}
+
+TEST_F(stream_compaction_test, a_stream_delays_the_removal_of_history_for_a_limited_time) {
+  EXPECT_TRUE(core.on_tick(now).empty());
+  EXPECT_EQ(next_part().error, errc::none);
+  EXPECT_TRUE(core.on_tick(now + 4min).empty());
+  EXPECT_FALSE(store.history_to_remove());
+  EXPECT_EQ(core.on_tick(now + 5min).at(0).error, errc::timeout);
+  EXPECT_TRUE(store.history_to_remove());
 }
 
 TEST_F(read_core_test, snapshot_of_before_is_good_while_nothing_is_taken_away) {
