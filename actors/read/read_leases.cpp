@@ -9,6 +9,10 @@
 #include "storage/requests/answer_room.hpp"
 #include "storage/requests/request_parser.hpp"
 
+#include <optional>
+#include <string>
+#include <utility>
+
 namespace troupe::read {
 
 namespace {
@@ -40,13 +44,19 @@ rpc_answer read_core::attached_keys(const read_call& call, const mvcc::snapshot&
     return deny(call, denial);
   const auto attached = mvcc::attachments_of({response.id()});
   answer_room room{limits_.response_bytes};
-  view->visit(storage::family::lease, attached.begin, attached.end,
-              [&](std::string_view attachment, std::string_view) {
-                const auto key = mvcc::attached_key(attachment);
-                scanned_->add(key.size());
-                response.add_keys(std::string{key});
-                return room.take(key.size());
-              });
+  std::optional<std::string> rest;
+  const auto add = [&](std::string_view attachment, std::string_view) {
+    if (scanned_->is_pause_due()) {
+      rest = attachment;
+      return false;
+    }
+    const auto key = mvcc::attached_key(attachment);
+    scanned_->count(key.size());
+    response.add_keys(std::string{key});
+    return room.take(key.size());
+  };
+  for (rest = attached.begin; rest; scanned_->pause_if_due())
+    view->visit(storage::family::lease, *std::exchange(rest, std::nullopt), attached.end, add);
   fill(*response.mutable_header());
   response.mutable_header()->set_revision(source.revision());
   return reply_within_limit(call.call, room.empty() ? errc::message_too_large : errc::none,

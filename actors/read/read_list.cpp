@@ -50,7 +50,7 @@ rpc_answer read_core::usage(const read_call& call, const mvcc::snapshot& source)
   const auto& granted = auth_->permissions_of(sender);
   const auth::range_set all_keys{std::vector<mvcc::key_range>(1)};
   auto response =
-    measure_usage(engine_.latest(), source.compacted(),
+    measure_usage(*engine_.snapshot(), source.compacted(),
                   granted.unrestricted ? all_keys : granted.readable, request, *scanned_);
   if (granted.unrestricted)
     *response.mutable_database() = database_usage(engine_.sizes(), identity_.quota_bytes);

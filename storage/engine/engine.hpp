@@ -99,7 +99,8 @@ public:
 
   /// @param at the revision of the version; may be 0 if that is at or below the floor.
   /// @param value none for a deletion.
-  using version_visitor = std::function<void(std::string_view key, std::int64_t at,
+  /// @returns false to end the scan.
+  using version_visitor = std::function<bool(std::string_view key, std::int64_t at,
                                              std::optional<std::string_view> value)>;
 
   /// Scans [begin, end) of `data`: the keys ascending, and the versions of each key from the newest

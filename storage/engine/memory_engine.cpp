@@ -162,7 +162,8 @@ public:
     for (const auto& [key, versions] : s.content->data)
       if (key >= begin && (!end || key < *end))
         for (auto version = versions.rbegin(); version != versions.rend(); ++version)
-          visitor(key, version->first, version->second);
+          if (!visitor(key, version->first, version->second))
+            return;
   }
 
   bool get(family where, std::string_view key, std::string& value) const override {

@@ -181,11 +181,11 @@ void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std:
          const auto stamped = internal.substr(0, key.size() + sizeof stamp);
          const auto type = internal[stamped.size()];
          // Of two writes at one revision the later comes first.
-         if (!key.empty() && stamped != previous)
-           visitor(key, static_cast<std::int64_t>(stamp / db_.per_revision),
-                   type == 1 || type == 17 ? std::optional{value} : std::nullopt);
+         if (key.empty() || stamped == previous)
+           return true;
          previous = stamped;
-         return true;
+         return visitor(key, static_cast<std::int64_t>(stamp / db_.per_revision),
+                        type == 1 || type == 17 ? std::optional{value} : std::nullopt);
        });
 }
 

@@ -95,6 +95,7 @@ private:
           meter_.update(done += key.size() + version->size());
         }
         previous = key;
+        return true;
       });
     require(live_hash == keys_hash_, "the current keys");
     require(all_hash == versions_hash_, "a past version of a key");

@@ -1,5 +1,6 @@
 #include "storage/mvcc/range_scan.hpp"
 
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -48,11 +49,20 @@ errc range_scan::show_cached() {
            || (key.head.mod_revision <= at_ && (fields_ != scan_fields::all || key.has_value()));
   };
   auto next = part_.keys.begin();
+  const auto has_complete = [&] {
+    return !stopped_ && next != part_.keys.end() && is_complete(*next);
+  };
   const auto show_complete = [&] {
-    for (; !stopped_ && next != part_.keys.end() && is_complete(*next); ++next)
+    for (; has_complete() && !is_pause_due(); ++next)
       show(next->view());
   };
-  show_complete();
+  const auto show_complete_and_pause = [&] {
+    do {
+      show_complete();
+      pause_if_due();
+    } while (has_complete());
+  };
+  show_complete_and_pause();
   if (stopped_)
     return errc::none;
   std::vector<std::string_view> incomplete;
@@ -66,24 +76,28 @@ errc range_scan::show_cached() {
 
   storage::version_totals fetched;
   std::vector<cached_key> wanted;
-  const auto result = view_.visit_known(
-    incomplete, at_, part_.fill_engine_cache, [&](std::string_view key, std::string_view record) {
-      const auto kv = decode_version(key, record);
-      fetched += {1, record.size()};
-      if (kv.value.size() < part_.wanted_value_bytes && next->head.mod_revision <= at_)
-        wanted.emplace_back(kv, true);
-      show(kv);
-      ++next;
-      show_complete();
-      return !stopped_;
-    });
-  if (result == storage::read_view::found::below_floor)
-    return errc::compacted;
-  if (result == storage::read_view::found::no)
-    throw storage::storage_error{errc::data_damaged,
-                                 "the database is corrupt: a key created at revision "
-                                   + std::to_string(next->head.create_revision)
-                                   + " is missing at revision " + std::to_string(at_)};
+  const auto take = [&](std::string_view key, std::string_view record) {
+    const auto kv = decode_version(key, record);
+    fetched += {1, record.size()};
+    if (kv.value.size() < part_.wanted_value_bytes && next->head.mod_revision <= at_)
+      wanted.emplace_back(kv, true);
+    show(kv);
+    ++next;
+    show_complete();
+    return !stopped_ && !is_pause_due();
+  };
+  while (!stopped_ && fetched.count < incomplete.size()) {
+    const auto result = view_.visit_known(std::span{incomplete}.subspan(fetched.count), at_,
+                                          part_.fill_engine_cache, take);
+    if (result == storage::read_view::found::below_floor)
+      return errc::compacted;
+    if (result == storage::read_view::found::no)
+      throw storage::storage_error{errc::data_damaged,
+                                   "the database is corrupt: a key created at revision "
+                                     + std::to_string(next->head.create_revision)
+                                     + " is missing at revision " + std::to_string(at_)};
+    show_complete_and_pause();
+  }
   cache_.record_fetch(incomplete.front(), fetched, std::move(wanted));
   return errc::none;
 }
@@ -117,16 +131,40 @@ errc range_scan::scan_and_load(key_range gap) {
   return error;
 }
 
-errc range_scan::scan_engine(const key_range& range, const storage::read_view::shower& take) const {
-  const auto result = view_.visit_versions(range.begin, range.end, at_, take);
-  return result == storage::read_view::found::below_floor ? errc::compacted : errc::none;
+errc range_scan::scan_engine(key_range range, const storage::read_view::shower& take) const {
+  for (;;) {
+    std::optional<std::string> rest;
+    const auto result = view_.visit_versions(range.begin, range.end, at_,
+                                             [&](std::string_view key, std::string_view record) {
+                                               if (!take(key, record))
+                                                 return false;
+                                               if (is_pause_due())
+                                                 rest = std::string{key} + '\0';
+                                               return !rest;
+                                             });
+    if (result == storage::read_view::found::below_floor)
+      return errc::compacted;
+    pause_if_due();
+    if (!rest)
+      return errc::none;
+    range.begin = std::move(*rest);
+  }
 }
 
 bool range_scan::show(const key_value_view& kv) {
   if (meter_ != nullptr)
-    meter_->add(kv.key.size() + kv.value.size());
+    meter_->count(kv.key.size() + kv.value.size());
   stopped_ = !show_(kv);
   return !stopped_;
+}
+
+bool range_scan::is_pause_due() const {
+  return meter_ != nullptr && meter_->is_pause_due();
+}
+
+void range_scan::pause_if_due() const {
+  if (meter_ != nullptr)
+    meter_->pause_if_due();
 }
 
 } // namespace troupe::mvcc

@@ -15,7 +15,8 @@ namespace troupe::mvcc {
 enum class scan_fields : std::uint8_t { key, key_and_head, all };
 
 /// One read of a range at a committed revision. It takes the keys from the `range_cache`, fetches
-/// the versions that are not there from the engine, and scans and loads the gaps.
+/// the versions that are not there from the engine, and scans and loads the gaps. It has no
+/// iterator open while its meter suspends it.
 class range_scan {
 public:
   using visitor = std::function<bool(const key_value_view&)>;
@@ -29,14 +30,16 @@ public:
   /// revision meanwhile. @throws storage_error data_damaged if the engine lacks a cached key.
   errc run(key_range range);
 
-  /// Scans with one iterator of the engine, which a later compaction cannot interrupt.
+  /// The same from the engine alone.
   errc run_uncached(const key_range& range);
 
 private:
   errc show_cached();
   errc scan_and_load(key_range gap);
-  errc scan_engine(const key_range& range, const storage::read_view::shower& take) const;
+  errc scan_engine(key_range range, const storage::read_view::shower& take) const;
   bool show(const key_value_view& kv);
+  bool is_pause_due() const;
+  void pause_if_due() const;
 
   const storage::read_view& view_;
   range_cache& cache_;

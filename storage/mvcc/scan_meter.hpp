@@ -13,13 +13,28 @@ struct scan_meter {
   /// Finding a key costs about as much as copying this many bytes.
   static constexpr std::uint64_t work_per_key = 1024;
 
-  /// Counts one key or version. Other reads may run before it returns, and it throws to abandon the
-  /// read. So the caller must hold no lock, and must not be in a destructor or a catch block.
-  void add(std::size_t size) {
+  /// Counts one key or version.
+  void count(std::size_t size) {
     ++keys;
     bytes += size;
-    if (work() >= pause_at)
+  }
+
+  /// Whether a scan should leave the engine's visit and call `pause_if_due`.
+  bool is_pause_due() const {
+    return work() >= pause_at;
+  }
+
+  /// Other reads may run before it returns, and it throws to abandon the read. So the caller must
+  /// hold no lock, and must not be in a destructor or a catch block. It should not be in a visit of
+  /// the engine either: an open iterator keeps flushed memtables in memory.
+  void pause_if_due() const {
+    if (is_pause_due())
       pause();
+  }
+
+  void add(std::size_t size) {
+    count(size);
+    pause_if_due();
   }
 
   std::uint64_t work() const {

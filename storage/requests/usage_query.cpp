@@ -5,10 +5,15 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <utility>
 
 namespace troupe::read {
 
 namespace {
+
+/// A scan cannot resume between two versions of one key. After every so many of them, it may be
+/// suspended with its iterator open.
+constexpr std::uint64_t versions_per_pause = 1024;
 
 void add_usage(key_usage& sum, const key_usage& part) {
   sum.live += part.live;
@@ -95,8 +100,17 @@ troupepb::UsageResponse measure_usage(const storage::read_view& view, std::int64
   usage_ranking ranking{request};
   std::string previous_key;
   std::int64_t previous_at = 0;
+  std::uint64_t versions_of_key = 0;
+  std::optional<std::string> rest;
   const auto add = [&](std::string_view key, std::int64_t at,
                        std::optional<std::string_view> record) {
+    if (key != previous_key) {
+      versions_of_key = 0;
+      if (meter.is_pause_due()) {
+        rest = key;
+        return false;
+      }
+    }
     mvcc::key_head head;
     const auto bytes =
       key.size() + (record ? record->size() - mvcc::decode_head(*record, head) : 0);
@@ -110,12 +124,16 @@ troupepb::UsageResponse measure_usage(const storage::read_view& view, std::int64
       response.set_compacted_bytes(response.compacted_bytes() + static_cast<std::int64_t>(bytes));
     previous_key = key;
     previous_at = at;
-    meter.add(bytes);
+    meter.count(bytes);
+    if (++versions_of_key % versions_per_pause == 0)
+      meter.pause_if_due();
+    return true;
   };
   const auto wanted = mvcc::key_range::with_prefix(request.prefix());
   for (const auto& granted : readable.overlapping(wanted)) {
     const auto range = intersection_of(granted, wanted);
-    view.visit_all_versions(range.begin, range.end, add);
+    for (rest = range.begin; rest; meter.pause_if_due())
+      view.visit_all_versions(*std::exchange(rest, std::nullopt), range.end, add);
   }
   ranking.finish(response);
   return response;

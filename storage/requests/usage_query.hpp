@@ -60,7 +60,8 @@ private:
 };
 
 /// Reads every stored version of the readable keys under the request's prefix. Leaves `header` and
-/// `database` unset. @param compacted the store's compaction revision.
+/// `database` unset. @param view is visited again after each pause, so it should be a snapshot.
+/// @param compacted the store's compaction revision.
 troupepb::UsageResponse measure_usage(const storage::read_view& view, std::int64_t compacted,
                                       const auth::range_set& readable,
                                       const troupepb::UsageRequest& request,

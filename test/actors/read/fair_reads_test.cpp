@@ -4,6 +4,7 @@
 #include "actors/read/read_scheduler.hpp"
 #include "messages/proto/keys.pb.h"
 #include "storage/engine/memory_engine.hpp"
+#include "test/storage/engine_machine.hpp"
 #include "test/support/auth_fixture.hpp"
 #include "test/support/hand_clock.hpp"
 
@@ -223,19 +224,27 @@ TEST_F(fair_reads_test, a_user_is_one_client_on_all_hosts) {
   EXPECT_EQ(responses[call], unsliced(small));
 }
 
-TEST_F(fair_reads_test, a_suspended_list_returns_one_revision_despite_constant_compaction) {
-  const auto list = read_from_text(all);
-  std::vector states{unsliced(list)};
-  const auto call = send(list, "10.0.0.1");
-  for (run(1); sliced.has_queued_reads(); run(2)) {
-    write_all();
-    store.compact(store.revision());
-    store.commit({{1}, {++index}});
+TEST_F(fair_reads_test, a_read_without_a_revision_survives_constant_compaction) {
+  const auto range = "success { request_range {" + all + "sort_target: MOD limit: 1 } }";
+  for (const auto& call : {
+         read_from_text(all),
+         read_from_text(all + "keys_only: true"),
+         read_from_text(all, rpc_method::kv_range_stream),
+         read_from_text<etcdserverpb::TxnRequest>(range + range + range, rpc_method::kv_txn),
+         read_from_text<troupepb::ListRequest>("prefix: 'k'", rpc_method::keys_list),
+       }) {
+    const auto expected = unsliced(call);
+    const auto id = send(call, "10.0.0.1");
+    for (run(1); sliced.has_queued_reads(); run(2)) {
+      write_all();
+      store.compact(store.revision());
+      store.commit({{1}, {++index}});
+      store.remove_history(true);
+    }
+    EXPECT_TRUE(responses[id] == expected) << responses[id].substr(0, 20);
     store.remove_history(true);
-    states.push_back(unsliced(list));
+    EXPECT_EQ(engine.floor(), store.compacted());
   }
-  EXPECT_GT(states.size(), 2U);
-  EXPECT_THAT(states, testing::Contains(responses[call]));
 }
 
 TEST_F(fair_reads_test, only_the_deadline_of_a_client_ends_a_list_that_has_started) {
@@ -262,6 +271,86 @@ TEST_F(fair_reads_test, a_stream_that_is_cancelled_within_a_part_can_be_requeste
   send(stream, "10.0.0.1");
   run(100);
   EXPECT_EQ(responses[call], unsliced(stream));
+}
+
+/// A reader on RocksDB, with 200 keys that share lease 7.
+struct suspended_reads_test : testing::Test {
+  static constexpr std::size_t memory_bytes = 8 << 20;
+
+  suspended_reads_test() {
+    for (int i = 0; i < 200; ++i)
+      store.begin()->put("k" + std::to_string(1000 + i), std::string(3000, 'v'), {7}, false);
+    store.commit({{1}, {1}});
+    core.run_in_slices({.slice_work = short_slices.slice_work});
+  }
+
+  /// Suspends eight reads, each before a flush of 3 MB. Expects that RocksDB stays within its
+  /// memory, and that each read then responds as it does without slices.
+  void check(read_call call) {
+    constexpr std::uint64_t reads = 8;
+    std::vector<std::string> expected;
+    for (std::uint64_t i = 1; i <= reads; ++i) {
+      for (int put = 0; put < 500; ++put) {
+        store.begin()->put("other", std::string(3000, 'v'), {}, false);
+        store.put(storage::family::lease, std::to_string(put), std::string(3000, 'v'));
+      }
+      store.commit({{1}, store.applied().index + 1});
+      call.call.connection = i;
+      call.metadata =
+        std::make_shared<call_metadata>(call_metadata{.remote = "10.0.0." + std::to_string(i)});
+      read_core{store, engine, {}}.on(read_batch{{call}, {}, {}}, time, [&](auto&& answers) {
+        expected.emplace_back(answers.at(0).message.view());
+      });
+      core.on(read_batch{{call}, {}, {}}, time, [](auto&&) {});
+      ASSERT_TRUE(core.run_slice().empty());
+      store.flush();
+    }
+    EXPECT_LE(engine.statistics().memory_bytes, memory_bytes);
+    std::uint64_t answered = 0;
+    while (core.has_queued_reads())
+      for (const auto& answer : core.run_slice()) {
+        ++answered;
+        EXPECT_EQ(comparable(call, answer.message.view()),
+                  comparable(call, expected.at(answer.call.connection - 1)));
+      }
+    EXPECT_EQ(answered, reads);
+  }
+
+  /// Hashes a response, without the database sizes of Keys.Usage, which change meanwhile.
+  static std::size_t comparable(const read_call& call, std::string_view response) {
+    std::string bytes{response};
+    if (troupepb::UsageResponse usage;
+        call.method == rpc_method::keys_usage && usage.ParseFromString(bytes)) {
+      usage.clear_database();
+      bytes = usage.SerializeAsString();
+    }
+    EXPECT_FALSE(bytes.empty());
+    return std::hash<std::string>{}(bytes);
+  }
+
+  storage::rocksdb_machine machine;
+  storage::rocksdb_engine engine{machine.path("state"), {.memory_bytes = memory_bytes}};
+  /// Its range cache holds the keys, but not their values.
+  mvcc::store store{engine, {.range_cache_bytes = 512 << 10}};
+  test::hand_clock time;
+  read_core core{store, engine, {}};
+};
+
+TEST_F(suspended_reads_test, a_list_of_cached_keys_keeps_no_memtable) {
+  check(read_from_text("key: 'k' range_end: 'l' sort_target: VALUE"));
+}
+
+TEST_F(suspended_reads_test, a_list_from_the_engine_keeps_no_memtable) {
+  check(read_from_text("key: 'k' range_end: 'l' revision: 200"));
+}
+
+TEST_F(suspended_reads_test, a_usage_scan_keeps_no_memtable) {
+  check(read_from_text<troupepb::UsageRequest>("prefix: 'k'", rpc_method::keys_usage));
+}
+
+TEST_F(suspended_reads_test, a_listing_of_lease_keys_keeps_no_memtable) {
+  check(
+    read_from_text<etcdserverpb::LeaseTimeToLiveResponse>("ID: 7", rpc_method::lease_time_to_live));
 }
 
 } // namespace
