@@ -16,13 +16,16 @@ struct cause_text {
 constexpr std::array<cause_text, health_cause_count> cause_texts{{
   {"none", ""},
   {"flush_stalled", "a RocksDB flush does not finish; check the state's disk"},
-  {"apply_slow", "entries are applied much more slowly than on the other members; check the "
-                 "state's disk and the CPU"},
+  {"apply_slow", "the store takes three times as long as a quorum's to apply the same entries; "
+                 "check this member's CPU limit and what else loads it"},
   {"log_slow", "fsync of the Raft log is much slower than on the other members; check its disk"},
+  {"lagging", "this member is seconds behind the entries that a quorum has applied; reduce the "
+              "write load, or compare its CPU, link and fsync times with the others'"},
   {"replication_stalled",
    "replication from the leader makes no progress; unless a snapshot is being received, check that "
    "this member can connect to the leader's peer URL"},
-  {"apply_stalled", "committed entries are not being applied in time; check the state's disk"},
+  {"apply_stalled", "no committed entry is being applied; look for a RocksDB write stall or a very "
+                    "large request in the log"},
   {"log_stalled", "an fsync of the Raft log does not finish; check its disk"},
 }};
 

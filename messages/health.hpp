@@ -13,6 +13,7 @@ enum class health_cause : std::uint8_t {
   flush_stalled,
   apply_slow,
   log_slow,
+  lagging,
   replication_stalled,
   apply_stalled,
   log_stalled,
@@ -35,6 +36,9 @@ struct member_health {
   /// False: a write would time out here. Always false while `serving` is. If only this is false,
   /// no other member is known to do better, so reads, watches and lease renewals continue.
   bool writable = true;
+  /// While not `serving`: open watches stay, because this member still applies entries at about
+  /// the cluster's rate.
+  bool keeps_watches = false;
 
   friend bool operator==(const member_health&, const member_health&) = default;
 };
@@ -61,6 +65,30 @@ struct lag_report_v1 {
 template <class Inspector>
 typename Inspector::result_type inspect(Inspector& f, lag_report_v1& x) {
   return f(x.from, x.leader, x.window_ms, x.log_lag_ms, x.apply_lag_ms, x.applied, x.healthy);
+}
+
+/// The feature level from which members send `apply_progress_v1`.
+inline constexpr std::uint32_t apply_progress_level = 5;
+
+/// A leader's request for the progress of a follower's store, or the response.
+struct apply_progress_v1 {
+  member_id from;
+  bool is_request = false;
+  /// The follower's applied index. In a request, as last reported: the response waits until the
+  /// follower is elsewhere.
+  log_index applied;
+  /// In a request: the index that a quorum has applied.
+  log_index quorum_applied;
+  /// In a response: see `applied::busy`.
+  std::uint64_t busy_ns = 0;
+  bool quarantined = false;
+
+  friend bool operator==(const apply_progress_v1&, const apply_progress_v1&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, apply_progress_v1& x) {
+  return f(x.from, x.is_request, x.applied, x.quorum_applied, x.busy_ns, x.quarantined);
 }
 
 } // namespace troupe

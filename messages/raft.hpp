@@ -5,6 +5,8 @@
 #include "messages/errc.hpp"
 #include "messages/ids.hpp"
 
+#include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -203,6 +205,11 @@ typename Inspector::result_type inspect(Inspector& f, proposal& x) {
   return f(x.counter, x.kind, x.payload);
 }
 
+/// What pacing adds to the size of a write, in bytes: for each operation, and for each operation
+/// that may touch many keys.
+inline constexpr std::size_t operation_cost = 2048;
+inline constexpr std::size_t scan_cost = 64 * operation_cost;
+
 /// To the leader: append these, in this order, with `from` as their origin. May be lost, then their
 /// fate is unknown; must never arrive twice.
 struct forward_propose {
@@ -336,13 +343,18 @@ struct applied {
   /// As of `upto`.
   raised_alarms alarms;
   std::uint32_t feature_level = 0;
-  /// The summed `awaited_call::cost` of the calls that were applied, refused or timed out.
-  std::uint64_t answered_cost = 0;
+  /// The highest counter of a paced call that was applied, refused or timed out.
+  std::uint64_t answered_counter = 0;
+  /// The time that the store has spent on batches since the start.
+  std::chrono::nanoseconds busy{0};
+  /// The part of `busy` for entries that read keys for a response, which other members do not
+  /// build.
+  std::chrono::nanoseconds response_time{0};
 };
 
-/// To member: append these, in this order. The leader appends all or refuses all; only a
-/// configuration change is judged by itself, after those before it are applied. Other roles forward
-/// them to the leader.
+/// To member: append these, in this order. The leader may delay or refuse each of them; a
+/// configuration change is judged after those before it are applied. Other roles forward them to
+/// the leader.
 struct propose {
   std::vector<proposal> proposals;
 };

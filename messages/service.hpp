@@ -17,8 +17,8 @@ struct awaited_call {
   time_point deadline = time_point::max();
   /// Encoded fields that are appended to a successful response: those that must not enter the log.
   blob response_tail;
-  /// Its part of the window of writes in flight.
-  std::uint64_t cost = 0;
+  /// It is part of the window of writes in flight, whose writes do not overtake each other.
+  bool paced = false;
 };
 
 /// To the applier, before the proposals of these counters go to member: it alone answers for them.

@@ -78,6 +78,7 @@ CAF_ADD_TYPE_ID(troupe, (troupe::status_request_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::status_report_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::status_details_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::lag_report_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::apply_progress_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::rejoin_request_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::rejoin_status_v1))
 // Between a node and the programs that watch it as remote actors.

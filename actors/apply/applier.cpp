@@ -191,7 +191,7 @@ void applier_host::log_alarms() {
 void applier_host::report() {
   const auto now = core.progress();
   if (now.upto == reported.upto && now.flushed == reported.flushed
-      && now.answered_cost == reported.answered_cost)
+      && now.answered_counter == reported.answered_counter)
     return;
   reported = now;
   for (const auto& listener : listeners)

@@ -79,7 +79,7 @@ void apply_core::enqueue(std::vector<entry> entries) {
 store_batch apply_core::take_batch() {
   ensure(has_batch(), "one batch is in flight at a time");
   const bool polls = std::exchange(poll_due_, false);
-  in_flight_ = {.queued = queue_.size(), .polls = polls};
+  in_flight_ = {.queued = queue_.size(), .polls = polls, .sent_at = meter_.now()};
   store_batch batch{.entries = {}, .term = raft_.term};
   batch.entries.reserve(std::min(queue_.size(), max_batch_entries));
   std::size_t bytes = 0;
@@ -101,6 +101,8 @@ void apply_core::on(store_result result, apply_output& out) {
   ensure(in_flight_.has_value(), "a batch is in flight when its result arrives");
   const auto sent = *std::exchange(in_flight_, std::nullopt);
   const auto before = std::exchange(store_, result.status).progress;
+  if (!result.marks.empty())
+    busy_ += meter_.since(sent.sent_at);
   queue_.insert(queue_.begin(), std::make_move_iterator(result.remaining.begin()),
                 std::make_move_iterator(result.remaining.end()));
   for (const auto& mark : result.marks)

@@ -103,8 +103,8 @@ public:
   /// Answers the calls whose proposals never reached the log: *not executed*.
   void refuse(const propose_refused& refused, apply_output& out);
 
-  /// Queues committed entries. Raft bounds the queue: it refuses proposals while `progress` lags
-  /// too far behind its commit index.
+  /// Queues committed entries. Raft bounds the queue: it takes no more entries while `progress`
+  /// lags too far behind its commit index.
   void enqueue(std::vector<entry> entries);
 
   /// True if the store actor is idle and there are entries to execute, or a poll is due.
@@ -135,7 +135,8 @@ public:
   applied progress() const {
     auto result =
       skipped_ ? applied{.upto = *skipped_, .flushed = {}, .alarms = {}} : store_.progress;
-    result.answered_cost = pending_.taken_cost();
+    result.answered_counter = pending_.answered_counter();
+    result.busy = busy_;
     return result;
   }
 
@@ -185,6 +186,7 @@ private:
     std::size_t queued = 0;
     /// It is the first batch after a tick that asked for a poll.
     bool polls = false;
+    time_point sent_at;
   };
 
   /// Proposals that went to the leader of `term` or an earlier one. Those that are not applied when
@@ -218,6 +220,8 @@ private:
   /// The payload of those that are parsed.
   std::size_t parsed_bytes_ = 0;
   std::optional<sent_batch> in_flight_;
+  /// See `applied::busy`.
+  std::chrono::nanoseconds busy_{0};
   /// A tick wants fresh data from the store. Ticks during a batch collapse into this flag.
   bool poll_due_ = false;
   time_point next_flush_poll_;

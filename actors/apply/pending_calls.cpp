@@ -61,7 +61,8 @@ call_id pending_calls::take_at(std::size_t place) {
   const auto call = calls_[place].awaited.call;
   calls_[place].taken = true;
   --waiting_;
-  taken_cost_ += calls_[place].awaited.cost;
+  if (const auto& awaited = calls_[place].awaited; awaited.paced)
+    answered_counter_ = std::max(answered_counter_, awaited.counter);
   while (!calls_.empty() && calls_.front().taken)
     calls_.pop_front();
   return call;

@@ -40,9 +40,9 @@ public:
     return waiting_;
   }
 
-  /// The summed cost of the calls that have left the table.
-  std::uint64_t taken_cost() const {
-    return taken_cost_;
+  /// The highest counter of a paced call that has left the table.
+  std::uint64_t answered_counter() const {
+    return answered_counter_;
   }
 
 private:
@@ -59,7 +59,7 @@ private:
   /// waits; those that were taken before their turn stay until it has gone.
   std::deque<slot> calls_;
   std::size_t waiting_ = 0;
-  std::uint64_t taken_cost_ = 0;
+  std::uint64_t answered_counter_ = 0;
   std::uint64_t newest_ = 0;
   time_point last_deadline_ = time_point::min();
 };

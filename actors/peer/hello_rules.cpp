@@ -99,6 +99,10 @@ member_id sender_of(const append_reply& what) {
   return what.follower;
 }
 
+member_id sender_of(const apply_progress_v1& what) {
+  return what.from;
+}
+
 member_id sender_of(const lag_report_v1& what) {
   return what.from;
 }

@@ -83,6 +83,7 @@ member_id sender_of(const append& what);
 member_id sender_of(const append_reply& what);
 member_id sender_of(const lead_promise& what);
 member_id sender_of(const lag_report_v1& what);
+member_id sender_of(const apply_progress_v1& what);
 member_id sender_of(const timeout_now& what);
 member_id sender_of(const forward_propose& what);
 member_id sender_of(const forward_refused& what);

@@ -72,9 +72,12 @@ void on_hello(session_pointer self, const hello_v1& said) {
     .then(
       [=](const hello_judged& judged) {
         // A process that waits to found or rejoin is no member yet; the peer just dials again.
-        if (judged.answer.member == member_id{})
-          self->quit();
-        else if (judged.refusal == hello_refusal::none)
+        if (judged.answer.member == member_id{}) {
+          if (const auto& report = self->state.host->on_hello_while_waiting)
+            report(said);
+          return self->quit();
+        }
+        if (judged.refusal == hello_refusal::none)
           accept(self, said, judged);
         else
           refuse(self, said, judged.refusal);
@@ -169,6 +172,7 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
     [=](const append_reply& what) { pass_on(self, sender_of(what)); },
     [=](const lead_promise& what) { pass_on(self, sender_of(what)); },
     [=](const lag_report_v1& what) { pass_on(self, sender_of(what)); },
+    [=](const apply_progress_v1& what) { pass_on(self, sender_of(what)); },
     [=](const timeout_now& what) { pass_on(self, sender_of(what)); },
     [=](const forward_propose& what) { pass_on(self, sender_of(what)); },
     [=](const forward_refused& what) { pass_on(self, sender_of(what)); },

@@ -64,7 +64,8 @@ using peer_handle = caf::typed_actor<
   caf::reacts_to<forward_read_reply>, caf::reacts_to<snapshot_offer>,
   caf::reacts_to<snapshot_request>, caf::reacts_to<snapshot_chunk>, caf::reacts_to<snapshot_end>,
   caf::reacts_to<forward_lease>, caf::reacts_to<forward_lease_reply>, caf::reacts_to<state_mark_v1>,
-  caf::reacts_to<state_wanted_v1>, caf::reacts_to<lag_report_v1>>;
+  caf::reacts_to<state_wanted_v1>, caf::reacts_to<lag_report_v1>,
+  caf::reacts_to<apply_progress_v1>>;
 
 /// The ways to the other members; who is missing is not reached.
 struct peer_table {

@@ -122,6 +122,7 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
     [=](const forward_read&) { pass_to_role(self); },
     [=](const forward_read_reply&) { pass_to_role(self); },
     [=](const lag_report_v1&) { pass_to_role(self); },
+    [=](const apply_progress_v1&) { pass_to_role(self); },
     [=](snapshot_offer& offer) { pass_offer(self, offer); },
     [=](const snapshot_request&) { pass_to(self, self->state.out.snapshots); },
     [=](const snapshot_chunk&) { pass_to(self, self->state.out.incoming_snapshots); },

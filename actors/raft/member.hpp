@@ -37,6 +37,7 @@ using member_actor = caf::typed_actor<
   caf::reacts_to<append_reply>, caf::reacts_to<lead_promise>, caf::reacts_to<timeout_now>,
   caf::reacts_to<forward_propose>, caf::reacts_to<forward_refused>, caf::reacts_to<forward_read>,
   caf::reacts_to<forward_read_reply>, caf::reacts_to<lag_report_v1>,
+  caf::reacts_to<apply_progress_v1>,
   // The same, for who sends snapshots and who takes them in.
   caf::reacts_to<snapshot_offer>, caf::reacts_to<snapshot_request>, caf::reacts_to<snapshot_chunk>,
   caf::reacts_to<snapshot_end>,

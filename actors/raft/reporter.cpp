@@ -122,8 +122,12 @@ void reporter::check_heartbeat(member_id to) {
   if (!before || now - *before <= expected)
     return;
   meter_->raft.heartbeat_send_failures.add();
-  log::warn("leader failed to send out heartbeat on time; took too long, leader is overloaded "
-            "likely from slow disk",
+  // etcd's text blames the disk, which heartbeats do not wait for here.
+  const auto cause = static_cast<health_cause>(meter_->health.cause.value());
+  const bool slow_disk = cause == health_cause::log_slow || cause == health_cause::log_stalled;
+  log::warn(fmt::format("leader failed to send out heartbeat on time; took too long, leader is "
+                        "overloaded likely from {}",
+                        slow_disk ? "slow disk" : "lack of CPU time"),
             {{"to", hex(to)},
              {"heartbeat-interval", heartbeat_interval_},
              {"expected-duration", expected},

@@ -26,6 +26,8 @@ using role_actor = caf::typed_actor<
   caf::reacts_to<forward_read_reply>,
   // From a member that lags, or in response to this one.
   caf::reacts_to<lag_report_v1>,
+  // From a leader that paces its log, or in response to this one.
+  caf::reacts_to<apply_progress_v1>,
   // Everything up to this batch is on disk.
   caf::reacts_to<persisted>,
   // The state machine has come this far.

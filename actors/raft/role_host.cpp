@@ -190,6 +190,7 @@ role_actor::behavior_type role_behavior(role_pointer self,
     [=](const forward_read& request) { step(self, request); },
     [=](const forward_read_reply& reply) { step(self, reply); },
     [=](const lag_report_v1& report) { step(self, report); },
+    [=](const apply_progress_v1& report) { step(self, report); },
     [=](const persisted& done) { step(self, done); },
     [=](const applied& done) { step(self, done); },
     // One that comes after the end is of a time that the next role has not seen.

@@ -36,6 +36,8 @@ namespace {
 constexpr std::size_t max_batch_changes = 10'000;
 /// It also ends once its v2 changes hold this much memory.
 constexpr std::size_t max_batch_v2_bytes = std::size_t{32} << 20;
+/// And once it has run for this long, so that a backlog of costly entries shows progress.
+constexpr std::chrono::milliseconds max_batch_time{100};
 /// The applier shares threads with Raft, so it encodes no larger response.
 constexpr std::size_t max_unencoded_bytes = 1024;
 
@@ -86,7 +88,11 @@ store_overview store_core::overview() const {
 }
 
 store_status store_core::status() const {
-  return {.progress = {store_.applied(), store_.flushed(), raised_, store_.feature_level()},
+  return {.progress = {.upto = store_.applied(),
+                       .flushed = store_.flushed(),
+                       .alarms = raised_,
+                       .feature_level = store_.feature_level(),
+                       .response_time = response_time_},
           .revision = store_.revision(),
           .floor = store_.compacted(),
           .space_alarm = alarms_.space_alarm_of(identity_.member),
@@ -110,8 +116,10 @@ store_result store_core::execute(store_batch batch) {
   out.responses.reserve(
     static_cast<std::size_t>(std::ranges::count(batch.entries, true, &batch_entry::awaited)));
   auto last = store_.applied();
+  batch_time_ = {};
   for (auto& next : batch.entries) {
-    if (store_.open_changes() >= max_batch_changes || v2_->pending_bytes() >= max_batch_v2_bytes) {
+    if (store_.open_changes() >= max_batch_changes || v2_->pending_bytes() >= max_batch_v2_bytes
+        || batch_time_ >= max_batch_time) {
       out.remaining.push_back({.what = std::move(next.what)});
       continue;
     }
@@ -206,9 +214,12 @@ void store_core::execute_entry(batch_entry& next, store_result& out) {
   parsed_ = std::move(next.parsed);
   auto answer = apply_command(*command, what.id, out);
   parsed_ = nullptr;
+  const auto took = meter_.since(start);
+  batch_time_ += took;
+  if (std::exchange(reads_for_response_, false))
+    response_time_ += took;
   // "Already compacted" is a normal response, not a failure.
-  count(*command, answer.error == errc::none || answer.error == errc::compacted,
-        meter_.since(start));
+  count(*command, answer.error == errc::none || answer.error == errc::compacted, took);
   if (identity_.proposed(what) && counter >= first_lease_counter)
     out.leases.applied_proposals.push_back(counter);
   // These errors are about the user that the request names, not about its caller.
@@ -347,6 +358,7 @@ rpc_answer store_core::apply_kv(const etcdserverpb::DeleteRangeRequest& request,
                                 etcdserverpb::DeleteRangeResponse& response) {
   if (const auto denial = check_keys(request); denial != errc::none)
     return refuse_with({}, denial);
+  reads_for_response_ = awaited_ && request.prev_kv();
   auto verdict = apply::apply(*store_.begin(), request, response, room_);
   if (verdict == errc::none)
     count({.deletes = 1});
@@ -369,6 +381,7 @@ rpc_answer store_core::apply_kv(etcdserverpb::TxnRequest& request,
   if (verdict == errc::none) {
     if (!awaited_)
       ops.ranges = 0;
+    reads_for_response_ = ops.ranges > 0;
     count(ops);
   }
   return finish(verdict, response);

@@ -107,9 +107,15 @@ private:
   // The current batch.
   term_t term_;
 
+  /// Spent on the commands of the current batch.
+  std::chrono::nanoseconds batch_time_{0};
+  /// See `applied::response_time`.
+  std::chrono::nanoseconds response_time_{0};
+
   // The current entry.
   bool members_changed_ = false;
   bool awaited_ = false;
+  bool reads_for_response_ = false;
   /// Whether the entry names its caller. If not, `sender_` is anonymous.
   bool has_sender_ = false;
   caller sender_;

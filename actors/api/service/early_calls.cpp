@@ -22,13 +22,13 @@ bool early_calls::add(const call_event& event, time_point deadline) {
   return true;
 }
 
-std::vector<call_id> early_calls::expire(time_point now) {
-  std::vector<call_id> result;
+std::vector<call_event> early_calls::expire(time_point now) {
+  std::vector<call_event> result;
   for (const auto& [call, kept] : by_call_)
     if (kept.deadline <= now)
-      result.push_back(call);
-  for (const auto& call : result)
-    forget(call);
+      result.push_back(*kept.events.front());
+  for (const auto& first : result)
+    forget(first.call);
   return result;
 }
 

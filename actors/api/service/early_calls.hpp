@@ -25,8 +25,8 @@ public:
   /// @returns false if there is no room; then nothing of the call is kept any more.
   bool add(const call_event& event, time_point deadline);
 
-  /// Gives up the calls whose time is over. @returns them.
-  std::vector<call_id> expire(time_point now);
+  /// Gives up the calls whose time is over. @returns their first events.
+  std::vector<call_event> expire(time_point now);
 
   /// All that is kept, as it came.
   std::list<call_event> take();

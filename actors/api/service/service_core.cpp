@@ -48,7 +48,7 @@ std::vector<call_event>& sink_of(rpc_method method, service_output& out) {
 
 service_core::service_core(service_limits limits, catch_up replay)
     : limits_(std::move(limits)), replay_(replay), reads_(replay.applied(), replay.done()),
-      writes_(limits_.write_window_bytes), chance_(~limits_.seed),
+      writes_(limits_.write_latency_target, limits_.write_window_bytes), chance_(~limits_.seed),
       early_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
       held_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
       role_checks_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
@@ -149,7 +149,15 @@ void service_core::hold(const call_event& event, time_point now, service_output&
   // The next tick refuses calls that are already held.
   const bool too_late = now >= deadline && !held_.contains(event.call);
   if (too_late || !held_.add(event, deadline))
-    out.answers.push_back(refuse_with(event.call, errc::no_leader));
+    refuse_held(event, out);
+}
+
+// "No leader" ends clientv3's watches and keep-alives for good. A member that has had no leader
+// since its start may be the first of a restarting cluster, so its streams get a status that is
+// retried.
+void service_core::refuse_held(const call_event& event, service_output& out) const {
+  const bool resumes = !had_leader_ && shape_of(event.method).server_stream;
+  out.answers.push_back(refuse_with(event.call, resumes ? errc::not_serving : errc::no_leader));
 }
 
 void service_core::check_role(const call_event& event, bool begins, time_point now,
@@ -223,7 +231,7 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
 void service_core::on(const applied& done, service_output& out) {
   replay_.on_applied(done.upto);
   alarms_ = done.alarms;
-  writes_.on_answered(done.answered_cost);
+  writes_.on_answered(done.answered_counter, now_);
   admit_writes(out);
   if (replay_.done()) {
     for (const auto& event : early_.take())
@@ -237,6 +245,7 @@ void service_core::on(const raft_status& status, time_point now, service_output&
   bool known = status.leader != member_id{};
   bool news = known && status.leader != raft_.leader;
   raft_ = status;
+  had_leader_ = had_leader_ || known;
   note_leaderless(now);
   if (news)
     if (auto command = own_.for_new_leader())
@@ -263,16 +272,16 @@ void service_core::on_tick(time_point now, service_output& out) {
   if (std::exchange(tried_level_, features_.level) != features_.level)
     for (const auto& event : level_waits_.take())
       on(event, now, out);
-  for (const auto& call : level_waits_.expire(now))
-    refuse_below_level(call, out);
+  for (const auto& event : level_waits_.expire(now))
+    refuse_below_level(event.call, out);
   for (const auto& call : passwords_.expire(now))
     out.answers.push_back(refuse_with(call, errc::too_many_requests));
   callers_.on_tick(now);
-  for (const auto& call : held_.expire(now))
-    out.answers.push_back(refuse_with(call, errc::no_leader));
-  for (const auto& call : early_.expire(now))
+  for (const auto& event : held_.expire(now))
+    refuse_held(event, out);
+  for (const auto& event : early_.expire(now))
     out.answers.push_back(
-      refuse_with(call, raft_.leader == member_id{} ? errc::no_leader : errc::timeout));
+      refuse_with(event.call, raft_.leader == member_id{} ? errc::no_leader : errc::timeout));
   expire_writes(now, out);
   moves_.expire(now, out.answers);
   if (raft_.leader != member_id{})

@@ -107,7 +107,8 @@ struct service_limits {
   auth::token_settings tokens;
   std::uint32_t bcrypt_cost = 10;
   std::size_t password_workers = 1;
-  /// The cost of the writes in flight, at which further ones wait; see `write_queue`.
+  /// The time that the writes in flight should take, and their highest cost; see `write_queue`.
+  std::chrono::nanoseconds write_latency_target = std::chrono::seconds{1};
   std::size_t write_window_bytes = std::size_t{32} << 20;
   /// Selects the commands that do not wait for the window. May be null.
   bool (*has_priority)(const blob& command) = nullptr;
@@ -192,6 +193,7 @@ private:
   bool lacks_leader(const call_event& call) const;
   /// Queues an event of a require-leader call until a leader is known, or refuses the call.
   void hold(const call_event& event, time_point now, service_output& out);
+  void refuse_held(const call_event& event, service_output& out) const;
   /// Starts the `leader_wait` period if no leader is known and it has not started yet.
   void note_leaderless(time_point now);
   /// Learners answer only what says what it is worth.
@@ -230,7 +232,8 @@ private:
   void release(service_output& out);
   /// Proposes a client's write, or queues it. `metadata` may be null.
   void submit(call_id call, const call_metadata* metadata, const caller_ptr& sender, proposal write,
-              time_point now, service_output& out, blob response_tail = {});
+              time_point now, service_output& out, blob response_tail = {},
+              time_point client_deadline = time_point::max());
   void send_write(pending_write next, service_output& out);
   /// Proposes the queued writes that fit into the window.
   void admit_writes(service_output& out);
@@ -297,6 +300,7 @@ private:
   early_calls held_;
   /// When the leader was lost, or the first tick or call after the start. Empty with a leader.
   std::optional<time_point> leaderless_since_;
+  bool had_leader_ = false;
 
   /// Calls that a learner does not serve. A promotion returns before the promoted member has
   /// applied it, so each waits for a read index first. When it is full, a call is refused at once.

@@ -21,7 +21,8 @@ void service_core::on(const member_health& health, service_output& out) {
   }
   if (health_.serving)
     return;
-  refuse(early_.expire(all));
+  for (const auto& event : early_.expire(all))
+    refuse({event.call});
   for (const auto& read : reads_.expire(all))
     fail_read(read.call, errc::not_serving, out);
   release(out);

@@ -2,6 +2,7 @@
 
 #include "actors/api/service/rpc_table.hpp"
 #include "actors/api/service/service_core.hpp"
+#include "actors/api/service/write_cost.hpp"
 #include "messages/command.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/rpc.pb.h"
@@ -188,58 +189,67 @@ errc service_core::propose(const admission& attempt, const judged_request& reque
     payload = named ? auth::encode_with_caller(caller_of(attempt.sender), kind, body)
                     : encode_command(kind, body);
   }
-  submit(call.call, call.metadata.get(), attempt.sender, {.payload = std::move(payload)}, now, out);
+  submit(call.call, call.metadata.get(), attempt.sender, {.payload = std::move(payload)}, now, out,
+         {}, call.deadline);
   return errc::none;
 }
 
 void service_core::submit(call_id call, const call_metadata* metadata, const caller_ptr& sender,
-                          proposal write, time_point now, service_output& out, blob response_tail) {
+                          proposal write, time_point now, service_output& out, blob response_tail,
+                          time_point client_deadline) {
   if (!health_.writable) {
     out.answers.push_back(refuse_with(call, errc::not_serving));
     return;
   }
   const bool has_leader = raft_.leader != member_id{};
-  const bool passes = writes_.is_open() || write.kind == entry_kind::configuration
-                      || (limits_.has_priority != nullptr && limits_.has_priority(write.payload));
-  pending_write next{std::move(write),
-                     {0, call, now + limits_.request_timeout, std::move(response_tail)}};
-  if (has_leader && passes)
+  const bool is_command = write.kind == entry_kind::command;
+  const bool paced =
+    is_command && (limits_.has_priority == nullptr || !limits_.has_priority(write.payload));
+  const auto cost = is_command ? write_cost(write.payload) : operation_cost;
+  const auto timeout = now + limits_.request_timeout;
+  pending_write next{.write = std::move(write),
+                     .caller = {0, call, timeout, std::move(response_tail), paced},
+                     .cost = cost,
+                     .arrival = now,
+                     .deadline = std::min(timeout, client_deadline)};
+  if (has_leader && (!paced || writes_.is_open()))
     return send_write(std::move(next), out);
   writes_.add(flow_of(call, metadata, sender), std::move(next));
-  const auto dropped = has_leader
-                         ? writes_.trim(limits_.max_waiting_reads, 2 * limits_.max_waiting_bytes)
-                         : writes_.trim(limits_.max_parked_writes, limits_.max_waiting_bytes);
-  for (const auto& each : dropped)
-    out.answers.push_back(refuse_with(each, errc::too_many_requests));
+  if (has_leader)
+    writes_.trim(limits_.max_waiting_reads, 2 * limits_.max_waiting_bytes, now);
+  else
+    writes_.trim(limits_.max_parked_writes, limits_.max_waiting_bytes, now);
 }
 
 void service_core::send_write(pending_write next, service_output& out) {
   next.write.counter = next.caller.counter = ++counter_;
   // The applier needs deadlines in order, so a write that was overtaken gets more time.
   next.caller.deadline = write_deadline_ = std::max(write_deadline_, next.caller.deadline);
-  next.caller.cost = writes_.on_proposed(next.write);
+  if (next.caller.paced)
+    writes_.on_proposed(next, now_);
   out.to_await.push_back(std::move(next.caller));
   out.to_propose.push_back(std::move(next.write));
 }
 
 void service_core::admit_writes(service_output& out) {
   if (raft_.leader != member_id{})
-    while (auto next = writes_.take())
+    while (auto next = writes_.take(now_))
       send_write(std::move(*next), out);
 }
 
 void service_core::expire_writes(time_point now, service_output& out) {
   if (raft_.leader != member_id{}) {
-    // A write that is proposed just before its timeout would end with an unknown outcome.
-    for (const auto& call : writes_.expire(now + (limits_.request_timeout / 4)))
-      out.answers.push_back(refuse_with(call, errc::too_many_requests));
-    return;
+    writes_.drop_overdue(now);
+    admit_writes(out);
+  } else {
+    // As in etcd. clientv3 repeats a write after this status, so no proposed write may get it.
+    for (const auto& call : writes_.expire(now)) {
+      out.answers.push_back(refuse_with(call, errc::deadline_exceeded));
+      ++out.writes_without_leader;
+    }
   }
-  // As in etcd. clientv3 repeats a write after this status, so no proposed write may get it.
-  for (const auto& call : writes_.expire(now)) {
-    out.answers.push_back(refuse_with(call, errc::deadline_exceeded));
-    ++out.writes_without_leader;
-  }
+  for (const auto& call : writes_.take_dropped(now))
+    out.answers.push_back(refuse_with(call, errc::too_many_requests));
 }
 
 void service_core::submit(blob command, service_output& out) {

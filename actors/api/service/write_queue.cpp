@@ -1,29 +1,35 @@
 #include "actors/api/service/write_queue.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace troupe::service {
 
-namespace {
-
-std::size_t admission_cost(const proposal& write) {
-  return write.payload.size() + write_queue::entry_cost_bytes;
-}
-
-} // namespace
-
 void write_queue::add(flow_id flow, pending_write write) {
-  const auto cost = admission_cost(write.write);
-  waiting_.push(flow, std::move(write), cost);
+  const auto weight = write.write.payload.size() + call_bytes;
+  waiting_.push(flow, std::move(write), weight);
 }
 
-std::vector<call_id> write_queue::trim(std::size_t max_writes, std::size_t max_bytes) {
-  std::vector<call_id> dropped;
+void write_queue::trim(std::size_t max_writes, std::size_t max_bytes, time_point now) {
   while (waiting_.size() > max_writes
-         || waiting_.weight() - (waiting_.size() * entry_cost_bytes) > max_bytes)
-    dropped.push_back(waiting_.pop_heaviest().caller.call);
-  return dropped;
+         || waiting_.weight() - (waiting_.size() * call_bytes) > max_bytes)
+    trimmed_.emplace_back(now + target_, waiting_.pop_heaviest().caller.call);
+}
+
+void write_queue::drop_overdue(time_point now) {
+  if (now < next_scan_)
+    return;
+  next_scan_ = now + target_ / 5;
+  const auto is_overdue = [now](const pending_write& each) {
+    return now - each.arrival >= each.deadline - now;
+  };
+  for (const auto& each : waiting_.take_if(is_overdue))
+    dropped_.push_back(each.caller.call);
+}
+
+std::vector<call_id> write_queue::take_dropped(time_point now) {
+  for (; !trimmed_.empty() && trimmed_.front().first <= now; trimmed_.pop_front())
+    dropped_.push_back(trimmed_.front().second);
+  return std::exchange(dropped_, {});
 }
 
 std::vector<call_id> write_queue::expire(time_point limit) {
@@ -34,19 +40,25 @@ std::vector<call_id> write_queue::expire(time_point limit) {
   return expired;
 }
 
-std::optional<pending_write> write_queue::take() {
-  if (waiting_.empty() || proposed_ >= answered_ + window_bytes_)
-    return std::nullopt;
-  return waiting_.pop(admission_cost(waiting_.front().write));
+std::optional<pending_write> write_queue::take(time_point now) {
+  // Lost proposals fill the window until they time out. The answer to a later one frees it.
+  const bool probes = now - active_at_ >= 2 * target_;
+  while (!waiting_.empty() && (window_.is_open() || probes)) {
+    if (window_.size() == 0 || now + window_.latency() < waiting_.front().deadline)
+      return waiting_.pop(waiting_.front().cost);
+    dropped_.push_back(waiting_.pop(0).caller.call);
+  }
+  return std::nullopt;
 }
 
-std::uint64_t write_queue::on_proposed(const proposal& write) {
-  proposed_ += admission_cost(write);
-  return admission_cost(write);
+void write_queue::on_proposed(const pending_write& write, time_point now) {
+  window_.add(write.write.counter, write.cost, now);
+  active_at_ = now;
 }
 
-void write_queue::on_answered(std::uint64_t total) {
-  answered_ = std::max(answered_, total);
+void write_queue::on_answered(std::uint64_t counter, time_point now) {
+  if (window_.complete(counter, now))
+    active_at_ = now;
 }
 
 } // namespace troupe::service

@@ -1,13 +1,17 @@
 #pragma once
 
 #include "actors/runtime/fairness/fair_queue.hpp"
+#include "actors/runtime/fairness/pacing_window.hpp"
 #include "messages/clock.hpp"
 #include "messages/raft.hpp"
 #include "messages/service.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
+#include <utility>
 #include <vector>
 
 namespace troupe::service {
@@ -16,46 +20,70 @@ namespace troupe::service {
 struct pending_write {
   proposal write;
   awaited_call caller;
+  /// See `write_cost`.
+  std::size_t cost = 0;
+  time_point arrival;
+  /// The client's deadline or the request timeout, whichever is first.
+  time_point deadline;
 };
 
-/// Limits the writes that a member has proposed and not yet answered. The others wait here, as all
-/// do without a leader, and are admitted fairly by size. A write that is dropped here is certain
-/// not to be applied.
+/// Limits the writes that a member has proposed and not yet answered to those that the cluster
+/// answers in a target time. The others wait here, as all do without a leader, and are admitted
+/// fairly by cost. A write that is dropped here is certain not to be applied.
 class write_queue {
 public:
-  /// Added to the size of each write, for the work that does not depend on its size.
-  static constexpr std::size_t entry_cost_bytes = 8192;
+  /// The cost that may be in flight however slowly writes are answered.
+  static constexpr std::size_t min_window = 64 * operation_cost;
 
-  explicit write_queue(std::size_t window_bytes) : window_bytes_(window_bytes) {}
+  write_queue(std::chrono::nanoseconds target, std::size_t max_window)
+      : target_(target), window_(target, min_window, max_window) {}
 
   /// Whether a new write may be proposed without waiting.
   bool is_open() const {
-    return waiting_.empty() && proposed_ < answered_ + window_bytes_;
+    return waiting_.empty() && window_.is_open();
   }
 
   void add(flow_id flow, pending_write write);
 
-  /// Drops writes of the heaviest client until the rest is within both bounds; returns their calls.
-  std::vector<call_id> trim(std::size_t max_writes, std::size_t max_bytes);
+  /// Drops writes of the heaviest client until the rest is within both bounds.
+  void trim(std::size_t max_writes, std::size_t max_bytes, time_point now);
 
-  /// Drops the writes whose deadline is at or before `limit`, and returns their calls.
+  /// Drops the writes that have waited for half of their time, since they might not finish in the
+  /// other half. Call it regularly while there is a leader.
+  void drop_overdue(time_point now);
+
+  /// Returns the calls of dropped writes that are due for their refusal. Each has waited for a
+  /// while, so that a client that retries at once causes little work.
+  std::vector<call_id> take_dropped(time_point now);
+
+  /// Removes the writes whose request timeout ends at or before `limit`, and returns their calls.
   std::vector<call_id> expire(time_point limit);
 
-  /// Returns the next write, if one waits and the window has room.
-  std::optional<pending_write> take();
+  /// Returns the next write, if one waits and the window has room. Drops those that would miss
+  /// their deadline at the current latency.
+  std::optional<pending_write> take(time_point now);
 
-  /// Counts a write as in flight, whether it has waited or not. Returns its cost.
-  std::uint64_t on_proposed(const proposal& write);
+  /// Counts a write as in flight, whether it has waited or not. @pre it has its counter.
+  void on_proposed(const pending_write& write, time_point now);
 
-  /// @param total see `applied::answered_cost`.
-  void on_answered(std::uint64_t total);
+  /// @param counter see `applied::answered_counter`.
+  void on_answered(std::uint64_t counter, time_point now);
 
 private:
-  std::size_t window_bytes_;
+  /// Added to the size of each waiting write, for the memory of its call.
+  static constexpr std::size_t call_bytes = 8192;
+
+  std::chrono::nanoseconds target_;
+  pacing_window window_;
+  /// When a write was last proposed or answered.
+  time_point active_at_;
   fair_queue<pending_write> waiting_;
-  /// Summed costs since the start. Their difference is in flight.
-  std::uint64_t proposed_ = 0;
-  std::uint64_t answered_ = 0;
+  /// Walking a long queue is too costly for every tick.
+  time_point next_scan_;
+  /// Calls to refuse now, and those of `trim` with the time of their refusal. Both are bounded by
+  /// the calls that arrive in `target_`.
+  std::vector<call_id> dropped_;
+  std::deque<std::pair<time_point, call_id>> trimmed_;
 };
 
 } // namespace troupe::service

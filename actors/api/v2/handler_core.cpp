@@ -347,7 +347,7 @@ void handler_core::end_waits(wait_ending reason, handler_output& out) {
 
 void handler_core::on(const member_health& health, handler_output& out) {
   serving_ = health.serving;
-  if (!serving_)
+  if (!serving_ && !health.keeps_watches)
     refuse_waits(out);
 }
 

@@ -1,5 +1,6 @@
 #include "actors/node/wiring/core_settings.hpp"
 
+#include "actors/api/service/write_cost.hpp"
 #include "actors/node/config/message_limit.hpp"
 #include "actors/node/data/seed.hpp"
 #include "messages/bootstrap_record.hpp"
@@ -38,9 +39,9 @@ std::uint64_t seed_of(const node_config& config, const opened_data& data) {
   return draw_seed();
 }
 
-/// Raft gives a round up after one election timeout, and says so.
+/// Raft gives a round up after four election timeouts at the latest, and says so.
 std::chrono::nanoseconds round_retry(const node_config& config) {
-  return std::chrono::milliseconds{std::max(500U, config.election_timeout_ms * 3 / 2)};
+  return std::chrono::milliseconds{std::max(500U, config.election_timeout_ms * 9 / 2)};
 }
 
 std::chrono::nanoseconds request_timeout(const node_config& config) {
@@ -95,6 +96,7 @@ raft::member_config member_config_of(const node_config& config, opened_data& dat
     result.core.promised = (pace.election_ticks - 1) * pace.tick;
   result.core.max_learners = config.max_learners;
   result.core.strict_reconfig_check = config.strict_reconfig_check;
+  result.core.write_cost = service::write_cost;
   if (config.prioritize_revocations)
     result.core.has_priority = is_lease_revocation;
   result.found = {.hard = data.hard,
@@ -192,6 +194,7 @@ service::service_core service_core_of(const node_config& config, const opened_da
   limits.request_timeout = request_timeout(config);
   limits.round_retry = round_retry(config);
   limits.leader_wait = election_timeout(config);
+  limits.write_latency_target = std::max(limits.write_latency_target, limits.leader_wait);
   if (config.prioritize_revocations)
     limits.has_priority = is_lease_revocation;
   limits.probe_edge = probe_edge;

@@ -18,6 +18,13 @@ bool conflicts_with_committed(const replica& state, entry_id theirs) {
   return ours ? *ours != theirs.term : theirs.term > state.log().before_first().term;
 }
 
+bool is_large(const append& rpc) {
+  constexpr std::size_t large_bytes = 32 << 10;
+  std::size_t bytes = 0;
+  return std::ranges::any_of(
+    rpc.entries, [&](const entry& each) { return (bytes += cost_of(each)) >= large_bytes; });
+}
+
 } // namespace
 
 following_core::following_core(replica state, raft_role role)
@@ -96,8 +103,11 @@ output following_core::on(const append& rpc) {
     reply.success = true;
     reply.match = state_.is_overrun() ? std::min(last, state_.applied_index()) : last;
   }
-  state_.health().on_append(rpc.leader, rpc.confirmed,
-                            !reply.success || rpc.confirmed < reply.match);
+  // Other members have committed entries that the leader would know to be here, if it had this
+  // member's responses. A large append may have taken long to arrive, so it proves nothing.
+  const bool unconfirmed =
+    (!reply.success || rpc.confirmed < reply.match) && rpc.confirmed < rpc.commit && !is_large(rpc);
+  state_.health().on_append(rpc.leader, rpc.confirmed, unconfirmed);
   // The leader needs no response to an append that only raised the commit index. Two appends in a
   // row never go without one, so heartbeats keep confirming the quorum.
   const bool only_commits = state_.commit_index() > commit_before && rpc.entries.empty()
@@ -130,23 +140,34 @@ output following_core::on(const persisted& done) {
 output following_core::on(const applied& done) {
   state_.on_applied(done);
   state_.release_flushed();
-  return finish({});
+  output step;
+  report_progress(step);
+  return finish(std::move(step));
+}
+
+output following_core::on(const apply_progress_v1& request) {
+  output step;
+  if (request.is_request) {
+    state_.health().on_quorum_applied(request.quorum_applied);
+    progress_request_ = request;
+    report_progress(step);
+  }
+  return finish(std::move(step));
+}
+
+void following_core::report_progress(output& step) {
+  if (!progress_request_ || progress_request_->applied == state_.applied_index())
+    return;
+  step.to_send_now.push_back({progress_request_->from, state_.apply_progress()});
+  progress_request_.reset();
 }
 
 output following_core::on(const propose& request) {
   output step;
-  if (state_.leader() == member_id{}) {
+  if (state_.leader() == member_id{})
     step.refused.push_back(refuse(request.proposals, errc::no_leader));
-  } else if (state_.commit_index() - state_.applied_index() > state_.config().unapplied_entries
-             && state_.health().is_far_behind()) {
-    auto others = request.proposals;
-    if (auto prioritized = take_prioritized(state_, others); !prioritized.empty())
-      forward(propose{std::move(prioritized)}, step);
-    if (!others.empty())
-      step.refused.push_back(refuse(others, errc::too_many_requests));
-  } else {
+  else
     forward(request, step);
-  }
   return finish(std::move(step));
 }
 
@@ -207,9 +228,11 @@ bool following_core::hears_leader() const {
 void following_core::wait(output& step) {
   ++waited_;
   state_.on_tick();
-  const auto patience = state_.config().election_timeout_ticks;
+  const auto timeout = state_.config().election_timeout_ticks;
+  // On a busy link, the response of a working leader waits behind its appends.
+  const auto patience = hears_leader() ? 4 * timeout : timeout;
   for (auto& read : reads_)
-    if (++read.waited < patience && read.waited % (patience / 3 + 1) == 0)
+    if (++read.waited < patience && read.waited % (timeout / 3 + 1) == 0)
       forward(read, step);
   std::erase_if(reads_, [&](const auto& read) {
     if (read.waited < patience)

@@ -14,7 +14,7 @@ namespace troupe::raft {
 /// when it is asked in either case: the candidate's configuration may be newer (checklist 30).
 ///
 /// What belongs to the leader is forwarded to it while one is known. Reads that were forwarded are
-/// asked again at times and answered at the latest after an election timeout; what becomes of
+/// asked again at times and answered at the latest after four election timeouts; what becomes of
 /// proposals says the applier, or the leader's refusal.
 class following_core : public role_core {
 public:
@@ -34,6 +34,7 @@ public:
   output on(const read_index_request& request);
   output on(const forward_read_reply& reply);
   output on(const link_found& link);
+  output on(const apply_progress_v1& request);
 
 protected:
   following_core(replica state, raft_role role);
@@ -71,8 +72,11 @@ private:
   void forward(const propose& request, output& step) const;
   void forward(const forwarded_read& read, output& step) const;
   void fail_reads(output& step);
+  /// Responds to `progress_request_`, once there is something new to report.
+  void report_progress(output& step);
 
   std::vector<forwarded_read> reads_;
+  std::optional<apply_progress_v1> progress_request_;
   /// The response to the previous append; empty if that needed none.
   std::optional<append_reply> last_reply_;
   /// The newest round for which the leader of a term was promised anything.

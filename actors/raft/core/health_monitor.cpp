@@ -14,6 +14,7 @@ constexpr int lag_ratio = 4;
 // In multiples of `health_monitor::unit_`.
 constexpr double stalled_after = 1.5;
 constexpr int slow_after = 3;
+constexpr int lagging_after = 3;
 constexpr int far_behind_after = 5;
 constexpr int replication_stalled_after = 2;
 constexpr int unwritable_after = 4;
@@ -34,11 +35,11 @@ lag_tracker::duration reported_duration(std::uint64_t ms) {
 
 } // namespace
 
-health_monitor::health_monitor(member_id self, duration tick, unsigned election_timeout_ticks)
-    : self_(self), tick_(tick), election_timeout_(tick * election_timeout_ticks),
-      unit_(std::max<duration>(election_timeout_, std::chrono::seconds{1})),
+health_monitor::health_monitor(member_id self, duration tick, unsigned election_timeout_ticks,
+                               duration unit)
+    : self_(self), tick_(tick), election_timeout_(tick * election_timeout_ticks), unit_(unit),
       notable_lag_(std::max(2 * tick, std::min(unit_ / 10, election_timeout_ / 3))),
-      log_(std::max(2 * tick, unit_ / 10)), apply_(unit_), flush_(unit_) {}
+      log_(std::max(2 * tick, unit_ / 10)), apply_(unit_), flush_(unit_), behind_(unit_) {}
 
 std::optional<lag_report_v1> health_monitor::on_tick(health_sample sample) {
   now_ += tick_;
@@ -46,18 +47,22 @@ std::optional<lag_report_v1> health_monitor::on_tick(health_sample sample) {
   log_.sample(now_, sample_.batch, sample_.durable_batch);
   apply_.sample(now_, sample_.delivered.value, sample_.applied.value);
   flush_.sample(now_, sample_.store.flushes_begun, sample_.store.flushes_done);
+  behind_.sample(now_, quorum_applied_.value, sample_.applied.value);
+  if (behind_.lag() < recovered_after * unit_)
+    caught_up_at_ = now_;
   std::erase_if(peers_, [&](const auto& each) { return !sample_.voters.contains(each.first); });
   if (now_ - last_append_ >= election_timeout_)
     replicated_at_ = now_;
 
   const auto next = judge();
   const bool improves = severity_of(next) < severity_of(verdict_);
-  if (!improves || verdict_persists())
+  if (!improves)
     verdict_confirmed_at_ = now_;
   if (!improves || now_ - verdict_confirmed_at_ >= recovered_after * unit_)
     verdict_ = next;
 
-  if (lag() < notable_lag_ || now_ < next_report_ || sample_.store.feature_level < lag_report_level)
+  if (std::max({log_.lag(), apply_.lag(), behind_.lag()}) < notable_lag_ || now_ < next_report_
+      || sample_.store.feature_level < lag_report_level)
     return std::nullopt;
   next_report_ = now_ + election_timeout_ / 4;
   faster_peer_applied_ = std::min(sample_.applied + 1, sample_.commit);
@@ -79,10 +84,8 @@ std::optional<lag_report_v1> health_monitor::on(const lag_report_v1& report) {
   peer.degraded_until = until(!report.healthy);
   if (report.window_ms != 0)
     return report_over(reported_duration(report.window_ms));
-  peer.lag = std::max(log_lag, reported_duration(report.apply_lag_ms));
-  peer.faster_until =
-    until(report.healthy && report.applied >= faster_peer_applied_
-          && lag_ratio * peer.lag <= std::max(log_.peak(window()), apply_.peak(window())));
+  peer.faster_until = until(report.healthy && report.applied >= faster_peer_applied_
+                            && lag_ratio * log_lag <= log_.peak(window()));
   return std::nullopt;
 }
 
@@ -106,14 +109,6 @@ bool health_monitor::defers_campaign() const {
   return verdict_.cause != health_cause::none || log_.stalled_for() >= election_timeout_;
 }
 
-bool health_monitor::is_apply_blocked() const {
-  return std::max(log_.stalled_for(), apply_.stalled_for()) >= notable_lag_;
-}
-
-bool health_monitor::is_far_behind() const {
-  return apply_.lag() >= far_behind_after * unit_;
-}
-
 bool health_monitor::waits_for_log(member_id peer) const {
   const auto found = peers_.find(peer);
   return found != peers_.end() && now_ < found->second.waits_for_log_until;
@@ -124,34 +119,23 @@ bool health_monitor::is_degraded(member_id peer) const {
   return found != peers_.end() && now_ < found->second.degraded_until;
 }
 
-member_id health_monitor::successor() const {
-  member_id best;
-  for (const auto id : sample_.voters.incoming)
-    if (is_faster(id) && (best == member_id{} || peers_.at(id).lag < peers_.at(best).lag))
-      best = id;
-  return best;
-}
-
-member_id health_monitor::take_handover() {
+bool health_monitor::take_handover() {
   const auto now = judge();
-  // Members flush at different times, so a stalled flush does not show that another does better.
-  const bool helps =
-    !now.serving || now.cause == health_cause::log_slow || now.cause == health_cause::apply_slow;
-  const auto interval = (now.serving ? slow_handover_interval : stalled_handover_interval) * unit_;
-  if (!helps || lag() < notable_lag_ || (last_handover_ && now_ - *last_handover_ < interval))
-    return {};
+  // Members flush at different times, and a leader only slightly slower can lag behind a large
+  // request, so neither shows that another does better.
+  const bool stalled = !now.serving && now.cause != health_cause::lagging;
+  const bool helps = stalled || now_ < slow_store_until_
+                     || (log_.slow_for() >= slow_after * unit_ && has_faster_quorum());
+  const auto interval = (stalled ? stalled_handover_interval : slow_handover_interval) * unit_;
+  if (!helps || (last_handover_ && now_ - *last_handover_ < interval))
+    return false;
   last_handover_ = now_;
-  return successor();
-}
-
-health_monitor::duration health_monitor::lag() const {
-  return std::max(log_.lag(), apply_.lag());
+  return true;
 }
 
 health_monitor::duration health_monitor::window() const {
-  // The backlog behind a large request belongs to that request. The cap lets a member notice that
-  // only the others have recovered from a long stall.
-  return std::min(lag() + apply_.slow_for() + unit_, long_work_stalled_after * unit_);
+  // The cap lets a member notice that only the others have recovered from a long stall.
+  return std::min(log_.lag() + unit_, long_work_stalled_after * unit_);
 }
 
 lag_report_v1 health_monitor::report_over(duration window) const {
@@ -163,24 +147,31 @@ lag_report_v1 health_monitor::report_over(duration window) const {
           .healthy = verdict_.cause == health_cause::none && !sample_.quarantined};
 }
 
-bool health_monitor::is_faster(member_id peer) const {
-  const auto found = peers_.find(peer);
-  return found != peers_.end() && now_ < found->second.faster_until;
-}
-
 bool health_monitor::has_faster_quorum() const {
-  return is_quorum(sample_.voters, [&](member_id id) { return is_faster(id); });
+  return is_quorum(sample_.voters, [&](member_id id) {
+    const auto found = peers_.find(id);
+    return found != peers_.end() && now_ < found->second.faster_until;
+  });
 }
 
 member_health health_monitor::judge() const {
   using enum health_cause;
-  const bool has_faster_peer = successor() != member_id{};
-  if (log_.stalled_for() >= stalled_after * unit_ && has_faster_quorum())
+  const auto behind = behind_.lag();
+  const bool log_hangs = log_.stalled_for() >= stalled_after * unit_
+                         || (verdict_.cause == log_stalled && log_.lag() >= unit_);
+  if (log_hangs && has_faster_quorum())
     return {.cause = log_stalled, .serving = false, .writable = false};
-  if ((apply_.stalled_for() >= stalled_after * unit_ || is_far_behind()) && has_faster_peer)
+  // A large request stalls every store, so the quorum must have passed it much sooner.
+  if (const auto stall = apply_.stalled_for();
+      stall >= stalled_after * unit_ && lag_ratio * (stall - behind) <= stall)
     return {.cause = apply_stalled, .serving = false, .writable = false};
   if (last_append_ - replicated_at_ >= replication_stalled_after * unit_)
     return {.cause = replication_stalled, .serving = false, .writable = false};
+  if (behind >= (verdict_.serving ? lagging_after : 1) * unit_) {
+    // At the quorum's pace, the slowest of equal members drifts behind. Its watches are only late.
+    const bool keeps_up = behind < far_behind_after * unit_ || 2 * behind < now_ - caught_up_at_;
+    return {.cause = lagging, .serving = false, .writable = false, .keeps_watches = keeps_up};
+  }
 
   if (log_.stalled_for() >= unwritable_after * unit_)
     return {.cause = log_stalled, .writable = false};
@@ -188,28 +179,11 @@ member_health health_monitor::judge() const {
       || std::min(apply_.stalled_for(), flush_.stalled_for()) >= unwritable_after * unit_)
     return {.cause = apply_stalled, .writable = false};
 
-  if (log_.slow_for() >= slow_after * unit_ && has_faster_quorum())
+  if (log_.slow_for() >= slow_after * unit_ && (verdict_.cause == log_slow || has_faster_quorum()))
     return {.cause = log_slow};
-  if (apply_.slow_for() >= slow_after * unit_ && has_faster_peer)
+  if (now_ < slow_store_until_)
     return {.cause = apply_slow};
   return {.cause = flush_.stalled_for() >= long_work_stalled_after * unit_ ? flush_stalled : none};
-}
-
-bool health_monitor::verdict_persists() const {
-  if (!verdict_.writable && successor() == member_id{})
-    return false;
-  switch (verdict_.cause) {
-  case health_cause::log_stalled:
-    return log_.lag() >= unit_;
-  case health_cause::apply_stalled:
-    return apply_.lag() >= unit_;
-  case health_cause::log_slow:
-    return log_.slow_for() > duration{0};
-  case health_cause::apply_slow:
-    return apply_.slow_for() > duration{0};
-  default:
-    return false;
-  }
 }
 
 } // namespace troupe::raft

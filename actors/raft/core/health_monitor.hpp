@@ -4,6 +4,7 @@
 #include "actors/raft/core/quorum.hpp"
 #include "messages/health.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -34,16 +35,17 @@ struct health_sample {
   store_sample store;
 };
 
-/// Judges a member from its fsyncs, flushes, apply lag and link to the leader. A member that lags
-/// asks the voters how long they waited during the same time, so slowness that they share moves
-/// neither leader nor clients. A healthy cluster exchanges no reports.
+/// Judges a member from its log, its store and its link to the leader. Every verdict that refuses
+/// reads or moves a leader needs a quorum of other members that does better, so slowness that a
+/// quorum shares causes neither. A healthy cluster exchanges no reports.
 ///
 /// Pure. Time is counted in ticks, so a pause of the process is not lag.
 class health_monitor {
 public:
   using duration = lag_tracker::duration;
 
-  health_monitor(member_id self, duration tick, unsigned election_timeout_ticks);
+  /// @param unit of all thresholds.
+  health_monitor(member_id self, duration tick, unsigned election_timeout_ticks, duration unit);
 
   /// Returns a report for the other voters, if one is due.
   std::optional<lag_report_v1> on_tick(health_sample sample);
@@ -57,6 +59,15 @@ public:
   /// @param unconfirmed the leader would know more if it had this member's responses.
   void on_append(member_id leader, log_index confirmed, bool unconfirmed);
 
+  void on_quorum_applied(log_index index) {
+    quorum_applied_ = std::max(quorum_applied_, index);
+  }
+
+  /// This leader's store is much slower than a quorum's; see `apply_pacer::end_period`.
+  void on_slow_store() {
+    slow_store_until_ = now_ + 2 * unit_;
+  }
+
   const member_health& verdict() const {
     return verdict_;
   }
@@ -64,48 +75,34 @@ public:
   /// Whether the other members should get the first chance in an election.
   bool defers_campaign() const;
 
-  /// Whether the log or the store has briefly made no progress, which may be the start of a stall.
-  bool is_apply_blocked() const;
-
-  /// Whether entries wait so long for the store that a new write would probably time out.
-  bool is_far_behind() const;
-
   /// Whether `peer` follows this member, and waits for its log about as long or longer.
   bool waits_for_log(member_id peer) const;
 
   /// Whether `peer` has just reported that it is not healthy.
   bool is_degraded(member_id peer) const;
 
-  /// For a leader. Returns a voter if a transfer is due, and starts the rate limit; else 0.
-  member_id take_handover();
+  /// For a leader. Returns whether a transfer is due, and then starts the rate limit.
+  bool take_handover();
 
 private:
   struct peer_lag {
-    /// Until when its last response shows that it does not share this member's lag.
+    /// Until when its last response shows that it has a much faster log.
     duration faster_until{0};
-    duration lag{0};
     duration lagged_at{0};
     duration waits_for_log_until{0};
     duration degraded_until{0};
   };
 
-  duration lag() const;
-  /// The recent past over which lags are compared.
+  /// The recent past over which logs are compared.
   duration window() const;
   lag_report_v1 report_over(duration window) const;
-  bool is_faster(member_id peer) const;
-  /// Returns the fastest healthy voter that does not share this member's lag; 0 if there is none.
-  member_id successor() const;
-  /// Whether the faster voters can commit without this member's log.
+  /// Whether the voters with faster logs can commit without this member's.
   bool has_faster_quorum() const;
   member_health judge() const;
-  /// Whether the verdict stays, although `judge` may not reach it again.
-  bool verdict_persists() const;
 
   member_id self_;
   duration tick_;
   duration election_timeout_;
-  /// The unit of all thresholds: the election timeout, but at least a second.
   duration unit_;
   /// The lag from which this member compares itself with the voters.
   duration notable_lag_;
@@ -114,6 +111,11 @@ private:
   lag_tracker log_;
   lag_tracker apply_;
   lag_tracker flush_;
+  /// The wait for the entries that a quorum has applied, whether or not they have arrived here.
+  lag_tracker behind_;
+  log_index quorum_applied_;
+  duration caught_up_at_{0};
+  duration slow_store_until_{0};
 
   /// Voters only.
   std::map<member_id, peer_lag> peers_;

@@ -11,14 +11,17 @@ namespace troupe::raft {
 
 leader_core::leader_core(replica state)
     : role_core(std::move(state)), self_(state_.id()),
-      limits_{state_.config().appends_in_flight, state_.config().bytes_in_flight} {
+      limits_{state_.config().appends_in_flight, state_.config().bytes_in_flight,
+              state_.config().time_unit() / 2},
+      pacer_(self_, state_.config().time_unit() / 2, state_.applied_index()) {
   ensure(state_.hard().voted_for == state_.id(), "a leader voted for itself");
   state_.follow(state_.id());
   disk_answered_ = state_.durable_batch();
   meet_followers(state_.log().last().index + 1);
   const auto& log = state_.log();
-  for (auto i = state_.commit_index() + 1; i <= log.last().index; i = i + 1)
-    uncommitted_bytes_ += log.at(i).payload.size();
+  for (auto i = state_.applied_index() + 1; i <= log.last().index; i = i + 1)
+    pacer_.on_append(write_cost_of(log.at(i).payload, log.at(i).kind));
+  pacer_.on_progress(state_.apply_progress());
 }
 
 output leader_core::start() {
@@ -69,6 +72,7 @@ output leader_core::finish(output step) {
   if (is_dismissed())
     return make_way(std::move(step), "this member is no longer a voter");
   resume_delayed(step);
+  request_progress(step);
   state_.finish(step);
   check_after_step(*this);
   return step;
@@ -82,10 +86,7 @@ output leader_core::follow() {
 output leader_core::end(output step, bool repeat, bool superseded, std::string_view reason) {
   for (const auto& read : reads_.drop())
     answer(read, errc::leader_changed, {}, step);
-  delayed_.drain([&](const auto& waiting) {
-    refuse_delayed(waiting, errc::leader_changed, step);
-    return true;
-  });
+  refuse_delayed(delayed_.take_if([](const auto&) { return true; }), errc::leader_changed, step);
   for (const auto& waiting : changes_)
     turn_down(waiting.origin, {waiting.origin.counter}, errc::leader_changed, step);
   if (transfer_)
@@ -110,6 +111,9 @@ output leader_core::on(const tick&) {
     step.transfers.push_back({std::exchange(transfer_, std::nullopt)->request, errc::timeout});
   if (state_.config().lacks_state && !transfer_)
     choose_successor();
+  update_pace();
+  expire_delayed(step);
+  compare_stores();
   hand_over_if_degraded(step);
   drop_who_left();
   begin_waiting_change(step);
@@ -180,7 +184,7 @@ output leader_core::on(const append_reply& reply) {
   follower.has_answered = true;
   follower.read_round = std::max(follower.read_round, reply.read_round);
   if (reply.success)
-    follower.on_accepted(reply.match, state_.log().before_first().index);
+    follower.on_accepted(reply.match, state_.log().before_first().index, tick_time());
   else
     follower.on_rejected(reply.match);
   advance_commit(step);
@@ -212,7 +216,10 @@ output leader_core::on(const persisted& done) {
 
 output leader_core::on(const applied& done) {
   output step;
+  const auto response_time = done.response_time - state_.store().response_time;
   state_.on_applied(done);
+  pacer_.on_progress(state_.apply_progress(), response_time);
+  update_pace();
   state_.release_flushed(kept_behind());
   leave_joint_if_ready(step);
   record_bootstrap_id(step);
@@ -230,8 +237,6 @@ void leader_core::advance_commit(output& step) {
   });
   if (reached <= before || state_.log().term_at(reached) != state_.term())
     return;
-  for (auto i = before + 1; i <= reached; i = i + 1)
-    uncommitted_bytes_ -= state_.log().at(i).payload.size();
   state_.commit_to(reached);
   for (auto& [id, follower] : followers_)
     tell_commit_to(id, follower, step);
@@ -331,7 +336,7 @@ void leader_core::answer(const waiting_read& read, errc error, log_index index,
 
 void leader_core::replicate_to(member_id id, progress& follower, output& step) {
   const auto last = state_.log().last().index;
-  while (follower.next_index <= last && follower.may_send_entries(limits_)) {
+  while (follower.next_index <= last && follower.may_send_entries()) {
     if (lacks_entries_for(follower))
       return read_for(id, follower, step);
     step.to_send_now.push_back({id, append_for(follower)});
@@ -376,9 +381,13 @@ append leader_core::append_for(progress& follower) {
     return append_of(follower, log.before_first(), {});
   const auto before = known_before_next(follower).value_or(entry_id{});
   std::vector<entry> entries;
-  if (!lacks_entries_for(follower) && follower.may_send_entries(limits_))
-    entries = log.slice(follower.next_index, log.last().index, state_.config().append_bytes);
+  if (!lacks_entries_for(follower) && follower.may_send_entries())
+    entries = log.slice(follower.next_index, log.last().index, append_bytes_for(follower));
   return append_of(follower, before, std::move(entries));
+}
+
+std::size_t leader_core::append_bytes_for(const progress& follower) const {
+  return std::min(state_.config().append_bytes, follower.append_bytes());
 }
 
 append leader_core::append_of(progress& follower, entry_id prev, std::vector<entry> entries) {
@@ -393,7 +402,7 @@ append leader_core::append_of(progress& follower, entry_id prev, std::vector<ent
     std::size_t bytes = 0;
     for (const auto& each : rpc.entries)
       bytes += cost_of(each);
-    follower.on_sent(rpc.entries.back().id, bytes);
+    follower.on_sent(rpc.entries.back().id, bytes, tick_time());
   }
   rpc.commit = std::min(state_.commit_index(), rpc.prev.index + rpc.entries.size());
   follower.commit_sent = std::max(follower.commit_sent, rpc.commit);

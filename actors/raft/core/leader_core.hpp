@@ -1,11 +1,12 @@
 #pragma once
 
+#include "actors/raft/core/apply_pacer.hpp"
 #include "actors/raft/core/config_change.hpp"
-#include "actors/raft/core/delayed_proposals.hpp"
 #include "actors/raft/core/lead_lease.hpp"
 #include "actors/raft/core/progress.hpp"
 #include "actors/raft/core/read_rounds.hpp"
 #include "actors/raft/core/role_core.hpp"
+#include "actors/runtime/fairness/fair_queue.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -39,6 +40,7 @@ public:
   output on(const append& rpc);
   output on(const append_reply& reply);
   output on(const lead_promise& promise);
+  output on(const apply_progress_v1& report);
   output on(const persisted& done);
   output on(const applied& done);
   output on(const tick& passed);
@@ -68,6 +70,12 @@ private:
     entry_origin origin;
   };
 
+  struct delayed_proposal {
+    proposal what;
+    entry_origin origin;
+    std::uint64_t arrival_tick;
+  };
+
   /// A handover under way; no proposal is taken meanwhile.
   struct transfer {
     std::uint64_t request;
@@ -85,16 +93,25 @@ private:
 
   // Proposals.
   void take(const std::vector<proposal>& proposals, member_id from, boot_count boot, output& step);
-  void admit(const std::vector<proposal>& proposals, member_id from, boot_count boot, output& step);
-  /// Appends the delayed proposals that fit now, and refuses those that cannot wait any longer.
+  bool bypasses_pacing(const proposal& what) const;
+  void admit(const proposal& what, const entry_origin& origin, output& step);
+  /// Appends the delayed proposals that fit now.
   void resume_delayed(output& step);
-  void refuse_delayed(const delayed_proposals::request& waiting, errc why, output& step) const;
-  errc refusal_of(const std::vector<proposal>& proposals, member_id from) const;
+  /// Refuses those that cannot wait any longer.
+  void expire_delayed(output& step);
+  void refuse_delayed(const std::vector<delayed_proposal>& refused, errc why, output& step) const;
+  errc refusal_of(member_id from) const;
   void turn_down(const entry_origin& origin, std::vector<std::uint64_t> counters, errc why,
                  output& step) const;
+  std::size_t write_cost_of(const blob& payload, entry_kind kind = entry_kind::command) const;
   void append_to_log(entry_kind kind, const entry_origin& origin, blob payload);
-  bool overloaded(const std::vector<proposal>& proposals, member_id from) const;
-  bool lacks_memory_for(const std::vector<proposal>& proposals) const;
+
+  // The progress of the stores.
+  void update_pace();
+  /// Polls the followers that have entries to apply: regularly, and whenever pacing needs it.
+  void request_progress(output& step);
+  /// Informs the health monitor if this member's store alone is slow.
+  void compare_stores();
 
   // Commit.
   /// Commits what a quorum has on disk, if it is of our term (paper 5.4.2).
@@ -125,6 +142,9 @@ private:
   output make_way(output step, std::string_view reason);
 
   // Time.
+  time_point tick_time() const {
+    return time_point{state_.config().tick_length * now_};
+  }
   bool was_heard(const progress& follower) const;
   bool hears_quorum() const;
   /// Whether a quorum still follows, and so many of its members wait for their fsyncs that no other
@@ -162,6 +182,7 @@ private:
   /// Sends an append to everyone, with entries where it may carry some.
   void speak_to_all(output& step);
   append append_for(progress& follower);
+  std::size_t append_bytes_for(const progress& follower) const;
   /// The entry right before the next one to send, if its term is known without the disk.
   std::optional<entry_id> known_before_next(const progress& follower) const;
   /// An append behind `prev`, which the follower is thought to hold.
@@ -184,9 +205,10 @@ private:
   /// In ticks, since the role began.
   std::uint64_t now_ = 0;
   unsigned since_heartbeat_ = 0;
-  /// Payload of what is in the log but not committed.
-  std::size_t uncommitted_bytes_ = 0;
-  delayed_proposals delayed_;
+  apply_pacer pacer_;
+  /// Proposals that wait for the pacer. Members take turns. When it is full, the member with the
+  /// most in it is refused.
+  fair_queue<delayed_proposal> delayed_;
   read_rounds reads_;
   std::optional<time_point> time_;
   lead_lease lease_;

@@ -131,7 +131,7 @@ void leader_core::meet_followers(log_index next) {
     for (const auto& [id, member] : members) {
       if (id == self_)
         continue;
-      auto [follower, is_new] = followers_.try_emplace(id);
+      auto [follower, is_new] = followers_.try_emplace(id, limits_);
       follower->second.leaving = false;
       if (is_new) {
         follower->second.next_index = next;
@@ -211,8 +211,8 @@ void leader_core::hand_over_if_ready(output& step) {
 }
 
 void leader_core::hand_over_if_degraded(output& step) {
-  const auto to = transfer_ ? member_id{} : state_.health().take_handover();
-  if (to == member_id{})
+  const auto to = transfer_ ? member_id{} : heir();
+  if (to == member_id{} || state_.health().is_degraded(to) || !state_.health().take_handover())
     return;
   transfer_ = {.request = 0, .to = to, .since = now_, .asked = false};
   step.handover = to;
@@ -271,7 +271,7 @@ output leader_core::on(const log_read& found) {
     return finish(std::move(step));
   auto& follower = lagging->second;
   // It may have told meanwhile that its log ends elsewhere; then others are read.
-  if (lacks_entries_for(follower) && follower.may_send_entries(limits_)) {
+  if (lacks_entries_for(follower) && follower.may_send_entries()) {
     if (found.entries.empty() && follower.next_index <= found.before.index) {
       want_snapshot_for(found.to, follower, found.before.index, step);
       return finish(std::move(step));
@@ -309,13 +309,13 @@ bool leader_core::may_catch_up(const progress& follower) const {
 }
 
 void leader_core::read_for(member_id id, progress& follower, output& step) {
-  if (follower.reading || !follower.may_send_entries(limits_) || !may_catch_up(follower))
+  if (follower.reading || !follower.may_send_entries() || !may_catch_up(follower))
     return;
   follower.reading = true;
   step.to_read.push_back({.to = id,
                           .after = follower.next_index - 1,
                           .upto = state_.log().before_first().index,
-                          .max_bytes = state_.config().append_bytes});
+                          .max_bytes = append_bytes_for(follower)});
 }
 
 void leader_core::want_snapshot_for(member_id id, progress& follower, log_index log_begin,

@@ -15,70 +15,85 @@ output leader_core::on(const propose& request) {
 
 output leader_core::on(const forward_propose& request) {
   output step;
+  // On a slow link, the follower's responses wait behind its proposals.
+  if (const auto found = followers_.find(request.from); found != followers_.end())
+    found->second.heard_at = now_;
   take(request.proposals, request.from, request.boot, step);
   return finish(std::move(step));
 }
 
 void leader_core::take(const std::vector<proposal>& proposals, member_id from, boot_count boot,
                        output& step) {
-  // Renewals can wait for the lease manager's entries, which it bounds itself.
-  const bool urgent =
-    from == self_ && !proposals.empty() && proposals.front().counter >= first_lease_counter;
-  auto refusal = refusal_of(proposals, from);
-  if (refusal == errc::none && delayed_.has_any_from(from))
-    refusal = errc::too_many_requests;
-  const bool may_wait = refusal == errc::too_many_requests;
-  if (refusal == errc::none || (may_wait && urgent)) {
-    admit(proposals, from, boot, step);
-  } else {
-    delayed_proposals::request others{proposals, from, boot, now_};
-    std::vector<proposal> prioritized;
-    if (may_wait && !lacks_memory_for(proposals))
-      prioritized = take_prioritized(state_, others.proposals);
-    if (!others.proposals.empty() && !(may_wait && delayed_.add(others)))
-      refuse_delayed(others, refusal, step);
-    if (prioritized.empty())
-      return;
-    admit(prioritized, from, boot, step);
+  constexpr std::size_t max_delayed_bytes = std::size_t{64} << 20;
+  if (const auto refusal = refusal_of(from); refusal != errc::none)
+    return turn_down({from, boot, 0}, refuse(proposals, refusal).counters, refusal, step);
+  for (const auto& each : proposals) {
+    const entry_origin origin{from, boot, each.counter};
+    if ((delayed_.empty() && pacer_.has_room()) || bypasses_pacing(each))
+      admit(each, origin, step);
+    else
+      delayed_.push({from.value, boot.value}, {each, origin, now_},
+                    sizeof(delayed_proposal) + each.payload.size());
   }
+  std::vector<delayed_proposal> excess;
+  while (delayed_.weight() > max_delayed_bytes)
+    excess.push_back(delayed_.pop_heaviest());
+  refuse_delayed(excess, errc::too_many_requests, step);
   for (auto& [id, follower] : followers_)
     replicate_to(id, follower, step);
 }
 
+// The senders of the first three kinds bound them themselves. Counter 0 is an alarm, an automatic
+// compaction or the like, which no client would repeat after a refusal.
+bool leader_core::bypasses_pacing(const proposal& what) const {
+  const auto has_priority = state_.config().has_priority;
+  return what.kind != entry_kind::command || what.counter == 0
+         || what.counter >= first_lease_counter
+         || (has_priority != nullptr && pacer_.has_reserve() && has_priority(what.payload));
+}
+
 void leader_core::resume_delayed(output& step) {
-  // Below the request timeout, so that the client learns that its write was not executed.
-  constexpr std::chrono::seconds longest_delay{4};
+  if (delayed_.empty())
+    return;
+  if (transfer_)
+    return refuse_delayed(delayed_.take_if([](const auto&) { return true; }), errc::leader_changed,
+                          step);
   const auto last = state_.log().last();
-  delayed_.drain([&](const auto& waiting) {
-    const auto refusal = refusal_of(waiting.proposals, waiting.from);
-    if (refusal == errc::too_many_requests
-        && state_.config().tick_length * (now_ - waiting.arrival_tick) < longest_delay)
-      return false;
-    if (refusal == errc::none)
-      admit(waiting.proposals, waiting.from, waiting.boot, step);
+  while (!delayed_.empty() && pacer_.has_room()) {
+    const auto next = delayed_.pop(write_cost_of(delayed_.front().what.payload));
+    if (const auto refusal = refusal_of(next.origin.member); refusal == errc::none)
+      admit(next.what, next.origin, step);
     else
-      refuse_delayed(waiting, refusal, step);
-    return true;
-  });
+      refuse_delayed({next}, refusal, step);
+  }
   if (state_.log().last() != last)
     for (auto& [id, follower] : followers_)
       replicate_to(id, follower, step);
 }
 
-void leader_core::refuse_delayed(const delayed_proposals::request& waiting, errc why,
-                                 output& step) const {
-  turn_down({waiting.from, waiting.boot, 0}, refuse(waiting.proposals, why).counters, why, step);
+void leader_core::expire_delayed(output& step) {
+  // A write may have waited for half of the request timeout at its member already.
+  constexpr std::chrono::milliseconds longest_delay{2500};
+  const auto is_overdue = [&](const delayed_proposal& each) {
+    return state_.config().tick_length * (now_ - each.arrival_tick) >= longest_delay;
+  };
+  refuse_delayed(delayed_.take_if(is_overdue), errc::too_many_requests, step);
 }
 
-void leader_core::admit(const std::vector<proposal>& proposals, member_id from, boot_count boot,
-                        output& step) {
-  for (const auto& each : proposals) {
-    const entry_origin origin{from, boot, each.counter};
-    if (each.kind == entry_kind::command)
-      append_to_log(each.kind, origin, each.payload);
-    else
-      take_change(each, origin, step);
-  }
+void leader_core::refuse_delayed(const std::vector<delayed_proposal>& refused, errc why,
+                                 output& step) const {
+  std::map<std::pair<member_id, boot_count>, std::vector<std::uint64_t>> counters;
+  for (const auto& each : refused)
+    counters[{each.origin.member, each.origin.boot}].push_back(each.origin.counter);
+  for (auto& [origin, of_origin] : counters)
+    turn_down({origin.first, origin.second, 0}, std::move(of_origin), why, step);
+}
+
+void leader_core::admit(const proposal& what, const entry_origin& origin, output& step) {
+  if (what.kind == entry_kind::command)
+    append_to_log(what.kind, origin, what.payload);
+  else
+    take_change(what, origin, step);
 }
 
 void leader_core::turn_down(const entry_origin& origin, std::vector<std::uint64_t> counters,
@@ -90,41 +105,68 @@ void leader_core::turn_down(const entry_origin& origin, std::vector<std::uint64_
       {origin.member, forward_refused{origin.boot, std::move(counters), why}});
 }
 
-errc leader_core::refusal_of(const std::vector<proposal>& proposals, member_id from) const {
+errc leader_core::refusal_of(member_id from) const {
   if (from != self_ && !state_.membership().what.contains(from))
     return errc::not_leader;
-  if (transfer_)
-    return errc::leader_changed;
-  return overloaded(proposals, from) ? errc::too_many_requests : errc::none;
+  return transfer_ ? errc::leader_changed : errc::none;
 }
 
-bool leader_core::overloaded(const std::vector<proposal>& proposals, member_id from) const {
-  const auto& limits = state_.config();
-  // A busy store slows all writers down. A blocked one stops only this member's, as long as the
-  // entries fit in memory.
-  const bool exempt = from != self_ && state_.health().is_apply_blocked();
-  // Uncommitted entries count while proposals wait, or all of those would be admitted at once.
-  const auto admitted = delayed_.empty() ? state_.commit_index() : state_.log().last().index;
-  return (!exempt && admitted - state_.applied_index() > limits.unapplied_entries)
-         || lacks_memory_for(proposals);
-}
-
-bool leader_core::lacks_memory_for(const std::vector<proposal>& proposals) const {
-  if (state_.is_overrun())
-    return true;
-  // A request larger than the limit still passes when nothing else is on its way.
-  std::size_t bytes = 0;
-  for (const auto& proposal : proposals)
-    bytes += proposal.payload.size();
-  return uncommitted_bytes_ > 0 && uncommitted_bytes_ + bytes > state_.config().uncommitted_bytes;
+std::size_t leader_core::write_cost_of(const blob& payload, entry_kind kind) const {
+  const auto estimate = state_.config().write_cost;
+  return estimate != nullptr && kind == entry_kind::command ? estimate(payload)
+                                                            : payload.size() + operation_cost;
 }
 
 void leader_core::append_to_log(entry_kind kind, const entry_origin& origin, blob payload) {
-  uncommitted_bytes_ += payload.size();
+  pacer_.on_append(write_cost_of(payload, kind));
   state_.append({.id = {state_.term(), state_.log().last().index + 1},
                  .kind = kind,
                  .origin = origin,
                  .payload = std::move(payload)});
+}
+
+// --- the progress of the stores
+
+output leader_core::on(const apply_progress_v1& report) {
+  if (const auto found = followers_.find(report.from);
+      found != followers_.end() && !report.is_request) {
+    found->second.awaits_progress = false;
+    pacer_.on_progress(report);
+    update_pace();
+  }
+  return finish({});
+}
+
+void leader_core::update_pace() {
+  pacer_.update(state_.voters(), state_.store().feature_level >= apply_progress_level);
+  state_.health().on_quorum_applied(pacer_.quorum_applied());
+}
+
+void leader_core::request_progress(output& step) {
+  if (state_.store().feature_level < apply_progress_level)
+    return;
+  const auto interval = std::max(state_.config().election_timeout_ticks / 4, 1U);
+  for (auto& [id, follower] : followers_) {
+    const auto known = pacer_.applied_by(id);
+    const bool is_due =
+      now_ >= follower.progress_due_at || (!follower.awaits_progress && pacer_.wants_report(id));
+    if (!is_due || known >= state_.commit_index())
+      continue;
+    follower.awaits_progress = true;
+    follower.progress_due_at = now_ + interval;
+    step.to_send_now.push_back({id, apply_progress_v1{.from = self_,
+                                                      .is_request = true,
+                                                      .applied = known,
+                                                      .quorum_applied = pacer_.quorum_applied()}});
+  }
+}
+
+void leader_core::compare_stores() {
+  const auto& config = state_.config();
+  const auto period = config.time_unit() * 3 / 2;
+  if (now_ % static_cast<std::uint64_t>(period / config.tick_length) == 0
+      && pacer_.end_period(state_.voters(), period))
+    state_.health().on_slow_store();
 }
 
 } // namespace troupe::raft

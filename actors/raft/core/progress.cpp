@@ -12,36 +12,32 @@ constexpr unsigned most_doublings = 6;
 
 } // namespace
 
-bool progress::may_send_entries(const flight_limits& limits) const {
+bool progress::may_send_entries() const {
   switch (state) {
   case mode::probe:
     return !probe_sent_;
   case mode::replicate:
-    return in_flight_.size() < limits.appends && bytes_in_flight_ < limits.bytes;
+    return in_flight_.size() < max_appends_ && in_flight_.is_open();
   case mode::snapshot:
     return false;
   }
   return false;
 }
 
-void progress::on_sent(entry_id last, std::size_t bytes) {
+void progress::on_sent(entry_id last, std::size_t bytes, time_point now) {
   last_sent = last;
   if (state == mode::probe) {
     probe_sent_ = true;
     return;
   }
   next_index = last.index + 1;
-  in_flight_.push_back({last.index, bytes});
-  bytes_in_flight_ += bytes;
+  in_flight_.add(last.index.value, bytes, now);
 }
 
-void progress::on_accepted(log_index match, log_index before_first) {
+void progress::on_accepted(log_index match, log_index before_first, time_point now) {
   match_index = std::max(match_index, match);
   next_index = std::max(next_index, match_index + 1);
-  while (!in_flight_.empty() && in_flight_.front().last <= match_index) {
-    bytes_in_flight_ -= in_flight_.front().bytes;
-    in_flight_.pop_front();
-  }
+  in_flight_.complete(match_index.value, now);
   // An old answer does not end a snapshot on its way; one that shows it has arrived does.
   if (state == mode::snapshot && match_index < before_first)
     return;
@@ -94,8 +90,7 @@ void progress::probe_from(log_index next) {
   next_index = std::max(match_index + 1, next);
   state = mode::probe;
   probe_sent_ = false;
-  in_flight_.clear();
-  bytes_in_flight_ = 0;
+  in_flight_.reset();
 }
 
 } // namespace troupe::raft

@@ -1,11 +1,13 @@
 #pragma once
 
+#include "actors/runtime/fairness/pacing_window.hpp"
 #include "messages/clock.hpp"
 #include "messages/ids.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 
 namespace troupe::raft {
 
@@ -14,6 +16,9 @@ struct flight_limits {
   std::size_t appends;
   /// Passed by one append at most.
   std::size_t bytes;
+  /// Fewer bytes are sent if the follower would take longer than this to acknowledge them.
+  /// Heartbeats, read indexes and renewals share the link, and wait behind them.
+  std::chrono::nanoseconds delay = std::chrono::milliseconds{500};
 };
 
 /// What a leader knows about one follower's log.
@@ -26,6 +31,12 @@ struct flight_limits {
 ///   snapshot <--- the next entry is not kept any more, neither in memory nor on disk
 struct progress {
   enum class mode : std::uint8_t { probe, replicate, snapshot };
+
+  /// The bytes that may be in flight however slow the link is.
+  static constexpr std::size_t min_flight_bytes = 256 << 10;
+
+  explicit progress(const flight_limits& limits)
+      : max_appends_(limits.appends), in_flight_(limits.delay, min_flight_bytes, limits.bytes) {}
 
   mode state = mode::probe;
   /// The next entry to send (paper figure 2, nextIndex); above `match_index`.
@@ -57,16 +68,24 @@ struct progress {
   /// It is not in the configuration any more and only has to hear so: until this tick at most.
   bool leaving = false;
   std::uint64_t leaves_at = 0;
+  /// A request for its store's progress has had no response. The next is due in this tick.
+  bool awaits_progress = false;
+  std::uint64_t progress_due_at = 0;
 
   /// Whether an append with entries may leave now.
-  bool may_send_entries(const flight_limits& limits) const;
+  bool may_send_entries() const;
+
+  /// The size of an append that crosses the link well within an election timeout.
+  std::size_t append_bytes() const {
+    return std::max(in_flight_.limit(), min_flight_bytes) / 4;
+  }
 
   /// An append with entries up to `last` has left.
-  void on_sent(entry_id last, std::size_t bytes);
+  void on_sent(entry_id last, std::size_t bytes, time_point now);
 
   /// @param match what the follower says is equal and on its disk.
   /// @param before_first what is kept begins behind it.
-  void on_accepted(log_index match, log_index before_first);
+  void on_accepted(log_index match, log_index before_first, time_point now);
 
   /// @param hint the last index at which the logs may still meet.
   void on_rejected(log_index hint);
@@ -89,17 +108,12 @@ struct progress {
   void on_snapshot_failed(std::uint64_t now, std::uint64_t pause);
 
 private:
-  struct flight {
-    log_index last;
-    std::size_t bytes;
-  };
-
   void probe_from(log_index next);
 
   bool probe_sent_ = false;
-  /// The appends that have not been answered.
-  std::deque<flight> in_flight_;
-  std::size_t bytes_in_flight_ = 0;
+  std::size_t max_appends_;
+  /// The appends that have not been answered, by their last index.
+  pacing_window in_flight_;
 };
 
 } // namespace troupe::raft

@@ -149,6 +149,7 @@ void replica::on_persisted(const persisted& done) {
 void replica::on_applied(const applied& done) {
   ensure(done.upto.index <= delivered_, "applied index <= delivered index");
   applied_ = std::max(applied_, done.upto.index);
+  store_ = done;
   if (done.flushed.index > flushed_.index)
     flushed_ = done.flushed;
   log_.trim(applied_, config_.log_tail_bytes);

@@ -7,6 +7,7 @@
 #include "messages/membership.hpp"
 #include "messages/raft.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -39,15 +40,12 @@ struct core_config {
   std::size_t append_bytes = 512 << 10;
   /// Appends to one follower that may be unanswered at a time.
   std::size_t appends_in_flight = 64;
-  /// ... and their bytes; the last one may go beyond.
+  /// ... and their bytes, if the link delivers that many in half a `time_unit`; the last one may go
+  /// beyond.
   std::size_t bytes_in_flight = 8 << 20;
   /// While more than this waits to be applied, a follower acknowledges only what it has applied, so
-  /// that its leader sends no more, and a leader delays proposals.
+  /// that its leader sends no more.
   std::size_t unapplied_bytes = 64 << 20;
-  /// Proposals are delayed while more entries than this are committed but not applied ...
-  std::uint64_t unapplied_entries = 5000;
-  /// ... or more bytes than this are proposed but not committed.
-  std::size_t uncommitted_bytes = 64 << 20;
   /// Reads that may wait at a leader; more are refused.
   std::size_t waiting_reads = 10'000;
   std::size_t max_learners = 1;
@@ -60,8 +58,16 @@ struct core_config {
   /// Becomes the cluster's bootstrap id if this member leads while the cluster has none.
   bootstrap_id drawn_bootstrap_id;
   std::chrono::milliseconds tick_length{100};
-  /// If set, selects the commands that are admitted up to twice `unapplied_entries`.
+  /// If set, selects the commands that may overtake delayed proposals and fill a second window.
   bool (*has_priority)(const blob& command) = nullptr;
+  /// If set, estimates the work of a command. Else that is its size plus `operation_cost`.
+  std::size_t (*write_cost)(const blob& command) = nullptr;
+
+  /// The unit of the targets of pacing and of the health monitor's thresholds.
+  std::chrono::milliseconds time_unit() const {
+    return std::max<std::chrono::milliseconds>(tick_length * election_timeout_ticks,
+                                               std::chrono::seconds{1});
+  }
 };
 
 /// What a member finds on its disk when it starts.
@@ -134,6 +140,19 @@ public:
 
   log_index applied_index() const {
     return applied_;
+  }
+
+  /// The applier's latest report.
+  const applied& store() const {
+    return store_;
+  }
+
+  /// Returns this member's progress, as it is reported to a leader.
+  apply_progress_v1 apply_progress() const {
+    return {.from = config_.id,
+            .applied = applied_,
+            .busy_ns = static_cast<std::uint64_t>(store_.busy.count()),
+            .quarantined = config_.lacks_state};
   }
 
   /// Whether entries come faster than they are applied here, so that memory fills with them. Those
@@ -276,7 +295,8 @@ private:
   void announce(output& step);
 
   core_config config_;
-  health_monitor health_{config_.id, config_.tick_length, config_.election_timeout_ticks};
+  health_monitor health_{config_.id, config_.tick_length, config_.election_timeout_ticks,
+                         config_.time_unit()};
   hard_state hard_;
   log_view log_;
   /// Ascending, never empty: the newest committed configuration and those of the log behind it.
@@ -286,6 +306,7 @@ private:
   log_index durable_;
   log_index delivered_;
   log_index applied_;
+  applied store_;
   entry_id flushed_;
   /// What storage was told last.
   release_log released_;

@@ -111,6 +111,10 @@ output role_core::on(const lag_report_v1& report) {
   return finish(std::move(step));
 }
 
+output role_core::on(const apply_progress_v1&) {
+  return finish({});
+}
+
 output role_core::finish(output step) {
   state_.finish(step);
   return step;

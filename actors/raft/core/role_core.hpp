@@ -38,6 +38,7 @@ public:
   /// Precedes each tick.
   output on(const store_sample& store);
   output on(const lag_report_v1& report);
+  output on(const apply_progress_v1& report);
 
   /// Precedes each `link_lost` and `link_found`.
   void note_link(member_id peer, bool up) {

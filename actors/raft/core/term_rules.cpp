@@ -76,19 +76,6 @@ propose_refused refuse(const std::vector<proposal>& proposals, errc reason) {
   return result;
 }
 
-std::vector<proposal> take_prioritized(const replica& state, std::vector<proposal>& proposals) {
-  const auto& config = state.config();
-  std::vector<proposal> result;
-  if (config.has_priority == nullptr
-      || state.commit_index() - state.applied_index() > 2 * config.unapplied_entries)
-    return result;
-  for (auto& each : std::exchange(proposals, {})) {
-    const bool passes = each.kind == entry_kind::command && config.has_priority(each.payload);
-    (passes ? result : proposals).push_back(std::move(each));
-  }
-  return result;
-}
-
 bool is_well_formed(const append& rpc) {
   auto before = rpc.prev;
   if (before.index == log_index{} && before.term != term_t{})

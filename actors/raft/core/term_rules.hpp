@@ -41,9 +41,6 @@ envelope refuse_append(const replica& state, const append& rpc);
 
 propose_refused refuse(const std::vector<proposal>& proposals, errc reason);
 
-/// Removes and returns the proposals whose priority admits them at the present apply backlog.
-std::vector<proposal> take_prioritized(const replica& state, std::vector<proposal>& proposals);
-
 /// Whether an append makes sense in itself: entries follow `prev` without a gap, with terms that
 /// never fall and do not exceed the leader's, and configurations can be read. Anything else is bad
 /// input and is dropped.

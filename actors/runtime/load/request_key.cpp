@@ -30,20 +30,28 @@ std::string_view through_slash(std::string_view key, std::size_t from) {
 
 } // namespace
 
-std::string_view first_bytes_field(std::string_view message, std::uint64_t number) {
+std::optional<bytes_field> take_bytes_field(std::string_view& message) {
   constexpr std::uint64_t length_delimited = 2;
-  constexpr int max_fields = 512;
+  constexpr int max_varints = 16;
   std::uint64_t tag = 0;
   std::uint64_t size = 0;
-  for (int i = 0; i < max_fields && take_varint(message, tag) && take_varint(message, size); ++i) {
+  for (int i = 0; i < max_varints && take_varint(message, tag) && take_varint(message, size); ++i) {
     if (tag % 8 == 0)
       continue;
     if (tag % 8 != length_delimited || size > message.size())
       break;
-    if (tag / 8 == number)
-      return message.substr(0, size);
+    const bytes_field field{tag / 8, message.substr(0, size)};
     message.remove_prefix(size);
+    return field;
   }
+  return std::nullopt;
+}
+
+std::string_view first_bytes_field(std::string_view message, std::uint64_t number) {
+  constexpr int max_fields = 512;
+  for (int i = 0; i < max_fields; ++i)
+    if (const auto field = take_bytes_field(message); !field || field->number == number)
+      return field ? field->bytes : std::string_view{};
   return {};
 }
 

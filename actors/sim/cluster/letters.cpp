@@ -41,6 +41,11 @@ std::string text_of(const raft::peer_message& message) {
         return fmt::format("lag_report window={} log={} apply={} healthy={}", x.window_ms,
                            x.log_lag_ms, x.apply_lag_ms, x.healthy);
       },
+      [](const apply_progress_v1& x) {
+        return x.is_request ? fmt::format("progress_request quorum={}", x.quorum_applied.value)
+                            : fmt::format("progress applied={} busy_ms={}", x.applied.value,
+                                          x.busy_ns / 1'000'000);
+      },
       [](const timeout_now& x) { return fmt::format("timeout_now term={}", x.term.value); },
       [](const forward_propose& x) {
         return fmt::format("forward_propose boot={} proposals={}", x.boot.value,

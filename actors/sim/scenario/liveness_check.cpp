@@ -27,7 +27,7 @@ void liveness_check::run_until(sim_time end) {
 std::vector<liveness_check::majority> liveness_check::healthy_majorities() {
   // Below this level a leader cannot compare itself with its followers.
   if (const auto leader = cluster_.leader();
-      leader != 0 && cluster_.node(leader).feature_level() < lag_report_level)
+      leader != 0 && cluster_.node(leader).feature_level() < apply_progress_level)
     return {};
   std::vector<majority> groups{{}};
   for (node_number number = 1; number <= cluster_.size(); ++number) {

@@ -309,7 +309,7 @@ face_actor::behavior_type face_behavior(face_pointer self, const face_config& co
     [=](recheck_subscriptions) { check_all_permissions(self); },
     [=](const member_health& health) {
       self->state.serving = health.serving;
-      while (!health.serving && !self->state.subscriptions.empty())
+      while (!health.serving && !health.keeps_watches && !self->state.subscriptions.empty())
         end_with(self, self->state.subscriptions.begin()->first, loss::disconnected);
     },
     [=](const authenticate_with& introduction) {

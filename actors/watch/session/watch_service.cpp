@@ -267,7 +267,8 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
     [=](const raft_status& status) { on_status(*self->state.host, status); },
     [=](const auth_update& update) { on_auth_update(*self->state.host, update.state); },
     [=](const member_health& health) {
-      end_streams(self, [&](const auto& x) { return refusal_for(health, x.require_leader); });
+      if (!health.keeps_watches)
+        end_streams(self, [&](const auto& x) { return refusal_for(health, x.require_leader); });
     },
     [=](const tick&) {
       notify_progress(*self->state.host);

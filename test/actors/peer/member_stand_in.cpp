@@ -33,6 +33,7 @@ member_stand_in::listen(listener::pointer, const std::shared_ptr<notebook>& note
     [=](const append_reply&) { another(); },
     [=](const lead_promise&) { another(); },
     [=](const lag_report_v1&) { another(); },
+    [=](const apply_progress_v1&) { another(); },
     [=](const timeout_now&) { another(); },
     [=](const forward_propose&) { another(); },
     [=](const forward_refused& what) { note(notes, [&](heard& x) { x.refused.push_back(what); }); },

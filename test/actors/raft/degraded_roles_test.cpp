@@ -13,17 +13,37 @@ TEST(degraded_roles, a_leader_that_shuts_down_passes_over_a_degraded_follower) {
   EXPECT_EQ(sent<timeout_now>(step, third, false).size(), 1U);
 }
 
-TEST(degraded_roles, a_leader_with_a_blocked_store_delays_only_its_own_writes) {
+TEST(degraded_roles, a_leader_with_a_hung_store_hands_over_to_a_healthy_voter) {
   established leader;
-  const auto backlog = leader.core.state().config().unapplied_entries + 1;
-  leader.written(leader.core.on(propose{std::vector<proposal>(backlog)}));
-  leader.accepted(backlog + 1);
-  const forward_propose forwarded{second, {1}, {proposal{}}};
-  EXPECT_TRUE(leader.core.on(forwarded).to_append.empty()) << "it may only be busy";
-  for (int i = 0; i < 3; ++i)
+  leader.core.on(applied{.upto = at(1, 1), .feature_level = apply_progress_level});
+  leader.written(leader.proposed("x"));
+  std::optional<member_id> successor;
+  for (int ticks = 0; ticks < 20 && !successor; ++ticks) {
+    for (const auto follower : {second, third}) {
+      leader.accepted(2, follower);
+      leader.core.on(apply_progress_v1{.from = follower, .applied = {2}});
+    }
+    leader.core.on(lag_report_v1{.from = second, .healthy = false});
     leader.core.on(store_sample{});
-  EXPECT_EQ(leader.core.on(forwarded).to_append.size(), 2U);
-  EXPECT_TRUE(leader.proposed("x").to_append.empty());
+    successor = leader.core.on(tick{}).handover;
+  }
+  EXPECT_EQ(successor, third);
+}
+
+TEST(degraded_roles, appends_of_one_window_on_a_slow_link_are_no_stall) {
+  follower_core core{make_replica({.term = 1})};
+  for (std::uint64_t index = 1; index <= 28; ++index) {
+    const entry large{.id = at(1, index), .payload = blob{std::string(250'000, 'x')}};
+    const auto step = core.on(append{.term = {1},
+                                     .leader = second,
+                                     .prev = index == 1 ? entry_id{} : at(1, index - 1),
+                                     .entries = {large},
+                                     .commit = {index - 1}});
+    core.on(written(step, core.state()));
+    core.on(applied{.upto = at(1, index - 1)});
+    for (int ticks = 0; ticks < 2; ++ticks)
+      EXPECT_FALSE(core.on(store_sample{}).health) << index;
+  }
 }
 
 TEST(degraded_roles, a_degraded_follower_votes_and_campaigns_last) {

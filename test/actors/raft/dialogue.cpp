@@ -77,6 +77,10 @@ std::string text(const append_reply& reply) {
   return result;
 }
 
+std::string text(const apply_progress_v1&) {
+  return "apply_progress";
+}
+
 std::string text(const lag_report_v1&) {
   return "lag_report";
 }

@@ -336,28 +336,15 @@ TEST(follower_core, forwards_proposals_to_its_leader_in_parts) {
   EXPECT_EQ(parts[1].proposals[1].counter, 5u);
 }
 
-TEST(follower_core, forwards_nothing_while_too_little_is_applied) {
-  follower_core core{make_replica({.term = 1, .log = {1, 1}, .limits = {.unapplied_entries = 1}})};
+TEST(follower_core, reports_its_progress_once_the_leader_does_not_know_it) {
+  follower_core core{make_replica({.term = 1, .log = {1, 1}})};
   core.on(append_of(1, at(1, 2), {}, 2));
-  EXPECT_EQ(core.on(propose{{proposal{}}}).to_send_now.size(), 1U) << "the backlog is recent";
-  for (int i = 0; i < 60; ++i)
-    core.on(store_sample{});
-  auto step = core.on(propose{{{.counter = 3, .payload = {}}}});
-  ASSERT_EQ(step.refused.size(), 1u);
-  EXPECT_EQ(step.refused[0].reason, errc::too_many_requests);
-}
-
-TEST(follower_core, forwards_prioritized_commands_despite_a_backlog) {
-  const core_config limits{.unapplied_entries = 1,
-                           .has_priority = [](const blob& command) { return command.empty(); }};
-  follower_core core{make_replica({.term = 1, .log = {1, 1}, .limits = limits})};
-  core.on(append_of(1, at(1, 2), {}, 2));
-  for (int i = 0; i < 60; ++i)
-    core.on(store_sample{});
-  const auto step = core.on(
-    propose{{{.counter = 3, .payload = {}}, {.counter = 4, .payload = blob{std::string{"b"}}}}});
-  EXPECT_EQ(step.to_send_now.size(), 1U);
-  EXPECT_THAT(step.refused.at(0).counters, ElementsAre(4U));
+  EXPECT_THAT(core.on(apply_progress_v1{.from = second, .is_request = true}).to_send_now,
+              IsEmpty());
+  const auto step = core.on(applied{.upto = at(1, 1), .busy = std::chrono::nanoseconds{7}});
+  EXPECT_THAT(sent<apply_progress_v1>(step, second, false),
+              ElementsAre(apply_progress_v1{.from = us, .applied = {1}, .busy_ns = 7}));
+  EXPECT_THAT(core.on(applied{at(1, 2), {}}).to_send_now, IsEmpty()) << "one response per request";
 }
 
 TEST(follower_core, what_the_leader_refuses_is_refused_unless_it_was_of_another_boot) {
@@ -402,13 +389,13 @@ TEST(follower_core, a_forwarded_read_is_asked_again_and_fails_at_last) {
   core.on(append_of(1, {}, {}));
   core.on(read_index_request{9});
   std::size_t asked = 0;
-  for (int i = 1; i < 10; ++i) {
+  for (int i = 1; i < 40; ++i) {
     core.on(append_of(1, {}, {}));
     auto step = core.on(tick{});
     asked += sent<forward_read>(step, second, false).size();
     EXPECT_THAT(step.reads, IsEmpty());
   }
-  EXPECT_EQ(asked, 2u);
+  EXPECT_EQ(asked, 9u);
   core.on(append_of(1, {}, {}));
   EXPECT_EQ(core.on(tick{}).reads.at(0).error, errc::not_leader);
 }

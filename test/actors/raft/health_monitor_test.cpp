@@ -1,9 +1,9 @@
 #include "actors/raft/core/health_monitor.hpp"
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <gtest/gtest.h>
-#include <vector>
 
 namespace troupe::raft {
 namespace {
@@ -45,13 +45,16 @@ protected:
 
   void run_for(std::chrono::milliseconds span, const std::function<void()>& each_tick = {}) {
     for (; span > 0ms; span -= tick_length) {
-      ++commit;
+      commit += entries_per_tick;
       if (each_tick)
         each_tick();
-      for (auto* each : {&third, &second, &leader})
+      std::array applied{leader.apply.done, second.apply.done, third.apply.done};
+      std::ranges::sort(applied);
+      for (auto* each : {&third, &second, &leader}) {
+        each->monitor.on_quorum_applied({applied[1]});
         advance(*each);
-      if (const auto to = leader.monitor.take_handover(); to != member_id{})
-        handovers.push_back(to.value);
+      }
+      handovers += leader.monitor.take_handover() ? 1 : 0;
     }
   }
 
@@ -71,12 +74,13 @@ protected:
         one.monitor.on(other->monitor.on(*report).value());
   }
 
-  monitored leader{{{1}, tick_length, 20}};
-  monitored second{{{2}, tick_length, 20}};
-  monitored third{{{3}, tick_length, 20}};
+  monitored leader{{{1}, tick_length, 20, 1s}};
+  monitored second{{{2}, tick_length, 20, 1s}};
+  monitored third{{{3}, tick_length, 20, 1s}};
   std::uint64_t commit = 0;
   int reports = 0;
-  std::vector<std::uint64_t> handovers;
+  std::uint64_t entries_per_tick = 1;
+  unsigned handovers = 0;
 };
 
 TEST_F(health_monitors, healthy_members_exchange_no_reports) {
@@ -85,11 +89,11 @@ TEST_F(health_monitors, healthy_members_exchange_no_reports) {
   EXPECT_EQ(leader.monitor.verdict(), member_health{});
 }
 
-TEST_F(health_monitors, a_leader_with_a_hung_store_hands_over_to_a_healthy_voter_and_recovers) {
-  leader.apply.takes = second.apply.takes = hung;
+TEST_F(health_monitors, a_leader_with_a_hung_store_hands_over_and_recovers) {
+  leader.apply.takes = hung;
   run_for(2s);
   EXPECT_EQ(leader.monitor.verdict(), (member_health{health_cause::apply_stalled, false, false}));
-  EXPECT_EQ(handovers, std::vector<std::uint64_t>{3});
+  EXPECT_EQ(handovers, 1U);
   EXPECT_TRUE(leader.monitor.defers_campaign());
   leader.apply.takes = 0ms;
   run_for(1s);
@@ -101,9 +105,9 @@ TEST_F(health_monitors, a_slow_log_keeps_serving_and_its_handovers_are_rate_limi
   leader.log.takes = 200ms;
   run_for(30s);
   EXPECT_EQ(leader.monitor.verdict(), member_health{health_cause::log_slow});
-  EXPECT_EQ(handovers.size(), 1U);
+  EXPECT_EQ(handovers, 1U);
   run_for(5s);
-  EXPECT_EQ(handovers.size(), 2U);
+  EXPECT_EQ(handovers, 2U);
   leader.log.takes = 0ms;
   run_for(1s);
   EXPECT_EQ(leader.monitor.verdict(), member_health{});
@@ -112,7 +116,7 @@ TEST_F(health_monitors, a_slow_log_keeps_serving_and_its_handovers_are_rate_limi
 TEST_F(health_monitors, a_slow_log_stays_if_no_quorum_is_faster) {
   leader.log.takes = second.log.takes = 2s;
   run_for(30s);
-  EXPECT_TRUE(handovers.empty());
+  EXPECT_EQ(handovers, 0U);
   EXPECT_TRUE(leader.monitor.waits_for_log({2}));
   EXPECT_FALSE(leader.monitor.waits_for_log({3}));
 }
@@ -126,7 +130,42 @@ TEST_F(health_monitors, a_large_request_that_the_followers_finish_first_moves_no
   leader.apply.batch_limit = 5;
   run_for(4s);
   EXPECT_EQ(leader.monitor.verdict(), member_health{});
-  EXPECT_TRUE(handovers.empty());
+  EXPECT_EQ(handovers, 0U);
+}
+
+TEST_F(health_monitors, a_quorum_that_falls_behind_one_fast_member_keeps_serving) {
+  entries_per_tick = 10;
+  leader.apply.batch_limit = second.apply.batch_limit = 2;
+  run_for(60s, [&] {
+    ASSERT_EQ(leader.monitor.verdict(), member_health{});
+    ASSERT_EQ(second.monitor.verdict(), member_health{});
+  });
+  EXPECT_EQ(handovers, 0U);
+}
+
+TEST_F(health_monitors, a_follower_that_drifts_behind_refuses_calls_and_keeps_its_watches) {
+  entries_per_tick = 10;
+  third.apply.batch_limit = 8;
+  run_for(120s, [&] {
+    const auto& verdict = third.monitor.verdict();
+    ASSERT_TRUE(verdict.serving || verdict.keeps_watches);
+  });
+  EXPECT_EQ(third.monitor.verdict(), (member_health{health_cause::lagging, false, false, true}));
+  third.apply.batch_limit = 10'000;
+  run_for(1s);
+  EXPECT_EQ(third.monitor.verdict(), member_health{});
+}
+
+TEST_F(health_monitors, a_follower_far_below_the_quorums_rate_ends_its_watches) {
+  entries_per_tick = 10;
+  third.apply.batch_limit = 2;
+  run_for(7s);
+  EXPECT_EQ(third.monitor.verdict(), (member_health{health_cause::lagging, false, false, false}));
+}
+
+TEST_F(health_monitors, a_follower_lags_by_entries_that_it_has_not_received) {
+  run_for(4s, [&] { third.monitor.on_quorum_applied({1'000'000}); });
+  EXPECT_EQ(third.monitor.verdict().cause, health_cause::lagging);
 }
 
 TEST_F(health_monitors, a_peers_earlier_stall_does_not_delay_a_handover) {
@@ -136,7 +175,7 @@ TEST_F(health_monitors, a_peers_earlier_stall_does_not_delay_a_handover) {
   run_for(2s);
   leader.apply.takes = hung;
   run_for(2s);
-  EXPECT_EQ(handovers.size(), 1U);
+  EXPECT_EQ(handovers, 1U);
 }
 
 TEST_F(health_monitors, a_leader_that_alone_stays_hung_after_a_shared_stall_hands_over) {
@@ -147,7 +186,7 @@ TEST_F(health_monitors, a_leader_that_alone_stays_hung_after_a_shared_stall_hand
   run_for(5s);
   EXPECT_FALSE(leader.monitor.waits_for_log({2}));
   run_for(11s);
-  EXPECT_EQ(handovers.size(), 1U);
+  EXPECT_EQ(handovers, 1U);
 }
 
 TEST_F(health_monitors, a_member_serves_again_when_the_others_are_as_slow) {
@@ -163,7 +202,7 @@ TEST_F(health_monitors, members_whose_logs_all_hang_refuse_only_writes) {
   leader.log.takes = second.log.takes = third.log.takes = hung;
   run_for(5s);
   EXPECT_EQ(leader.monitor.verdict(), (member_health{health_cause::log_stalled, true, false}));
-  EXPECT_TRUE(handovers.empty());
+  EXPECT_EQ(handovers, 0U);
 }
 
 TEST_F(health_monitors, a_hung_flush_is_reported_while_it_lasts) {
@@ -177,7 +216,7 @@ TEST_F(health_monitors, a_hung_flush_is_reported_while_it_lasts) {
 
 TEST_F(health_monitors, reports_wait_for_the_feature_level) {
   leader.store.feature_level = lag_report_level - 1;
-  leader.apply.takes = hung;
+  leader.log.takes = hung;
   run_for(16s);
   EXPECT_EQ(reports, 0);
   EXPECT_FALSE(leader.monitor.verdict().writable);

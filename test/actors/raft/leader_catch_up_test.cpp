@@ -52,7 +52,7 @@ TEST(leader_core, reads_from_its_disk_what_a_follower_lacks) {
   forgetful leader;
   ASSERT_EQ(leader.core.state().log().before_first(), at(1, 3));
   auto step = leader.rejected(1);
-  const auto most = leader.core.state().config().append_bytes;
+  const auto most = progress::min_flight_bytes / 4;
   EXPECT_THAT(step.to_read, ElementsAre(read_log{second, {1}, {3}, most}));
   EXPECT_THAT(step.snapshots, IsEmpty());
   EXPECT_THAT(leader.core.on(tick{}).to_read, IsEmpty()) << "one at a time";

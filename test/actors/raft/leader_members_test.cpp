@@ -277,13 +277,13 @@ TEST(leader_core, appends_what_a_follower_forwards_with_its_origin) {
 }
 
 TEST(leader_core, refuses_what_was_forwarded_towards_its_origin) {
-  leading leader{{.term = 1, .limits = {.uncommitted_bytes = 1}}};
-  leader.proposed("xx");
-  const proposal large{.counter = 9,
-                       .payload = blob{std::string(delayed_proposals::max_bytes / 64, 'x')}};
-  EXPECT_THAT(leader.core.on(propose{std::vector(63, large)}).refused, IsEmpty())
+  leading leader{{.term = 1}};
+  leader.proposed(std::string(apply_pacer::initial_window, 'x'));
+  const proposal large{.counter = 9, .payload = blob{std::string(1 << 20, 'x')}};
+  EXPECT_THAT(leader.core.on(forward_propose{second, {7}, std::vector(63, large)}).to_send_now,
+              IsEmpty())
     << "fills the queue";
-  auto step = leader.core.on(forward_propose{second, {7}, {large}});
+  auto step = leader.core.on(propose{{large}});
   EXPECT_THAT(step.to_append, IsEmpty());
   EXPECT_THAT(step.refused, IsEmpty());
   EXPECT_THAT(sent<forward_refused>(step, second, false),

@@ -35,6 +35,7 @@ TEST_F(raft_message, arrives_as_it_was_sent) {
   expect_unchanged(append{{6}, {7}, {{8}, {9}}, {first, first}, {10}, 11});
   expect_unchanged(append_reply{{2}, {3}, true, {4}, 5});
   expect_unchanged(lag_report_v1{{2}, {3}, 4, 5, 6, {7}, false});
+  expect_unchanged(apply_progress_v1{{2}, true, {3}, {4}, 5, true});
   expect_unchanged(lead_promise{{2}, {3}, 4, 5});
   expect_unchanged(timeout_now{{2}, {3}});
   const proposal wanted{6, entry_kind::configuration, blob{"y"}};

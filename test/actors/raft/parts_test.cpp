@@ -134,15 +134,15 @@ constexpr flight_limits wide{.appends = 4, .bytes = 1000};
 constexpr log_index none{};
 
 TEST(progress, replicates_optimistically_and_falls_back_to_probing) {
-  progress follower;
+  progress follower{wide};
   follower.next_index = {5};
-  EXPECT_TRUE(follower.may_send_entries(wide));
-  follower.on_sent({{1}, {6}}, 1);
+  EXPECT_TRUE(follower.may_send_entries());
+  follower.on_sent({{1}, {6}}, 1, {});
   EXPECT_EQ(follower.next_index, log_index{5}) << "a probe may be lost";
-  EXPECT_FALSE(follower.may_send_entries(wide));
-  follower.on_accepted({6}, none);
+  EXPECT_FALSE(follower.may_send_entries());
+  follower.on_accepted({6}, none, {});
   EXPECT_EQ(follower.state, progress::mode::replicate);
-  follower.on_sent({{1}, {8}}, 1);
+  follower.on_sent({{1}, {8}}, 1, {});
   EXPECT_EQ(follower.next_index, log_index{9});
   follower.on_rejected({6});
   EXPECT_EQ(follower.state, progress::mode::probe);
@@ -150,7 +150,7 @@ TEST(progress, replicates_optimistically_and_falls_back_to_probing) {
 }
 
 TEST(progress, each_rejected_probe_goes_back_at_least_one) {
-  progress follower;
+  progress follower{wide};
   follower.next_index = {5};
   follower.on_rejected({9});
   EXPECT_EQ(follower.next_index, log_index{4});
@@ -160,52 +160,52 @@ TEST(progress, each_rejected_probe_goes_back_at_least_one) {
 }
 
 TEST(progress, what_is_confirmed_never_falls) {
-  progress follower;
+  progress follower{wide};
   follower.next_index = {5};
-  follower.on_accepted({4}, none);
-  follower.on_accepted({2}, none);
+  follower.on_accepted({4}, none, {});
+  follower.on_accepted({2}, none, {});
   EXPECT_EQ(follower.match_index, log_index{4});
   EXPECT_EQ(follower.next_index, log_index{5});
 }
 
 TEST(progress, an_answer_that_says_less_than_what_is_probed_proves_nothing) {
-  progress follower;
+  progress follower{wide};
   follower.next_index = {5};
-  follower.on_accepted({0}, none);
+  follower.on_accepted({0}, none, {});
   EXPECT_EQ(follower.state, progress::mode::probe);
-  follower.on_accepted({4}, none);
+  follower.on_accepted({4}, none, {});
   EXPECT_EQ(follower.state, progress::mode::replicate);
 }
 
 TEST(progress, what_is_on_its_way_is_bounded_by_number_and_bytes) {
-  progress follower;
+  progress follower{wide};
   follower.next_index = {5};
-  follower.on_accepted({4}, none);
+  follower.on_accepted({4}, none, {});
   for (std::uint64_t i = 5; i < 9; ++i) {
-    EXPECT_TRUE(follower.may_send_entries(wide));
-    follower.on_sent({{1}, {i}}, 1);
+    EXPECT_TRUE(follower.may_send_entries());
+    follower.on_sent({{1}, {i}}, 1, {});
   }
-  EXPECT_FALSE(follower.may_send_entries(wide));
-  follower.on_accepted({5}, none);
-  EXPECT_TRUE(follower.may_send_entries(wide));
-  follower.on_sent({{1}, {9}}, 998);
-  EXPECT_FALSE(follower.may_send_entries({.appends = 99, .bytes = 1000}));
-  follower.on_accepted({6}, none);
-  EXPECT_FALSE(follower.may_send_entries({.appends = 99, .bytes = 1000}));
-  follower.on_accepted({9}, none);
-  EXPECT_TRUE(follower.may_send_entries({.appends = 99, .bytes = 1000}));
+  EXPECT_FALSE(follower.may_send_entries());
+  follower.on_accepted({5}, none, {});
+  EXPECT_TRUE(follower.may_send_entries());
+  follower.on_sent({{1}, {9}}, 998, {});
+  EXPECT_FALSE(follower.may_send_entries());
+  follower.on_accepted({6}, none, {});
+  EXPECT_FALSE(follower.may_send_entries());
+  follower.on_accepted({9}, none, {});
+  EXPECT_TRUE(follower.may_send_entries());
 }
 
 TEST(progress, a_snapshot_on_its_way_ends_when_it_arrives_or_fails) {
-  progress follower;
+  progress follower{wide};
   follower.next_index = {1};
   follower.on_snapshot_wanted({9});
-  EXPECT_FALSE(follower.may_send_entries(wide));
+  EXPECT_FALSE(follower.may_send_entries());
   follower.on_rejected({0});
-  follower.on_accepted({2}, {5});
+  follower.on_accepted({2}, {5}, {});
   EXPECT_EQ(follower.state, progress::mode::snapshot) << "old answers change nothing";
   auto arrived = follower;
-  arrived.on_accepted({5}, {5});
+  arrived.on_accepted({5}, {5}, {});
   EXPECT_EQ(arrived.state, progress::mode::replicate) << "it says itself that it has got there";
   EXPECT_EQ(arrived.next_index, log_index{6});
   arrived = follower;

@@ -37,7 +37,7 @@ using way =
   test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
                  forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                  snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1, lag_report_v1>;
+                 state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1>;
 
 std::uint64_t digest_of(const storage::engine& engine) {
   mvcc::digest_walk walk{engine.latest(), 2, mvcc::digest_walk::scope::everything};
@@ -117,9 +117,8 @@ protected:
         any = true;
       }
     };
-    hand_on(to_follower.all<snapshot_offer>(), [&](const snapshot_offer& x) {
-      send(receiver, snapshot_offered{x, {1}});
-    });
+    hand_on(to_follower.all<snapshot_offer>(),
+            [&](const snapshot_offer& x) { send(receiver, snapshot_offered{x, {1}}); });
     hand_on(to_follower.all<snapshot_chunk>(), [&](const snapshot_chunk& x) { send(receiver, x); });
     hand_on(to_leader.all<snapshot_request>(), [&](const snapshot_request& x) { send(sender, x); });
     hand_on(to_leader.all<snapshot_end>(), [&](const snapshot_end& x) { send(sender, x); });

@@ -171,6 +171,7 @@ TEST_F(watch_service_test, ends_all_streams_when_the_member_stops_serving) {
   open(1, true);
   open(2);
   send(service, member_health{.writable = false});
+  send(service, member_health{health_cause::lagging, false, false, true});
   run();
   EXPECT_FALSE(edge.take<rpc_answers>());
   send(service, member_health{health_cause::replication_stalled, false, false});

@@ -122,9 +122,16 @@ TEST_F(require_leader_test, refuses_one_election_timeout_after_the_leader_was_lo
 TEST_F(require_leader_test, refuses_one_election_timeout_after_the_start) {
   advance(0s);
   advance(999ms);
-  EXPECT_EQ(effects(send(what::open, 1, rpc_method::lease_keep_alive)), 0u);
+  EXPECT_EQ(effects(send_put(1)), 0u);
   EXPECT_EQ(refused(advance(1ms)), stream_list{1});
   EXPECT_EQ(refused(send_put(2)), stream_list{2});
+}
+
+TEST_F(require_leader_test, streams_get_a_retried_status_until_the_member_has_had_a_leader) {
+  EXPECT_EQ(effects(send(what::open, 1, rpc_method::watch_watch)), 0U);
+  EXPECT_EQ(advance(1s).answers.at(0).error, errc::not_serving);
+  for (const auto method : {rpc_method::watch_watch, rpc_method::lease_keep_alive})
+    EXPECT_EQ(send(what::open, 2, method).answers.at(0).error, errc::not_serving);
 }
 
 TEST_F(require_leader_test, keeps_the_order_of_stream_events) {
@@ -161,6 +168,8 @@ TEST_F(require_leader_test, never_starts_a_cancelled_call) {
 }
 
 TEST_F(require_leader_test, refuses_whole_calls_when_the_queue_is_full) {
+  set_leader(8);
+  set_leader(0);
   send(what::open, 1, rpc_method::watch_watch);
   EXPECT_EQ(refused(send(what::message, 1, rpc_method::watch_watch, std::string(101, 'x'))),
             stream_list{1});

@@ -99,6 +99,7 @@ TEST_F(service_writes_test, writes_that_wait_for_a_leader_are_bounded) {
                    .method = rpc_method::kv_put,
                    .body = blob{put("a").SerializeAsString()}};
   bounded.on({{event, event}}, start, out);
+  bounded.on_tick(start + std::chrono::seconds{1}, out);
   ASSERT_EQ(out.answers.size(), 1u);
   EXPECT_EQ(out.answers[0].error, errc::too_many_requests);
 }

@@ -1,0 +1,128 @@
+#include "actors/raft/core/apply_pacer.hpp"
+
+#include <array>
+#include <gtest/gtest.h>
+
+namespace troupe::raft {
+namespace {
+
+using namespace std::chrono_literals;
+
+/// Three stores, of which the first is the leader's, under unlimited demand.
+struct paced_stores : testing::Test {
+  struct store {
+    std::chrono::microseconds per_entry = 1ms;
+    std::uint64_t applied = 0;
+    std::chrono::nanoseconds busy{0};
+    std::chrono::nanoseconds unused{0};
+    bool runs = true;
+  };
+
+  /// Returns the entries that were admitted per second.
+  double run_for(std::chrono::milliseconds span) {
+    constexpr auto step = 10ms;
+    const auto before = last;
+    for (auto left = span; left > 0ms; left -= step) {
+      for (pacer.update(voters, true); pacer.has_room(); ++last)
+        pacer.on_append(4096);
+      for (std::uint64_t id = 1; id <= stores.size(); ++id)
+        advance({id}, stores.at(id - 1), step);
+      if (now += step; now % 1500ms == 0ms)
+        found_slow += pacer.end_period(voters, 1500ms) ? 1 : 0;
+    }
+    return static_cast<double>(last - before) / std::chrono::duration<double>{span}.count();
+  }
+
+  void advance(member_id id, store& one, std::chrono::nanoseconds span) {
+    if (!one.runs)
+      return;
+    const auto before = one.busy;
+    one.unused = one.applied < last ? one.unused + span : 0ns;
+    for (; one.applied < last && one.unused >= one.per_entry; one.unused -= one.per_entry) {
+      ++one.applied;
+      one.busy += one.per_entry;
+    }
+    const bool responds = id == member_id{1} && builds_responses;
+    pacer.on_progress({.from = id,
+                       .applied = {one.applied},
+                       .busy_ns = static_cast<std::uint64_t>(one.busy.count())},
+                      responds ? one.busy - before : 0ns);
+  }
+
+  std::chrono::nanoseconds backlog_of(const store& one) const {
+    return one.per_entry * (last - one.applied);
+  }
+
+  electorate voters{.incoming = {{1}, {2}, {3}}};
+  apply_pacer pacer{{1}, 500ms, {}};
+  std::array<store, 3> stores;
+  std::uint64_t last = 0;
+  std::chrono::milliseconds now{0};
+  bool builds_responses = false;
+  int found_slow = 0;
+};
+
+TEST_F(paced_stores, the_backlog_follows_the_target_whatever_an_entry_costs) {
+  for (const auto per_entry : {100us, 20'000us, 1000us}) {
+    stores[0].per_entry = stores[1].per_entry = stores[2].per_entry = per_entry;
+    run_for(200s);
+    EXPECT_NEAR(run_for(10s) * static_cast<double>(per_entry.count()), 1e6, 2e4);
+    EXPECT_LT(backlog_of(stores[0]), 550ms);
+  }
+  EXPECT_EQ(found_slow, 0);
+}
+
+TEST_F(paced_stores, two_slow_followers_set_the_pace) {
+  stores[1].per_entry = stores[2].per_entry = 5ms;
+  run_for(10s);
+  EXPECT_NEAR(run_for(60s), 200, 4);
+  EXPECT_LT(backlog_of(stores[1]), 600ms);
+}
+
+TEST_F(paced_stores, one_slow_follower_slows_no_other_member) {
+  stores[2].per_entry = 5ms;
+  run_for(5s);
+  EXPECT_NEAR(run_for(20s), 1000, 20);
+  EXPECT_GT(pacer.quorum_applied().value, stores[2].applied);
+}
+
+TEST_F(paced_stores, writes_continue_while_a_follower_that_has_become_necessary_catches_up) {
+  stores[2].runs = false;
+  run_for(30s);
+  stores[2].runs = true;
+  stores[1].runs = false;
+  run_for(2s);
+  EXPECT_NEAR(run_for(10s), 250, 20);
+  run_for(60s);
+  EXPECT_LT(backlog_of(stores[2]), 600ms);
+}
+
+TEST_F(paced_stores, only_a_leader_that_alone_is_much_slower_is_found_slow) {
+  stores[0].per_entry = 2ms;
+  run_for(30s);
+  stores[0].per_entry = stores[1].per_entry = 5ms;
+  run_for(30s);
+  EXPECT_EQ(found_slow, 0);
+  stores[1].per_entry = 1ms;
+  run_for(5s);
+  EXPECT_GT(found_slow, 0);
+}
+
+TEST_F(paced_stores, building_responses_does_not_make_a_leader_slow) {
+  stores[0].per_entry = 10ms;
+  builds_responses = true;
+  run_for(30s);
+  EXPECT_EQ(found_slow, 0);
+  EXPECT_LT(backlog_of(stores[0]), 550ms);
+}
+
+TEST_F(paced_stores, a_quarantined_follower_neither_holds_writes_back_nor_counts_as_ahead) {
+  stores[1].runs = stores[2].runs = false;
+  pacer.on_progress({.from = {2}, .applied = {1}, .quarantined = true});
+  run_for(5s);
+  EXPECT_NEAR(run_for(10s), 1000, 20);
+  EXPECT_EQ(pacer.quorum_applied(), log_index{});
+}
+
+} // namespace
+} // namespace troupe::raft
