@@ -16,6 +16,7 @@ Exit status: 0 passed, 1 failed, 77 no namespaces or no git history here (1 unde
 import argparse
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -41,6 +42,10 @@ PATIENCE_SECONDS = 60
 REFUSAL = "feature level"
 
 
+def version_of(program):
+    return re.search(r"Troupe Version: (.+)", subprocess.check_output([program, "--version"], text=True))[1]
+
+
 class RollingUpgrade:
     """A scenario for FaultRun."""
 
@@ -51,6 +56,8 @@ class RollingUpgrade:
         self.old, self.old_troupectl = str(old / "troupe"), str(old / "troupectl")
         self.new, self.new_troupectl = new, new_troupectl
         self.upgraded = set()
+        # Members report only their version number. Below level 4 they report none, and show as an older release.
+        self.versions_differ = old_level < 4 or version_of(self.old) != version_of(self.new)
 
     def __call__(self, run):
         self.run, self.cluster, self.api = run, run.cluster, run.api
@@ -135,7 +142,7 @@ class RollingUpgrade:
                 self.status_reports_versions(name, degraded)
 
     def status_reports_versions(self, name, degraded):
-        mixed = 0 < len(self.upgraded) < len(self.cluster.names)
+        mixed = self.versions_differ and 0 < len(self.upgraded) < len(self.cluster.names)
         command = [self.new_troupectl, f"--endpoints={self.cluster[name].address}", "status"]
 
         def reported():
