@@ -5,8 +5,6 @@
 #include "messages/peer.hpp"
 #include "storage/storage_error.hpp"
 
-#include <sys/resource.h>
-#include <unistd.h>
 #include <utility>
 
 namespace troupe::snapshot {
@@ -20,14 +18,6 @@ void send_to(receiver_pointer self, member_id to, Message what) {
   const auto& peers = self->state.peers.peers;
   if (auto found = peers.find(to); found != peers.end() && found->second)
     self->send(found->second, std::move(what));
-}
-
-/// The calling thread gets what others leave of the processors: to write and check a whole state
-/// takes seconds, in which requests are to be answered as ever. It must take no lock of the store.
-void yield_to_others() {
-  constexpr int lowest = 19;
-  // Of this thread only: Linux counts nice values by thread. If it fails everything still works.
-  setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), lowest);
 }
 
 /// @param result `errc::none` if the snapshot is complete on disk.
@@ -134,8 +124,6 @@ receiver_actor::behavior_type receiver_behavior(receiver_pointer self,
                                                 const std::shared_ptr<receiver_host>& host) {
   self->set_exception_handler(failure_of);
   self->state.host = host;
-  if (host->detached)
-    yield_to_others();
   return {
     [=](const snapshot_offered& offered) {
       if (self->state.received)

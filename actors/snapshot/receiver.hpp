@@ -32,8 +32,6 @@ struct receiver_host {
   std::chrono::milliseconds tick;
   std::shared_ptr<const clock> time;
   std::shared_ptr<peer::peer_counters> counters;
-  /// It has a thread of its own, which lets all others go first.
-  bool detached = false;
 };
 
 struct receiver_state {

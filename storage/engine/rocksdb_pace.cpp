@@ -6,9 +6,7 @@
 #include <ctime>
 #include <limits>
 #include <optional>
-#include <sys/resource.h>
 #include <thread>
-#include <utility>
 
 namespace troupe::storage {
 
@@ -47,17 +45,6 @@ rocksdb_pace::nanoseconds processor_time_of_thread() {
   timespec time{};
   clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
   return std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec};
-}
-
-/// A compaction can wait, and puts cannot: where all processors are busy it takes a third of what
-/// others get. Much less would be too little: writes wait for compactions that fall behind.
-///
-/// The thread is one of RocksDB's, which all databases of the process share.
-void step_back_once() {
-  constexpr int niceness = 5;
-  static thread_local bool stepped_back = false;
-  if (!std::exchange(stepped_back, true)) // 0: in Linux, this thread alone
-    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + niceness);
 }
 
 } // namespace
@@ -104,7 +91,6 @@ void rocksdb_pace::OnFlushCompleted(rocksdb::DB*, const rocksdb::FlushJobInfo& i
 }
 
 void rocksdb_pace::OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) {
-  step_back_once();
   if (const auto taken = flushed_files_of(info); taken > 0)
     flushed_files_ = taken;
 }

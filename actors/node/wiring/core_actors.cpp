@@ -169,8 +169,7 @@ snapshot::receiver_actor spawn_receiver(caf::actor_system& system, const node_co
                       .install = std::move(install),
                       .tick = raft_tick(config),
                       .time = std::move(time),
-                      .counters = transfer.counters,
-                      .detached = config.threads.detach_snapshots});
+                      .counters = transfer.counters});
 }
 
 compare::comparer_actor spawn_comparer(caf::actor_system& system, const node_config& config,

@@ -1,5 +1,6 @@
 """Runs the program itself: what it prints, its exit codes, its log and how it ends."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -144,6 +145,19 @@ class Running(unittest.TestCase):
             expected = {"available-cpus": 1, "scheduler-workers": 1, "client-io-threads": io_threads,
                         "point-readers": 1, "password-workers": 1, "rocksdb-threads": 2}
             self.assertEqual({name: line[name] for name in expected}, expected)
+
+    def test_no_thread_lowers_its_priority(self):
+        # A busy process would starve such a thread, and only a privileged one can raise its priority again.
+        server = self.start()
+        client = Client(server.address)
+        self.addCleanup(client.close)
+        self.assertTrue(client.call("KV/Put", b"\x0a\x01k").ok)
+        self.assertTrue(client.call("Maintenance/Defragment", b"").ok)
+        nice_values = set()
+        for thread in os.listdir(f"/proc/{server.pid}/task"):
+            with contextlib.suppress(ProcessLookupError):
+                nice_values.add(os.getpriority(os.PRIO_PROCESS, int(thread)))
+        self.assertEqual(nice_values, {os.getpriority(os.PRIO_PROCESS, 0)})
 
     def test_serves_with_inline_execution_off(self):
         client = Client(self.start("--inline-actors=false").address)
