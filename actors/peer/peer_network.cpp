@@ -42,6 +42,29 @@ private:
   std::vector<std::weak_ptr<wire>> wires_;
 };
 
+/// The sender and receiver of the hellos to a process that has no member id yet. Thread-safe.
+class early_hellos {
+public:
+  void add(const hello_v1& hello) {
+    const std::scoped_lock lock{mutex_};
+    if (receivers_.size() >= max_senders)
+      receivers_.clear();
+    receivers_[hello.member] = hello.receiver;
+  }
+
+  std::map<member_id, member_id> receivers() const {
+    const std::scoped_lock lock{mutex_};
+    return receivers_;
+  }
+
+private:
+  /// Beyond it all are forgotten. Real peers dial again.
+  static constexpr std::size_t max_senders = 1024;
+
+  mutable std::mutex mutex_;
+  std::map<member_id, member_id> receivers_;
+};
+
 std::vector<endpoint> endpoints_of(const std::vector<std::string>& urls) {
   std::vector<endpoint> result;
   for (const auto& url : urls)
@@ -83,6 +106,7 @@ struct peer_network::parts {
   network_parts network;
   raft::peer_handle member;
   open_wires wires;
+  early_hellos hellos;
   acceptor door;
 };
 
@@ -153,6 +177,7 @@ void peer_network::parts::arrived(arrival guest) {
   host->network = network;
   host->member = member;
   host->seat = std::move(guest.seat);
+  host->on_hello_while_waiting = [this](const hello_v1& hello) { hellos.add(hello); };
   host->wire = std::make_shared<wire>(guest.from.socket.get(), config.max_greeting_bytes);
   set_connection_options(guest.from.socket.get(), host->config.silence);
   wires.add(host->wire);
@@ -205,6 +230,10 @@ std::vector<caf::strong_actor_ptr> peer_network::vital() const {
 
 const peer_counters& peer_network::counters() const {
   return *parts_->config.counters;
+}
+
+std::map<member_id, member_id> peer_network::dialed_by() const {
+  return parts_->hellos.receivers();
 }
 
 } // namespace troupe::peer

@@ -99,6 +99,10 @@ public:
 
   const peer_counters& counters() const;
 
+  /// Of a process that has no member id yet: the peers whose links have reached its port, each with
+  /// the member that it last dialed there. Thread-safe.
+  std::map<member_id, member_id> dialed_by() const;
+
 private:
   struct parts;
   std::unique_ptr<parts> parts_;

@@ -9,6 +9,7 @@
 #include <caf/actor_control_block.hpp>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 namespace troupe::peer {
@@ -48,6 +49,8 @@ struct session_host {
   std::shared_ptr<peer::wire> wire;
   /// Given up when it is known who is there.
   std::shared_ptr<waiting_room::seat> seat;
+  /// Receives the hellos to a process that waits to found or rejoin. May be null.
+  std::function<void(const hello_v1&)> on_hello_while_waiting;
 };
 
 struct session_state {

@@ -198,6 +198,15 @@ private:
         "rejoining needs --auto-rejoin on a quorum of the other members, and TLS to those that "
         "have peer TLS. Enable it there, or run `troupectl member replace {}`",
         config_.name));
+    // A process that the cluster cannot reach would evict the member and never receive the log.
+    if (!raft::is_quorum(voters, [&](member_id id) {
+          const auto dialed = attempt_.dialed_by.find(id);
+          return dialed != attempt_.dialed_by.end() && dialed->second == old_id;
+        }))
+      return waiting(fmt::format(
+        "rejoining needs a quorum of the other members to reach this process at {}. If this "
+        "persists, check --listen-peer-urls, DNS and firewalls, and that the URL is this host's",
+        fmt::join(now_.everyone().at(old_id).peer_urls, ",")));
     return {.next = action::replace,
             .why = fmt::format("asking the cluster to replace member {} with {}", hex(old_id),
                                hex(attempt_.new_id)),

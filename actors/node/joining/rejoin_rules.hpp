@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -29,6 +30,8 @@ struct rejoin_attempt {
   bootstrap_id bootstrap;
   /// Counts the decisions, so that requests go to each peer in turn.
   std::size_t round = 0;
+  /// The peers that have reached this process, each with the member that it dialed.
+  std::map<member_id, member_id> dialed_by = {};
 };
 
 /// The next step. After `wait`, `refuse` and `replace`, the caller asks the peers again.

@@ -165,6 +165,7 @@ rejoin_decision node::parts::await_admission(rejoin_attempt attempt) {
         survey.add(
           decode_configuration(reply.description->configuration).value_or(configuration{}));
     }
+    attempt.dialed_by = port->dialed_by();
     auto decision = decide_rejoin(config, attempt, replies, same);
     if (decision.next == action::join || decision.next == action::found)
       return decision;

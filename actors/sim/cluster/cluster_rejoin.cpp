@@ -50,7 +50,10 @@ void cluster::rejoin(node_number number, member_id new_id, std::int64_t crashes)
   auto config = node.config();
   config.join_existing = true;
   const auto replies = survey(number);
-  const auto decision = decide_rejoin(config, {.new_id = new_id, .round = random_()}, replies);
+  rejoin_attempt attempt{.new_id = new_id, .round = random_()};
+  for (const auto& reply : replies)
+    attempt.dialed_by[reply.description->member] = member_at(number);
+  const auto decision = decide_rejoin(config, attempt, replies);
   trace_.line(now(), [&] { return fmt::format("n{} rejoins: {}", number, decision.why); });
   if (decision.next == action::replace) {
     const auto& via = *std::ranges::find(replies, decision.via, &peer::inquiry_result::url);

@@ -35,7 +35,10 @@ struct rejoin_rules : testing::Test {
   }
 
   rejoin_decision decide() const {
-    return decide_rejoin(config, attempt, replies);
+    auto reached = attempt;
+    for (const auto& [id, member] : now.members)
+      reached.dialed_by.try_emplace(id, member_with_own_urls(config, now));
+    return decide_rejoin(config, reached, replies);
   }
 
   void expect(action next, const char* why = "") const {
@@ -140,6 +143,22 @@ TEST_F(rejoin_rules, needs_the_flag_on_a_quorum) {
   replies[0].status.accepts_rejoin = false;
   expect(action::wait, "needs --auto-rejoin");
   EXPECT_FALSE(proposal_for(request));
+}
+
+TEST_F(rejoin_rules, waits_until_a_quorum_has_reached_it_at_the_old_members_url) {
+  const auto n1 = replies[0].description->member;
+  const auto n2 = replies[1].description->member;
+  for (const auto& dialed_by : {std::map<member_id, member_id>{},
+                                {{n1, old.member}},
+                                {{n1, old.member}, {n2, n1}},
+                                {{n1, old.member}, {member_id{99}, old.member}}}) {
+    attempt.dialed_by = dialed_by;
+    const auto decision = decide_rejoin(config, attempt, replies);
+    EXPECT_EQ(decision.next, action::wait);
+    EXPECT_THAT(decision.why, testing::HasSubstr("reach this process at n3"));
+  }
+  attempt.dialed_by = {{n1, old.member}, {n2, old.member}};
+  EXPECT_EQ(decide_rejoin(config, attempt, replies).next, action::replace);
 }
 
 TEST_F(rejoin_rules, refuses_while_the_old_member_answers) {

@@ -67,6 +67,13 @@ class Case(Running):
         self.assertEqual(member.wait_end(), 1)
         self.assertIn(text, member.log_tail(2))
 
+    def twin_of(self, member):
+        """Returns a process with the member's name and advertised peer URL that listens elsewhere."""
+        twin = Server(self.program, self.directory / "twin", [FLAG, f"--initial-advertise-peer-urls={member.peer_url}"])
+        twin.name, twin.initial_cluster = member.name, member.initial_cluster
+        self.addCleanup(twin.kill)
+        return twin
+
     def copy(self, member):
         member.signal(signal.SIGSTOP)
         shutil.copytree(member.data_dir, self.directory / "copy")
@@ -96,6 +103,18 @@ class Basic(Case):
         self.assert_replaced(leader)
         third.kill()
         put([leader, second], "the new members are a quorum")
+
+    def test_a_process_that_the_cluster_cannot_reach_replaces_no_member(self):
+        leader, member, _ = self.cluster(FLAG)
+        member.kill()
+        twin = self.twin_of(member)
+        twin.start()
+        until(lambda: f"reach this process at {member.peer_url}" in twin.log_path.read_text()
+              or self.ids[member] not in self.listed(leader), twin.log_tail)
+        self.assertEqual(self.listed(leader), set(self.ids.values()))
+        self.start([member])
+        self.assertEqual(self.id_of(member), self.ids[member])
+        await_log(twin, "still answers")
 
     def test_a_former_leader_exposes_an_old_copy_and_member_replace_repairs_it(self):
         leader, victim, third = self.cluster()
@@ -168,10 +187,7 @@ class Long(Case):
 
     def test_a_second_process_is_refused_while_the_member_answers(self):
         leader, member, _ = self.cluster(FLAG)
-        twin = Server(self.program, self.directory / "twin", [FLAG, f"--initial-advertise-peer-urls={member.peer_url}"])
-        twin.name, twin.initial_cluster = member.name, member.initial_cluster
-        self.addCleanup(twin.kill)
-        self.assert_stops(twin, "still answers")
+        self.assert_stops(self.twin_of(member), "still answers")
         self.assertEqual(self.listed(leader), set(self.ids.values()))
 
     def test_a_removed_member_stops_and_keeps_its_files(self):
