@@ -210,8 +210,8 @@ void service_core::submit(call_id call, const call_metadata* metadata, const cal
   pending_write next{.write = std::move(write),
                      .caller = {0, call, timeout, std::move(response_tail), paced},
                      .cost = cost,
-                     .arrival = now,
-                     .deadline = std::min(timeout, client_deadline)};
+                     .overdue_at = now + ((std::min(timeout, client_deadline) - now) * 3 / 4),
+                     .client_deadline = client_deadline};
   if (has_leader && (!paced || writes_.is_open()))
     return send_write(std::move(next), out);
   writes_.add(flow_of(call, metadata, sender), std::move(next));
@@ -223,8 +223,10 @@ void service_core::submit(call_id call, const call_metadata* metadata, const cal
 
 void service_core::send_write(pending_write next, service_output& out) {
   next.write.counter = next.caller.counter = ++counter_;
-  // The applier needs deadlines in order, so a write that was overtaken gets more time.
-  next.caller.deadline = write_deadline_ = std::max(write_deadline_, next.caller.deadline);
+  // A write that has waited long must not end with an unknown outcome for that reason. And the
+  // applier needs deadlines in order, so a write that was overtaken gets more time.
+  next.caller.deadline = write_deadline_ =
+    std::max({write_deadline_, next.caller.deadline, now_ + (limits_.request_timeout / 2)});
   if (next.caller.paced)
     writes_.on_proposed(next, now_);
   out.to_await.push_back(std::move(next.caller));

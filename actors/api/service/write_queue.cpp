@@ -19,9 +19,7 @@ void write_queue::drop_overdue(time_point now) {
   if (now < next_scan_)
     return;
   next_scan_ = now + target_ / 5;
-  const auto is_overdue = [now](const pending_write& each) {
-    return now - each.arrival >= each.deadline - now;
-  };
+  const auto is_overdue = [now](const pending_write& each) { return each.overdue_at <= now; };
   for (const auto& each : waiting_.take_if(is_overdue))
     dropped_.push_back(each.caller.call);
 }
@@ -44,7 +42,7 @@ std::optional<pending_write> write_queue::take(time_point now) {
   // Lost proposals fill the window until they time out. The answer to a later one frees it.
   const bool probes = now - active_at_ >= 2 * target_;
   while (!waiting_.empty() && (window_.is_open() || probes)) {
-    if (window_.size() == 0 || now + window_.latency() < waiting_.front().deadline)
+    if (window_.size() == 0 || now + 2 * window_.latency() < waiting_.front().client_deadline)
       return waiting_.pop(waiting_.front().cost);
     dropped_.push_back(waiting_.pop(0).caller.call);
   }

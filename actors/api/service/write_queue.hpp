@@ -22,9 +22,9 @@ struct pending_write {
   awaited_call caller;
   /// See `write_cost`.
   std::size_t cost = 0;
-  time_point arrival;
-  /// The client's deadline or the request timeout, whichever is first.
-  time_point deadline;
+  /// When it is refused if it still waits for the window.
+  time_point overdue_at;
+  time_point client_deadline;
 };
 
 /// Limits the writes that a member has proposed and not yet answered to those that the cluster
@@ -32,8 +32,8 @@ struct pending_write {
 /// fairly by cost. A write that is dropped here is certain not to be applied.
 class write_queue {
 public:
-  /// The cost that may be in flight however slowly writes are answered.
-  static constexpr std::size_t min_window = 64 * operation_cost;
+  /// The cost that may be in flight however slowly writes are answered. One scan does not fill it.
+  static constexpr std::size_t min_window = scan_cost + (16 * operation_cost);
 
   write_queue(std::chrono::nanoseconds target, std::size_t max_window)
       : target_(target), window_(target, min_window, max_window) {}
@@ -48,8 +48,7 @@ public:
   /// Drops writes of the heaviest client until the rest is within both bounds.
   void trim(std::size_t max_writes, std::size_t max_bytes, time_point now);
 
-  /// Drops the writes that have waited for half of their time, since they might not finish in the
-  /// other half. Call it regularly while there is a leader.
+  /// Drops the overdue writes. Call it regularly while there is a leader.
   void drop_overdue(time_point now);
 
   /// Returns the calls of dropped writes that are due for their refusal. Each has waited for a
@@ -59,8 +58,8 @@ public:
   /// Removes the writes whose request timeout ends at or before `limit`, and returns their calls.
   std::vector<call_id> expire(time_point limit);
 
-  /// Returns the next write, if one waits and the window has room. Drops those that would miss
-  /// their deadline at the current latency.
+  /// Returns the next write, if one waits and the window has room. Drops those that might miss
+  /// their client's deadline at the current latency.
   std::optional<pending_write> take(time_point now);
 
   /// Counts a write as in flight, whether it has waited or not. @pre it has its counter.

@@ -338,7 +338,8 @@ log_index leader_core::kept_behind() const {
     // While it cannot take a snapshot, no entries are of use to it.
     if (follower.state == progress::mode::snapshot)
       result = std::min(result, follower.kept_behind);
-    else if ((was_heard(follower) && now_ >= follower.snapshot_not_before)
+    else if (((was_heard(follower) || state_.health().waits_for_log(id))
+              && now_ >= follower.snapshot_not_before)
              || now_ < follower.awaited_until)
       result = std::min(result, follower.match_index);
   }

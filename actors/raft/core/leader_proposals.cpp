@@ -72,7 +72,7 @@ void leader_core::resume_delayed(output& step) {
 }
 
 void leader_core::expire_delayed(output& step) {
-  // A write may have waited for half of the request timeout at its member already.
+  // A proposal has at least half of the request timeout left.
   constexpr std::chrono::milliseconds longest_delay{2500};
   const auto is_overdue = [&](const delayed_proposal& each) {
     return state_.config().tick_length * (now_ - each.arrival_tick) >= longest_delay;

@@ -134,6 +134,18 @@ TEST(leader_core, keeps_its_log_on_disk_for_who_lags_behind) {
     << "not for who is away";
 }
 
+TEST(leader_core, keeps_its_log_for_a_follower_that_waits_for_a_long_fsync) {
+  forgetful leader;
+  leader.accepted(2);
+  for (int i = 0; i < 15; ++i) {
+    leader.accepted(3, third);
+    leader.core.on(tick{});
+  }
+  leader.core.on(lag_report_v1{.from = second, .leader = us, .window_ms = 1, .log_lag_ms = 1500});
+  const auto last = at(1, 3);
+  EXPECT_EQ(leader.core.on(applied{last, last}).to_release, (release_log{last, {2}}));
+}
+
 TEST(leader_core, asks_once_for_a_snapshot_for_who_needs_what_is_not_kept) {
   forgetful leader;
   auto step = leader.lacking(1);

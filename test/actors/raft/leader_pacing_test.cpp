@@ -26,9 +26,9 @@ struct leader_pacing : testing::Test, established {
     accepted(3, third);
   }
 
-  /// Stores are as fast as the initial window assumes.
+  /// Stores apply a little less than two entries in the target time.
   static std::chrono::nanoseconds busy_until(std::uint64_t index) {
-    return std::chrono::milliseconds{255} * (index - 1);
+    return std::chrono::milliseconds{300} * (index - 1);
   }
 
   output apply(std::uint64_t index) {

@@ -102,19 +102,20 @@ TEST_F(fair_admission_test, a_full_queue_refuses_a_write_of_the_heaviest_client)
 TEST_F(fair_admission_test, a_write_that_waits_too_long_is_refused_and_never_proposed) {
   for (const auto connection : {11, 11, 11, 12})
     send(connection);
-  advance(std::chrono::seconds{3});
+  advance(std::chrono::seconds{5});
   EXPECT_TRUE(refused().empty());
-  EXPECT_EQ(out.to_propose.size(), 3U) << "one write probes, in case the first two were lost";
+  ASSERT_EQ(out.to_await.size(), 3U) << "one write probes, in case the first two were lost";
+  EXPECT_EQ(out.to_await[2].deadline, now + core.limits().request_timeout / 2);
   advance(std::chrono::seconds{1});
   EXPECT_THAT(refused(), testing::ElementsAre(12));
   EXPECT_THAT(drain(), testing::ElementsAre(11, 11, 11));
 }
 
-TEST_F(fair_admission_test, a_write_is_refused_after_half_of_its_clients_deadline) {
+TEST_F(fair_admission_test, a_write_is_refused_before_its_clients_deadline) {
   send(11);
   send(11);
   send(12, put("a"), rpc_method::kv_put, now + std::chrono::seconds{1});
-  advance(std::chrono::milliseconds{600});
+  advance(std::chrono::milliseconds{800});
   EXPECT_THAT(refused(), testing::ElementsAre(12));
 }
 

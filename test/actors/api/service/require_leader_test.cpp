@@ -86,6 +86,8 @@ TEST_F(require_leader_test, holds_every_method_that_needs_a_leader_until_one_is_
     EXPECT_EQ(effects(before), held ? 0u : 1u);
     EXPECT_EQ(effects(after), held ? 1u : 0u);
     EXPECT_TRUE(refused(before).empty() && refused(after).empty());
+    if (service_output done; !after.to_await.empty())
+      core.on(applied{.upto = last, .answered_counter = after.to_await[0].counter}, done);
     if (after.to_confirm) {
       service_output done;
       core.on(read_index_reply{.round = after.to_confirm->round, .index = last.index}, now, done);

@@ -101,9 +101,10 @@ TEST_F(service_core_test, bytes_of_waiting_requests_are_bounded) {
   bounded.on({{event(1, rpc_method::kv_put, write), event(2, rpc_method::kv_put, write),
                event(3, rpc_method::kv_range, read), event(4, rpc_method::kv_range, read)}},
              start, out);
+  bounded.on_tick(start + std::chrono::seconds{1}, out);
   ASSERT_EQ(out.answers.size(), 2u);
-  EXPECT_EQ(out.answers[0].call.stream, 2);
-  EXPECT_EQ(out.answers[1].call.stream, 4);
+  EXPECT_EQ(out.answers[0].call.stream, 4);
+  EXPECT_EQ(out.answers[1].call.stream, 2);
   EXPECT_EQ(out.answers[1].error, errc::too_many_requests);
 }
 
@@ -119,6 +120,8 @@ TEST_F(service_core_test, every_method_has_a_rule_and_an_outcome) {
                     + out.leases.size() + out.recipes.size() + out.to_defragment.size()
                     + out.to_transfer.size() + out.password_jobs.size() + out.diagnostics.size();
     EXPECT_EQ(outcomes, 1u);
+    if (service_output done; !out.to_await.empty())
+      core.on(applied{.upto = {{2}, {5}}, .answered_counter = out.to_await[0].counter}, done);
     if (out.to_confirm) {
       service_output done;
       core.on(read_index_reply{.round = out.to_confirm->round, .index = {5}}, start, done);
