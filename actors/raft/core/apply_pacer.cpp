@@ -13,7 +13,7 @@ apply_pacer::apply_pacer(member_id self, duration target, log_index applied)
       period_start_(applied) {}
 
 void apply_pacer::on_append(std::size_t cost) {
-  totals_.push_back(total_ += static_cast<std::int64_t>(cost));
+  totals_.push_back(total_ += std::max(static_cast<std::int64_t>(cost), min_cost_));
   if (totals_.size() > 2 * max_window / operation_cost) {
     totals_.pop_front();
     first_ = first_ + 1;
@@ -32,11 +32,16 @@ void apply_pacer::on_progress(const apply_progress_v1& report, duration response
   }
   // A follower that is far behind when the quorum starts to need it would stop all writes until it
   // has caught up. So it grants a share of its progress. All shares together stay below one.
+  // While a quorum ahead of it still progresses, that share would only add to the quorum's backlog.
+  if (std::exchange(reporting.seen_quorum_applied, quorum_applied_) != quorum_applied_)
+    reporting.busy_at_quorum_progress = busy;
+  const bool is_needed =
+    report.applied >= quorum_applied_ || busy - reporting.busy_at_quorum_progress >= 2 * target_;
   const auto share =
     std::clamp<std::int64_t>(done / static_cast<std::int64_t>(voters_ + 1), 0, reporting.window);
   const auto trickle = std::min(total_, std::max(reporting.granted, quorum_limit_)) + share;
   reporting.granted = total_at(report.applied) + reporting.window;
-  if (report.from != self_)
+  if (report.from != self_ && is_needed)
     reporting.granted = std::max(reporting.granted, trickle);
   reporting.applied = report.applied;
   reporting.busy = busy;
@@ -72,6 +77,11 @@ void apply_pacer::update(const electorate& voters, bool followers_report) {
     const auto& each = store_of(id);
     return each.is_sound() ? each.applied : log_index{};
   });
+  constexpr std::uint64_t recent_entries = 8;
+  const auto last = std::max(first_, quorum_applied_);
+  if (const auto count = std::min<std::uint64_t>(last - first_, recent_entries); count > 0)
+    min_cost_ =
+      (total_at(last) - total_at(last - count)) / static_cast<std::int64_t>(count) * 3 / 4;
 }
 
 log_index apply_pacer::applied_by(member_id id) const {

@@ -20,8 +20,8 @@ public:
 
   /// Bounds the cost, and so the memory, of the leader's unapplied entries.
   static constexpr std::int64_t max_window = std::int64_t{32} << 20;
-  /// The window of a store whose speed is not known yet.
-  static constexpr std::int64_t initial_window = std::int64_t{1} << 20;
+  /// The window of a store whose speed is not known yet. It can double with each report.
+  static constexpr std::int64_t initial_window = std::int64_t{64} << 10;
 
   /// @param applied the leader's applied index. Every later entry is passed to `on_append`.
   apply_pacer(member_id self, duration target, log_index applied);
@@ -75,6 +75,9 @@ private:
     std::int64_t sample_cost = 0;
     duration sample_busy{0};
     duration period_busy{0};
+    /// `quorum_applied_` at its last report, and its `busy` when that had last changed.
+    log_index seen_quorum_applied;
+    duration busy_at_quorum_progress{0};
 
     bool is_sound() const {
       return has_reported && !quarantined;
@@ -93,6 +96,9 @@ private:
   /// `total_` at each index from `first_` on. The oldest are dropped, and then extrapolated.
   std::deque<std::int64_t> totals_{0};
   log_index first_;
+  /// No entry counts for less. The windows were measured on recent entries, and entries with a much
+  /// lower estimate may take just as long.
+  std::int64_t min_cost_ = 0;
   std::map<member_id, store> stores_;
   std::size_t voters_ = 1;
   /// The `total_` up to which a quorum has room, and up to which the leader has room too.

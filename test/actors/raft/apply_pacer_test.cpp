@@ -1,4 +1,5 @@
 #include "actors/raft/core/apply_pacer.hpp"
+#include "messages/raft.hpp"
 
 #include <array>
 #include <gtest/gtest.h>
@@ -24,7 +25,7 @@ struct paced_stores : testing::Test {
     const auto before = last;
     for (auto left = span; left > 0ms; left -= step) {
       for (pacer.update(voters, true); pacer.has_room(); ++last)
-        pacer.on_append(4096);
+        pacer.on_append(cost);
       for (std::uint64_t id = 1; id <= stores.size(); ++id)
         advance({id}, stores.at(id - 1), step);
       if (now += step; now % 1500ms == 0ms)
@@ -56,6 +57,7 @@ struct paced_stores : testing::Test {
   electorate voters{.incoming = {{1}, {2}, {3}}};
   apply_pacer pacer{{1}, 500ms, {}};
   std::array<store, 3> stores;
+  std::size_t cost = 4096;
   std::uint64_t last = 0;
   std::chrono::milliseconds now{0};
   bool builds_responses = false;
@@ -70,6 +72,17 @@ TEST_F(paced_stores, the_backlog_follows_the_target_whatever_an_entry_costs) {
     EXPECT_LT(backlog_of(stores[0]), 550ms);
   }
   EXPECT_EQ(found_slow, 0);
+}
+
+TEST_F(paced_stores, the_backlog_stays_short_at_the_start_and_when_the_estimates_fall) {
+  stores[0].per_entry = stores[1].per_entry = stores[2].per_entry = 20ms;
+  for (const auto estimate : {operation_cost, scan_cost, operation_cost}) {
+    cost = estimate;
+    for (int i = 0; i < 200; ++i) {
+      run_for(100ms);
+      ASSERT_LT(backlog_of(stores[0]), 1s) << estimate;
+    }
+  }
 }
 
 TEST_F(paced_stores, two_slow_followers_set_the_pace) {
@@ -95,6 +108,15 @@ TEST_F(paced_stores, writes_continue_while_a_follower_that_has_become_necessary_
   EXPECT_NEAR(run_for(10s), 250, 20);
   run_for(60s);
   EXPECT_LT(backlog_of(stores[2]), 600ms);
+}
+
+TEST_F(paced_stores, a_fast_follower_that_catches_up_adds_nothing_to_the_backlog_of_a_slow_quorum) {
+  stores[2].runs = false;
+  run_for(30s);
+  stores[2].runs = true;
+  stores[1].per_entry = 10ms;
+  run_for(20s);
+  EXPECT_LT(backlog_of(stores[1]), 600ms);
 }
 
 TEST_F(paced_stores, only_a_leader_that_alone_is_much_slower_is_found_slow) {
