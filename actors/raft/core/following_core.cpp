@@ -292,11 +292,13 @@ log_index following_core::meeting_hint(entry_id prev) const {
 }
 
 void following_core::forward(const propose& request, output& step) const {
+  // Responses wait behind these messages, so each must soon show the leader that this member runs.
+  const auto max_bytes = std::min(state_.config().append_bytes, std::size_t{64} << 10);
   forward_propose part{state_.id(), state_.hard().boot, {}};
   std::size_t bytes = 0;
   for (const auto& proposal : request.proposals) {
     bytes += proposal.payload.size();
-    if (!part.proposals.empty() && bytes > state_.config().append_bytes) {
+    if (!part.proposals.empty() && bytes > max_bytes) {
       step.to_send_now.push_back({state_.leader(), part});
       part.proposals.clear();
       bytes = proposal.payload.size();
