@@ -43,7 +43,8 @@ sim::simulation_plan plan_of(const settings& chosen, std::uint64_t seed) {
           .faults = chosen.script,
           .kinds = chosen.kinds,
           .bug = chosen.bug,
-          .leader_lease_reads = chosen.leader_lease_reads};
+          .leader_lease_reads = chosen.leader_lease_reads,
+          .overload = chosen.overload};
 }
 
 campaign run_all(const settings& chosen, const campaign_progress& progress) {

@@ -38,6 +38,9 @@ std::vector<cli::flag> run_flags() {
      "recover.",
      "10"},
     {"faults", "KIND[,...]", faults, "all"},
+    {"overload", "",
+     "Instead of faults, offer up to ten times the capacity to members with limited CPU time and "
+     "bandwidth. A quorum must keep serving, and throughput must return afterwards."},
     {"script", "FILE",
      "Inject the faults listed in FILE instead of random ones. A failed run prints its faults in "
      "this format."},
@@ -101,8 +104,12 @@ std::set<sim::fault_kind> read_kinds(const std::string& text) {
   if (text == "none")
     return result;
   std::istringstream parts{text};
-  for (std::string part; std::getline(parts, part, ',');)
-    result.insert(sim::parse_fault_kind(part));
+  for (std::string part; std::getline(parts, part, ',');) {
+    const auto kind = sim::parse_fault_kind(part);
+    if (!sim::all_fault_kinds().contains(kind))
+      refuse("--faults cannot draw " + part + "; use --overload or --script");
+    result.insert(kind);
+  }
   return result;
 }
 
@@ -133,6 +140,7 @@ void read_run(const cli::flag_values& values, settings& to) {
     refuse(error.what());
   }
   to.leader_lease_reads = values.given("leader-lease-reads");
+  to.overload = values.given("overload");
   to.shrink = values.given("shrink");
   to.keep_going = values.given("keep-going");
   to.trace = values.text("trace");

@@ -32,6 +32,7 @@ struct settings {
   std::optional<sim::fault_script> script;
   sim::planted_bug bug = sim::planted_bug::none;
   bool leader_lease_reads = false;
+  bool overload = false;
   bool shrink = false;
   bool keep_going = false;
   /// Paths; empty: not wanted. Of the first run that fails, else of the last one.

@@ -66,7 +66,7 @@ TEST(fault_script, wrong_text_is_told_where_and_how) {
   EXPECT_EQ(refusal("10 flood").substr(0, 29), "line 1: unknown fault 'flood'");
   EXPECT_EQ(refusal("10 cut noed=1"),
             "line 1: 'noed=1' is not FIELD=NUMBER with a field of node, peer, lasts, amount, kept, "
-            "flips, lost");
+            "flips, lost, puts, scans, bytes");
   EXPECT_EQ(refusal("10 cut node=-1"), "line 1: '-1' is not a non-negative integer");
 }
 

@@ -1,8 +1,9 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/sim/cluster/planted_bugs.hpp"
-#include "actors/sim/scenario/simulation.hpp"
 #include "actors/sim/core/timeline.hpp"
+#include "actors/sim/scenario/simulation.hpp"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <optional>
 #include <ostream>
@@ -60,6 +61,8 @@ std::uint64_t first_found(const bug_entry& bug, std::uint64_t last, std::string&
       plan.span = 12s;
       plan.log_tail_bytes = 600;
     }
+    if (bug.section == 'J')
+      plan.span = 20s;
     failure = simulate(plan).failure;
     if (!failure.empty())
       return seed;
@@ -91,12 +94,28 @@ TEST_P(planted, is_found) {
 INSTANTIATE_TEST_SUITE_P(bugs, planted, ::testing::ValuesIn(planted_bugs()),
                          [](const auto& info) { return std::string{info.param.name}; });
 
+TEST(planted_bugs, of_overload_each_violate_their_own_property) {
+  log::configure({.least = log::level::fatal});
+  const auto script = parse_faults("2500 transfer node=1\n"
+                                   "3000 open_load lasts=10000 amount=200\n"
+                                   "3000 slow_cpu node=2 lasts=10000 amount=50\n"
+                                   "3000 slow_cpu node=3 lasts=10000 amount=50");
+  const auto failure_with = [&](planted_bug bug) {
+    return simulate({.faults = script, .bug = bug}).failure;
+  };
+  EXPECT_EQ(failure_with(planted_bug::none), "");
+  EXPECT_THAT(failure_with(planted_bug::pace_by_leader),
+              ::testing::StartsWith("only 1 of 3 members"));
+  EXPECT_THAT(failure_with(planted_bug::stay_throttled),
+              ::testing::HasSubstr("after the load has fallen"));
+}
+
 TEST(planted_bugs, stand_for_every_section) {
   EXPECT_GE(planted_bugs().size(), 20u);
   std::set<char> sections;
   for (const auto& each : planted_bugs())
     sections.insert(each.section);
-  EXPECT_EQ(sections, (std::set<char>{'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'I'}));
+  EXPECT_EQ(sections, (std::set<char>{'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'I', 'J'}));
 }
 
 TEST(planted_bugs, are_found_by_their_names) {

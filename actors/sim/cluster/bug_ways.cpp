@@ -70,6 +70,8 @@ bool bug_ways::bends_messages() const {
   case planted_bug::reuse_read_id:
   case planted_bug::stretch_lease:
   case planted_bug::heed_removed:
+  case planted_bug::pace_by_leader:
+  case planted_bug::stay_throttled:
     return true;
   default:
     return false;
@@ -149,6 +151,13 @@ void bug_ways::arriving(node_number from, node_number to, raft::peer_message& me
       reply->round = newest_read_[to];
   } else if (auto* promise = std::get_if<lead_promise>(&message)) {
     promise->length_ns *= bug_ == planted_bug::stretch_lease ? 10 : 1;
+  } else if (auto* report = std::get_if<apply_progress_v1>(&message);
+             report != nullptr && !report->is_request) {
+    if (const auto view = look_(to); bug_ == planted_bug::pace_by_leader && view.state != nullptr)
+      report->applied = view.state->commit_index();
+    // A leader ignores requests.
+    report->is_request =
+      bug_ == planted_bug::stay_throttled && was_overloaded_ && ++reports_[from] % 20 != 0;
   }
 }
 
@@ -218,6 +227,7 @@ bool bug_ways::skips(node_number from) {
 void bug_ways::answering(node_number from, rpc_answers& answers) {
   std::vector<rpc_answer> result;
   for (auto& answer : unbundled(answers.answers)) {
+    was_overloaded_ |= answer.error == errc::too_many_requests;
     auto response = read(answer);
     if (bug_ == planted_bug::progress_ahead && is_progress(answer, response)) {
       response.mutable_header()->set_revision(response.header().revision() + 5);

@@ -1,9 +1,9 @@
 #pragma once
 
 #include "actors/raft/core/output.hpp"
-#include "actors/sim/core/network.hpp"
 #include "actors/sim/cluster/planted_bugs.hpp"
 #include "actors/sim/cluster/sim_node.hpp"
+#include "actors/sim/core/network.hpp"
 #include "messages/rpc.hpp"
 
 #include <cstdint>
@@ -65,6 +65,9 @@ private:
   std::map<std::pair<node_number, node_number>, request_vote> asked_;
   std::map<node_number, std::uint64_t> newest_read_;
   std::map<node_number, term_t> answered_in_;
+  bool was_overloaded_ = false;
+  /// Counts each follower's progress reports.
+  std::map<node_number, std::uint64_t> reports_;
 };
 
 } // namespace troupe::sim

@@ -78,6 +78,8 @@ cluster::cluster(const cluster_config& config, trace& log, sim::stage* on, netwo
   for (node_number number = 1; number <= config.nodes + config.spares; ++number)
     nodes_.push_back(std::make_unique<sim_node>(stage_, number, config_of(config, number),
                                                 config.seed * 31 + number, config.bug));
+  for (auto& each : nodes_)
+    each->cpu.per_put = config.cpu_per_put;
   if (config.way)
     for_links({},
               [&](link_weather& link) { link = {.delay = *config.way, .jitter = sim_time{0}}; });
@@ -169,10 +171,8 @@ void cluster::tick_later(node_number number, std::size_t plan) {
 sim_node::doors cluster::doors_of(node_number number) {
   return {
     .letters = [this, number](member_id to, letter what) { send(number, to, std::move(what)); },
-    .answers =
-      [this, number, life = node(number).life() + 1](const rpc_answers& x) {
-        answers_.push_back({number, life, x});
-      },
+    .answers = [this, number, life = node(number).life() + 1](
+                 const rpc_answers& x) { answers_.push_back({number, life, x}); },
     .ask =
       [this, number](const data_identity& known) {
         auto judged = ask(node(number), known);

@@ -44,6 +44,8 @@ struct cluster_config {
   bool leader_lease_reads = false;
   /// Clients identify themselves by the common names of certificates.
   bool client_certificates = false;
+  /// See `store_cpu`. Applies while no fault changes it.
+  sim_time cpu_per_put{0};
 };
 
 /// Who lives on a cluster: simulated clients. Called between steps, never from within an actor.
@@ -82,8 +84,7 @@ public:
   void plan(const fault& what);
 
   /// @returns whether nothing was violated.
-  bool run_until(
-    sim_time end, const std::function<bool()>& stop = [] { return false; });
+  bool run_until(sim_time end, const std::function<bool()>& stop = [] { return false; });
 
   /// Cuts a member's power. It stays down until `restore`.
   void power_off(node_number number);

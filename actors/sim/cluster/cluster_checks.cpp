@@ -31,6 +31,11 @@ sim_time cluster::delay_of_write(node_number number, caf::scheduled_actor& actor
     ready = std::max({ready, node(number).disk_ready, slowed(node(number).slow_log)});
   } else if (actor.id() == core.applier.id()) {
     ready = node(number).applier_ready;
+    // The store executes a batch in one step. Its result then waits for the batch's CPU time.
+    if (const auto due = node(number).cpu.busy_until(); due > now())
+      if (auto* next = actor.mailbox().peek();
+          next != nullptr && next->content().match_elements<apply::store_result>())
+        ready = std::max(ready, due);
   } else if (actor.id() == core.store.id()) {
     ready = std::max(node(number).store_ready, slowed(node(number).slow_store));
   }
@@ -45,7 +50,10 @@ void cluster::after_step(node_number number, caf::actor_id actor) {
   // Nobody else changes what a role knows, or who plays it.
   if (actor == node.core().member.id() || actor == role_actors_[number])
     look_at(node);
-  if (actor != node.core().store.id() || node.data().quarantine)
+  if (actor != node.core().store.id())
+    return;
+  node.cpu.charge(now());
+  if (node.data().quarantine)
     return;
   auto applied = node.data().store->applied();
   if (applied == std::exchange(seen_applied_[number], applied))
@@ -96,13 +104,15 @@ void cluster::compare_states(sim_node& node, entry_id applied) {
 bool cluster::is_healthy(node_number number) {
   const auto& node = this->node(number);
   return node.is_up() && !stage_.is_paused(number) && !node.data().quarantine
+         && node.cpu.per_put <= config_.cpu_per_put
          && now() >= std::max({node.disk_ready, node.applier_ready, node.store_ready,
                                node.slow_log.until, node.slow_store.until});
 }
 
 bool cluster::is_healthy(node_number a, node_number b) {
   const auto works = [](const link_weather& link) {
-    return !link.cut && link.drop_percent == 0 && link.jitter <= link_weather{}.jitter;
+    return !link.cut && link.drop_percent == 0 && link.bytes_per_second == 0
+           && link.jitter <= link_weather{}.jitter;
   };
   return works(network_.link(a, b)) && works(network_.link(b, a));
 }

@@ -83,6 +83,8 @@ void cluster::strike_links(const fault& what) {
     [[fallthrough]];
   case fault_kind::delay:
     return set(&link_weather::jitter, sim_time{std::chrono::milliseconds{what.amount}});
+  case fault_kind::bandwidth:
+    return set(&link_weather::bytes_per_second, static_cast<std::uint64_t>(what.amount) * 1000);
   case fault_kind::flap:
     return flap(what, now() + what.lasts);
   default:
@@ -176,6 +178,9 @@ void cluster::inflict(const fault& what) {
     slow = {std::chrono::milliseconds{what.amount}, std::max(slow.until, now() + what.lasts)};
     return;
   }
+  case fault_kind::slow_cpu:
+    node.cpu.per_put = std::chrono::milliseconds{what.amount};
+    return stage_.after(what.lasts, [this, &node] { node.cpu.per_put = config_.cpu_per_put; });
   case fault_kind::transfer:
     if (auto from = leader(); from != 0)
       caf::anon_send(this->node(from).core().member, transfer_leadership{.to = node.id()});
@@ -206,6 +211,7 @@ void cluster::heal() {
     node->clock.set_rate(node_clock::true_rate);
     node->disk_ready = node->applier_ready = node->store_ready = now();
     node->slow_log = node->slow_store = {};
+    node->cpu.per_put = config_.cpu_per_put;
     node->disk.fail_after(std::nullopt);
     resume(node->number());
     // Whose log has rotted is to notice.

@@ -26,6 +26,11 @@ std::size_t kind_of(const letter& what) {
   return std::visit([](const auto& message) { return message.index(); }, what);
 }
 
+std::uint64_t bytes_of(const letter& what) {
+  const auto size = [](const auto& x) { return peer::size_of(x); };
+  return std::visit([&](const auto& message) { return std::visit(size, message); }, what);
+}
+
 } // namespace
 
 void cluster::note_reread(const sim_node& by, const std::vector<entry>& entries) {
@@ -53,7 +58,7 @@ void cluster::send(node_number from, member_id to, letter what) {
     guard([&] { oracle_.sent(node.id(), *node.data().log, to, *message); });
   }
   const bool once = must_come_once(what) && !ways_.repeats_proposals();
-  const auto arrivals = network_.send(from, number, now(), once);
+  const auto arrivals = network_.send(from, number, now(), once, bytes_of(what));
   if (arrivals.empty()) {
     trace_.line(now(), [&] { return fmt::format("n{} -x n{} {}", from, number, describe(what)); });
     using enum cluster_recorder::fate;

@@ -28,6 +28,11 @@ std::string fault_label(const fault& what) {
   case fault_kind::delay:
   case fault_kind::reorder:
     return fmt::format("{} by up to {} ms {}", name(what.kind), what.amount, links);
+  case fault_kind::bandwidth:
+    return fmt::format("{} kB/s {}", what.amount, links);
+  case fault_kind::open_load:
+  case fault_kind::closed_load:
+    return fmt::format("{} of {} on {}", name(what.kind), what.amount, lane_or(what.node, "all"));
   case fault_kind::clock_jump:
     return fmt::format("clock_jump by {} ms {}", what.amount, lane_or(what.node, ""));
   case fault_kind::clock_rate:

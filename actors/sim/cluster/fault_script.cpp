@@ -44,6 +44,10 @@ constexpr std::array names{
   kind_name{fault_kind::promote, "promote"},
   kind_name{fault_kind::remove, "remove"},
   kind_name{fault_kind::regroup, "regroup"},
+  kind_name{fault_kind::slow_cpu, "slow_cpu"},
+  kind_name{fault_kind::bandwidth, "bandwidth"},
+  kind_name{fault_kind::open_load, "open_load"},
+  kind_name{fault_kind::closed_load, "closed_load"},
 };
 
 class generator {
@@ -242,6 +246,10 @@ private:
     case fault_kind::kill:
     case fault_kind::stall_disk:
     case fault_kind::stall_apply:
+    case fault_kind::slow_cpu:
+    case fault_kind::bandwidth:
+    case fault_kind::open_load:
+    case fault_kind::closed_load:
       break;
     }
     if (f.peer == f.node)
@@ -282,6 +290,12 @@ constexpr std::array fields{
         [](fault& f, std::int64_t x) { f.flips = x; }, 0},
   field{"lost", [](const fault& f) { return f.lost; }, [](fault& f, std::int64_t x) { f.lost = x; },
         0},
+  field{"puts", [](const fault& f) { return f.puts; }, [](fault& f, std::int64_t x) { f.puts = x; },
+        0},
+  field{"scans", [](const fault& f) { return f.scans; },
+        [](fault& f, std::int64_t x) { f.scans = x; }, 0},
+  field{"bytes", [](const fault& f) { return f.bytes; },
+        [](fault& f, std::int64_t x) { f.bytes = x; }, 0},
 };
 
 std::int64_t read_number(std::string_view text, const std::string& where) {
@@ -323,18 +337,23 @@ fault parse_line(const std::string& line, const std::string& where) {
 std::set<fault_kind> all_fault_kinds() {
   std::set<fault_kind> result;
   for (const auto& each : names)
-    result.insert(each.kind);
+    if (each.kind < fault_kind::slow_cpu)
+      result.insert(each.kind);
   return result;
 }
 
 bool changes_members(fault_kind kind) {
-  return kind >= fault_kind::add_learner;
+  return kind >= fault_kind::add_learner && kind <= fault_kind::regroup;
+}
+
+bool is_load(fault_kind kind) {
+  return kind == fault_kind::open_load || kind == fault_kind::closed_load;
 }
 
 bool can_affect_all_machines(fault_kind kind) {
   using enum fault_kind;
   return kind == pause || kind == stall_disk || kind == stall_apply || kind == slow_disk
-         || kind == slow_apply;
+         || kind == slow_apply || kind == slow_cpu;
 }
 
 node_number last_added(const fault_script& script) {

@@ -79,6 +79,16 @@ enum class fault_kind : std::uint8_t {
   /// Several changes at once, over a joint configuration: all learners that have caught up are
   /// promoted, the member on `node` leaves, and the one on `peer`.
   regroup,
+
+  // Capacity and load. Only overload runs draw these.
+  /// Each put takes the store `amount` milliseconds of CPU time; see `store_cpu`.
+  slow_cpu,
+  /// Directed like `cut`: each link carries `amount` kB per second.
+  bandwidth,
+  /// Clients begin `amount` writes per second, on `node` or, if that is 0, on all members.
+  open_load,
+  /// `amount` clients each begin a write when their last one has ended.
+  closed_load,
 };
 
 /// One thing that goes wrong, and when. Fields that a kind has no use for are 0.
@@ -95,6 +105,11 @@ struct fault {
   std::int64_t flips = 0;
   /// How many flush points of the store before the last one it goes back to, at most.
   std::int64_t lost = 0;
+  /// Of a load. Each write has `puts` puts (at least one) of `bytes` each, and `scans` range
+  /// deletes.
+  std::int64_t puts = 0;
+  std::int64_t scans = 0;
+  std::int64_t bytes = 0;
 
   friend bool operator==(const fault&, const fault&) = default;
 };
@@ -111,11 +126,13 @@ struct fault_plan {
   std::set<fault_kind> kinds;
 };
 
-/// Every kind there is.
+/// Every kind that `generate_faults` can draw, which excludes capacity and load.
 std::set<fault_kind> all_fault_kinds();
 
 /// Whether this is about who belongs to the cluster.
 bool changes_members(fault_kind kind);
+
+bool is_load(fault_kind kind);
 
 /// Whether `fault::node` may be 0, for every machine.
 bool can_affect_all_machines(fault_kind kind);

@@ -63,13 +63,15 @@ enum class planted_bug : std::uint8_t {
   skip_apply_check,
   skip_read_check,
   ignore_health,
+  pace_by_leader,
+  stay_throttled,
 };
 
 struct bug_entry {
   planted_bug bug = planted_bug::none;
   std::string_view name;
   /// Of the checklist: A Raft, B reads, C membership, D snapshots, E durability, F leases, G
-  /// watches, H transactions, I authorization.
+  /// watches, H transactions, I authorization, J overload.
   char section = 'A';
   std::string_view what;
   /// Members it needs to show.

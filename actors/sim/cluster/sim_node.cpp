@@ -58,7 +58,7 @@ sim_node::sim_node(stage& on, node_number number, node_config config, std::uint6
                    planted_bug bug)
     : disk(seed), clock(on.now(), std::chrono::seconds{1000 * number}), stage_(on), number_(number),
       config_(std::move(config)), seed_(seed), bug_(bug),
-      shared_clock_(std::shared_ptr<const node_clock>{}, &clock) {
+      shared_clock_(std::shared_ptr<const store_cpu>{}, &cpu) {
   config_.on_fatal = [this](const std::string& reason) { failure_ = reason; };
   config_.on_removed = [this] { removed_ = true; };
   if (!config_.join_existing)
@@ -139,6 +139,7 @@ void sim_node::spawn(const doors& open, std::map<member_id, configured_member> i
   auto metrics = std::make_shared<metrics::node_metrics>(
     metrics::metrics_identity{id_, "3.6", "3.6", 0}, metrics::metrics_detail::basic);
   counters_ = metrics->counters();
+  cpu.restart(counters_);
   auto seams = seams_of(bug_, system, seed_of_boot(config_.random_seed, id_, {life_}));
   // The product's ratio. With a short tail, a stalled store reaches this limit within a run.
   seams.unapplied_bytes = 4 * config_.log_tail_bytes;

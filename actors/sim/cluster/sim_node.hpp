@@ -1,12 +1,13 @@
 #pragma once
 
-#include "actors/node/wiring/core_actors.hpp"
-#include "actors/node/joining/joining.hpp"
 #include "actors/node/data/opened_data.hpp"
+#include "actors/node/joining/joining.hpp"
+#include "actors/node/wiring/core_actors.hpp"
 #include "actors/sim/cluster/bug_engines.hpp"
 #include "actors/sim/cluster/bug_seams.hpp"
 #include "actors/sim/cluster/doors.hpp"
 #include "actors/sim/cluster/fault_script.hpp"
+#include "actors/sim/cluster/store_cpu.hpp"
 #include "actors/sim/core/node_clock.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "actors/sim/core/stage.hpp"
@@ -152,6 +153,7 @@ public:
 
   simulated_disk disk;
   node_clock clock;
+  store_cpu cpu{clock};
   /// The disk's next write waits until then.
   sim_time disk_ready{0};
   /// Its applier does not run before.

@@ -4,10 +4,15 @@
 
 namespace troupe::sim {
 
-std::vector<sim_time> network::send(node_number from, node_number to, sim_time now, bool once) {
-  auto& [weather, last_arrival] = links_[{from, to}];
+std::vector<sim_time> network::send(node_number from, node_number to, sim_time now, bool once,
+                                    std::uint64_t bytes) {
+  auto& [weather, last_arrival, busy_until] = links_[{from, to}];
   if (weather.cut || percent(weather.drop_percent))
     return {};
+  if (weather.bytes_per_second != 0) {
+    const auto takes_ns = bytes * 1'000'000'000 / weather.bytes_per_second;
+    now = busy_until = std::max(now, busy_until) + sim_time{static_cast<std::int64_t>(takes_ns)};
+  }
   std::vector<sim_time> arrivals;
   const bool doubled = percent(weather.duplicate_percent) && !once;
   for (auto copies = doubled ? 2 : 1; copies > 0; --copies) {

@@ -24,6 +24,8 @@ struct link_weather {
   sim_time jitter = std::chrono::milliseconds{1};
   /// Messages may pass each other; else each arrives after those before it.
   bool reorders = false;
+  /// Messages wait in a queue without a bound, and leave it in order at this rate. 0: no limit.
+  std::uint64_t bytes_per_second = 0;
 };
 
 /// Says what becomes of each message; knows nothing of what it holds. Same seed and same messages,
@@ -34,7 +36,9 @@ public:
 
   /// When the copies of a message that leaves now arrive; none if it is lost.
   /// @param once it is of the kind that no link may double.
-  std::vector<sim_time> send(node_number from, node_number to, sim_time now, bool once);
+  /// @param bytes its size, for a link with a bandwidth.
+  std::vector<sim_time> send(node_number from, node_number to, sim_time now, bool once,
+                             std::uint64_t bytes = 0);
 
   link_weather& link(node_number from, node_number to) {
     return links_[{from, to}].weather;
@@ -47,6 +51,7 @@ private:
   struct state {
     link_weather weather;
     sim_time last_arrival{0};
+    sim_time busy_until{0};
   };
 
   bool percent(unsigned p) {

@@ -17,10 +17,6 @@ using kind = kv_request::type;
 /// The way between a client and its member.
 constexpr sim_time way = 100us;
 
-bool is_unknown(errc error) {
-  return error >= errc::timeout && error < errc::user_empty;
-}
-
 bool is_read(const kv_call& call) {
   auto reads = [](const auto& list) {
     return std::ranges::all_of(list, [](const auto& x) { return x.kind == kind::range; });

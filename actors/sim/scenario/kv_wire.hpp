@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/sim/checks/history.hpp"
+#include "messages/errc.hpp"
 #include "messages/rpc_method.hpp"
 
 #include <optional>
@@ -20,5 +21,10 @@ wire_call to_wire(const kv_call& call);
 
 /// What the answer to `call` says; empty if the bytes are no answer to it.
 std::optional<kv_result> from_wire(const kv_call& call, std::string_view body);
+
+/// Whether a write that ends with `error` may have been executed.
+inline bool is_unknown(errc error) {
+  return error >= errc::timeout && error < errc::user_empty;
+}
 
 } // namespace troupe::sim

@@ -1,12 +1,12 @@
 #include "actors/sim/scenario/simulation.hpp"
 
+#include "actors/sim/checks/lease_check.hpp"
+#include "actors/sim/checks/linearizability.hpp"
+#include "actors/sim/cluster/cluster.hpp"
+#include "actors/sim/core/drop_unneeded.hpp"
 #include "actors/sim/scenario/administrator.hpp"
 #include "actors/sim/scenario/auth_administrator.hpp"
 #include "actors/sim/scenario/clients.hpp"
-#include "actors/sim/cluster/cluster.hpp"
-#include "actors/sim/core/drop_unneeded.hpp"
-#include "actors/sim/checks/lease_check.hpp"
-#include "actors/sim/checks/linearizability.hpp"
 #include "actors/sim/scenario/liveness_check.hpp"
 #include "actors/sim/scenario/run_timeline.hpp"
 #include "actors/sim/scenario/watch_clients.hpp"
@@ -65,6 +65,29 @@ cluster_config config_of(const simulation_plan& plan, const fault_script& faults
           .catch_up_log_bytes = is_short ? std::uint64_t{256} << 10 : std::uint64_t{1} << 30,
           .leader_lease_reads = plan.leader_lease_reads,
           .client_certificates = uses_auth(plan)};
+}
+
+/// @pre `report.history` is set.
+void note_cluster(cluster& ended, const simulation_plan& plan, simulation_report& report) {
+  report.failure = ended.failure();
+  report.hash = ended.log().hash();
+  report.lines = ended.log().lines();
+  report.last_lines = ended.log().last_lines();
+  if (plan.with_timeline)
+    report.timeline = timeline_of(ended, report.history, title_of(plan));
+  report.steps = ended.stage().steps();
+  const auto& seen = ended.oracle().seen();
+  report.elections = seen.elections;
+  report.restarts = seen.restarts;
+  report.overwritten = seen.overwritten;
+  report.installations = ended.installations();
+  report.reread = ended.reread();
+  report.quarantines = ended.quarantines();
+  report.configurations = seen.configurations;
+  report.joint = seen.joint;
+  report.departures = ended.departures();
+  report.refused_logs = ended.refused_logs();
+  report.committed = seen.committed;
 }
 
 /// Sees many things that differ between runs of a seed's plan, so that few faults meet all kinds.
@@ -229,26 +252,8 @@ private:
   }
 
   void note() {
-    report_.failure = cluster_.failure();
-    report_.hash = trace_.hash();
-    report_.lines = trace_.lines();
-    report_.last_lines = trace_.last_lines();
     report_.history = clients_.recorded();
-    if (plan_.with_timeline)
-      report_.timeline = timeline_of(cluster_, report_.history, title_of(plan_));
-    report_.steps = cluster_.stage().steps();
-    const auto& seen = cluster_.oracle().seen();
-    report_.elections = seen.elections;
-    report_.restarts = seen.restarts;
-    report_.overwritten = seen.overwritten;
-    report_.installations = cluster_.installations();
-    report_.reread = cluster_.reread();
-    report_.quarantines = cluster_.quarantines();
-    report_.configurations = seen.configurations;
-    report_.joint = seen.joint;
-    report_.departures = cluster_.departures();
-    report_.refused_logs = cluster_.refused_logs();
-    report_.committed = seen.committed;
+    note_cluster(cluster_, plan_, report_);
     report_.writes = clients_.seen().writes;
     report_.reads = clients_.seen().reads;
     report_.unknown = clients_.seen().unknown;
@@ -271,14 +276,41 @@ private:
   sim_time checked_{0};
 };
 
+bool is_overload(const simulation_plan& plan) {
+  const auto bug = std::ranges::find(planted_bugs(), plan.bug, &bug_entry::bug);
+  return plan.overload || (bug != planted_bugs().end() && bug->section == 'J')
+         || (plan.faults && std::ranges::any_of(*plan.faults, is_load, &fault::kind));
+}
+
+simulation_report run_once(const simulation_plan& plan, sim::trace trace) {
+  if (!is_overload(plan))
+    return run{plan, std::move(trace)}.take();
+  simulation_report report{
+    .faults = plan.faults ? *plan.faults : generate_overload(plan.seed, plan.nodes, plan.span)};
+  const node_config defaults{};
+  cluster members{{.nodes = plan.nodes,
+                   .seed = plan.seed,
+                   .bug = plan.bug,
+                   .heartbeat_interval_ms = defaults.heartbeat_interval_ms,
+                   .election_timeout_ms = defaults.election_timeout_ms,
+                   .leader_lease_reads = plan.leader_lease_reads,
+                   .cpu_per_put = overload_cpu_per_put},
+                  trace};
+  report.overload = run_overload(members, report.faults, plan.seed);
+  report.writes = report.overload.acknowledged;
+  report.unknown = report.overload.unknown;
+  note_cluster(members, plan, report);
+  return report;
+}
+
 } // namespace
 
 simulation_report simulate(const simulation_plan& plan) {
   if (plan.trace || plan.with_timeline)
-    return run{plan, sim::trace{plan.trace, plan.with_timeline}}.take();
-  auto report = run{plan, sim::trace{}}.take();
+    return run_once(plan, sim::trace{plan.trace, plan.with_timeline});
+  auto report = run_once(plan, sim::trace{});
   // The same again, and this time somebody looks.
-  return report.failure.empty() ? report : run{plan, sim::trace{nullptr, false}}.take();
+  return report.failure.empty() ? report : run_once(plan, sim::trace{nullptr, false});
 }
 
 void keep_memory() {
@@ -294,7 +326,7 @@ fault_script shrink(simulation_plan plan, fault_script faults,
     if (progress)
       progress(script.size());
     plan.faults = script;
-    return !run{plan, sim::trace{}}.take().failure.empty();
+    return !run_once(plan, sim::trace{}).failure.empty();
   };
   return drop_unneeded(std::move(faults), fails);
 }

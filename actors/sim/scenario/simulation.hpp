@@ -1,9 +1,10 @@
 #pragma once
 
-#include "actors/sim/cluster/fault_script.hpp"
 #include "actors/sim/checks/history.hpp"
+#include "actors/sim/cluster/fault_script.hpp"
 #include "actors/sim/cluster/planted_bugs.hpp"
 #include "actors/sim/core/timeline.hpp"
+#include "actors/sim/scenario/overload.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -34,6 +35,9 @@ struct simulation_plan {
   /// Auth is enabled, clients act as limited users, and their permissions change. Absent: in one of
   /// four runs without a planted bug, drawn from the seed, and in all runs with a bug in auth.
   std::optional<bool> auth = {};
+  /// Runs `run_overload` instead, with load and limits in place of `kinds`. A load in `faults` or a
+  /// planted bug of section J implies it.
+  bool overload = false;
   /// Gets the trace; may be null.
   std::ostream* trace = nullptr;
   /// Fills `simulation_report::timeline`, which takes megabytes.
@@ -85,6 +89,8 @@ struct simulation_report {
   std::uint64_t forbidden_entries = 0;
   /// Virtual time from healing to the first acknowledged write.
   sim_time recovered_in{0};
+  /// Of an overload run, which records no `history`.
+  overload_counts overload;
 };
 
 /// The same report for the same plan. While faults come the oracle judges each step; then
