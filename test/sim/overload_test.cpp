@@ -107,6 +107,28 @@ TEST(overload, ten_times_the_capacity_keeps_the_throughput_and_few_outcomes_are_
   }
 }
 
+TEST(overload, refusals_during_a_handover_do_not_clog_slow_links) {
+  log::configure({.least = log::level::fatal});
+  const auto faults = parse_faults("3000 slow_cpu node=2 lasts=8262 amount=50\n"
+                                   "3000 bandwidth lasts=8262 amount=500\n"
+                                   "3000 open_load lasts=8262 amount=1000 bytes=20000\n");
+  EXPECT_EQ(simulate({.seed = 33, .faults = faults}).failure, "");
+}
+
+TEST(overload, large_values_after_scans_do_not_clog_the_link_to_the_leader) {
+  log::configure({.least = log::level::fatal});
+  const auto faults = parse_faults("3000 slow_cpu node=2 lasts=9534 amount=50\n"
+                                   "3000 closed_load lasts=9534 amount=33 scans=1\n"
+                                   "12535 slow_cpu node=2 lasts=5005 amount=20\n"
+                                   "12535 slow_cpu node=3 lasts=5005 amount=50\n"
+                                   "12535 bandwidth peer=2 lasts=5005 amount=500\n"
+                                   "12535 open_load node=1 lasts=5005 amount=150 bytes=20000\n"
+                                   "17541 slow_cpu node=2 lasts=5458 amount=15\n"
+                                   "17541 bandwidth peer=3 lasts=5458 amount=500\n"
+                                   "17541 open_load node=1 lasts=5458 amount=300 bytes=20000\n");
+  EXPECT_EQ(simulate({.seed = 110, .faults = faults}).failure, "");
+}
+
 TEST(overload, a_seed_and_its_printed_script_replay_the_run) {
   log::configure({.least = log::level::fatal});
   const auto first = simulate({.seed = 3, .overload = true});

@@ -231,7 +231,7 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
 void service_core::on(const applied& done, service_output& out) {
   replay_.on_applied(done.upto);
   alarms_ = done.alarms;
-  writes_.on_answered(done.answered_counter, now_);
+  writes_.on_answered(done, now_);
   admit_writes(out);
   if (replay_.done()) {
     for (const auto& event : early_.take())

@@ -41,7 +41,7 @@ std::vector<call_id> write_queue::expire(time_point limit) {
 std::optional<pending_write> write_queue::take(time_point now) {
   // Lost proposals fill the window until they time out. The answer to a later one frees it.
   const bool probes = now - active_at_ >= 2 * target_;
-  while (!waiting_.empty() && (window_.is_open() || probes)) {
+  while (!waiting_.empty() && (has_room() || probes)) {
     if (window_.size() == 0 || now + 2 * window_.latency() < waiting_.front().client_deadline)
       return waiting_.pop(waiting_.front().cost);
     dropped_.push_back(waiting_.pop(0).caller.call);
@@ -51,11 +51,15 @@ std::optional<pending_write> write_queue::take(time_point now) {
 
 void write_queue::on_proposed(const pending_write& write, time_point now) {
   window_.add(write.write.counter, write.cost, now);
+  byte_window_.add(write.write.counter, write.write.payload.size(), now);
   active_at_ = now;
 }
 
-void write_queue::on_answered(std::uint64_t counter, time_point now) {
-  if (window_.complete(counter, now))
+void write_queue::on_answered(const applied& done, time_point now) {
+  // Refusals and timeouts are reported without a new applied index.
+  const bool served = std::exchange(applied_, done.upto.index) != done.upto.index;
+  byte_window_.complete(done.answered_counter, now, served);
+  if (window_.complete(done.answered_counter, now, served))
     active_at_ = now;
 }
 

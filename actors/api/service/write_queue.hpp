@@ -36,11 +36,12 @@ public:
   static constexpr std::size_t min_window = scan_cost + (16 * operation_cost);
 
   write_queue(std::chrono::nanoseconds target, std::size_t max_window)
-      : target_(target), window_(target, min_window, max_window) {}
+      : target_(target), window_(target, min_window, max_window),
+        byte_window_(target, min_window, max_window) {}
 
   /// Whether a new write may be proposed without waiting.
   bool is_open() const {
-    return waiting_.empty() && window_.is_open();
+    return waiting_.empty() && has_room();
   }
 
   void add(flow_id flow, pending_write write);
@@ -65,15 +66,22 @@ public:
   /// Counts a write as in flight, whether it has waited or not. @pre it has its counter.
   void on_proposed(const pending_write& write, time_point now);
 
-  /// @param counter see `applied::answered_counter`.
-  void on_answered(std::uint64_t counter, time_point now);
+  void on_answered(const applied& done, time_point now);
 
 private:
+  bool has_room() const {
+    return window_.is_open() && byte_window_.is_open();
+  }
+
   /// Added to the size of each waiting write, for the memory of its call.
   static constexpr std::size_t call_bytes = 8192;
 
   std::chrono::nanoseconds target_;
   pacing_window window_;
+  /// The same writes by size. Fast scans open `window_` too wide for large values on a slow link.
+  pacing_window byte_window_;
+  /// As of the last `on_answered`.
+  log_index applied_;
   /// When a write was last proposed or answered.
   time_point active_at_;
   fair_queue<pending_write> waiting_;

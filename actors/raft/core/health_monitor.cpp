@@ -99,8 +99,12 @@ void health_monitor::on_link(member_id peer, bool up) {
 void health_monitor::on_append(member_id leader, log_index confirmed, bool unconfirmed) {
   last_append_ = now_;
   const bool progressed = std::exchange(confirmed_, confirmed) != confirmed;
-  // Responses that wait for this member's own fsync say nothing about the link.
-  const bool blocked = (unconfirmed && log_.lag() < notable_lag_) || links_down_.contains(leader);
+  // Responses that wait for this member's own fsync say nothing about the link. Late ones are no
+  // fault while the quorum needs this member's store.
+  const bool is_needed =
+    sample_.store.feature_level >= apply_progress_level && confirmed >= quorum_applied_;
+  const bool blocked =
+    (unconfirmed && !is_needed && log_.lag() < notable_lag_) || links_down_.contains(leader);
   if (progressed || !blocked)
     replicated_at_ = now_;
 }

@@ -54,6 +54,23 @@ TEST_F(paced_path, light_load_does_not_open_the_window_for_a_burst) {
   EXPECT_LE(window.limit(), 30U);
 }
 
+TEST_F(paced_path, fast_refusals_free_the_window_and_do_not_widen_it) {
+  window.add(1, 10, now);
+  window.complete(1, now + 1ms, false);
+  EXPECT_TRUE(window.is_open());
+  EXPECT_EQ(window.limit(), 10U);
+}
+
+TEST_F(paced_path, one_fast_burst_does_not_multiply_the_window) {
+  service_time = 10ms;
+  run_for(10s);
+  const auto before = window.limit();
+  window.complete(completed + due.size(), now);
+  window.add(1'000'000, before, now);
+  window.complete(1'000'000, now + 100ms);
+  EXPECT_LT(window.limit(), 3 * before);
+}
+
 TEST_F(paced_path, starts_from_the_floor_after_a_pause) {
   run_for(10s);
   run_for(5s, 0);
