@@ -61,6 +61,9 @@ void write_queue::on_answered(const applied& done, time_point now) {
   byte_window_.complete(done.answered_counter, now, served);
   if (window_.complete(done.answered_counter, now, served))
     active_at_ = now;
+  // The latency of the last write before an outage says nothing about the writes after it.
+  if (window_.size() == 0 && window_.latency() > 2 * target_)
+    window_.reset();
 }
 
 } // namespace troupe::service

@@ -27,8 +27,9 @@ void apply_pacer::on_progress(const apply_progress_v1& report, duration response
   const duration busy{std::min(report.busy_ns, std::uint64_t{1} << 60)};
   // Both fall when the member restarts.
   if (reporting.has_reported && done >= 0 && busy >= reporting.busy) {
-    measure(reporting, done, busy - reporting.busy);
-    reporting.period_busy += busy - reporting.busy - response_time;
+    const auto worked = std::min<duration>(busy - reporting.busy, std::chrono::hours{1});
+    measure(reporting, done, worked);
+    reporting.period_busy += worked - response_time;
   }
   // A follower that is far behind when the quorum starts to need it would stop all writes until it
   // has caught up. So it grants a share of its progress. All shares together stay below one.

@@ -147,7 +147,7 @@ output following_core::on(const applied& done) {
 
 output following_core::on(const apply_progress_v1& request) {
   output step;
-  if (request.is_request) {
+  if (request.is_request && request.from == state_.leader()) {
     state_.health().on_quorum_applied(request.quorum_applied);
     progress_request_ = request;
     report_progress(step);

@@ -165,9 +165,11 @@ member_health health_monitor::judge() const {
                          || (verdict_.cause == log_stalled && log_.lag() >= unit_);
   if (log_hangs && has_faster_quorum())
     return {.cause = log_stalled, .serving = false, .writable = false};
-  // A large request stalls every store, so the quorum must have passed it much sooner.
+  // A large request stalls every store, so the quorum must have passed it much sooner. A member
+  // that was behind already cannot tell how long the quorum took, and waits longer.
   if (const auto stall = apply_.stalled_for();
-      stall >= stalled_after * unit_ && lag_ratio * (stall - behind) <= stall)
+      stall >= (behind > stall + unit_ ? unwritable_after : stalled_after) * unit_
+      && lag_ratio * (stall - behind) <= stall)
     return {.cause = apply_stalled, .serving = false, .writable = false};
   if (last_append_ - replicated_at_ >= replication_stalled_after * unit_)
     return {.cause = replication_stalled, .serving = false, .writable = false};

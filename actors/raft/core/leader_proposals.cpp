@@ -73,7 +73,7 @@ void leader_core::resume_delayed(output& step) {
 
 void leader_core::expire_delayed(output& step) {
   // A proposal has at least half of the request timeout left.
-  constexpr std::chrono::milliseconds longest_delay{2500};
+  const auto longest_delay = state_.config().time_unit() + std::chrono::milliseconds{1500};
   const auto is_overdue = [&](const delayed_proposal& each) {
     return state_.config().tick_length * (now_ - each.arrival_tick) >= longest_delay;
   };
@@ -129,7 +129,8 @@ void leader_core::append_to_log(entry_kind kind, const entry_origin& origin, blo
 
 output leader_core::on(const apply_progress_v1& report) {
   if (const auto found = followers_.find(report.from);
-      found != followers_.end() && !report.is_request) {
+      found != followers_.end() && !report.is_request
+      && report.applied <= state_.log().last().index) {
     found->second.awaits_progress = false;
     pacer_.on_progress(report);
     update_pace();

@@ -150,7 +150,10 @@ TEST_F(health_monitors, a_follower_that_drifts_behind_refuses_calls_and_keeps_it
     const auto& verdict = third.monitor.verdict();
     ASSERT_TRUE(verdict.serving || verdict.keeps_watches);
   });
+  third.apply.takes = hung;
+  run_for(2s); // a large request
   EXPECT_EQ(third.monitor.verdict(), (member_health{health_cause::lagging, false, false, true}));
+  third.apply.takes = 0ms;
   third.apply.batch_limit = 10'000;
   run_for(1s);
   EXPECT_EQ(third.monitor.verdict(), member_health{});

@@ -130,6 +130,17 @@ TEST_F(fair_admission_test, a_write_that_would_miss_its_deadline_is_refused_and_
   EXPECT_THAT(refused(), testing::ElementsAre(12));
 }
 
+TEST_F(fair_admission_test, a_write_that_timed_out_in_an_outage_refuses_no_later_one) {
+  send(11);
+  core.on(raft_status{.term = {3}}, now, out);
+  advance(std::chrono::seconds{7});
+  answer(1);
+  for (const auto connection : {12, 13})
+    send(connection, put("a"), rpc_method::kv_put, now + std::chrono::seconds{5});
+  core.on(raft_status{.term = {3}, .leader = {8}}, now, out);
+  EXPECT_EQ(out.to_propose.size(), 3U);
+}
+
 TEST(write_cost, counts_operations_and_scans_inside_every_wrapper) {
   etcdserverpb::TxnRequest txn;
   txn.add_compare()->set_key("a");
