@@ -131,7 +131,8 @@ bool health_monitor::take_handover() {
   const bool helps = stalled || now_ < slow_store_until_
                      || (log_.slow_for() >= slow_after * unit_ && has_faster_quorum());
   const auto interval = (stalled ? stalled_handover_interval : slow_handover_interval) * unit_;
-  if (!helps || (last_handover_ && now_ - *last_handover_ < interval))
+  const bool has_recovered = std::max(log_.lag(), apply_.lag()) < notable_lag_;
+  if (!helps || has_recovered || (last_handover_ && now_ - *last_handover_ < interval))
     return false;
   last_handover_ = now_;
   return true;

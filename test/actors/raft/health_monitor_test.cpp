@@ -113,6 +113,15 @@ TEST_F(health_monitors, a_slow_log_keeps_serving_and_its_handovers_are_rate_limi
   EXPECT_EQ(leader.monitor.verdict(), member_health{});
 }
 
+TEST_F(health_monitors, a_slow_store_hands_over_only_while_it_still_lags) {
+  leader.monitor.on_slow_store();
+  run_for(500ms);
+  EXPECT_EQ(handovers, 0U);
+  leader.apply.takes = 500ms;
+  run_for(500ms);
+  EXPECT_EQ(handovers, 1U);
+}
+
 TEST_F(health_monitors, a_slow_log_stays_if_no_quorum_is_faster) {
   leader.log.takes = second.log.takes = 2s;
   run_for(30s);
