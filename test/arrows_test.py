@@ -1,4 +1,4 @@
-"""Includes point one way: apps -> actors -> storage -> messages; raft/core sees messages alone.
+"""Includes point one way: apps -> actors -> storage -> messages; raft/core sees only messages and pure queues.
 
 The folders of storage/ and actors/ are in the order of FOLDERS, and no folders at any depth form a cycle.
 Also: no CAF in what must stay free of it, not even by a detour; RocksDB in storage only; Boost.Program_options in
@@ -29,6 +29,8 @@ PUBLIC = "actors/include/"
 # The one source below actors/client that implements a public header.
 HOST_LOG = ("actors/runtime/log/host_log.cpp", "troupe/log.hpp")
 CORE = "actors/raft/core/"
+# The rule for the core holds for these queues too, so nothing else reaches the core through them.
+CORE_QUEUES = "actors/runtime/fairness/"
 CAF_IN_MESSAGES = "messages/type_ids."
 # The lab needs only the general simulator, except for the store that it offers to protocols: a simulated Troupe cluster.
 GENERAL_SIMULATOR = ("actors/sim/core/", "actors/sim/chart/")
@@ -122,7 +124,7 @@ def direct_violations(name, included):
             yield f'{name}: "{path}" is not written from the root of the tree'
         elif is_quoted and LAYERS.index(target) > LAYERS.index(layer):
             yield f"{name}: {layer} must not see {path}"
-        elif is_quoted and name.startswith(CORE) and not path.startswith(("messages/", CORE)):
+        elif is_quoted and name.startswith((CORE, CORE_QUEUES)) and not path.startswith(("messages/", CORE, CORE_QUEUES)):
             yield f"{name}: raft/core must not see {path}"
         elif (name.startswith(("actors/lab/", PUBLIC, *GENERAL_SIMULATOR)) and path.startswith("actors/sim/")
               and not path.startswith(GENERAL_SIMULATOR)
