@@ -22,6 +22,7 @@ METADATA = (("hasleader", "true"),)
 TIMEOUT_SECONDS = 40
 QUICK = ["--heartbeat-interval=20", "--election-timeout=200"]
 NO_LEADER = "etcdserver: no leader"
+STREAMS = ("watch", "keepalive", "observe")
 
 
 def serves_metrics(server):
@@ -101,8 +102,12 @@ class RequireLeader(unittest.TestCase):
 
     def test_member_without_quorum_refuses_after_the_election_timeout(self):
         self.start_without_quorum()
-        self.assert_results(self.start_calls(), NO_LEADER)
-        self.assert_results(self.start_calls(), NO_LEADER)
+        for _ in range(2):
+            calls = self.start_calls()
+            # Until the member has had a leader, streams get a status that clientv3 retries.
+            streams = {name: calls.pop(name) for name in list(calls) if name.lower().endswith(STREAMS)}
+            self.assert_results(streams, "there is no connection available")
+            self.assert_results(calls, NO_LEADER)
         self.assertIn("rejected client requests: no leader", self.member.log_path.read_text())
 
 
