@@ -120,7 +120,9 @@ class LabExample(unittest.TestCase):
     def test_saved_scripts_replay_as_before(self):
         for status, digest, flags in re.findall(rf"(?m)^(\d) (\w+) {PROGRAM.name} (.*)", SAVED_SCRIPTS.read_text()):
             with self.subTest(flags):
-                report = run(f"{shlex.quote(str(PROGRAM))} {flags} --trace trace.txt", int(status), self.directory)
+                # A cluster's messages draw from the run's random numbers, so the seed that fails depends on the server.
+                seeds = re.sub(r"--seed (\d+)", r"--seeds \1-2000", flags) if digest == "any" else flags
+                report = run(f"{shlex.quote(str(PROGRAM))} {seeds} --trace trace.txt", int(status), self.directory)
                 if digest == "any":
                     self.assertIn(f'"{self.example.bugs[0].violates}" with seed', report)
                 else:
