@@ -1,5 +1,6 @@
 // Which proposals a leader admits, delays and refuses.
 #include "messages/lease.hpp"
+#include "test/actors/raft/following.hpp"
 #include "test/actors/raft/leading.hpp"
 
 #include <gmock/gmock.h>
