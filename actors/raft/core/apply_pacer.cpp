@@ -53,6 +53,8 @@ void apply_pacer::on_progress(const apply_progress_v1& report, duration response
 void apply_pacer::measure(store& reporting, std::int64_t cost, duration busy) const {
   constexpr double min_window = 8 * operation_cost;
   constexpr std::int64_t max_growth = 2;
+  constexpr std::int64_t headroom = 4;
+  constexpr std::int64_t idle_window = 8 * scan_cost;
   reporting.sample_cost += cost;
   reporting.sample_busy += busy;
   if (reporting.sample_cost == 0
@@ -61,7 +63,11 @@ void apply_pacer::measure(store& reporting, std::int64_t cost, duration busy) co
   const std::chrono::duration<double> took =
     std::max(std::exchange(reporting.sample_busy, {}), duration{1});
   const auto fits = static_cast<double>(std::exchange(reporting.sample_cost, 0)) * (target_ / took);
-  const auto most = static_cast<double>(std::min(max_growth * reporting.window, max_window));
+  // A window that cheap entries did not need would admit a burst of costly ones before a report.
+  const auto demand = total_ - total_at(reporting.applied);
+  const auto needed = std::max({headroom * demand, reporting.window / max_growth, idle_window});
+  const auto most =
+    static_cast<double>(std::min({max_growth * reporting.window, needed, max_window}));
   reporting.window = static_cast<std::int64_t>(std::clamp(fits, min_window, most));
 }
 

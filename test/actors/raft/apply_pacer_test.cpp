@@ -85,6 +85,18 @@ TEST_F(paced_stores, the_backlog_stays_short_at_the_start_and_when_the_estimates
   }
 }
 
+TEST_F(paced_stores, light_load_does_not_open_the_window_for_a_burst_of_costly_entries) {
+  cost = scan_cost;
+  for (int i = 0; i < 1000; ++i, ++last) {
+    for (std::uint64_t id = 1; id <= stores.size(); ++id)
+      advance({id}, stores.at(id - 1), 10ms);
+    pacer.on_append(cost);
+  }
+  stores[0].per_entry = stores[1].per_entry = 50ms;
+  run_for(10ms);
+  EXPECT_LT(backlog_of(stores[0]), 1s);
+}
+
 TEST_F(paced_stores, two_slow_followers_set_the_pace) {
   stores[1].per_entry = stores[2].per_entry = 5ms;
   run_for(10s);
