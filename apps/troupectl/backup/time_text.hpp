@@ -11,12 +11,13 @@ namespace troupe::ctl {
 
 std::int64_t wall_clock_ms();
 
-/// Parses an unsigned Go duration that may also have days, weeks and spelled units: "7d", "1h30m",
-/// "2 hours 5 min".
-std::optional<std::chrono::milliseconds> parse_period(std::string_view text);
+/// Parses an unsigned Go duration that may also have days, weeks, years of 365 days and spelled
+/// units: "7d", "1h30m", "2 Hours 5 min".
+std::optional<std::chrono::milliseconds> parse_period(std::string_view typed);
 
-/// Parses "PERIOD ago", or "[DATE | yesterday] HH:MM[:SS[.fff]] [ZONE]", which includes RFC 3339.
-/// The defaults are today and the local time zone.
+/// Parses "PERIOD ago", or "[DATE | today | yesterday] HH:MM[:SS[.fff]] [am | pm] [ZONE]" in any
+/// order and case, which includes RFC 3339 and the output of date(1). ZONE is UTC, an offset or the
+/// local zone's abbreviation. The defaults are the local zone, and today's date in the zone.
 /// @throws command_failed, also for a local time that a clock change skips or repeats.
 std::int64_t parse_time(const std::string& text, std::int64_t now_ms);
 
