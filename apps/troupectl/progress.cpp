@@ -18,7 +18,8 @@ std::string progress_text(std::int64_t done, std::int64_t total, std::string_vie
 }
 
 progress::progress(context& it, std::string what)
-    : progress_bar(it.err, it.err_is_terminal && !it.how.as_etcdctl()), what_(std::move(what)) {}
+    : progress_bar(it.err, it.err_is_terminal && !it.how.as_etcdctl() && !it.how.as_etcdutl()),
+      what_(std::move(what)) {}
 
 void progress::update(std::int64_t done, std::int64_t total) {
   if (due())

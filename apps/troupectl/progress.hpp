@@ -7,7 +7,7 @@
 namespace troupe::ctl {
 
 /// One line on standard error that is written over and over; nothing unless that is a terminal and
-/// we are not called as etcdctl. The line is gone when a command ends.
+/// we are not called as etcdctl or etcdutl. The line is gone when a command ends.
 class progress : private cli::progress_bar {
 public:
   /// `what`: the things that are counted.

@@ -81,6 +81,11 @@ class Etcdutl(Case):
             self.assertNotIn("--endpoints", text)
         self.assert_fails('unknown command "put"', "put", "a", "b")
 
+    def test_shows_no_progress_on_a_terminal(self):
+        self.save(self.running()[0])
+        shown = self.output("script", "-qec", "./etcdutl -w json snapshot status b.db </dev/null", "/dev/null")
+        self.assertEqual(json.loads(shown)["revision"], 1)
+
     def test_hashkv_equals_the_hash_of_the_member(self):
         member, caller = self.running()
         compacted, last = self.write_history(caller), revision_of(caller)
