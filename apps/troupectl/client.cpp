@@ -154,7 +154,8 @@ client::impl::impl(client_options wanted) : options(std::move(wanted)), loop(opt
                                                .keepalive_timeout = options.keepalive_timeout,
                                                .max_request_bytes = options.max_request_bytes,
                                                .max_receive_bytes = options.max_receive_bytes,
-                                               .tls_flag_prefix = options.tls.prefix});
+                                               .tls_flag_prefix = options.tls.prefix,
+                                               .progress = options.progress});
   run([&] {
     connection.emplace(loop, std::move(channels),
                        clients::connection_options{.connect_timeout = connect_timeout(),

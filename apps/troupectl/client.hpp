@@ -6,6 +6,7 @@
 #include "actors/client/transport/auth_session.hpp"
 #include "actors/client/transport/call_of.hpp"
 #include "actors/client/transport/connection.hpp"
+#include "actors/client/transport/response_clock.hpp"
 #include "apps/troupectl/exit.hpp"
 
 #include <chrono>
@@ -51,6 +52,8 @@ struct client_options {
   std::shared_ptr<lazy_loop> loop = std::make_shared<lazy_loop>();
   /// A client logs the first reason why it cannot connect to standard error, as etcdctl does.
   bool logs_unreachable = false;
+  /// If set, a call times out only after its timeout has passed without any part of a response.
+  std::shared_ptr<clients::response_clock> progress;
 
   /// Returns the parsed `endpoints`, without the malformed ones.
   std::vector<dial::address> addresses() const;

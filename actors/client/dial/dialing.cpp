@@ -1,5 +1,6 @@
 #include "actors/client/dial/dialing.hpp"
 
+#include "actors/client/dial/http_proxy.hpp"
 #include "actors/peer/dns_query.hpp"
 #include "actors/runtime/monotonic_clock.hpp"
 
@@ -7,6 +8,7 @@
 #include <arpa/inet.h>
 #include <array>
 #include <iterator>
+#include <poll.h>
 #include <stdexcept>
 
 namespace troupe::dial {
@@ -74,6 +76,32 @@ unique_socket open_socket(const address& to, std::chrono::nanoseconds timeout) {
   if (!opened)
     throw std::runtime_error{dial_error(why)};
   return std::move(opened->socket);
+}
+
+unique_socket open_proxied_socket(const address& to, std::chrono::nanoseconds timeout) {
+  const auto proxy = proxy_for(to);
+  if (!proxy)
+    return open_socket(to, timeout);
+  if (!proxy->problem.empty())
+    throw std::runtime_error{proxy->problem};
+  const auto until = std::chrono::steady_clock::now() + timeout;
+  auto socket = open_socket(proxy->at, timeout);
+  proxy_handshake handshake{*proxy, to};
+  const auto request = handshake.request();
+  ::send(socket.get(), request.data(), request.size(), MSG_NOSIGNAL);
+  std::array<char, 1024> buffer{};
+  while (std::chrono::steady_clock::now() < until) {
+    pollfd readable{.fd = socket.get(), .events = POLLIN};
+    if (::poll(&readable, 1, 50) <= 0)
+      continue;
+    const auto count = ::recv(socket.get(), buffer.data(), buffer.size(), 0);
+    if (count <= 0)
+      throw std::runtime_error{handshake.error("it closed the connection")};
+    if (std::string_view bytes{buffer.data(), static_cast<std::size_t>(count)};
+        handshake.receive(bytes))
+      return socket;
+  }
+  throw std::runtime_error{handshake.error("CONNECT timed out")};
 }
 
 } // namespace troupe::dial

@@ -25,4 +25,8 @@ std::string dial_error(const std::string& why);
 /// @throws std::runtime_error
 unique_socket open_socket(const address& to, std::chrono::nanoseconds timeout);
 
+/// Like `open_socket`, but through the proxy of `proxy_for`, if there is one. For protocols in
+/// which the client sends first.
+unique_socket open_proxied_socket(const address& to, std::chrono::nanoseconds timeout);
+
 } // namespace troupe::dial

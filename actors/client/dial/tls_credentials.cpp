@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <sys/stat.h>
 
 namespace troupe::dial {
 
@@ -82,10 +83,41 @@ tls::client_context load_context(const tls_flags& flags, tls::warnings& warnings
   throw bad_tls_file(flags.prefix + "cert " + flags.certificate + ": " + error.what());
 }
 
+/// Returns nothing if a file is missing, or is a pipe, which can be read only once.
+std::vector<std::int64_t> file_versions_of(const tls_flags& flags) {
+  std::vector<std::int64_t> versions;
+  for (const auto* path : {&flags.ca, &flags.certificate, &flags.key}) {
+    if (path->empty())
+      continue;
+    struct stat file = {};
+    if (::stat(path->c_str(), &file) != 0 || !S_ISREG(file.st_mode))
+      return {};
+    versions.insert(versions.end(), {static_cast<std::int64_t>(file.st_ino), file.st_size,
+                                     file.st_ctim.tv_sec, file.st_ctim.tv_nsec});
+  }
+  return versions;
+}
+
 } // namespace
 
 tls_credentials::tls_credentials(tls_flags flags)
-    : flags_{std::move(flags)}, context_{load_context(flags_, warnings_)} {}
+    : flags_{std::move(flags)}, file_versions_{file_versions_of(flags_)},
+      context_{load_context(flags_, warnings_)} {}
+
+tls::client_context tls_credentials::context() const {
+  const std::lock_guard lock{mutex_};
+  if (auto found = file_versions_of(flags_); !found.empty() && found != file_versions_) {
+    try {
+      tls::warnings skipped;
+      context_ = load_context(flags_, skipped);
+      file_versions_ = std::move(found);
+    } catch (const bad_tls_file& error) {
+      log::warn("failed to reload the TLS files; using the previous ones",
+                {{"error", error.what()}});
+    }
+  }
+  return context_;
+}
 
 std::shared_ptr<const tls_credentials> load_credentials(tls_flags flags) {
   auto result = std::make_shared<tls_credentials>(std::move(flags));

@@ -2,7 +2,9 @@
 
 #include "actors/runtime/tls/client_context.hpp"
 
+#include <cstdint>
 #include <memory>
+#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -32,7 +34,7 @@ struct bad_tls_file : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// The validated content of a client's TLS files, which are read once. Thread-safe.
+/// The validated content of a client's TLS files. Thread-safe.
 class tls_credentials {
 public:
   /// @throws bad_tls_file
@@ -42,12 +44,12 @@ public:
     return flags_;
   }
 
-  /// Trusts the CAs of the flag, or else the system's.
-  const tls::client_context& context() const {
-    return context_;
-  }
+  /// Returns the context for a new connection. It trusts the CAs of the flag, or else the system's.
+  /// Reads the files again if one has changed. While they are unusable, for example halfway through
+  /// a renewal, it logs a warning and returns the previous context.
+  tls::client_context context() const;
 
-  /// Returns a line for each PEM block that was skipped.
+  /// Returns a line for each PEM block that the constructor skipped.
   const std::vector<std::string>& warnings() const {
     return warnings_;
   }
@@ -55,7 +57,10 @@ public:
 private:
   tls_flags flags_;
   std::vector<std::string> warnings_;
-  tls::client_context context_;
+  mutable std::mutex mutex_; // guards the members below
+  /// Identifies the versions of the files from which `context_` was made.
+  mutable std::vector<std::int64_t> file_versions_;
+  mutable tls::client_context context_;
 };
 
 /// Reads the files and logs their warnings. @throws bad_tls_file

@@ -70,6 +70,7 @@ private:
 
   void on_failure(call_status status) {
     attempt_.reset();
+    const auto from_channel = status;
     // A member that is not serving counts as unreachable.
     const bool unsent = status.not_executed
                         || (status.code == grpc_code::unavailable
@@ -83,12 +84,14 @@ private:
       start();
       return;
     }
-    if (!status.not_executed || !retries_unavailable(status, unsent, read_only))
-      fail(std::move(status));
-    else if (failures_ % owner().endpoints.size() == 0)
+    if (!status.not_executed || !retries_unavailable(status, unsent, read_only)) {
+      if (!restart_if_unprocessed(from_channel))
+        fail(std::move(status));
+    } else if (failures_ % owner().endpoints.size() == 0) {
       start_after_pause();
-    else
+    } else {
       start();
+    }
   }
 
   /// Returns whether `status` is an authentication error that another attempt may not get.
@@ -124,6 +127,7 @@ private:
   operation_ptr attempt_;
 };
 
+/// A stream. It is opened again, with the same writes, only if the server never processed it.
 class routed_stream final : public connection_stream, private pending_request {
 public:
   routed_stream(connection_state& state, rpc_method method, call_options options,
@@ -133,10 +137,14 @@ public:
   }
 
   void write(blob message) override {
-    if (stream_ != nullptr)
-      stream_->write(std::move(message));
-    else
-      unsent_.push_back(std::move(message));
+    kept_bytes_ += message.size() + sizeof(blob);
+    if (stream_ == nullptr || can_reopen_)
+      kept_.push_back(message);
+    if (stream_ == nullptr)
+      return;
+    stream_->write(std::move(message));
+    if (kept_bytes_ > max_kept_bytes)
+      forget_writes();
   }
 
   void close_writes() override {
@@ -170,21 +178,47 @@ public:
   }
 
 private:
+  static constexpr std::size_t max_kept_bytes = 64 << 10;
+
   void send(channel& to) override {
-    stream_ = to.open(headers(), {.on_message = std::move(handlers_.on_message),
+    writes_taken_ = 0;
+    // A handler may destroy this object, so the channel gets copies.
+    stream_ = to.open(headers(), {.on_message =
+                                    [this, deliver = handlers_.on_message](const blob& message) {
+                                      forget_writes();
+                                      deliver(message);
+                                    },
                                   .on_end = [this](const call_status& status) { on_end(status); },
-                                  .on_written = std::move(handlers_.on_written)});
+                                  .on_written =
+                                    [this, report = handlers_.on_written] {
+                                      if (++writes_taken_ <= writes_reported_ || !report)
+                                        return;
+                                      writes_reported_ = writes_taken_;
+                                      report();
+                                    }});
     if (paused_)
       stream_->pause();
-    for (auto& message : std::exchange(unsent_, {}))
-      stream_->write(std::move(message));
+    for (const auto& message : kept_)
+      stream_->write(message);
+    if (kept_bytes_ > max_kept_bytes)
+      forget_writes();
     if (writes_closed_)
       stream_->close_writes();
+  }
+
+  void forget_writes() {
+    can_reopen_ = false;
+    kept_.clear();
   }
 
   void on_end(call_status status) {
     if (status.is_transient())
       leave_endpoint();
+    auto ended = std::move(stream_);
+    if (can_reopen_ && restart_if_unprocessed(status))
+      return;
+    stream_ = std::move(ended);
+    forget_writes();
     status.token_expired = dial::is_token_error(status.message) && expire_sent_token();
     fail(std::move(status));
   }
@@ -194,7 +228,13 @@ private:
   }
 
   stream_handlers handlers_;
-  std::vector<blob> unsent_; // bounded by the caller, like the queue of any stream
+  /// All writes, until a response arrives or the open stream has more than `max_kept_bytes`.
+  /// Without an open stream the caller bounds them, like the queue of any stream.
+  std::vector<blob> kept_;
+  std::size_t kept_bytes_ = 0;
+  bool can_reopen_ = true;
+  /// By the current stream of the channel, and to the caller.
+  std::size_t writes_taken_ = 0, writes_reported_ = 0;
   bool writes_closed_ = false;
   bool paused_ = false;
   stream_ptr stream_;

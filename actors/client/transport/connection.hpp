@@ -26,8 +26,8 @@ struct connection_options {
   /// token.
   std::shared_ptr<auth_session> session = {};
   /// A call that found its member unavailable and was not executed is repeated until its deadline,
-  /// or for `connect_timeout` if it has none. If false, a single endpoint gets one attempt, and a
-  /// read that was interrupted gets one per endpoint.
+  /// or for `connect_timeout` if it has none. If false, each endpoint gets one attempt at a read
+  /// that was interrupted. A call that never reached the server is repeated in either case.
   bool ride_out_outages = true;
   /// From `next_spread`: selects the preferred endpoint and the order of failover. Empty: the first
   /// endpoint that is ready.
@@ -53,8 +53,9 @@ struct call_options {
   std::optional<std::size_t> endpoint = {};
 };
 
-/// A stream of a `connection`. Writes are queued until it has an endpoint and a token. It does not
-/// fail over: once it has ended as unavailable, the next stream prefers another endpoint.
+/// A stream of a `connection`. Writes are queued until it has an endpoint and a token. It fails
+/// over only if it never reached a server. After it ended as unavailable, the next prefers another
+/// one.
 class connection_stream : public stream {
 public:
   /// Makes the connection log in before its next call or stream, unless it already has a newer

@@ -6,6 +6,7 @@
 #include "actors/runtime/port/port_system_config.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 
+#include <algorithm>
 #include <caf/actor_system.hpp>
 #include <caf/io/typed_broker.hpp>
 #include <caf/logger.hpp>
@@ -37,11 +38,17 @@ public:
         if (tick.due != tick_due_)
           return;
         tick_due_ = time_point::max();
+        if (tunnel_)
+          session_->close(tunnel_->error("CONNECT timed out"));
         session_->tick(now());
         advance();
       },
       [this](const caf::io::new_data_msg& data) {
-        session_->receive({data.buf.data(), data.buf.size()}, now());
+        std::string_view bytes{data.buf.data(), data.buf.size()};
+        if (tunnel_)
+          continue_tunnel(bytes);
+        if (!tunnel_ && !bytes.empty())
+          session_->receive(bytes, now());
         advance();
       },
       [this](const caf::io::data_transferred_msg& progress) {
@@ -49,6 +56,8 @@ public:
         advance();
       },
       [this](const caf::io::connection_closed_msg&) {
+        if (tunnel_)
+          session_->close(tunnel_->error("it closed the connection"));
         session_->on_disconnected();
         shut_down_socket();
         advance();
@@ -86,6 +95,12 @@ private:
   }
 
   void connect() {
+    if (config_.proxy && !config_.proxy->problem.empty()) {
+      session_->close(config_.proxy->problem);
+      return advance();
+    }
+    if (config_.proxy)
+      tunnel_.emplace(*config_.proxy, config_.to);
     connector_ = system().spawn<caf::detached>(peer::connector_behavior, config_.dialer);
     request(connector_, caf::infinite, peer::dial{})
       .then([this](const peer::dialed& result) { on_dialed(result); },
@@ -99,15 +114,37 @@ private:
     if (exiting_)
       return;
     if (result.opened == nullptr) {
-      session_->close(dial::dial_error(result.why));
+      const auto error = dial::dial_error(result.why);
+      session_->close(tunnel_ ? tunnel_->error(error) : error);
     } else {
       socket_ = result.opened->socket.release();
       handle_ = add_scribe(socket_);
       ack_writes(handle_, true);
       configure_read(handle_, caf::io::receive_policy::at_most(64 << 10));
-      session_->on_connected(now());
+      if (tunnel_)
+        start_tunnel();
+      else
+        session_->on_connected(now());
     }
     advance();
+  }
+
+  void start_tunnel() {
+    using namespace std::chrono_literals;
+    const auto request = tunnel_->request();
+    write(handle_, request.size(), request.data());
+    flush(handle_);
+    schedule_tick(now()
+                  + std::clamp<std::chrono::nanoseconds>(config_.options.dial_timeout, 1s, 30s));
+  }
+
+  void continue_tunnel(std::string_view& bytes) try {
+    if (session_->closed() || !tunnel_->receive(bytes))
+      return;
+    tunnel_.reset();
+    session_->on_connected(now());
+  } catch (const std::runtime_error& error) {
+    session_->close(error.what());
   }
 
   void stop_connector() {
@@ -164,7 +201,11 @@ private:
       shut_down_socket();
     if (auto events = session_->take_events(); !events.empty())
       config_.on_events(std::move(events));
-    if (const auto due = session_->next_tick(); due < tick_due_) {
+    schedule_tick(session_->next_tick());
+  }
+
+  void schedule_tick(time_point due) {
+    if (due < tick_due_) {
       tick_due_ = due;
       // CAF does not close a broker's mailbox, where a late tick would keep its sender alive.
       // The member function of this name sets a sender.
@@ -177,6 +218,8 @@ private:
   std::unique_ptr<grpc_session> session_;
   /// Set while dialing.
   peer::connector_actor connector_;
+  /// Set until a proxy has opened the tunnel. The session starts afterwards.
+  std::optional<dial::proxy_handshake> tunnel_;
   caf::io::connection_handle handle_;
   /// Belongs to `handle_`. -1 unless it is connected.
   int socket_ = -1;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/client/dial/http_proxy.hpp"
 #include "actors/client/transport/grpc_session.hpp"
 #include "actors/peer/dialer.hpp"
 
@@ -54,6 +55,8 @@ struct grpc_broker_config {
   grpc_options options;
   /// For one broker at a time. A broker that exits while it dials cancels the dialer for good.
   std::shared_ptr<peer::dialer> dialer;
+  /// If set, `dialer` connects to this proxy.
+  std::optional<dial::http_proxy> proxy;
   /// Runs on the I/O thread, so it may only pass the events on.
   std::function<void(std::vector<grpc_event>)> on_events;
 };

@@ -133,6 +133,8 @@ void grpc_session::callbacks::on_frame(grpc_session& self, call_state* call,
 
 void grpc_session::callbacks::on_data(grpc_session& self, call_state& call,
                                       std::string_view bytes) {
+  if (self.options_.progress != nullptr)
+    self.options_.progress->record(self.received_at_);
   call.withheld_bytes += bytes.size();
   while (!bytes.empty()) {
     const auto result = call.assembler.feed(bytes);

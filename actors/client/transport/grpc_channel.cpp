@@ -25,6 +25,11 @@ struct grpc_target {
   grpc_options options;
   /// Why the last connection became unusable. Has no status after a connection has become ready.
   grpc_event failure = {};
+  std::optional<dial::http_proxy> proxy = dial::proxy_for(to);
+
+  const dial::address& first_hop() const {
+    return proxy ? proxy->at : to;
+  }
 };
 
 /// Reports the last failure of a channel. A TLS server closes a plaintext connection without a
@@ -59,7 +64,8 @@ private:
                      {.credentials = std::make_shared<dial::tls_credentials>(
                         dial::tls_flags{.skip_verify = true}),
                       .dial_timeout = 1s},
-                     dial::make_dialer(to, 1s)},
+                     dial::make_dialer(target_->first_hop(), 1s),
+                     target_->proxy},
                     [this, status = failure.status](const grpc_event& result) {
                       std::exchange(probe_, nullptr)->remove_observer();
                       const bool uses_tls = result.what == grpc_event::kind::ready
@@ -92,7 +98,7 @@ public:
   explicit grpc_channel(grpc_target target)
       : target_{std::make_shared<grpc_target>(std::move(target))},
         dialer_{dial::make_dialer(
-          target_->to, target_->options.dial_timeout,
+          target_->first_hop(), target_->options.dial_timeout,
           std::max<std::chrono::nanoseconds>(target_->options.keepalive_timeout, 15s))} {}
 
   ~grpc_channel() override {
@@ -132,7 +138,7 @@ private:
     retry_at_ = now + backoff_ * std::uniform_int_distribution{80, 120}(random_) / 100;
     backoff_ = std::min(backoff_ * 8 / 5, max_reconnect_backoff);
     link_ = std::make_shared<grpc_link>(target_->loop, target_->system);
-    link_->connect({target_->to, target_->options, dialer_},
+    link_->connect({target_->to, target_->options, dialer_, target_->proxy},
                    [this](const grpc_event& event) { on_change(event); });
     return *link_;
   }

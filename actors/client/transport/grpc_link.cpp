@@ -26,7 +26,7 @@ protected:
   running_call(grpc_link& link, time_point deadline)
       : link_{link.shared_from_this()}, id_{++link.calls_started_}, deadline_{deadline} {
     if (deadline != time_point::max())
-      timer_ = link.loop_->start_timer(deadline, [this] { abort(deadline_passed()); });
+      start_timer(deadline - link.loop_->now());
     link.calls_.emplace_hint(link.calls_.end(), id_, this);
   }
 
@@ -51,6 +51,15 @@ protected:
   }
 
 private:
+  void start_timer(std::chrono::nanoseconds timeout) {
+    timer_ = link_->loop_->start_timer(deadline_, [this, timeout] {
+      if (link_->progress_ == nullptr || link_->progress_->last() + timeout <= deadline_)
+        return abort(deadline_passed());
+      deadline_ = link_->progress_->last() + timeout;
+      start_timer(timeout);
+    });
+  }
+
   void leave_link() {
     timer_.reset();
     if (link_ != nullptr)
@@ -59,7 +68,7 @@ private:
 
   std::shared_ptr<grpc_link> link_;
   const grpc_call_id id_;
-  const time_point deadline_;
+  time_point deadline_;
   operation_ptr timer_;
 };
 
@@ -181,6 +190,7 @@ grpc_link::~grpc_link() {
 void grpc_link::connect(grpc_broker_config config, observer on_change) {
   on_change_ = std::move(on_change);
   acknowledge_bytes_ = config.options.read_ahead_bytes / 4;
+  progress_ = config.options.progress;
   config.on_events = [access = access_, link = weak_from_this()](std::vector<grpc_event> events) {
     const std::lock_guard lock{access->mutex};
     if (access->loop != nullptr)

@@ -55,6 +55,8 @@ private:
   std::map<grpc_call_id, running_call*> calls_;
   /// A stream acknowledges its messages once it has delivered this much.
   std::size_t acknowledge_bytes_ = 0;
+  /// See `grpc_options`. May be null.
+  std::shared_ptr<const response_clock> progress_;
 };
 
 } // namespace troupe::clients

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/client/dial/tls_credentials.hpp"
+#include "actors/client/transport/response_clock.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -29,6 +30,9 @@ struct grpc_options {
   std::size_t read_ahead_bytes = 256 << 10;
   /// Precedes "cacert" in the diagnosis of a plain endpoint that expects TLS.
   std::string tls_flag_prefix = "--";
+  /// If set, the connections record their responses here, and a call's timeout starts again with
+  /// each part of any response. The server is not told the deadline.
+  std::shared_ptr<response_clock> progress = {};
 };
 
 } // namespace troupe::clients

@@ -147,7 +147,7 @@ void grpc_session::submit(call_state& call, time_point now) {
             fixed_field("user-agent", "grpc-c++-troupe"),
             fixed_field("grpc-accept-encoding", "gzip")};
   std::string timeout;
-  if (request.deadline != time_point::max()) {
+  if (request.deadline != time_point::max() && options_.progress == nullptr) {
     timeout = grpc_timeout_of(std::max(request.deadline, now) - now);
     fields.push_back(copied_field("grpc-timeout", timeout));
   }

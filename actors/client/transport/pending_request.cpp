@@ -17,6 +17,8 @@ constexpr std::chrono::nanoseconds max_preference_wait = std::chrono::millisecon
 /// How long a failed request waits for the reason why its endpoints are unreachable.
 constexpr std::chrono::seconds diagnosis_timeout{2};
 
+constexpr int max_unprocessed_attempts = 20;
+
 std::shared_ptr<auth_session> session_for(const connection_options& options) {
   if (options.session != nullptr || options.user.empty())
     return options.session;
@@ -80,6 +82,17 @@ void pending_request::start() {
 void pending_request::start_after_pause() {
   timer_ = owner_.loop->start_timer(std::min(headers_.deadline, owner_.after(retry_pause)),
                                     [this] { start(); });
+}
+
+bool pending_request::restart_if_unprocessed(const call_status& status) {
+  if (!status.not_executed || status.code != grpc_code::unavailable || status.closed
+      || ++unprocessed_attempts_ >= max_unprocessed_attempts)
+    return false;
+  if (unprocessed_attempts_ == 1)
+    start();
+  else
+    start_after_pause();
+  return true;
 }
 
 void pending_request::wait_for_endpoint() {

@@ -38,6 +38,10 @@ protected:
   void start();
   void start_after_pause();
 
+  /// Starts again, a bounded number of times, if the channel reports in `status` that the server
+  /// never processed the request: it was unsent or refused at a GOAWAY. Returns whether it did.
+  bool restart_if_unprocessed(const call_status& status);
+
   /// `headers` has the token by then.
   virtual void send(channel& to) = 0;
   /// Nothing was sent since `start`. May destroy this object.
@@ -89,6 +93,7 @@ private:
   std::optional<std::size_t> endpoint_;
   auth_session* const session_; // null if none is used
   std::uint64_t token_generation_ = 0;
+  int unprocessed_attempts_ = 0;
   operation_ptr wait_, timer_;
 };
 

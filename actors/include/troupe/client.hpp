@@ -34,8 +34,8 @@ struct client_options {
   /// If set, the client logs in, and does so again when its token expires.
   std::string user = {};
   std::string password = {};
-  /// PEM files, read once. Without `ca_file`, the system's CAs apply. If one is set, endpoints
-  /// without a scheme use TLS.
+  /// PEM files; a new connection uses their current content. Without `ca_file`, the system's CAs
+  /// apply. If one is set, endpoints without a scheme use TLS.
   std::filesystem::path ca_file = {};
   std::filesystem::path cert_file = {};
   std::filesystem::path key_file = {};

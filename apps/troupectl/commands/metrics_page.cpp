@@ -19,7 +19,7 @@ std::string fetch_page(const dial::address& from,
                        std::chrono::nanoseconds timeout, const std::string& method_and_path) {
   constexpr std::size_t max_bytes = 64 << 20;
   const auto until = std::chrono::steady_clock::now() + timeout;
-  const auto socket = dial::open_socket(from, timeout);
+  const auto socket = dial::open_proxied_socket(from, timeout);
   auto request = method_and_path + " HTTP/1.0\r\nHost: "
                  + (from.unix_path.empty() ? from.name() : "localhost") + "\r\n\r\n";
   std::vector<char> output;

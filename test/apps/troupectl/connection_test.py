@@ -1,10 +1,17 @@
 """How troupectl reads endpoints, and how it reports one that it cannot use."""
 
+import base64
+import itertools
 import json
 import socket
+import unittest.mock
 from concurrent.futures import ThreadPoolExecutor
 
-from command_case import CommandCase, main
+from command_case import ENVIRONMENT, CommandCase, main
+
+# isort: split
+from raw_grpc import HEADERS, PREFACE, SETTINGS, frame
+from tcp_forwarder import forwarder
 
 SHORT_TIMEOUTS = ("--dial-timeout=300ms", "--command-timeout=300ms")
 
@@ -59,6 +66,65 @@ class Connection(CommandCase):
         warning, error = error.splitlines(keepends=True)
         self.assertIn("connection refused", json.loads(warning)["error"])
         self.assertEqual(error, "Error: failed to grant lease (context deadline exceeded)\n")
+
+    def test_call_and_stream_that_meet_a_goaway_are_sent_again(self):
+        goaway, connections = 7, itertools.count()
+
+        def refuse_every_other_connection(client):
+            if next(connections) % 2:
+                return True
+            client.sendall(frame(SETTINGS, 0, 0))
+            with client.makefile("rb") as received:
+                received.read(len(PREFACE))
+                while (head := received.read(9))[3] != HEADERS:
+                    received.read(int.from_bytes(head[:3]))
+                client.sendall(frame(goaway, 0, 0, bytes(8)))
+                received.read()
+            return False
+
+        address = self.enterContext(forwarder(self.server.address, refuse_every_other_connection))
+        self.ctl("put", "once", "1", endpoints=address)
+        self.assertIn('"version":1,', self.ctl("get", "once", "--stream", "-w=json", endpoints=address)[0])
+
+    def proxy(self, response):
+        """Returns the address of an HTTP proxy that leads to the server, and its requests."""
+        requests = []
+
+        def handshake(client):
+            with client.makefile("rb", buffering=0) as received:
+                requests.append(b"".join(itertools.takewhile(bytes.strip, received)).decode())
+                client.sendall(response)
+                if not response:
+                    received.read()
+            return b" 200 " in response
+
+        return self.enterContext(forwarder(self.server.address, handshake)), requests
+
+    def through_proxy(self, url, *arguments, **options):
+        # Without a proxy this host name fails, because nothing serves DNS on that port.
+        endpoint = f"dns://{self.closed_port()}/member.test:2379"
+        with unittest.mock.patch.dict(ENVIRONMENT, HTTPS_PROXY=url, NO_PROXY="other.test"):
+            return self.ctl(*arguments, endpoints=endpoint, **options)
+
+    def test_https_proxy_gets_a_connect_request_with_the_name_and_the_credentials(self):
+        address, requests = self.proxy(b"HTTP/1.1 200 Connection established\r\n\r\n")
+        self.assertEqual(self.through_proxy(f"http://user:p%40ss@{address}", "put", "a", "1"), ("OK\n", ""))
+        self.assertTrue(requests[0].startswith("CONNECT member.test:2379 HTTP/1.1\r\n"), requests)
+        self.assertIn(f"Proxy-Authorization: Basic {base64.b64encode(b'user:p@ss').decode()}\r\n", requests[0])
+        # This command also reads the metrics page.
+        self.assertIn("runs Troupe", self.through_proxy(address, "downgrade", "validate", "3.5")[1])
+
+    def test_failure_of_a_proxy_is_reported_without_its_password(self):
+        for cause, address in {
+            "407 Who": self.proxy(b"HTTP/1.1 407 Who\r\n\r\n")[0],
+            "CONNECT timed out": self.proxy(b"")[0],
+            "Connection refused": self.closed_port(),
+            "must be http://": "127.0.0.1:99999",
+        }.items():
+            timeouts = ("--dial-timeout=1s", "--command-timeout=2s" if "timed" in cause else "--command-timeout=1s")
+            _, error = self.through_proxy(f"http://user:secret@{address}", "get", "a", *timeouts, code=1)
+            self.assertRegex(error, f"HTTPS_PROXY.*{cause}")
+            self.assertNotIn("secret", error)
 
     def test_malformed_endpoint_is_refused_without_waiting(self):
         host, port = self.server.address.split(":")

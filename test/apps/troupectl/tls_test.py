@@ -187,6 +187,18 @@ class ServerVerification(TlsCase):
         self.restart_with(changing, self.ca.issue("renewed"))
         watch.wait_for("impostor")
 
+    def test_new_connection_uses_renewed_files(self):
+        server = self.enterContext(Server(SERVER, self.directory / "server").secure(self.ca, peers=False))
+        succeed(f"--endpoints={server.url}", *server.tls.ctl_flags(), "put", "who", "accepted")
+        own = self.ca.issue("expired-client", lifetime=datetime.timedelta(hours=-1))
+        watch = self.background(f"--endpoints={server.url}", *own.ctl_flags(), *BRIEFLY, "watch", "who", "--rev=1")
+        watch.wait_for("rejected the client certificate")
+        renewed = self.ca.issue("renewed-client")
+        pki.install(own.certificate, renewed.certificate)
+        watch.wait_for("failed to reload the TLS files")
+        pki.install(own.key, renewed.key)
+        watch.wait_for("accepted")
+
     def test_make_mirror_has_separate_credentials_for_each_side(self):
         source = self.serve("source", self.ca.issue("source"))
         destination = Server(SERVER, self.directory / "destination", ["--bcrypt-cost=4"])

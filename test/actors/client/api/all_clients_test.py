@@ -20,6 +20,7 @@ import pki  # noqa: E402
 from dns_server import DnsServer  # noqa: E402
 from relay_process import Relay  # noqa: E402
 from server_process import Server  # noqa: E402
+from tcp_forwarder import forwarder  # noqa: E402
 
 TROUPE, TROUPECTL, BENCH, CONFORMANCE = (os.path.abspath(path) for path in sys.argv[1:5])
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD")}
@@ -47,12 +48,14 @@ class AllClients(unittest.TestCase):
     def put(self, *flags, **variables):
         self.succeed(TROUPECTL, *flags, "--command-timeout=30s", "put", "a", "1", **variables)
 
-    def assert_all_connect(self, endpoint, ca="", **variables):
+    def assert_all_connect(self, endpoint, ca="", with_bench=True, **variables):
         trust = [f"--cacert={ca}"] if ca else []
         with self.subTest("troupectl", endpoint=endpoint):
             self.put(f"--endpoints={endpoint}", *trust, **variables)
-        with self.subTest("troupe-bench", endpoint=endpoint):
-            self.succeed(BENCH, "put", f"--endpoints={endpoint}", *trust, "--total=1", "--connections=1", **variables)
+        if with_bench:
+            with self.subTest("troupe-bench", endpoint=endpoint):
+                self.succeed(BENCH, "put", f"--endpoints={endpoint}", *trust, "--total=1", "--connections=1",
+                             **variables)
         with self.subTest("library", endpoint=endpoint):
             settings = variables | {"CONFORMANCE_ENDPOINTS": endpoint, "CONFORMANCE_CA": str(ca)}
             self.assertIn("] 1 test.", self.succeed(CONFORMANCE, "--gtest_filter=keys.put_get_and_erase", **settings))
@@ -101,12 +104,20 @@ class AllClients(unittest.TestCase):
         self.assert_all_connect(f":{self.port}")
         self.assert_all_connect(f"HTTP://{self.plain.address}/v3?x")
 
-    def test_proxy_variables_have_no_effect(self):
-        proxy = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        url = f"http://127.0.0.1:{proxy.getsockname()[1]}"
+    def test_no_proxy_exempts_a_name_from_https_proxy(self):
         self.dns.add_host("direct.test", "127.0.0.1")
-        variables = dict.fromkeys(("grpc_proxy", "http_proxy", "https_proxy", "HTTPS_PROXY"), url)
-        self.assert_all_connect(f"direct.test:{self.port}", **variables)
+        self.assert_all_connect(f"direct.test:{self.port}", HTTPS_PROXY="127.0.0.1:1", NO_PROXY="", no_proxy=".test")
+
+    def test_https_proxy_tunnels_tls_to_a_name_that_only_the_proxy_resolves(self):
+        def accept_connect(client):
+            client.recv(4096)
+            client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
+            return True
+
+        server = self.serve(self.ca.issue("proxied", hosts=["proxied.test", "127.0.0.1"]))
+        proxy = self.enterContext(forwarder(server.address, accept_connect))
+        self.assert_all_connect("https://proxied.test:2379", self.ca.root, with_bench=False, HTTPS_PROXY="",
+                                https_proxy=f"http://{proxy}", NO_PROXY="", no_proxy="")
 
     def test_silent_address_of_a_name_does_not_hide_the_next(self):
         self.enterContext(socket.create_server(("::1", self.port), family=socket.AF_INET6))

@@ -10,6 +10,10 @@ void refuse_without_leader(test_cluster& cluster) {
     member->on_request = [](fake::server_call& call) { call.fail(errc::no_leader); };
 }
 
+call_status refused_stream() {
+  return {.code = grpc_code::unavailable, .message = "REFUSED_STREAM", .not_executed = true};
+}
+
 TEST(connection, stays_on_the_first_ready_endpoint) {
   test_cluster c{3};
   c.members[0]->current_state = channel::state::failed;
@@ -119,6 +123,51 @@ TEST(connection, tries_a_read_once_per_endpoint_unless_it_rides_out_outages) {
       c.fail(i, fake::broken_connection());
     EXPECT_EQ(get.status.value().message, fake::broken_connection().message);
     EXPECT_TRUE(get.status->not_executed);
+  }
+}
+
+TEST(connection, repeats_an_unprocessed_write_on_the_same_endpoint) {
+  for (const auto& options : {call_options{}, call_options{.endpoint = 0}}) {
+    test_cluster c{1, {.ride_out_outages = false}};
+    auto& put = c.start(options);
+    c.fail(0, refused_stream());
+    ASSERT_EQ(c.calls(0).size(), 2U);
+    c.respond(0, pb::PutResponse{});
+    EXPECT_TRUE(put.status.value().ok());
+  }
+}
+
+TEST(connection, bounds_the_attempts_of_an_unprocessed_call) {
+  test_cluster c{1, {.ride_out_outages = false}};
+  c.members[0]->on_request = [](fake::server_call& call) { call.end(refused_stream()); };
+  auto& put = c.start();
+  c.loop->advance(10s);
+  EXPECT_TRUE(put.status.value().not_executed);
+  EXPECT_EQ(c.calls(0).size(), 20U);
+}
+
+TEST(connection, reopens_an_unprocessed_stream_unless_its_writes_are_too_large_to_keep) {
+  for (const std::size_t size : {1, 100'000}) {
+    test_cluster c{1, {.ride_out_outages = false}};
+    int written = 0;
+    bool ended = false;
+    const auto opened = c.client->open(rpc_method::watch_watch, {},
+                                       {.on_message = [](const blob&) {},
+                                        .on_end = [&](const call_status&) { ended = true; },
+                                        .on_written = [&] { ++written; }});
+    opened->write(blob{std::string(size, 'a')});
+    c.loop->run();
+    const auto& streams = c.members[0]->streams;
+    streams.at(0)->end(refused_stream());
+    c.loop->run();
+    ASSERT_EQ(ended, size > 1);
+    if (ended)
+      continue;
+    opened->write(blob{std::string{"b"}});
+    c.loop->run();
+    ASSERT_EQ(streams.at(1)->requests.size(), 2U);
+    EXPECT_EQ(streams[1]->requests[0].view(), "a");
+    EXPECT_EQ(written, 2);
   }
 }
 

@@ -1,0 +1,48 @@
+"""A TCP proxy on loopback, for a slow link or for a server that stands in front of a member."""
+
+import contextlib
+import socket
+import socketserver
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+
+def _copy(source: socket.socket, to: socket.socket, bytes_per_second: int) -> None:
+    with contextlib.suppress(OSError):
+        while data := source.recv(16384):
+            to.sendall(data)
+            if bytes_per_second:
+                time.sleep(len(data) / bytes_per_second)
+    with contextlib.suppress(OSError):
+        to.shutdown(socket.SHUT_RDWR)
+
+
+@contextlib.contextmanager
+def forwarder(upstream: str, admit: Callable[[socket.socket], bool] = lambda _: True,
+              bytes_per_second: int = 0) -> Iterator[str]:
+    """Yields its address. `admit` may talk to each client first, and returns whether to forward the connection.
+
+    `bytes_per_second` limits what each client receives.
+    """
+    host, port = upstream.rsplit(":", 1)
+
+    class Handler(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            if not admit(self.request):
+                return
+            with socket.create_connection((host, int(port))) as server:
+                for each in (server, self.request):
+                    each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                requests = threading.Thread(target=_copy, args=(self.request, server, 0), daemon=True)
+                requests.start()
+                _copy(server, self.request, bytes_per_second)
+                requests.join()
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as listener:
+        listener.daemon_threads = True
+        threading.Thread(target=listener.serve_forever, args=(0.02,)).start()
+        try:
+            yield f"127.0.0.1:{listener.server_address[1]}"
+        finally:
+            listener.shutdown()
