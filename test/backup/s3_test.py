@@ -6,57 +6,164 @@ OnMinio also runs the cases of target_test.cpp, from the program in TROUPECTL_TE
 import collections
 import contextlib
 import http.client
-import http.server
 import os
 import subprocess
-import threading
+import unittest.mock
 
 from backup_case import ENVIRONMENT, BackupCase, main
+from s3_mock import Bucket, s3_error, serve
 
-from minio_server import ACCESS_KEY, SECRET_KEY, Minio, s3_environment
+from minio_server import ACCESS_KEY, KMS_KEY, SECRET_KEY, Minio
+from server_process import free_port, wait_until
 
-
-@contextlib.contextmanager
-def mock_server(respond):
-    """Points ENVIRONMENT at a server. respond(request) returns (status, headers, body), or None to disconnect."""
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        protocol_version = "HTTP/1.1"
-
-        def do_GET(self):
-            self.body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            self.close_connection = True
-            if response := respond(self):
-                status, headers, body = response
-                self.send_response_only(status)
-                for name, value in (headers | {"Content-Length": len(body), "Connection": "close"}).items():
-                    self.send_header(name, value)
-                self.end_headers()
-                self.wfile.write(body)
-
-        do_PUT = do_POST = do_DELETE = do_GET
-
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=(0.02,)).start()
-        ENVIRONMENT.update(s3_environment(f"127.0.0.1:{server.server_port}"))
-        try:
-            yield
-        finally:
-            server.shutdown()
-
-
-def s3_error(status, code, message=""):
-    return status, {}, f"<Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
+NO_KEYS = {"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": ""}
+QUICK_EXPIRY = ("--base-interval=200ms", "--keep=300ms")
 
 
 class OnMock(BackupCase):
     def setUp(self):
         super().setUp()
+        self.enterContext(unittest.mock.patch.dict(ENVIRONMENT))
         self.location = Minio.url("prod")
+        self.bucket = Bucket()
+        self.respond = self.bucket
+        self.address = self.enterContext(serve(lambda request: self.respond(request)))
+
+    def backed_up(self, *flags):
+        """Returns a member with one key, and its running backup."""
+        member = self.running_troupe()
+        self.put(member, b"value")
+        recorder = self.record([member], *flags)
+        recorder.sync()
+        return member, recorder
+
+    def fail_first(self, *responses):
+        pending = collections.deque(responses)
+
+        def respond(request):
+            with self.bucket.lock:
+                return pending.popleft() if pending else self.bucket(request)
+
+        self.respond = respond
+
+    def test_restore_outlasts_throttling_timeouts_and_lost_connections(self):
+        self.backed_up()[1].stop()
+        slow_down = s3_error(503, "SlowDown", "Please reduce your request rate.")
+        self.fail_first(slow_down, slow_down, s3_error(400, "RequestTimeout"))
+        self.assertIn("SlowDown (HTTP 503): Please reduce your request rate.", self.backup("verify"))
+
+        def drop_three_connections(request):
+            if "bases/" in request.path and "list-type" not in request.path:
+                self.fail_first(None, None)
+                return None
+            return self.bucket(request)
+
+        self.respond = drop_three_connections
+        self.assertEqual(self.value(self.restored()), b"value")
+
+    def test_outage_shows_in_the_metrics_and_a_signal_ends_the_retries(self):
+        _, recorder = self.backed_up()
+        self.respond = lambda _: s3_error(503, "SlowDown")
+        recorder.wait_for_log("S3 request failed; retrying")
+        wait_until(lambda: recorder.metric("failures_total") > 1 and recorder.metric("age_seconds") > 0.5, recorder.log)
+        recorder.process.terminate()
+        recorder.process.wait(60)
+
+    def test_gives_up_early_on_a_lasting_error_a_wrong_address_or_the_attempt_limit(self):
+        for status, code in ((507, "XMinioStorageFull"), (501, "NotImplemented"), (400, "InvalidRequest")):
+            self.fail_first(s3_error(status, code, "a <b>\n"))
+            self.assertIn(f"{code} (HTTP {status}): a <b>\\n", self.backup("list", code=1))
+        with unittest.mock.patch.dict(ENVIRONMENT, AWS_ENDPOINT_URL_S3=f"http://127.0.0.1:{free_port()}"):
+            self.assertIn("connect to server", self.backup("list", code=1))
+        ENVIRONMENT["AWS_MAX_ATTEMPTS"] = "2"
+        self.respond = lambda _: s3_error(503, "SlowDown")
+        self.assertEqual(self.backup("list", code=1).count("retrying"), 1)
+
+    def test_writes_to_a_virtual_host_that_demands_a_kms_key(self):
+        self.bucket.required_headers = {"x-amz-server-side-encryption": "aws:kms",
+                                        "x-amz-server-side-encryption-aws-kms-key-id": "alias/backup",
+                                        "Host": self.address.replace("127.0.0.1", "backups.localhost")}
+        # libcurl resolves names under "localhost" to the loopback address by itself.
+        ENVIRONMENT.update(TROUPE_S3_SSE_KMS_KEY_ID="alias/backup", TROUPE_S3_ADDRESSING_STYLE="virtual",
+                           AWS_ENDPOINT_URL_S3=f"http://{self.address.replace('127.0.0.1', 'localhost')}")
+        self.backed_up()[1].stop()
+        self.assertIn("intact", self.backup("verify"))
+
+    def test_follows_a_temporary_redirect_and_names_the_region_of_a_permanent_one(self):
+        def redirect(to):
+            return lambda request: (307, {"Location": to + request.path}, b"")
+
+        with serve(redirect(f"http://{self.address}")):
+            self.backed_up()[1].stop()
+            self.assertIn("intact", self.backup("verify"))
+            for to in ("", "ftp://127.0.0.1"):
+                self.respond = redirect(to)
+                self.assertIn("HTTP 307", self.backup("list", code=1))
+            self.respond = lambda _: (301, {"x-amz-bucket-region": "eu-west-1"}, s3_error(301, "PermanentRedirect")[2])
+            self.assertIn("set AWS_REGION=eu-west-1", self.backup("list", code=1))
+
+    def first_base(self):
+        with self.bucket.lock:
+            return min(key for key in self.bucket.objects if key.startswith("prod/bases/"))
+
+    def test_expiry_frees_the_space_in_a_versioned_bucket(self):
+        self.bucket.versioned = True
+        member, recorder = self.backed_up(*QUICK_EXPIRY)
+        base = self.first_base()
+        wait_until(lambda: not self.bucket.objects[base], recorder.log)
+        recorder.stop()
+        self.bucket.objects["prod/head"][:0] = self.bucket.objects["prod/.troupe-write-check"] * 5
+        self.record([member], *QUICK_EXPIRY)
+        wait_until(lambda: len(self.bucket.objects["prod/head"]) <= 2, "old versions of the head are deleted")
+
+    def test_writes_under_object_lock_and_says_why_expiry_frees_nothing(self):
+        self.bucket.versioned = self.bucket.locked = True
+        _, recorder = self.backed_up(*QUICK_EXPIRY)
+        base = self.first_base()
+        wait_until(lambda: self.bucket.objects[base][-1].body is None, recorder.log)
+        recorder.wait_for_log("protected by object lock")
+        recorder.stop()
+        self.assertEqual(recorder.log().count("lifecycle rule"), 1)
+        self.assertIn("intact", self.backup("verify"))
+
+    def test_follows_a_credentials_file_that_rotates(self):
+        path = self.home / "credentials"
+        ENVIRONMENT.update(NO_KEYS, AWS_SHARED_CREDENTIALS_FILE=str(path), AWS_PROFILE="backup")
+        self.assertIn(f"{path}: No such file", self.backup("list", code=128))
+        path.write_text(f"[backup]\naws_access_key_id={ACCESS_KEY}\naws_secret_access_key={SECRET_KEY}\n")
+        _, recorder = self.backed_up()
+        path.write_text("[backup]\n")
+        recorder.wait_for_log("using the previous ones")
+        recorder.sync()
+        self.bucket.credentials = {"second": ("second-secret", "second-token")}
+        recorder.wait_for_log("ExpiredToken")
+        path.write_text("[backup]\naws_access_key_id=second\naws_secret_access_key=second-secret\n"
+                        "aws_session_token=second-token\n")
+        recorder.stop()
+
+    def test_renews_a_web_identity_and_shares_it_between_threads(self):
+        path = self.home / "token"
+        ENVIRONMENT.update(NO_KEYS, AWS_WEB_IDENTITY_TOKEN_FILE=str(path), AWS_ROLE_ARN="arn:aws:iam::1:role/backup")
+        path.write_text("first.jwt\n")
+        self.assertIn("InvalidIdentityToken (HTTP 400): cannot verify ***", self.backup("list", code=1))
+        self.bucket.identity_token, self.bucket.session_seconds = "first.jwt", 2
+        _, recorder = self.backed_up()
+        self.bucket.session_seconds = 3600
+        sessions = len(self.bucket.sessions)
+        wait_until(lambda: len(self.bucket.sessions) > sessions, "a renewal before the expiry")
+        self.assertEqual(recorder.metric("failures_total"), 0)
+        with self.bucket.lock:
+            path.write_text("second.jwt")
+            self.bucket.identity_token = "second.jwt"
+            self.bucket.credentials.clear()
+        recorder.stop()
+        self.bucket.sessions.clear()
+        self.assertEqual(self.value(self.restored()), b"value")
+        self.assertEqual([each["RoleArn"] for each in self.bucket.sessions], [ENVIRONMENT["AWS_ROLE_ARN"]])
 
     def test_signs_the_session_token_and_prints_no_credential(self):
         seen = []
-        with mock_server(lambda request: seen.append(request.headers) or s3_error(403, "ExpiredToken", seen[0])):
+        with serve(lambda request: seen.append(request.headers) or s3_error(403, "ExpiredToken", seen[0])):
             ENVIRONMENT["AWS_SESSION_TOKEN"] = "the-token"
             output = self.backup("list", code=1)
         self.assertIn("ExpiredToken (HTTP 403)", output)
@@ -67,7 +174,7 @@ class OnMock(BackupCase):
 
     def test_does_not_take_another_web_server_for_an_empty_bucket(self):
         for status in (200, 404):
-            with mock_server(lambda _, status=status: (status, {}, b"<html><br></html>")):
+            with serve(lambda _, status=status: (status, {}, b"<html><br></html>")):
                 self.assertIn("not an S3 response", self.backup("list", code=1))
 
     def test_refuses_a_server_without_conditional_writes(self):
@@ -76,13 +183,14 @@ class OnMock(BackupCase):
                 return s3_error(404, "NoSuchKey")
             return 200, {}, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
 
-        self.enterContext(mock_server(respond))
+        self.enterContext(serve(respond))
         self.record([self.running_troupe()]).wait_for_log("ignores If-None-Match")
 
 
 class OnMinio(BackupCase):
     def setUp(self):
         super().setUp()
+        self.enterContext(unittest.mock.patch.dict(ENVIRONMENT))
         self.minio = self.enterContext(Minio(self.home / "minio"))
         self.location = self.minio.url("clusters/prod")
         ENVIRONMENT.update(self.minio.environment)
@@ -99,8 +207,8 @@ class OnMinio(BackupCase):
         attempts = collections.Counter()
 
         def respond(request):
-            attempts[request.requestline] += 1
-            attempt = attempts[request.requestline] % 3 if "If-None-Match" in request.headers else 0
+            attempts[request.command, request.path] += 1
+            attempt = attempts[request.command, request.path] % 3 if "If-None-Match" in request.headers else 0
             if attempt == 1:
                 return s3_error(200 if request.command == "POST" else 500, "InternalError")
             with contextlib.closing(http.client.HTTPConnection(self.minio.address, timeout=60)) as upstream:
@@ -109,7 +217,7 @@ class OnMinio(BackupCase):
                 result = response.status, dict(response.headers), response.read()
             return None if attempt == 2 else result
 
-        with mock_server(respond):
+        with serve(respond):
             self.run_target_tests("FirstCommitWins*")
 
     def test_backs_up_across_an_outage_and_restores(self):
@@ -129,6 +237,24 @@ class OnMinio(BackupCase):
         self.assertIn("intact", self.backup("verify"))
         self.assertEqual(self.value(self.restored(f"--revision={revision}")), b"during the outage")
         self.assertNotIn(SECRET_KEY, recorder.log())
+
+    def test_encrypts_and_expires_in_a_versioned_bucket(self):
+        self.minio.request("PUT", "/versioned", "x-amz-bucket-object-lock-enabled: true")
+        self.location = "s3://versioned/prod"
+        ENVIRONMENT["TROUPE_S3_SSE_KMS_KEY_ID"] = KMS_KEY
+        self.run_target_tests("*")
+        recorder = self.record([self.running_troupe()], *QUICK_EXPIRY)
+        recorder.sync()
+
+        def versions():
+            return self.minio.request("GET", "/versioned?prefix=prod%2Fbases&versions=")
+
+        first = versions().split("<Key>")[1].split("<")[0]
+        wait_until(lambda: first not in versions(), recorder.log)
+        recorder.stop()
+        self.assertNotIn("cannot delete", recorder.log())
+        self.assertIn(KMS_KEY, self.minio.request("GET", "/versioned/prod/head"))
+        self.assertIn("intact", self.backup("verify"))
 
     def test_reports_a_missing_bucket_and_a_wrong_secret(self):
         self.assertIn("NoSuchBucket", self.ctl("backup", "list", "--from=s3://missing", code=1))

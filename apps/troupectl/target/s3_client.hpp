@@ -1,10 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/target/s3_settings.hpp"
-
-#include <map>
-#include <memory>
-#include <vector>
+#include "apps/troupectl/target/s3_account.hpp"
 
 namespace troupe::ctl {
 
@@ -12,49 +8,58 @@ struct s3_request {
   std::string method;
   /// Relative to the prefix. Empty addresses the bucket.
   std::string name;
-  /// Sorted, because libcurl 7.88 signs the query as it is given.
   std::map<std::string, std::string> query = {};
-  std::vector<std::string> headers = {};
+  s3_fields headers = {};
   std::string_view body = {};
-  /// The size of the requested data. A response beyond both this and 8 MiB is a failure.
+  /// See `s3_http_request`.
   std::size_t expected_bytes = 0;
+  /// If false, the request gets one attempt.
+  bool retries = true;
 };
 
-struct s3_response {
-  long status = 0;
-  std::string body;
-  /// S3's error code, such as "NoSuchKey", or libcurl's error. Empty after a success.
-  std::string error;
-};
-
-/// Sends signed S3 requests over a persistent connection. Not thread-safe.
+/// Signs S3 requests, follows their redirects and retries them. Not thread-safe.
 class s3_client {
 public:
+  /// In `accepted`, stands for every error that a retry would not cure.
+  static constexpr std::string_view any_refusal = "*";
+
+  /// @throws command_failed if the credentials should come from a file that is unusable.
   s3_client(s3_settings settings, std::function<bool()> canceled);
 
   const s3_settings& settings() const {
     return settings_;
   }
 
-  /// Tries up to three times after a network or server error, so a request may execute twice.
+  /// Retries for minutes after a network or server error, so a request may execute twice. A network
+  /// or credentials error gets only three attempts until the process's first request has succeeded.
   /// @throws target_error unless the request succeeds or its error code is `accepted`.
   s3_response send(const s3_request& request,
                    std::initializer_list<std::string_view> accepted = {});
 
-  /// Returns a header of the last response, or an empty string.
-  std::string header(const char* name) const;
+  /// Whether any response has named the version of an object.
+  bool has_seen_versions() const {
+    return has_seen_versions_;
+  }
+
+  /// Describes the failure of the last request, without credentials.
+  std::string problem_of(const s3_response& response) const;
 
   /// @throws target_error that names the request.
   [[noreturn]] void fail(const s3_request& request, const std::string& problem) const;
 
 private:
-  void reset_options();
-  /// The status is 0 without a complete response.
   s3_response send_once(const s3_request& request);
+  std::string description_of(const s3_request& request) const;
+  /// Returns false if canceled.
+  bool pause_after(int attempt) const;
 
   s3_settings settings_;
   std::function<bool()> canceled_;
-  std::unique_ptr<void, void (*)(void*)> curl_;
+  s3_http http_;
+  s3_account& account_;
+  /// Those of the last request.
+  s3_credentials used_;
+  bool has_seen_versions_ = false;
 };
 
 } // namespace troupe::ctl

@@ -1,6 +1,7 @@
 #include "apps/troupectl/target/s3_settings.hpp"
 
 #include "actors/api/edge/url_text.hpp"
+#include "actors/cli/value_text.hpp"
 #include "actors/runtime/port/url_parts.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/safe_text.hpp"
@@ -21,19 +22,69 @@ std::string with_slash(std::string_view text) {
   return std::string{text} + (text.ends_with('/') ? "" : "/");
 }
 
-std::string bucket_url_of(const s3_settings& settings, const std::string& endpoint) {
-  if (endpoint.empty()) {
-    const auto host = "s3." + settings.region + ".amazonaws.com/";
-    // AWS's wildcard certificate does not cover a bucket name with dots.
-    return settings.bucket.find('.') == std::string::npos
-             ? "https://" + settings.bucket + "." + host
-             : "https://" + host + settings.bucket + "/";
+/// Reads variables, of which an empty one counts as unset.
+struct s3_variables {
+  std::function<const char*(const char*)> environment;
+
+  std::string get(const char* name, const std::string& fallback = "") const {
+    const char* value = environment(name);
+    if (value == nullptr || *value == '\0')
+      return fallback;
+    require_setting(is_safe(value), std::string{name} + " has a newline or a control character");
+    return value;
   }
-  const auto url = split_url(endpoint);
-  require_setting(url && !url->is_unix && !url->authority().empty()
-                    && endpoint.find_first_of("@?# ") == std::string::npos,
-                  "AWS_ENDPOINT_URL must be http://HOST[:PORT] or https://HOST[:PORT]");
-  return with_slash(endpoint) + settings.bucket + "/";
+
+  /// Returns the URL that the variable `name` or else AWS_ENDPOINT_URL sets, or an empty string.
+  std::string endpoint(const char* name) const {
+    const char* used = get(name).empty() ? "AWS_ENDPOINT_URL" : name;
+    const auto url = get(used);
+    require_setting(url.empty() || is_plain_http_url(url),
+                    std::string{used} + " must be http://HOST[:PORT] or https://HOST[:PORT]");
+    return url.empty() ? url : with_slash(url);
+  }
+};
+
+std::string aws_url_of(const std::string& service, const std::string& region) {
+  return "https://" + service + "." + region
+         + (region.starts_with("cn-") ? ".amazonaws.com.cn/" : ".amazonaws.com/");
+}
+
+std::string bucket_url_of(const s3_settings& settings, const s3_variables& variables) {
+  auto url = variables.endpoint("AWS_ENDPOINT_URL_S3");
+  // AWS's wildcard certificate does not cover a bucket name with dots.
+  const bool fits_aws_host = url.empty() && settings.bucket.find('.') == std::string::npos;
+  const auto style =
+    variables.get("TROUPE_S3_ADDRESSING_STYLE", fits_aws_host ? "virtual" : "path");
+  require_setting(style == "virtual" || style == "path",
+                  "TROUPE_S3_ADDRESSING_STYLE must be path or virtual");
+  if (url.empty())
+    url = aws_url_of("s3", settings.region);
+  if (style == "path")
+    return url + settings.bucket + "/";
+  return url.insert(url.find("//") + 2, settings.bucket + ".");
+}
+
+s3_identity identity_of(const s3_variables& variables, const std::string& region) {
+  const s3_credentials fixed{variables.get("AWS_ACCESS_KEY_ID"),
+                             variables.get("AWS_SECRET_ACCESS_KEY"),
+                             variables.get("AWS_SESSION_TOKEN")};
+  require_setting(fixed.access_key.empty() == fixed.secret_key.empty(),
+                  "S3 needs both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither");
+  if (!fixed.access_key.empty())
+    return {.fixed = fixed};
+  if (const auto token_file = variables.get("AWS_WEB_IDENTITY_TOKEN_FILE"); !token_file.empty()) {
+    const auto sts_url = variables.endpoint("AWS_ENDPOINT_URL_STS");
+    require_setting(!sts_url.empty() || !variables.get("AWS_ROLE_ARN").empty(),
+                    "AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN");
+    return {.token_file = token_file,
+            .role_arn = variables.get("AWS_ROLE_ARN"),
+            .session_name = variables.get("AWS_ROLE_SESSION_NAME", "troupectl"),
+            .sts_url = sts_url.empty() ? aws_url_of("sts", region) : sts_url};
+  }
+  auto file = variables.get("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
+  if (file.starts_with("~/"))
+    file.replace(0, 1, variables.get("HOME", "~"));
+  return {.file = file, .profile = variables.get("AWS_PROFILE", "default")};
 }
 
 } // namespace
@@ -42,35 +93,40 @@ bool is_plain_in_s3(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '-' || c == '.' || c == '_';
 }
 
+bool is_plain_http_url(std::string_view url) {
+  const auto parts = split_url(url);
+  return parts && !parts->is_unix && !parts->authority().empty() && is_safe(url)
+         && url.find_first_of("@?# ") == std::string_view::npos;
+}
+
 s3_settings parse_s3_settings(std::string_view location,
                               const std::function<const char*(const char*)>& environment) {
-  const auto variable = [&](const char* name, const std::string& fallback = "") -> std::string {
-    const char* value = environment(name);
-    if (value == nullptr || *value == '\0')
-      return fallback;
-    require_setting(is_safe(value), std::string{name} + " has a newline or a control character");
-    return value;
-  };
+  const s3_variables variables{environment};
   const auto path = with_slash(location.substr(std::string_view{"s3://"}.size()));
   require_setting(
     clean_path("/" + path) == "/" + path
       && std::ranges::all_of(path, [](char c) { return c == '/' || is_plain_in_s3(c); }),
     "bad S3 location: expected s3://BUCKET/PREFIX with only letters, digits and "
     "\"-._\" between single slashes");
-  s3_settings settings{.bucket = path.substr(0, path.find('/')),
-                       .prefix = path.substr(path.find('/') + 1),
-                       .region =
-                         variable("AWS_REGION", variable("AWS_DEFAULT_REGION", "us-east-1")),
-                       .access_key = variable("AWS_ACCESS_KEY_ID"),
-                       .secret_key = variable("AWS_SECRET_ACCESS_KEY"),
-                       .session_token = variable("AWS_SESSION_TOKEN"),
-                       .ca_file = variable("AWS_CA_BUNDLE")};
-  require_setting(!settings.access_key.empty() && !settings.secret_key.empty(),
-                  "S3 needs the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  s3_settings settings;
+  settings.bucket = path.substr(0, path.find('/'));
+  settings.prefix = path.substr(path.find('/') + 1);
+  settings.region = variables.get("AWS_REGION", variables.get("AWS_DEFAULT_REGION", "us-east-1"));
   require_setting(std::ranges::all_of(settings.region, is_plain_in_s3),
                   "AWS_REGION must be the name of a region, such as us-east-1");
-  settings.bucket_url =
-    bucket_url_of(settings, variable("AWS_ENDPOINT_URL_S3", variable("AWS_ENDPOINT_URL")));
+  settings.bucket_url = bucket_url_of(settings, variables);
+  settings.identity = identity_of(variables, settings.region);
+  settings.ca_file = variables.get("AWS_CA_BUNDLE");
+  settings.kms_key = variables.get("TROUPE_S3_SSE_KMS_KEY_ID");
+  settings.encryption = variables.get("TROUPE_S3_SSE", settings.kms_key.empty() ? "" : "aws:kms");
+  const auto& algorithm = settings.encryption;
+  require_setting(algorithm == "aws:kms" || algorithm == "aws:kms:dsse"
+                    || (settings.kms_key.empty() && (algorithm.empty() || algorithm == "AES256")),
+                  "TROUPE_S3_SSE must be aws:kms or aws:kms:dsse, or AES256 without a KMS key");
+  if (const auto attempts = variables.get("AWS_MAX_ATTEMPTS"); !attempts.empty()) {
+    settings.max_attempts = cli::parse_number<int>(attempts);
+    require_setting(settings.max_attempts > 0, "AWS_MAX_ATTEMPTS must be a positive number");
+  }
   return settings;
 }
 

@@ -1,6 +1,7 @@
 #include "apps/troupectl/target/s3_target.hpp"
 
 #include "apps/troupectl/target/s3_client.hpp"
+#include "apps/troupectl/target/s3_versions.hpp"
 
 #include <algorithm>
 #include <boost/property_tree/xml_parser.hpp>
@@ -17,9 +18,19 @@ using boost::property_tree::ptree;
 
 /// S3 takes 10,000 parts, so a file can have 156 GiB.
 constexpr std::size_t part_bytes = 16 << 20;
-constexpr const char* only_if_absent = "If-None-Match: *";
+constexpr std::pair<const char*, const char*> only_if_absent{"if-none-match", "*"};
 constexpr std::string_view name_taken = "PreconditionFailed";
 constexpr const char* writer_id_header = "x-amz-meta-writer";
+
+/// Adds the headers of server-side encryption, for a request that creates an object.
+s3_fields with_encryption(const s3_client& client, s3_fields headers) {
+  const auto& settings = client.settings();
+  if (!settings.encryption.empty())
+    headers["x-amz-server-side-encryption"] = settings.encryption;
+  if (!settings.kms_key.empty())
+    headers["x-amz-server-side-encryption-aws-kms-key-id"] = settings.kms_key;
+  return headers;
+}
 
 /// Sends `request` and returns what `extract` takes from the XML of the response.
 template <class Function>
@@ -45,7 +56,10 @@ public:
   ~s3_writer() override {
     try {
       if (!upload_id_.empty())
-        client_.send({"DELETE", name_, {{"uploadId", upload_id_}}});
+        client_.send({.method = "DELETE",
+                      .name = name_,
+                      .query = {{"uploadId", upload_id_}},
+                      .retries = false});
     } catch (const target_error&) { // NOLINT(bugprone-empty-catch): left to the lifecycle rule
     }
   }
@@ -64,30 +78,32 @@ public:
     if (upload_id_.empty() ? put_whole() : complete_upload())
       return true;
     // The object may be this writer's own, from an attempt whose response was lost.
-    client_.send({"GET", name_, {}, {"Range: bytes=0-0"}}, {"InvalidRange"});
-    return client_.header(writer_id_header) == id_;
+    const auto found = client_.send({"GET", name_, {}, {{"range", "bytes=0-0"}}}, {"InvalidRange"});
+    return found.header(writer_id_header) == id_;
   }
 
 private:
-  std::string id_line() const {
-    return writer_id_header + (": " + id_);
+  s3_fields object_headers() const {
+    return with_encryption(client_, {{writer_id_header, id_}});
   }
 
   bool put_whole() {
-    return client_.send({"PUT", name_, {}, {only_if_absent, id_line()}, buffer_}, {name_taken})
-      .error.empty();
+    auto headers = object_headers();
+    headers.insert(only_if_absent);
+    return client_.send({"PUT", name_, {}, headers, buffer_}, {name_taken}).error.empty();
   }
 
   void send_part() {
     if (upload_id_.empty())
       upload_id_ = query_xml(
-        client_, {"POST", name_, {{"uploads", ""}}, {id_line()}}, [](const ptree& document) {
+        client_, {"POST", name_, {{"uploads", ""}}, object_headers()}, [](const ptree& document) {
           return document.get<std::string>("InitiateMultipartUploadResult.UploadId");
         });
     const auto number = std::to_string(++part_count_);
-    client_.send({"PUT", name_, {{"partNumber", number}, {"uploadId", upload_id_}}, {}, buffer_});
+    const auto stored =
+      client_.send({"PUT", name_, {{"partNumber", number}, {"uploadId", upload_id_}}, {}, buffer_});
     parts_ += fmt::format("<Part><PartNumber>{}</PartNumber><ETag>{}</ETag></Part>", number,
-                          client_.header("ETag"));
+                          stored.header("etag"));
     buffer_.clear();
   }
 
@@ -130,7 +146,8 @@ std::optional<std::string> append_page(const ptree& page, const std::string& pre
 
 class s3_target final : public backup_target {
 public:
-  explicit s3_target(s3_client client) : client_(std::move(client)) {}
+  s3_target(s3_settings settings, std::function<bool()> canceled)
+      : client_(std::move(settings), std::move(canceled)) {}
 
   std::unique_ptr<target_writer> create(const std::string& name) override {
     check_conditional_writes();
@@ -138,7 +155,9 @@ public:
   }
 
   void overwrite(const std::string& name, std::string_view bytes) override {
-    client_.send({.method = "PUT", .name = name, .body = bytes});
+    // First, because some servers refuse a PUT at their limit of versions.
+    versions_.remove_noncurrent(name);
+    client_.send({"PUT", name, {}, with_encryption(client_, {}), bytes});
   }
 
   std::optional<std::string> read(const std::string& name, std::uint64_t offset,
@@ -146,7 +165,7 @@ public:
     const s3_request request{
       .method = "GET",
       .name = name,
-      .headers = {fmt::format("Range: bytes={}-{}", offset, offset + max_bytes - 1)},
+      .headers = {{"range", fmt::format("bytes={}-{}", offset, offset + max_bytes - 1)}},
       .expected_bytes = max_bytes};
     auto response = client_.send(request, {"NoSuchKey", "InvalidRange"});
     if (response.error == "NoSuchKey")
@@ -173,12 +192,14 @@ public:
   }
 
   void remove(const std::string& name) override {
-    client_.send({"DELETE", name}, {"NoSuchKey"});
+    if (!versions_.remove_all(name))
+      client_.send({"DELETE", name}, {"NoSuchKey"});
   }
 
 private:
   void check_conditional_writes() {
-    const s3_request probe{"PUT", ".troupe-write-check", {}, {only_if_absent}};
+    const s3_request probe{
+      "PUT", ".troupe-write-check", {}, with_encryption(client_, {only_if_absent})};
     for (int accepted = 0; !has_conditional_writes_; ++accepted) {
       if (accepted == 2)
         client_.fail(probe, "the server ignores If-None-Match, so two writers could overwrite each "
@@ -188,6 +209,7 @@ private:
   }
 
   s3_client client_;
+  s3_versions versions_{client_};
   bool has_conditional_writes_ = false;
 };
 
@@ -195,7 +217,7 @@ private:
 
 std::unique_ptr<backup_target> open_s3_target(s3_settings settings,
                                               std::function<bool()> canceled) {
-  return std::make_unique<s3_target>(s3_client{std::move(settings), std::move(canceled)});
+  return std::make_unique<s3_target>(std::move(settings), std::move(canceled));
 }
 
 } // namespace troupe::ctl

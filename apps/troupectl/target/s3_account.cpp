@@ -1,0 +1,106 @@
+#include "apps/troupectl/target/s3_account.hpp"
+
+#include "actors/runtime/log/log.hpp"
+#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/target/backup_target.hpp"
+#include "apps/troupectl/target/s3_credentials_file.hpp"
+
+#include <algorithm>
+#include <boost/algorithm/string/trim.hpp>
+#include <cerrno>
+#include <fstream>
+#include <system_error>
+#include <utility>
+
+namespace troupe::ctl {
+
+namespace {
+
+std::string read_secret_file(const std::string& path) {
+  constexpr std::size_t max_bytes = 1 << 20;
+  std::ifstream file{path, std::ios::binary};
+  std::string text;
+  for (char c = 0; file.get(c); text += c)
+    if (text.size() == max_bytes)
+      throw std::runtime_error{"it is larger than 1 MiB"};
+  if (!file.eof())
+    throw std::runtime_error{std::generic_category().message(errno)};
+  return text;
+}
+
+} // namespace
+
+s3_account& s3_account::of(const s3_identity& identity) {
+  static std::mutex mutex;
+  static std::map<s3_identity, s3_account> accounts;
+  const std::lock_guard lock{mutex};
+  return accounts.try_emplace(identity, identity).first->second;
+}
+
+s3_account::s3_account(s3_identity identity) : identity_(std::move(identity)) {}
+
+s3_credentials s3_account::credentials(s3_http& http) {
+  constexpr std::chrono::seconds renewal_pause{30};
+  if (!identity_.fixed.access_key.empty())
+    return identity_.fixed;
+  const std::lock_guard lock{mutex_};
+  try {
+    if (identity_.token_file.empty())
+      read_file();
+    else if (current_.access_key.empty() || std::chrono::steady_clock::now() >= renew_at_)
+      assume_role(http);
+  } catch (const target_error& error) {
+    if (current_.access_key.empty())
+      throw;
+    renew_at_ = std::chrono::steady_clock::now() + renewal_pause;
+    log::warn("failed to renew the S3 credentials; using the previous ones",
+              {{"error", error.what()}});
+  }
+  return current_;
+}
+
+bool s3_account::reject(const s3_credentials& used) {
+  const std::lock_guard lock{mutex_};
+  if (used == current_)
+    current_ = {};
+  return identity_.fixed.access_key.empty();
+}
+
+void s3_account::read_file() try {
+  current_ = parse_credentials_file(read_secret_file(identity_.file), identity_.profile);
+} catch (const std::runtime_error& error) {
+  throw target_error("cannot use the credentials file " + identity_.file + ": " + error.what());
+}
+
+void s3_account::assume_role(s3_http& http) try {
+  const auto token = boost::algorithm::trim_copy(read_secret_file(identity_.token_file));
+  std::map<std::string, std::string> parameters{{"Action", "AssumeRoleWithWebIdentity"},
+                                                {"RoleSessionName", identity_.session_name},
+                                                {"Version", "2011-06-15"},
+                                                {"WebIdentityToken", token}};
+  if (!identity_.role_arn.empty())
+    parameters["RoleArn"] = identity_.role_arn;
+  const auto form = encode_s3_query(parameters);
+  const auto response = http.send({.method = "POST", .url = identity_.sts_url, .body = form});
+  if (!response.error.empty())
+    throw std::runtime_error{"STS request to " + identity_.sts_url
+                             + " failed: " + response.problem({token})};
+  const auto field = [&](const std::string& tag) {
+    auto value = boost::algorithm::trim_copy(xml_element_text(response.body, tag));
+    if (value.empty() || !is_safe(value))
+      throw std::runtime_error{"the response of " + identity_.sts_url + " has no valid " + tag};
+    return value;
+  };
+  const auto now_ms = wall_clock_ms();
+  const std::chrono::milliseconds lifetime{parse_time(field("Expiration"), now_ms) - now_ms};
+  current_ = {field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken")};
+  renew_at_ = std::chrono::steady_clock::now()
+              + std::clamp<std::chrono::milliseconds>(lifetime / 2, std::chrono::seconds{1},
+                                                      std::chrono::hours{6});
+} catch (const std::runtime_error& error) {
+  throw target_error("cannot use the web identity token " + identity_.token_file + ": "
+                     + error.what());
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "apps/troupectl/target/s3_settings.hpp"
+
+namespace troupe::ctl {
+
+/// Returns the keys of a profile in the text of an AWS shared credentials file. Pure.
+/// @throws std::runtime_error, whose text has no value from the file.
+s3_credentials parse_credentials_file(std::string text, const std::string& profile);
+
+} // namespace troupe::ctl
