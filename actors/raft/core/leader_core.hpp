@@ -76,12 +76,16 @@ private:
     std::uint64_t arrival_tick;
   };
 
+  /// Which voters a transfer may turn to if it loses its target.
+  enum class fallback : std::uint8_t { none, any, healthy };
+
   /// A handover under way; no proposal is taken meanwhile.
   struct transfer {
     std::uint64_t request;
     member_id to;
     std::uint64_t since;
     bool asked;
+    fallback alternatives;
   };
 
   output finish(output step);
@@ -168,11 +172,16 @@ private:
   // Transfer.
   void hand_over_if_ready(output& step);
   void hand_over_if_degraded(output& step);
+  /// Turns a transfer without a named target to another voter if its own is gone, or has never
+  /// responded. Ends the transfer if there is no candidate.
+  void replace_lost_target(output& step);
   /// Begins to hand over, if there is somebody.
   void choose_successor();
-  /// The other voter that has most of the log and has responded recently, a healthy one if
-  /// possible; 0 if there is none.
-  member_id heir() const;
+  /// Whether `id` is another voter that is connected and has responded recently.
+  bool can_take_over(member_id id) const;
+  /// The voter with most of the log among those that can take over, a healthy one if possible; 0
+  /// if there is none.
+  member_id heir(fallback among = fallback::any) const;
 
   // Replication.
   /// Sends what the follower lacks, if it may be sent anything now.

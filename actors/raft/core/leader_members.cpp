@@ -5,6 +5,7 @@
 #include "messages/bootstrap_record.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <variant>
 
@@ -183,23 +184,38 @@ output leader_core::make_way(output step, std::string_view reason) {
 output leader_core::on(const transfer_leadership& request) {
   output step;
   auto refuse_it = [&](errc why) { step.transfers.push_back({request.request, why}); };
-  const auto to = request.to == member_id{} ? heir() : request.to;
-  const auto target = followers_.find(to);
+  const bool is_named = request.to != member_id{};
+  const auto to = is_named ? request.to : heir();
   if (to == self_)
     refuse_it(errc::none);
-  else if (target == followers_.end() || !std::ranges::binary_search(state_.voters().incoming, to))
+  else if (!std::ranges::binary_search(state_.voters().incoming, to))
     refuse_it(errc::bad_leader_transferee);
   else if (transfer_)
     refuse_it(errc::too_many_requests);
-  else if (!was_heard(target->second))
+  else if (!can_take_over(to))
     refuse_it(errc::unhealthy);
   else
-    transfer_ = {.request = request.request, .to = to, .since = now_, .asked = false};
+    transfer_ = {.request = request.request,
+                 .to = to,
+                 .since = now_,
+                 .asked = false,
+                 .alternatives = is_named ? fallback::none : fallback::any};
   hand_over_if_ready(step);
   return finish(std::move(step));
 }
 
+void leader_core::replace_lost_target(output& step) {
+  if (!transfer_ || transfer_->alternatives == fallback::none
+      || (can_take_over(transfer_->to) && followers_.at(transfer_->to).has_answered))
+    return;
+  transfer_->to = heir(transfer_->alternatives);
+  transfer_->asked = false;
+  if (transfer_->to == member_id{})
+    step.transfers.push_back({std::exchange(transfer_, std::nullopt)->request, errc::unhealthy});
+}
+
 void leader_core::hand_over_if_ready(output& step) {
+  replace_lost_target(step);
   if (!transfer_ || transfer_->asked)
     return;
   const auto target = followers_.find(transfer_->to);
@@ -211,10 +227,11 @@ void leader_core::hand_over_if_ready(output& step) {
 }
 
 void leader_core::hand_over_if_degraded(output& step) {
-  const auto to = transfer_ ? member_id{} : heir();
-  if (to == member_id{} || state_.health().is_degraded(to) || !state_.health().take_handover())
+  const auto to = transfer_ ? member_id{} : heir(fallback::healthy);
+  if (to == member_id{} || !state_.health().take_handover())
     return;
-  transfer_ = {.request = 0, .to = to, .since = now_, .asked = false};
+  transfer_ = {
+    .request = 0, .to = to, .since = now_, .asked = false, .alternatives = fallback::healthy};
   step.handover = to;
   hand_over_if_ready(step);
 }
@@ -223,37 +240,53 @@ void leader_core::hand_over_if_degraded(output& step) {
 void leader_core::choose_successor() {
   std::vector<member_id> ready;
   for (const auto& [id, follower] : followers_)
-    if (std::ranges::binary_search(state_.voters().incoming, id) && was_heard(follower)
-        && follower.match_index >= state_.log().last().index)
+    if (can_take_over(id) && follower.match_index >= state_.log().last().index)
       ready.push_back(id);
   if (!ready.empty())
-    transfer_ = {
-      .request = 0, .to = ready[state_.term().value % ready.size()], .since = now_, .asked = false};
+    transfer_ = {.request = 0,
+                 .to = ready[state_.term().value % ready.size()],
+                 .since = now_,
+                 .asked = false,
+                 .alternatives = fallback::any};
 }
 
-member_id leader_core::heir() const {
+bool leader_core::can_take_over(member_id id) const {
+  const auto found = followers_.find(id);
+  return found != followers_.end() && std::ranges::binary_search(state_.voters().incoming, id)
+         && !found->second.is_disconnected && was_heard(found->second);
+}
+
+member_id leader_core::heir(fallback among) const {
+  const auto is_healthy = [&](member_id id) { return !state_.health().is_degraded(id); };
+  // A voter that has not responded in this term may have been gone before it began.
   const auto rank = [&](const auto& follower) {
-    return std::pair{!state_.health().is_degraded(follower.first), follower.second.match_index};
+    return std::tuple{follower.second.has_answered, is_healthy(follower.first),
+                      follower.second.match_index};
   };
   const std::pair<const member_id, progress>* best = nullptr;
   for (const auto& each : followers_)
-    if (std::ranges::binary_search(state_.voters().incoming, each.first) && was_heard(each.second)
-        && (best == nullptr || rank(each) > rank(*best)))
+    if (can_take_over(each.first) && (best == nullptr || rank(each) > rank(*best)))
       best = &each;
-  return best == nullptr ? member_id{} : best->first;
+  const bool qualifies = best != nullptr && (among != fallback::healthy || is_healthy(best->first));
+  return qualifies ? best->first : member_id{};
 }
 
 // --- links
 
 output leader_core::on(const link_lost& link) {
-  if (auto found = followers_.find(link.peer); found != followers_.end())
+  output step;
+  if (auto found = followers_.find(link.peer); found != followers_.end()) {
+    found->second.is_disconnected = true;
     found->second.on_link_lost();
-  return finish({});
+  }
+  hand_over_if_ready(step);
+  return finish(std::move(step));
 }
 
 output leader_core::on(const link_found& link) {
   output step;
   if (auto found = followers_.find(link.peer); found != followers_.end()) {
+    found->second.is_disconnected = false;
     // Whatever kept it from taking a snapshot may be mended.
     found->second.snapshot_not_before = 0;
     found->second.on_heartbeat();

@@ -53,6 +53,8 @@ struct progress {
   time_point bound_until = time_point::min();
   /// It has answered in this term.
   bool has_answered = false;
+  /// The connection to it was lost in this term, and has not been established again.
+  bool is_disconnected = false;
   /// The newest entry that was sent; what comes behind it may not be in memory any more.
   entry_id last_sent;
   /// Entries for it are being read from our disk.

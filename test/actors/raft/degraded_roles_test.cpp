@@ -28,6 +28,9 @@ TEST(degraded_roles, a_leader_with_a_hung_store_hands_over_to_a_healthy_voter) {
     successor = leader.core.on(tick{}).handover;
   }
   EXPECT_EQ(successor, third);
+  const auto step = leader.core.on(link_lost{third});
+  EXPECT_TRUE(sent<timeout_now>(step, second, false).empty()) << "the only other voter is degraded";
+  EXPECT_EQ(step.transfers, (std::vector<transfer_reply>{{0, errc::unhealthy}}));
 }
 
 TEST(degraded_roles, appends_of_one_window_on_a_slow_link_are_no_stall) {

@@ -78,6 +78,65 @@ TEST(leader_core, hands_over_to_who_has_most_of_the_log_if_nobody_is_named) {
   EXPECT_EQ(sent<timeout_now>(step, second, false).size(), 0u);
 }
 
+std::vector<member_id> asked_to_campaign(const output& step) {
+  std::vector<member_id> result;
+  for (const auto id : {second, third})
+    if (!sent<timeout_now>(step, id, false).empty())
+      result.push_back(id);
+  return result;
+}
+
+TEST(leader_core, chooses_no_successor_whose_connection_is_lost) {
+  established leader;
+  leader.core.on(link_lost{second});
+  leader.accepted(1, second); // sent before the loss
+  EXPECT_THAT(leader.core.on(transfer_leadership{6, second}).transfers,
+              ElementsAre(transfer_reply{6, errc::unhealthy}));
+  EXPECT_THAT(asked_to_campaign(leader.core.on(transfer_leadership{})), ElementsAre(third));
+}
+
+TEST(leader_core, chooses_a_successor_that_has_reconnected) {
+  established leader;
+  leader.core.on(link_lost{second});
+  leader.core.on(link_found{second});
+  EXPECT_THAT(asked_to_campaign(leader.core.on(transfer_leadership{})), ElementsAre(second));
+}
+
+TEST(leader_core, chooses_again_if_it_loses_its_successor_until_none_is_left) {
+  established leader;
+  EXPECT_THAT(asked_to_campaign(leader.core.on(transfer_leadership{6, {}})), ElementsAre(second));
+  EXPECT_THAT(asked_to_campaign(leader.core.on(link_lost{second})), ElementsAre(third));
+  EXPECT_THAT(leader.core.on(link_lost{third}).transfers,
+              ElementsAre(transfer_reply{6, errc::unhealthy}));
+  EXPECT_EQ(leader.proposed("x").to_append.size(), 1U);
+}
+
+TEST(leader_core, keeps_a_named_successor_whose_connection_is_lost) {
+  established leader;
+  leader.core.on(transfer_leadership{6, second});
+  const auto step = leader.core.on(link_lost{second});
+  EXPECT_THAT(asked_to_campaign(step), IsEmpty());
+  EXPECT_THAT(step.transfers, IsEmpty());
+}
+
+TEST(leader_core, a_new_leader_hands_over_to_the_voter_that_responds) {
+  leading leader{{.term = 1}};
+  leader.written(leader.opening);
+  leader.core.on(transfer_leadership{});
+  EXPECT_THAT(asked_to_campaign(leader.accepted(1, third)), ElementsAre(third));
+}
+
+TEST(leader_core, without_a_state_chooses_no_successor_whose_connection_is_lost) {
+  for (const auto& [lost, other] : {std::pair{second, third}, std::pair{third, second}}) {
+    established leader{{.term = 1, .limits = {.lacks_state = true}}};
+    leader.core.on(link_lost{lost});
+    std::vector<member_id> asked;
+    for (int i = 0; i < 3 && asked.empty(); ++i)
+      asked = asked_to_campaign(leader.core.on(tick{}));
+    EXPECT_THAT(asked, ElementsAre(other));
+  }
+}
+
 /// See core_config::lacks_state.
 TEST(leader_core, without_a_state_hands_over_as_soon_as_somebody_has_its_log) {
   leading leader{{.term = 1, .limits = {.lacks_state = true}}};

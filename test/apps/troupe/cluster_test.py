@@ -45,6 +45,18 @@ class Cluster(Running):
             member.signal(15)
         self.assertEqual([member.wait_end() for member in members], [0, 0, 0])
 
+    def test_a_leader_that_stops_hands_over_to_a_member_that_runs(self):
+        leader, *followers = members = founding(3, PROGRAM, self.directory, ["--election-timeout=50000"])
+        leader.arguments.append("--election-timeout=3000")
+        self.assertIs(self.start(members).leader(), leader)
+        stopped, successor = sorted(followers, key=lambda each: int(self.id_of(each), 16))
+        stopped.kill()
+        until(lambda: leader.metric("etcd_network_active_peers") == 1, leader.log_tail)
+        leader.signal(15)
+        self.assertEqual(leader.wait_end(), 0)
+        self.assertIn("transferred leadership", leader.log_path.read_text())
+        until(lambda: "became leader" in successor.log_path.read_text(), successor.log_tail)
+
     def test_a_closed_connection_to_the_leader_starts_an_election_before_the_timeout(self):
         leader, *followers = members = founding(3, PROGRAM, self.directory)
         for follower in followers:
