@@ -461,7 +461,9 @@ void read_core::check() {
 }
 
 rpc_answer read_core::status(const read_call& call, const mvcc::snapshot& source) {
+  // The service has put the errors that only it knows into the body.
   etcdserverpb::StatusResponse response;
+  parse(response, call.body);
   fill(*response.mutable_header());
   response.mutable_header()->set_revision(source.revision());
   auto sizes = engine_.sizes();

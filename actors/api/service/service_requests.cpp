@@ -292,9 +292,14 @@ void service_core::start_local_read(const call_event& call, time_point now, serv
   etcdserverpb::StatusRequest status;
   auto [verdict, detail] = parse(status, call.body.view());
   if (verdict != errc::none)
-    out.answers.push_back(refuse_with(call.call, verdict, std::move(detail)));
-  else
-    out.points.push_back({call.call, call.method, call.body, read_deadline(call, now)});
+    return out.answers.push_back(refuse_with(call.call, verdict, std::move(detail)));
+  // etcd responds only once it has applied what it published at its start. The request has no
+  // fields, so the reader gets the beginning of the response instead, and completes it.
+  etcdserverpb::StatusResponse begun;
+  if (raft_.leader != member_id{} && (!own_.is_announced() || !health_.serving))
+    begun.add_errors("etcdserver: member has not caught up with the cluster");
+  out.points.push_back(
+    {call.call, call.method, blob{begun.SerializeAsString()}, read_deadline(call, now)});
 }
 
 void service_core::start_defragment(const call_event& call, service_output& out) {

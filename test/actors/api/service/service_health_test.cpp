@@ -40,6 +40,19 @@ TEST_F(service_health_test, still_serves_local_reads) {
   EXPECT_EQ(call(rpc_method::maintenance_snapshot, "").lists.size(), 1U);
 }
 
+TEST_F(service_health_test, status_lists_an_error_while_the_member_lags) {
+  const auto errors = [&] {
+    const auto out = call(rpc_method::maintenance_status, "");
+    etcdserverpb::StatusResponse begun;
+    EXPECT_TRUE(begun.ParseFromString(std::string{out.points.at(0).body.view()}));
+    return begun.errors_size();
+  };
+  hear({.leader = {8}});
+  EXPECT_EQ(errors(), 0);
+  set_health({health_cause::lagging, false, false});
+  EXPECT_EQ(errors(), 1);
+}
+
 TEST_F(service_health_test, renews_leases_while_only_the_disk_is_stalled) {
   for (const auto cause : {health_cause::apply_stalled, health_cause::log_stalled}) {
     set_health({cause, false, false});
