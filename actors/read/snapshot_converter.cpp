@@ -3,6 +3,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
+#include "messages/version.hpp"
 #include "storage/etcd/export_snapshot.hpp"
 
 #include <algorithm>
@@ -33,7 +34,8 @@ public:
     const etcd::staged_file output{data_dir_ + converted_name};
     const auto report = etcd::write_snapshot(reader, output,
                                              {.on_progress = [this](auto...) { check_continue(); },
-                                              .sort_buffer_bytes = conversion_sort_bytes});
+                                              .sort_buffer_bytes = conversion_sort_bytes,
+                                              .storage_version = etcd_cluster_version});
     if (report.content.v2_nodes > 0)
       log::warn("a snapshot in etcd's format omits the data of the v2 API",
                 {{"v2-nodes", report.content.v2_nodes}});

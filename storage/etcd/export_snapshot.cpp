@@ -71,6 +71,9 @@ export_report write_snapshot(backup::backup_reader& reader, const staged_file& o
                    {.sort_directory = output.scratch_path(),
                     .sort_buffer_bytes = options.sort_buffer_bytes,
                     .on_sorted = std::bind_front(report_step, std::cref(options), "sorted")});
+  // The last key of its bucket.
+  if (!options.storage_version.empty())
+    writer.put(bucket::meta, storage_version_key, options.storage_version);
   const auto on_pass = pass_reporter(options);
   report.bytes = writer.finish(on_pass);
 

@@ -16,6 +16,9 @@ struct export_options {
   /// "sorted", "hashed" and "verified". To cancel, throw. May be empty.
   std::function<void(std::string_view step, std::uint64_t done, std::uint64_t total)> on_progress;
   std::size_t sort_buffer_bytes = record_sorter::default_buffer_bytes;
+  /// The version that `etcdutl snapshot status` shows. Empty: none, as in the files of etcd 3.5 and
+  /// earlier.
+  std::string_view storage_version = {};
 };
 
 struct export_report {
