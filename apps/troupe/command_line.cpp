@@ -51,14 +51,32 @@ void add_argument(const cli::go_argument& argument, const cli::go_argument* stra
   line.given.set(*known, text);
 }
 
-} // namespace
-
-command_line read_command_line(std::span<const std::string> arguments, const flag_set& flags) {
-  const auto takes_value = [&](const cli::go_argument& argument) {
+std::vector<cli::go_argument> split_arguments(std::span<const std::string> arguments,
+                                              const flag_set& flags) {
+  return cli::split_go_arguments(arguments, [&](const cli::go_argument& argument) {
     const auto* known = flags.find(argument.name);
     return known != nullptr && !is_switch(*known);
-  };
-  const auto split = cli::split_go_arguments(arguments, takes_value);
+  });
+}
+
+} // namespace
+
+bool take_command(std::string_view command, std::vector<std::string>& arguments,
+                  const flag_set& flags) {
+  auto word = arguments.begin();
+  for (const auto& one : split_arguments(arguments, flags)) {
+    if (!one.is_flag)
+      break;
+    word += one.value && one.word.find('=') == std::string::npos ? 2 : 1;
+  }
+  if (word == arguments.end() || *word != command)
+    return false;
+  arguments.erase(word);
+  return true;
+}
+
+command_line read_command_line(std::span<const std::string> arguments, const flag_set& flags) {
+  const auto split = split_arguments(arguments, flags);
   command_line result{action::run, settings{flags}};
   for (const auto& one : split)
     if (one.name == "check" && flags.find(one.name) != nullptr)

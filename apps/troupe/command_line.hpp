@@ -5,6 +5,8 @@
 
 #include <span>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace troupe::options {
 
@@ -22,5 +24,10 @@ struct command_line {
 /// @throws option_error: 2 for an unknown flag or a bad value, 1 for an argument that is no flag.
 command_line read_command_line(std::span<const std::string> arguments,
                                const flag_set& flags = server_flags());
+
+/// Removes `command` from `arguments` if it is the first word that is neither a flag nor a flag's
+/// value, and returns whether it was. As in etcd, flags may precede it.
+bool take_command(std::string_view command, std::vector<std::string>& arguments,
+                  const flag_set& flags);
 
 } // namespace troupe::options

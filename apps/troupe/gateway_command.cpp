@@ -110,9 +110,9 @@ tcp_gateway_config gateway_config_of(const options::settings& given) {
 } // namespace
 
 void run_gateway_command(std::span<const std::string> arguments) {
-  const bool starts = !arguments.empty() && arguments.front() == "start";
-  const auto line =
-    options::read_command_line(arguments.subspan(starts ? 1 : 0), options::gateway_flags());
+  std::vector flags(arguments.begin(), arguments.end());
+  const bool starts = options::take_command("start", flags, options::gateway_flags());
+  const auto line = options::read_command_line(flags, options::gateway_flags());
   if (line.wanted != options::action::run) {
     std::cout << (line.wanted == options::action::show_help ? options::gateway_help_text()
                                                             : version_text());

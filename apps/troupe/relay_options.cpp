@@ -226,12 +226,12 @@ relay_options read_relay_command(std::span<const std::string> arguments,
 
 relay_options read_grpc_proxy_command(std::span<const std::string> arguments,
                                       const environment& variables) {
-  const bool starts = !arguments.empty() && arguments.front() == "start";
+  std::vector flags(arguments.begin(), arguments.end());
+  const bool starts = take_command("start", flags, grpc_proxy_flags());
   if (!starts && !arguments.empty() && !arguments.front().starts_with('-'))
     throw option_error(2, "unknown command \"" + arguments.front() + "\" for grpc-proxy");
   relay_options result;
-  const auto line =
-    read_flags(grpc_proxy_flags(), arguments.subspan(starts ? 1 : 0), variables, result.notices);
+  const auto line = read_flags(grpc_proxy_flags(), flags, variables, result.notices);
   result.wanted = line.wanted;
   if (line.wanted != action::run)
     return result;

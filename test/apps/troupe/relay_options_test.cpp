@@ -94,6 +94,18 @@ TEST(grpc_proxy_options, errors_name_the_flags_of_etcd) {
       testing::ThrowsMessage<option_error>(testing::HasSubstr(given.substr(0, given.find('=')))));
 }
 
+TEST(grpc_proxy_options, flags_may_precede_start) {
+  const auto read = read_grpc_proxy_command(
+    argument_list{"--debug", "--endpoints", "start", "--cacert=ca", "start", "--max-send-bytes=9"},
+    {});
+  EXPECT_THAT(read.relay.endpoints, testing::ElementsAre("start"));
+  EXPECT_EQ(read.relay.upstream_tls.ca, "ca");
+  EXPECT_EQ(read.relay.max_request_bytes, 9U);
+  for (const auto& refused : {argument_list{"--endpoints", "start"}, argument_list{"--", "start"},
+                              argument_list{"start", "start"}, argument_list{"--endpoints"}})
+    EXPECT_THROW(read_grpc_proxy_command(refused, {}), option_error) << refused.front();
+}
+
 TEST(grpc_proxy_options, translates_the_flags_of_etcd) {
   const auto read = read_grpc_proxy_command(
     argument_list{"start", "--listen-addr=:7", "--cert-file=c", "--key-file=k", "--cacert=ca",
