@@ -18,8 +18,12 @@ rpc_answer read_core::read_changes(const read_call& call) {
   if (const auto denial = shared_auth_->get()->check_root(caller_of(call.sender));
       denial != errc::none)
     return deny(call, denial);
-  if (request.stored_until() > 0 && request.after().cluster_id() == identity_.cluster.value)
-    meter_->maintenance.backup_stored_until.set(request.stored_until());
+  if (request.stored_until() > 0 && request.after().cluster_id() == identity_.cluster.value) {
+    auto& counters = meter_->maintenance;
+    counters.backup_stored_until.set(request.stored_until());
+    counters.backup_base_failing.set(request.base_failing() ? 1 : 0);
+    counters.backup_expiry_failing.set(request.expiry_failing() ? 1 : 0);
+  }
   return reply_with(call.call, blob{std::move(page)});
 }
 

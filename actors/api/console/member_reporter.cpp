@@ -56,6 +56,8 @@ troupepb::MemberDetails member_reporter::details(bool with_load) const {
   status.set_start_time(local_.time->unix_seconds() - uptime.count());
   status.set_compaction_time(counters.maintenance.last_compaction.value());
   status.set_backup_time(counters.maintenance.backup_stored_until.value());
+  status.set_backup_base_failing(counters.maintenance.backup_base_failing.value() != 0);
+  status.set_backup_expiry_failing(counters.maintenance.backup_expiry_failing.value() != 0);
   add_recent_figures(status);
   for (const auto& [port, context] : local_.metrics->certificates()) {
     for (const auto& expiry : context->expiries()) {

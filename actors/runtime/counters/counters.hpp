@@ -331,6 +331,9 @@ struct maintenance_counters {
   histogram<doubling_bounds<10 * millisecond, 17>> backup_duration;
   /// The last `stored_until` of a change feed client, in seconds since 1970.
   gauge backup_stored_until;
+  /// 1 if that client reported that it cannot store a new base, or cannot remove expired files.
+  gauge backup_base_failing;
+  gauge backup_expiry_failing;
   /// Each flush that makes the state durable so that the Raft log can be truncated.
   disk_histogram flush_duration;
 };

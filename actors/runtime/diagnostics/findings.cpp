@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -276,12 +277,31 @@ void check_versions(ClusterStatus& cluster) {
 }
 
 void check_backup(ClusterStatus& cluster) {
-  const auto stored = highest(cluster, &MemberStatus::backup_time).backup_time();
-  if (stored > 0 && cluster.time() - stored > max_backup_age)
+  // A member keeps its last report, so one from a clock that was ahead must not hide later ones.
+  const auto& newest = highest(cluster, [&](const MemberStatus& member) {
+    const auto time = member.backup_time();
+    return std::tuple{time > 0, time <= cluster.time() + max_backup_age, time};
+  });
+  if (newest.backup_time() == 0)
+    return;
+  if (const auto age = cluster.time() - newest.backup_time(); age > max_backup_age)
     add(cluster, "stale_backup", Finding::WARNING,
-        "The continuous backup has stored nothing for " + span_text(cluster.time() - stored),
-        {"Check its log and its target. If it has stopped, start it again:",
+        "The continuous backup has stored nothing "
+          + (newest.backup_time() == 1 ? "since it started" : "for " + span_text(age)),
+        {"Check its log, its target and its clock. If it has stopped, start it again:",
          {"troupectl backup run --to=LOCATION"}});
+  else if (-age > max_backup_age)
+    add(cluster, "backup_clock", Finding::WARNING,
+        "The clock of the continuous backup is ahead by " + span_text(-age),
+        {"Synchronize the clocks of its host and of the members."});
+  if (newest.backup_base_failing())
+    add(cluster, "backup_base_failing", Finding::WARNING,
+        "The continuous backup cannot store a new base",
+        {"Check its log, and the free space in its TMPDIR and its target."});
+  if (newest.backup_expiry_failing())
+    add(cluster, "backup_expiry_failing", Finding::WARNING,
+        "The continuous backup cannot remove expired files",
+        {"Check its log, and whether it may delete files in its target."});
 }
 
 /// A member that is quarantined for good closes its peer connections.

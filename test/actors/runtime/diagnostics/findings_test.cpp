@@ -52,6 +52,18 @@ TEST_F(cluster_findings, sick_silent_and_quarantined_voters_use_up_the_tolerance
   EXPECT_TRUE(cluster.degraded());
 }
 
+TEST_F(cluster_findings, only_the_newest_credible_backup_report_counts) {
+  const auto report = [&](int id, std::int64_t age, const std::string& fields) {
+    change(id, "backup_time: " + std::to_string(cluster.time() - age) + " " + fields);
+  };
+  report(1, -86'400, "");
+  EXPECT_EQ(kinds(), "backup_clock");
+  report(2, 400, "backup_base_failing: true");
+  EXPECT_EQ(kinds(), "stale_backup backup_base_failing");
+  report(3, 1, "backup_expiry_failing: true");
+  EXPECT_EQ(kinds(), "backup_expiry_failing");
+}
+
 TEST_F(cluster_findings, an_isolated_quarantined_member_does_not_judge_the_others) {
   change_all("state: UNREACHABLE leader: 0");
   change(1, "state: OK");
