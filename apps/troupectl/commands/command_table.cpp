@@ -162,27 +162,19 @@ std::span<const command> troupectl_commands() {
     {"defrag", "", "Defragments the storage of the etcd members with given endpoints",
      defrag_online_or_offline, defrag_flags, "defrag --cluster\ndefrag --data-dir=default.troupe"},
     {"snapshot", "<subcommand>", "Saves, inspects and restores backups"},
-    {"snapshot save",
-     "<filename>",
-     "Saves a backup of a member's data to a file",
-     snapshot_save,
-     {},
-     "snapshot save backup.db --endpoints=10.0.0.1:2379",
+    {"snapshot save", "<filename>", "Saves a backup of a member's data to a file", snapshot_save,
+     snapshot_save_flags, "snapshot save backup.db --endpoints=10.0.0.1:2379",
      "Of several endpoints, troupectl uses the first that serves a linearizable read. An existing\n"
      "file is replaced only after the new backup is complete and verified. There is no timeout\n"
      "unless --command-timeout is set."},
-    {"snapshot status",
-     "<filename>",
-     "Verifies a backup file and prints its summary",
-     snapshot_status_command,
-     {},
-     "snapshot status backup.db -w table",
+    {"snapshot status", "<filename>", "Verifies a backup file and prints its summary",
+     snapshot_status_command, snapshot_status_flags, "snapshot status backup.db -w table",
      "Reads and verifies the whole file. The simple format prints hash, revision, total keys,\n"
      "total size and version. Total keys counts the v3 keys that exist at that revision.\n"
      "Backups of the same state have the same hash on every member. A snapshot of etcd\n"
      "is recognized too, and gets the hash that etcdutl prints."},
     {"snapshot restore", "<filename> [options]", "Restores a backup file to a new data directory",
-     snapshot_restore, snapshot_restore_flags,
+     snapshot_restore, snapshot_restore_command_flags(),
      "snapshot restore backup.db --data-dir=new\n"
      "snapshot restore backup.db --name=m1 --data-dir=new "
      "--initial-cluster=m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380 "

@@ -1,9 +1,13 @@
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/runtime/files/temporary_file.hpp"
+#include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/endpoints.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/commands/snapshot_download.hpp"
+#include "apps/troupectl/commands/snapshot_input.hpp"
+#include "apps/troupectl/encryption/age_cipher.hpp"
+#include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/interrupt.hpp"
 #include "messages/version.hpp"
@@ -11,8 +15,8 @@
 #include "storage/etcd/file_hashes.hpp"
 #include "storage/etcd/import.hpp"
 #include "storage/mvcc/record.hpp"
-#include "storage/storage_error.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <fmt/ranges.h>
@@ -21,6 +25,19 @@
 #include <system_error>
 
 namespace troupe::ctl {
+
+const std::vector<flag> snapshot_save_flags{encrypt_to_flag};
+const std::vector<flag> snapshot_status_flags{identity_flag};
+
+std::span<const flag> snapshot_restore_command_flags() {
+  static const auto all = [] {
+    auto flags = snapshot_restore_flags;
+    flags.push_back(identity_flag);
+    std::ranges::sort(flags, {}, &flag::name);
+    return flags;
+  }();
+  return all;
+}
 
 namespace {
 
@@ -42,7 +59,8 @@ std::string snapshot_endpoint(context& it) {
 }
 
 /// Receives a snapshot. @returns what the server calls the version of its storage.
-std::string receive(context& it, const std::string& path) {
+std::string receive(context& it, const std::string& path,
+                    const std::vector<age::recipient>& recipients) {
   std::optional<std::chrono::nanoseconds> timeout;
   if (it.flags().given("command-timeout"))
     timeout = it.connection().command_timeout;
@@ -63,16 +81,26 @@ std::string receive(context& it, const std::string& path) {
     const std::lock_guard lock{opening};
     parts = std::move(opened);
   }
+  std::optional<age::encryptor> cipher;
+  if (!recipients.empty()) {
+    cipher.emplace(recipients);
+    file.write(cipher->header_with(cipher->stanzas()));
+  }
+  const auto write = [&](std::string_view bytes) {
+    file.write(cipher ? std::string_view{cipher->add(bytes)} : bytes);
+  };
   std::string version;
   try {
     if (!interrupted)
-      version = download_snapshot(it, *parts, [&](std::string_view bytes) { file.write(bytes); });
+      version = download_snapshot(it, *parts, write);
   } catch (const call_failed&) {
     if (!interrupted)
       throw;
   }
   if (interrupted)
     throw command_failed(exit_interrupted, "interrupted; no snapshot was saved");
+  if (cipher)
+    file.write(cipher->finish());
   file.commit(path);
   return version;
 }
@@ -135,8 +163,9 @@ int snapshot_save(context& it) try {
   if (it.arguments.size() != 1)
     throw command_failed(exit_bad_arguments, "snapshot save expects one argument");
   const auto& path = it.arguments[0];
+  const auto recipients = keyring_of(it.flags()).recipients;
   it.connection(); // prompts for a password before signals are blocked
-  const auto version = retry_expired_token([&] { return receive(it, path); });
+  const auto version = retry_expired_token([&] { return receive(it, path, recipients); });
   it.out << "Snapshot saved at " << path << '\n';
   if (!version.empty())
     it.out << "Server version " << it.for_out(version) << '\n';
@@ -157,13 +186,15 @@ int snapshot_status_command(context& it) try {
     throw command_failed(exit_error, "stat " + path + ": no such file or directory");
   auto& display = it.display();
   restore_progress shown(it);
-  const auto status =
-    etcd::is_etcd_file(path) ? status_of_etcd_file(path, shown) : status_of_backup(path, shown);
-  shown.hide();
-  display.snapshot(status);
+  with_plain_snapshot(it, path, shown, scratch_directory, [&](const std::string& plain) {
+    const auto status = etcd::is_etcd_file(plain) ? status_of_etcd_file(plain, shown)
+                                                  : status_of_backup(plain, shown);
+    shown.hide();
+    display.snapshot(status);
+  });
   return exit_success;
-} catch (const storage::storage_error& error) {
-  throw command_failed(exit_error, error.what());
+} catch (...) {
+  rethrow_restore_error();
 }
 
 int snapshot_restore(context& it) try {
@@ -178,7 +209,15 @@ int snapshot_restore(context& it) try {
   order.skip_digest = it.flags().boolean("skip-hash-check");
   restore_progress shown(it);
   const interrupt on_signal([&] { shown.cancel(); });
-  const auto made = run_restore(order, shown);
+  const auto checked_data_dir = [&] {
+    check_restore_order(order);
+    return order.data_dir;
+  };
+  restored_directory made;
+  with_plain_snapshot(it, it.arguments[0], shown, checked_data_dir, [&](const std::string& plain) {
+    order.backup = plain;
+    made = run_restore(order, shown);
+  });
   summary_output(it) << "Snapshot of revision " << made.from.revision << " restored to "
                      << it.for_out(order.data_dir) << '\n';
   print_restored(it, made);

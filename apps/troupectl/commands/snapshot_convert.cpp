@@ -1,5 +1,7 @@
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
+#include "apps/troupectl/commands/snapshot_input.hpp"
+#include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
@@ -13,6 +15,7 @@
 namespace troupe::ctl {
 
 const std::vector<flag> snapshot_convert_flags{
+  identity_flag,
   {"to", flag_kind::text, "", "Format of the output file (required): etcd", 0, "etcd"},
 };
 
@@ -88,9 +91,11 @@ int snapshot_convert(context& it) {
   const interrupt on_signal{[&] { shown.cancel(); }};
   etcd::export_report report;
   try {
-    report =
-      etcd::export_snapshot(it.arguments[0], it.arguments[1],
-                            {.on_progress = std::bind_front(&restore_progress::update, &shown)});
+    const auto output = [&] { return it.arguments[1]; };
+    with_plain_snapshot(it, it.arguments[0], shown, output, [&](const std::string& plain) {
+      report = etcd::export_snapshot(
+        plain, output(), {.on_progress = std::bind_front(&restore_progress::update, &shown)});
+    });
   } catch (const restore_canceled&) {
     throw command_failed(exit_interrupted, "interrupted; no snapshot was written");
   } catch (...) {
