@@ -1,8 +1,9 @@
 #pragma once
 
+#include "apps/troupectl/backup/zstd_frame.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 
-/// The compressed and checksummed container of every file in a continuous backup.
+/// The compressed and checksummed container of the unencrypted files in a continuous backup.
 namespace troupe::ctl {
 
 /// A file of the backup is missing or corrupt. Unlike after a target_error, a retry does not help.
@@ -11,22 +12,38 @@ public:
   explicit backup_damaged(const std::string& text) : command_failed(exit_error, text) {}
 };
 
-/// The backup belongs to another cluster, or has a newer format.
+/// The backup belongs to another cluster, has a newer format, or needs a key that was not given.
 class backup_refused : public command_failed {
 public:
   explicit backup_refused(const std::string& text) : command_failed(exit_error, text) {}
 };
 
-using byte_sink = std::function<void(std::string_view bytes)>;
+backup_damaged missing_file_error(const std::string& name);
+backup_damaged corrupt_file_error(const std::string& name, const std::string& problem);
+backup_refused newer_format_error(const std::string& name);
 
-/// Encodes the file `name`. `next` returns its content in pieces, and then an empty one.
-void pack_stream(const std::string& name, const std::function<std::string_view()>& next,
-                 const byte_sink& out);
+/// The containers are alike. A file has the lowest format whose readers may use it.
+enum class packed_format : char {
+  original = 1,
+  /// The backup may have encrypted and merged files.
+  extended = 2,
+};
 
-std::string pack_bytes(const std::string& name, std::string_view content);
+/// The most that one request reads of a file.
+inline constexpr std::size_t read_step_bytes = std::size_t{8} << 20;
+
+/// Encodes the file `name`.
+void pack_stream(const std::string& name, const piece_source& next, const byte_sink& out,
+                 packed_format format = packed_format::original);
+
+std::string pack_bytes(const std::string& name, std::string_view content,
+                       packed_format format = packed_format::original);
 
 /// Passes a file's content to `out` in pieces. The content is verified only once this returns.
 /// @throws backup_damaged, backup_refused, target_error
 void unpack_file(backup_target& from, const std::string& name, const byte_sink& out);
+
+/// Reverts `pack_bytes`. @throws backup_damaged, backup_refused
+std::string unpack_bytes(const std::string& name, std::string_view packed);
 
 } // namespace troupe::ctl
