@@ -1,6 +1,7 @@
 """Changes.Read on real members, and how a backup chooses among them."""
 
 import signal
+import types
 import urllib.request
 
 from backup_case import TROUPE, BackupCase, main
@@ -8,6 +9,20 @@ from backup_case import TROUPE, BackupCase, main
 # isort: split
 from auth_client import OK
 from server_process import Cluster, wait_until
+from tcp_forwarder import forwarder
+
+
+def follow_a_large_deletion_slowly(case, member):
+    recorder = case.record([member])
+    client = case.caller(member)
+    for number in range(12):
+        client.call("KV/Put", key=b"big/%d" % number + bytes(100_000))
+    recorder.stop()
+    client.call("KV/DeleteRange", key=b"big/", range_end=b"big0")
+    # The deletion takes 2.4 s to arrive.
+    with forwarder(member.address, bytes_per_second=500_000) as address:
+        case.record([types.SimpleNamespace(address=address)], "--command-timeout=500ms").stop()
+    case.assertEqual([span["bases"] for span in case.spans()], [1])
 
 
 class Feed(BackupCase):
@@ -21,6 +36,9 @@ class Feed(BackupCase):
         self.assertEqual([event.kv.value for change in page.changes for event in change.events],
                          [b"overwritten", b"current"])
         self.assertEqual(member.metric("troupe_backup_stored_timestamp_seconds"), 1234)
+
+    def test_read_goes_on_past_the_timeout_while_a_large_revision_arrives(self):
+        follow_a_large_deletion_slowly(self, self.running_troupe())
 
     def test_base_has_v2_keys_although_snapshots_are_in_etcd_format(self):
         member = self.running_troupe("--enable-v2", "--snapshot-format=etcd")
@@ -52,6 +70,9 @@ class LongFeed(BackupCase):
             self.start(follower)
         self.record([*followers, leader]).stop()
         self.assertEqual([span["bases"] for span in self.spans()], [1])
+
+    def test_watch_of_etcd_goes_on_past_the_timeout_while_a_large_revision_arrives(self):
+        follow_a_large_deletion_slowly(self, self.etcd())
 
     def test_backup_leaves_a_hung_member(self):
         recorder = self.record(self.members, "--command-timeout=1h", "--keepalive-time=1h")

@@ -32,9 +32,20 @@ public:
   virtual troupepb::ChangesResponse read(const troupepb::Position& after,
                                          std::int64_t stored_until) = 0;
 
+  /// Sets the fields of `ChangesRequest` with these names for later reads. etcd has no use for
+  /// them.
+  virtual void report_failing(bool /*base*/, bool /*expiry*/) {}
+
   /// Fails the running call and all later ones with `status_canceled`. Thread-safe.
   virtual void cancel() = 0;
 };
+
+/// Returns `options` for a client whose calls go on while responses arrive, however slowly. A
+/// revision is never split, so no timeout is long enough for every page.
+inline client_options timed_by_progress(client_options options) {
+  options.progress = std::make_shared<clients::response_clock>();
+  return options;
+}
 
 /// Follows the cluster of --endpoints by `Changes.Read`, or as etcd if it lacks that RPC.
 /// @throws call_failed, command_failed

@@ -1,12 +1,15 @@
 #include "apps/troupectl/changes/etcd_source.hpp"
 
 #include "apps/troupectl/changes/etcd_queries.hpp"
+#include "apps/troupectl/changes/hidden_key.hpp"
 #include "apps/troupectl/commands/snapshot_download.hpp"
 #include "storage/backup/backup_file.hpp"
 #include "storage/changes/replayer.hpp"
 #include "storage/etcd/database.hpp"
 #include "storage/etcd/import.hpp"
 #include "storage/mvcc/digest.hpp"
+
+#include <algorithm>
 
 namespace troupe::ctl {
 
@@ -41,7 +44,7 @@ troupepb::Position position_of_etcd_file(const std::string& path) {
 } // namespace
 
 etcd_source::etcd_source(context& it, bool with_leases)
-    : it_(it), with_leases_(with_leases), client_(it.connection()) {}
+    : it_(it), with_leases_(with_leases), client_(timed_by_progress(it.connection())) {}
 
 troupepb::Position etcd_source::current() {
   const auto header = catch_up(client_);
@@ -69,7 +72,7 @@ troupepb::ChangesResponse etcd_source::read(const troupepb::Position& after, std
   page out;
   out.set_current_revision(now.revision());
   *out.mutable_next() = after;
-  const bool same_history = continues(after, now);
+  const bool same_history = continues(after, now) && recover_last_key(client_, *out.mutable_next());
   try {
     if (same_history && seek(after.revision()) && fill(out))
       return out;
@@ -153,12 +156,14 @@ bool etcd_source::fill(page& out) {
 
 bool etcd_source::receive() {
   using namespace std::chrono_literals;
-  const auto deadline = std::chrono::steady_clock::now() + 3 * client_.options().command_timeout;
+  const auto started = std::chrono::steady_clock::now();
+  const auto& options = client_.options();
   while (at_.consumed == at_.response.events_size()) {
     if (canceled_)
       throw call_failed(status_canceled, "CANCELLED");
     if (!at_.watch->wait(100ms)) {
-      if (std::chrono::steady_clock::now() < deadline)
+      if (std::chrono::steady_clock::now()
+          < std::max(started, options.progress->last()) + 3 * options.command_timeout)
         continue;
       throw call_failed(status_deadline_exceeded,
                         "the watch did not deliver revision " + std::to_string(at_.revision + 1));

@@ -22,7 +22,7 @@ public:
     for (auto options = options_; const auto& endpoint : options_.endpoints) {
       options.endpoints = {endpoint};
       if (!options.addresses().empty())
-        members_.push_back(std::make_unique<client>(options));
+        members_.push_back(std::make_unique<client>(timed_by_progress(options)));
     }
   }
 
@@ -53,7 +53,14 @@ public:
     troupepb::ChangesRequest request;
     *request.mutable_after() = after;
     request.set_stored_until(stored_until);
+    request.set_base_failing(base_failing_);
+    request.set_expiry_failing(expiry_failing_);
     return call_any(request);
+  }
+
+  void report_failing(bool base, bool expiry) override {
+    base_failing_ = base;
+    expiry_failing_ = expiry;
   }
 
   void cancel() override {
@@ -111,7 +118,8 @@ private:
     const auto start = std::chrono::steady_clock::now();
     troupepb::ChangesResponse response;
     members_.at(used_)->call(rpc_method::changes_read, request, response, timeout);
-    timeout_ = std::max(failover_timeout, 2 * (std::chrono::steady_clock::now() - start));
+    const auto took = std::chrono::steady_clock::now() - start;
+    timeout_ = std::max(failover_timeout, std::min(2 * took, options_.command_timeout));
     return response;
   }
 
@@ -123,7 +131,9 @@ private:
   const client_options options_;
   std::vector<std::unique_ptr<client>> members_;
   std::size_t used_ = 0;
-  /// How long a member may take before the next one is tried. It adapts to a slow network.
+  bool base_failing_ = false;
+  bool expiry_failing_ = false;
+  /// How long a member may be silent before the next one is tried. It adapts to a slow network.
   std::chrono::nanoseconds timeout_ = options_.command_timeout;
 };
 
