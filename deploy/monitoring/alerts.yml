@@ -262,3 +262,25 @@ groups:
           summary: The continuous backup is not running.
           description: No backup process of {{ $labels.job }} answers Prometheus.
           action: Check the process of `troupectl backup run` and its log. If the backup was retired, silence this for a day.
+
+      - alert: TroupeBackupBaseOverdue
+        expr: min by (job) (troupe_backup_base_age_seconds - troupe_backup_base_interval_seconds) > 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The continuous backup takes no new base.
+          description: >-
+            The next base of {{ $labels.job }} is {{ $value | humanizeDuration }} late. Until it is stored, nothing expires
+            and restores take longer.
+          action: Read the log of `troupectl backup run`. Check the free space in its TMPDIR and its target.
+
+      - alert: TroupeBackupExpiryFailing
+        expr: max by (job) (troupe_backup_expiry_failing) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The continuous backup cannot remove expired files.
+          description: The target of {{ $labels.job }} keeps growing.
+          action: Read the log of `troupectl backup run`. Check that it may delete files in its target.

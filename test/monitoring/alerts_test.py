@@ -25,6 +25,8 @@ RELAY = {"troupe_relay_upstream_connected": 1}
 BUDGET = {"troupe_memory_budget_bytes": 256 * MIB}
 WATCHERS = "etcd_debugging_mvcc_watcher_total"
 BACKUP_AGE = "troupe_backup_age_seconds"
+BASE_AGE = "troupe_backup_base_age_seconds"
+BASE_INTERVAL = {"troupe_backup_base_interval_seconds": 6 * 3600}
 RESIDENT = "process_resident_memory_bytes"
 CORRUPT = 'etcd_debugging_server_alarms{alarm_type="CORRUPT",server_id="1"}'
 CLIENT_EXPIRY = 'troupe_client_certificate_expiry_timestamp_seconds{file="certificate"}'
@@ -140,6 +142,14 @@ CASES = {
     "TroupeBackupDown": [
         Firing({BACKUP_AGE: "1x5 stale"}, target_labels=("job",)),
         {BACKUP_AGE: 1, BACKUP_AGE + '{pod="replaced"}': "1x5 stale"},
+    ],
+    "TroupeBackupBaseOverdue": [
+        Firing({BASE_AGE: 8 * 3600, **BASE_INTERVAL}, "2h 0m 0s", target_labels=("job",)),
+        {BASE_AGE: 6 * 3600 + 1800, **BASE_INTERVAL},
+    ],
+    "TroupeBackupExpiryFailing": [
+        Firing({"troupe_backup_expiry_failing": 1}, target_labels=("job",)),
+        {"troupe_backup_expiry_failing": "0x10 1x9"},
     ],
     "TroupeRelayDown": [
         Firing({"up": "1x5 0x14", "troupe_relay_upstream_connected": "1x5 stale"}),
