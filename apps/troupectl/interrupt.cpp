@@ -13,6 +13,8 @@ namespace troupe::ctl {
 
 namespace {
 
+bool takes_hangup = false;
+
 int checked(int descriptor) {
   if (descriptor < 0)
     throw std::system_error(errno, std::generic_category(), "failed to set up signal handling");
@@ -24,6 +26,8 @@ sigset_t wanted_signals() {
   sigemptyset(&wanted);
   sigaddset(&wanted, SIGINT);
   sigaddset(&wanted, SIGTERM);
+  if (takes_hangup)
+    sigaddset(&wanted, SIGHUP);
   return wanted;
 }
 
@@ -34,6 +38,12 @@ int open_signals() {
 }
 
 } // namespace
+
+void interrupt_on_hangup() {
+  struct sigaction current{};
+  sigaction(SIGHUP, nullptr, &current);
+  takes_hangup = current.sa_handler != SIG_IGN;
+}
 
 void keep_signals() {
   auto wanted = wanted_signals();

@@ -5,6 +5,10 @@
 
 namespace troupe::ctl {
 
+/// Makes the functions below treat SIGHUP like SIGTERM, unless it is ignored, as under nohup. Call
+/// it before them.
+void interrupt_on_hangup();
+
 /// Keeps SIGINT and SIGTERM for an `interrupt` that is made later. For what has to start threads
 /// before it: they inherit the signal mask.
 void keep_signals();

@@ -3,7 +3,6 @@
 import random
 import re
 import shutil
-from datetime import UTC, datetime
 from pathlib import Path
 
 from backup_case import TROUPE, BackupCase, main, member_flags
@@ -40,9 +39,7 @@ class Restore(DamageCase):
         member = self.running_troupe()
         recorder = self.record([member])
         self.put(member, b"before")
-        recorder.sync()
-        recorder.sync()  # the stamp of the last segment may be a millisecond ahead
-        moment = datetime.now(UTC).isoformat()
+        moment = recorder.mark()
         newest = self.put(member, b"after")
         recorder.stop()
         flags = (f"--time={moment}", "--kubernetes", "--revision-margin=500")
@@ -82,6 +79,8 @@ class Restore(DamageCase):
             ("--time=2100-01-01T00:00:00Z", 1, "is not in the backup"),
             ("--time=10m ago", 128, "quote a value"),
             ("--revision=2 --time=14:05", 128, "only one of"),
+            ("--accept-nearby", 128, "requires --time"),
+            ("--segment=6", 1, "segment 6 is not in the backup"),
             ("--revision-margin=5", 128, "requires --kubernetes"),
         ]:
             self.assertIn(text, self.backup("restore", *flags.split(), code=code))

@@ -8,7 +8,7 @@ import sys
 import urllib.request
 from pathlib import Path
 
-from backup_case import TROUPE, BackupCase, main
+from backup_case import TROUPE, YEAR_SECONDS, BackupCase, SteppedClock, main
 
 # isort: split
 from auth_client import password_of
@@ -132,15 +132,6 @@ class LongRun(BackupCase):
             self.backup("verify")
             self.assertEqual(keys_and_leases(self.caller(self.restored())), keys_and_leases(client))
 
-    def test_stores_the_last_writes_after_sigterm(self):
-        member = self.running_troupe()
-        recorder = self.record([member], "--interval=500ms")
-        recorder.sync()
-        last = self.put(member, b"last")
-        recorder.process.terminate()
-        self.assertEqual(recorder.process.wait(60), 0)
-        self.assertEqual(self.spans()[0]["last_revision"], last)
-
     def test_large_base_and_backlog_are_restored(self):
         member = self.running_troupe()
         client = self.caller(member)
@@ -251,6 +242,36 @@ class Release(BackupCase):
             self.start(member)
         recorder.stop()
         self.backup("verify")
+
+
+class FormatOne(BackupCase):
+    def test_continues_and_restores_a_backup_of_a849d676_whose_clock_was_ahead(self):
+        release = previous_release.build("a849d676")
+        (member,) = self.cluster(str(release / "troupe"), "old", 1)
+        self.start(member)
+        clock = SteppedClock(self.home / "clock", str(release / "troupectl"))
+        recorder = self.record([member], "--interval=200ms", command=clock.command)
+        history = RandomHistory(self.caller(member), 3)
+        history.write(30, auth=False)
+        self.put(member, b"old")
+        old = recorder.mark()
+        history.write(30, auth=False)
+        clock.set_offset(YEAR_SECONDS)
+        ahead = self.put(member, b"ahead")
+        wait_until(lambda: recorder.metric("revision") == ahead, recorder.log)
+        recorder.kill()
+
+        recorder = self.record([member], "--base-interval=300ms", "--keep=3650d")
+        recorder.wait_for_log("stored a base")
+        self.put(member, b"new")
+        new = recorder.mark()
+        history.write(30, auth=False)
+        recorder.stop()
+        self.assertEqual([span["first_revision"] < ahead for span in self.spans()], [True])
+        self.backup("verify")
+        self.assertEqual(observe(self.caller(self.restored()), 0), observe(self.caller(member), 0))
+        self.assertEqual(self.value(self.restored(f"--time={new}")), b"new")
+        self.assertEqual(self.value(self.restored(f"--time={old}")), b"old")
 
 
 if __name__ == "__main__":

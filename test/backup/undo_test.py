@@ -1,8 +1,9 @@
 """Gets deleted and compacted keys back from a backup. Usage: undo_test.py TROUPECTL TROUPE [Undo|Kubernetes]"""
 
-import datetime
 import json
 import os
+import re
+import shlex
 import shutil
 import unittest
 
@@ -24,15 +25,27 @@ class Undo(BackupCase):
         recorder.sync()
         first = self.put(member, b"first")
         self.put(member, b"second")
-        recorder.sync()
-        moment = datetime.datetime.now(datetime.UTC).isoformat()
-        recorder.sync()
+        moment = recorder.mark()
         self.caller(member).call("KV/Compact", revision=self.put(member, b"third"))
         recorder.stop()
         for flag, value in ((f"--to-revision={first}", b"first"), (f"--to-time={moment}", b"second")):
             self.ctl("undo", "key", flag, "--yes", f"--from={self.location}", f"--endpoints={member.address}")
             self.assertEqual(self.value(member), value)
         self.assertEqual(list(self.home.glob("troupectl-*")), [])
+
+    def test_one_run_takes_several_prefixes_and_keys(self):
+        member = self.running_troupe()
+        client = self.caller(member)
+        keys = [b"ns/shop", b"ns/shop2", b"pods/shop/a", b"pods/shop/b/c", b"sets/shop/a"]
+        revision = max(client.call("KV/Put", key=key).header.revision for key in keys)
+        self.record([member]).stop()
+        client.call("KV/DeleteRange", key=b"a", range_end=b"z")
+        output = self.undo(member, f"--to-revision={revision}", "--exact=ns/shop,pods/shop/a", "--prefix",
+                           "sets/shop/", "pods/shop/b/", "pods/shop/", "sets/shop/")
+        self.assertEqual(re.findall("create (.*)", output), ["ns/shop", "sets/shop/a", "pods/shop/a", "pods/shop/b/c"])
+        self.assertEqual(client.call("KV/Range", key=b"a", range_end=b"z").count, 4)
+        self.ctl(*shlex.split(re.search("To undo this: (.*)", output)[1])[1:], "--yes")
+        self.assertEqual(client.call("KV/Range", key=b"a", range_end=b"z").count, 0)
 
 
 @unittest.skipUnless(APISERVER, "needs kube-apiserver in PATH or in KUBE_APISERVER")
@@ -85,9 +98,8 @@ class Kubernetes(BackupCase):
 
         undo = ("undo", f"--endpoints={members[0].url}", *tls, f"--to-revision={max(versions)}", "--yes")
         self.assertIn("is compacted", self.ctl(*undo, "/registry/namespaces/shop", code=1))
-        self.ctl(*undo, f"--from={self.location}", "/registry/namespaces/shop")
-        for resource in RESOURCES:
-            self.ctl(*undo, f"--from={self.location}", "--prefix", f"/registry/{resource}/shop/")
+        self.ctl(*undo, f"--from={self.location}", "--exact=/registry/namespaces/shop", "--prefix",
+                 *(f"/registry/{resource}/shop/" for resource in RESOURCES))
         undone, undone_versions = self.objects()
         self.assertEqual(undone, objects)
         self.request("POST", f"{NAMESPACE}/configmaps", {"metadata": {"name": "later"}})

@@ -37,14 +37,28 @@ struct backup_catalog {
   std::vector<backup_span> spans;
   /// The errors of the files that were read for the catalog, newest first.
   std::vector<std::string> damage;
+
+  /// Formats a backup time as the writer's wall clock showed it.
+  std::string wall_text(std::int64_t time_ms) const;
 };
 
 /// Reads the last segment of each base. Damage in other files goes unnoticed.
 backup_catalog read_catalog(backup_files& files);
 
+/// Returns the name of the file that says that the bases before `oldest` have expired.
+std::string expiry_marker(const troupepb::BackupBase& oldest);
+
+/// Returns the names of all such files.
+std::vector<std::string> expiry_markers(backup_files& files);
+
+/// Returns the part of a clock's `unmeasured_ms` that lies after `base`.
+std::int64_t unmeasured_since(const troupepb::BackupBase& base, std::int64_t unmeasured_ms);
+
 /// Returns the oldest base that a moment from `since_ms` on needs, or else the newest base.
+/// @param unmeasured_ms that of the backup's clock, so that this time ages no base; or 0.
 /// @pre `spans` is not empty.
 const troupepb::BackupBase& oldest_needed_base(const std::vector<backup_span>& spans,
-                                               std::int64_t since_ms);
+                                               std::int64_t since_ms,
+                                               std::int64_t unmeasured_ms = 0);
 
 } // namespace troupe::ctl

@@ -11,20 +11,9 @@ namespace {
 bool reaches(const backup_span& span, const moment_query& query) {
   if (query.revision)
     return *query.revision <= span.end.position().revision();
+  if (query.segment)
+    return *query.segment <= span.end.number();
   return query.time_ms ? *query.time_ms <= span.end.time_ms() : span.damage.empty();
-}
-
-[[noreturn]] void refuse_query(const backup_catalog& catalog, const moment_query& query,
-                               std::string_view why) {
-  std::string text = query.revision  ? fmt::format("revision {}", *query.revision)
-                     : query.time_ms ? time_text(*query.time_ms)
-                                     : "the end";
-  if (query.timeline != 0)
-    text += fmt::format(" of timeline {}", query.timeline);
-  text += fmt::format(" {}. The backup has:", why);
-  for (const auto& span : catalog.spans)
-    text += "\n  " + span_text(span);
-  throw command_failed(exit_error, text);
 }
 
 /// Bisects the segments from `low` to `high`, of which the first is not after `time_ms`. An
@@ -35,7 +24,7 @@ troupepb::SegmentHeader last_segment_until(backup_files& files, std::uint64_t lo
   while (low < high) {
     const auto middle = high - (high - low) / 2;
     try {
-      if (files.read_segment(middle).header().time_ms() <= time_ms) {
+      if (files.read_header(middle).time_ms() <= time_ms) {
         low = middle;
         continue;
       }
@@ -45,7 +34,7 @@ troupepb::SegmentHeader last_segment_until(backup_files& files, std::uint64_t lo
     }
     high = middle - 1;
   }
-  auto found = files.read_segment(low).header();
+  auto found = files.read_header(low);
   if (!damage.empty() && found.time_ms() < time_ms)
     throw backup_damaged(damage);
   return found;
@@ -55,7 +44,8 @@ troupepb::SegmentHeader last_segment_until(backup_files& files, std::uint64_t lo
 
 bool starts_after(const troupepb::BackupBase& base, const moment_query& query) {
   return base.first_revision() > query.revision.value_or(INT64_MAX)
-         || base.first_time_ms() > query.time_ms.value_or(INT64_MAX);
+         || base.first_time_ms() > query.time_ms.value_or(INT64_MAX)
+         || base.first_segment() > query.segment.value_or(UINT64_MAX);
 }
 
 const backup_span& find_span(const backup_catalog& catalog, const moment_query& query) {
@@ -87,16 +77,41 @@ backup_moment find_moment(backup_files& files, const backup_span& span, const mo
   if (query.time_ms)
     moment.end = last_segment_until(files, moment.bases.back().first_segment(), span.end.number(),
                                     *query.time_ms);
+  else if (query.segment)
+    moment.end = files.read_header(*query.segment);
+  moment.complete_until_ms = moment.end.complete_until_ms();
   moment.revision = query.revision.value_or(moment.end.position().revision());
   moment.by_revision = query.revision.has_value();
   return moment;
 }
 
-std::string span_text(const backup_span& span) {
+std::string span_text(const backup_catalog& catalog, const backup_span& span) {
   const auto& first = span.bases.front();
   return fmt::format("timeline {}: revisions {} to {}, {} to {}", span.timeline(),
                      first.first_revision(), span.end.position().revision(),
-                     time_text(first.first_time_ms()), time_text(span.end.time_ms()));
+                     catalog.wall_text(first.first_time_ms()),
+                     catalog.wall_text(span.end.time_ms()));
+}
+
+std::string moment_text(const backup_catalog& catalog, const backup_moment& moment) {
+  auto text =
+    fmt::format("revision {} of timeline {}", moment.revision, moment.end.base().timeline());
+  if (!moment.by_revision)
+    text += ", which has every write up to " + catalog.wall_text(moment.complete_until_ms);
+  return text;
+}
+
+void refuse_query(const backup_catalog& catalog, const moment_query& query, std::string_view why) {
+  std::string text = query.revision  ? fmt::format("revision {}", *query.revision)
+                     : query.time_ms ? time_text(*query.time_ms)
+                     : query.segment ? fmt::format("segment {}", *query.segment)
+                                     : "the end";
+  if (query.timeline != 0)
+    text += fmt::format(" of timeline {}", query.timeline);
+  text += fmt::format(" {}. The backup has:", why);
+  for (const auto& span : catalog.spans)
+    text += "\n  " + span_text(catalog, span);
+  throw command_failed(exit_error, text);
 }
 
 } // namespace troupe::ctl

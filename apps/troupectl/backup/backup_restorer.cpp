@@ -1,8 +1,13 @@
 #include "apps/troupectl/backup/backup_restorer.hpp"
 
 #include "actors/runtime/files/temporary_file.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/backup/backup_clock.hpp"
+#include "apps/troupectl/backup/time_selection.hpp"
+#include "apps/troupectl/encryption/key_flags.hpp"
+#include "apps/troupectl/migrate/markers.hpp"
 #include "storage/changes/replayer.hpp"
+#include "storage/etcd/database.hpp"
+#include "storage/etcd/schema.hpp"
 #include "storage/storage_error.hpp"
 
 #include <fmt/format.h>
@@ -12,19 +17,30 @@
 namespace troupe::ctl {
 
 backup_restorer::backup_restorer(context& it, restore_progress& shown, const std::string& location)
-    : it_(it), shown_(shown), files_(location, [&shown] { return shown.canceled(); }),
+    : it_(it), shown_(shown),
+      files_(
+        location, [&shown] { return shown.canceled(); }, keyring_of(it.flags())),
       catalog_(read_catalog(files_)) {
   if (catalog_.tail.number == 0)
     throw command_failed(exit_error, "there is no continuous backup at " + location);
 }
 
 backup_moment backup_restorer::find(const moment_query& query) try {
-  auto moment = find_moment(files_, find_span(catalog_, query), query);
+  auto moment = query.time_ms ? select_time(files_, catalog_, *query.time_ms, query.timeline,
+                                            query.accept_nearby)
+                              : find_moment(files_, find_span(catalog_, query), query);
   for (const auto& damage : catalog_.damage)
     warn(damage);
+  if (moment.is_nearby)
+    warn("the backup does not have the state at that time; using a nearby moment");
   return moment;
 } catch (const backup_damaged& error) {
-  fail(error.what(), query);
+  auto failed = query;
+  if (query.time_ms) {
+    const auto times = backup_times_of(catalog_.tail.header.clock(), *query.time_ms);
+    failed.time_ms = times.empty() ? 0 : times.front();
+  }
+  fail(error.what(), failed);
 }
 
 restored_directory backup_restorer::restore(const backup_moment& moment, restore_order order) try {
@@ -32,7 +48,7 @@ restored_directory backup_restorer::restore(const backup_moment& moment, restore
     auto file = temporary_file::unnamed(std::filesystem::absolute(order.data_dir));
     try {
       std::uint64_t done = 0;
-      unpack_file(files_.target(), base->file(), [&](std::string_view bytes) {
+      files_.read_base(*base, [&](std::string_view bytes) {
         file.write(bytes);
         shown_.update("downloaded", done += bytes.size(), base->size_bytes());
       });
@@ -43,13 +59,35 @@ restored_directory backup_restorer::restore(const backup_moment& moment, restore
       continue;
     }
     order.backup = file.path();
+    check_alarms(*base, order);
     order.replay = [&](changes::replayer& store, const auto&, auto&) {
       replay(*base, moment, store);
     };
     return run_restore(order, shown_);
   }
 } catch (const backup_damaged& error) {
-  fail(error.what(), {.time_ms = moment.bases.back().first_time_ms()});
+  fail(error.what(), {.segment = moment.bases.back().first_segment()});
+}
+
+/// Lets the import pass the fence of `migrate --live`, which consists of CORRUPT alarms.
+void backup_restorer::check_alarms(const troupepb::BackupBase& base, restore_order& order) {
+  if (!etcd::is_etcd_file(order.backup))
+    return;
+  const etcd::database file{order.backup};
+  std::vector<std::uint64_t> ids;
+  for (auto records = file.pages().open(etcd::bucket::alarm); records.next();)
+    if (const auto alarm = etcd::decode_alarm(records.key());
+        alarm && alarm->type == etcd::alarm_record::corrupt)
+      ids.push_back(alarm->member.value);
+  if (!ids.empty() && !migration_markers::is_fence(ids)) {
+    const auto text = "backup file " + base.file()
+                      + " has a CORRUPT alarm: the etcd members disagreed about their data. "
+                        "'backup restore' needs --ignore-corrupt-alarm for it";
+    if (!order.import_options.ignore_corrupt_alarm)
+      throw command_failed(exit_error, text);
+    warn(text);
+  }
+  order.import_options.ignore_corrupt_alarm = true;
 }
 
 troupepb::BackupSegment backup_restorer::read_segment(const troupepb::BackupBase& base,
@@ -66,6 +104,7 @@ void backup_restorer::replay(const troupepb::BackupBase& base, const backup_mome
   progress line(it_, "revisions replayed");
   const auto first_revision = store.revision();
   auto number = base.replay_from();
+  files_.read_ahead(number, moment.end.number());
   try {
     for (; number <= moment.end.number(); ++number) {
       auto segment = read_segment(base, number);
@@ -115,9 +154,15 @@ backup_restorer::last_intact(const troupepb::BackupBase& base, std::uint64_t las
   std::optional<troupepb::SegmentHeader> intact;
   try {
     files_.check(base.file());
-    for (auto number = base.replay_from(); number <= last && number != rejected_segment_; ++number)
-      if (const auto segment = read_segment(base, number); number >= base.first_segment())
-        intact = segment.header();
+    files_.read_ahead(base.replay_from(), last);
+    for (auto number = base.replay_from(); number <= last && number != rejected_segment_;
+         ++number) {
+      const auto header = files_.read_header(number);
+      if (header.base().span() != base.span())
+        break;
+      if (number >= base.first_segment())
+        intact = header;
+    }
     return intact;
   } catch (const backup_damaged&) {
     return intact;
@@ -126,14 +171,21 @@ backup_restorer::last_intact(const troupepb::BackupBase& base, std::uint64_t las
 
 void backup_restorer::fail(const std::string& damage, const moment_query& query) {
   shown_.hide();
+  if (const auto now = read_catalog(files_); !now.spans.empty() && !catalog_.spans.empty()) {
+    const auto& oldest = now.spans.front().bases.front();
+    if (now.damage.empty() && starts_after(oldest, query)
+        && oldest.first_segment() > catalog_.spans.front().bases.front().first_segment())
+      throw backup_damaged("the moment expired while it was being read. The backup now starts with "
+                           + span_text(now, now.spans.front()));
+  }
   for (const auto& span : std::views::reverse(catalog_.spans)) {
     for (const auto& base : std::views::reverse(span.bases)) {
       if (starts_after(base, query) || (query.timeline != 0 && query.timeline < base.timeline()))
         continue;
       if (const auto end = last_intact(base, span.end.number()))
-        throw backup_damaged(
-          fmt::format("{}; the last restorable revision is {} (timeline {}, --time={})", damage,
-                      end->position().revision(), base.timeline(), time_text(end->time_ms())));
+        throw backup_damaged(fmt::format(
+          "{}; the last restorable revision is {} (timeline {}, --time={})", damage,
+          end->position().revision(), base.timeline(), catalog_.wall_text(end->time_ms())));
     }
   }
   throw backup_damaged(damage + "; there is no restorable revision before it");

@@ -21,6 +21,7 @@ public:
     return catalog_;
   }
 
+  /// Takes the time of `query` by the wall clock.
   backup_moment find(const moment_query& query);
 
   /// Sets `backup` and `replay` of `order`, and runs it. Uses the newest intact base.
@@ -32,10 +33,11 @@ public:
   }
 
   /// Throws backup_damaged with `damage` and the last revision up to `query` whose files are
-  /// intact. Reads those files.
+  /// intact. Reads those files. Says instead that the moment has expired, if it has meanwhile.
   [[noreturn]] void fail(const std::string& damage, const moment_query& query);
 
 private:
+  void check_alarms(const troupepb::BackupBase& base, restore_order& order);
   troupepb::BackupSegment read_segment(const troupepb::BackupBase& base, std::uint64_t number);
   void replay(const troupepb::BackupBase& base, const backup_moment& moment,
               changes::replayer& store);

@@ -1,9 +1,13 @@
 // `troupectl backup list`, `verify` and `restore`.
 
+#include "apps/troupectl/backup/restore_records.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
+#include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/commands/commands.hpp"
+#include "apps/troupectl/encryption/key_flags.hpp"
+#include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
 
 #include <algorithm>
@@ -17,13 +21,20 @@ const std::vector<flag> backup_read_flags{
   {"from", flag_kind::text, "", "Location of the backup: a directory or s3://BUCKET/PREFIX"},
 };
 
+const std::vector<flag> backup_verify_flags{backup_read_flags.front(), identity_flag};
+
 std::span<const flag> backup_restore_flags() {
   static const auto all = [] {
     std::vector<flag> flags{
       backup_read_flags.front(),
+      identity_flag,
+      {"accept-nearby", flag_kind::boolean, "false",
+       "With --time: restore the nearest earlier moment if the backup lacks that time"},
+      {"segment", flag_kind::count, "0",
+       "Moment to restore, as printed by the first member's restore"},
       {"kubernetes", flag_kind::boolean, "false",
-       "Bump the revision to --revision-margin past the newest recorded one, and mark it "
-       "compacted"},
+       "Bump the revision to --revision-margin past the newest recorded one and any earlier "
+       "restore, and mark it compacted"},
       {"revision", flag_kind::integer, "0", "Revision to restore (default: the newest)"},
       {"revision-margin", flag_kind::integer, "1000000000",
        "With --kubernetes: more than the number of writes that the backup may have missed"},
@@ -49,11 +60,23 @@ const std::string& backup_location(const context& it, const std::string& flag_na
   return it.flags().text(flag_name);
 }
 
+std::chrono::milliseconds period_flag(const context& it, std::string_view name) {
+  const auto& text = it.flags().text(name);
+  const auto period = parse_period(text);
+  if (!period || period->count() == 0)
+    throw command_failed(
+      exit_bad_arguments,
+      fmt::format("--{} must be a positive duration such as 30s, 6h or 7d, not {}", name,
+                  go::quote(text)));
+  return *period;
+}
+
 namespace {
 
 /// Runs `work` on the backup of --from, until a signal arrives.
 int with_backup(context& it, const std::function<void(backup_restorer&, restore_progress&)>& work) {
   restore_progress shown(it);
+  interrupt_on_hangup();
   const interrupt on_signal([&] { shown.cancel(); });
   try {
     backup_restorer from{it, shown, backup_location(it, "from")};
@@ -66,14 +89,55 @@ int with_backup(context& it, const std::function<void(backup_restorer&, restore_
   }
 }
 
-std::string span_json(const backup_span& span) {
+using pause_list = std::vector<troupepb::BackupPause>;
+
+std::string span_json(const backup_catalog& catalog, const backup_span& span,
+                      const pause_list& pauses) {
+  std::vector<std::string> objects;
+  for (const auto& pause : pauses)
+    objects.push_back(fmt::format(
+      R"({{"from_revision":{},"until_revision":{},"from_time":"{}","until_time":"{}"}})",
+      pause.from_revision(), pause.until_revision(), catalog.wall_text(pause.from_ms()),
+      catalog.wall_text(pause.until_ms())));
   const auto& first = span.bases.front();
   return fmt::format(
     R"({{"timeline":{},"cluster_id":"{:x}","first_revision":{},"last_revision":{},)"
-    R"("first_time":"{}","last_time":"{}","bases":{}}})",
+    R"("first_time":"{}","last_time":"{}","bases":{},"pauses":[{}]}})",
     span.timeline(), span.end.position().cluster_id(), first.first_revision(),
-    span.end.position().revision(), time_text(first.first_time_ms()), time_text(span.end.time_ms()),
-    span.bases.size());
+    span.end.position().revision(), catalog.wall_text(first.first_time_ms()),
+    catalog.wall_text(span.end.time_ms()), span.bases.size(), fmt::join(objects, ","));
+}
+
+std::string span_lines(const backup_catalog& catalog, const backup_span& span,
+                       const pause_list& pauses) {
+  auto text = fmt::format("{}, cluster {:x}, {}", span_text(catalog, span),
+                          span.end.position().cluster_id(), count_text(span.bases.size(), "base"));
+  for (const auto& pause : pauses)
+    text += fmt::format("\n  pause: revisions {} to {}, {} to {}", pause.from_revision(),
+                        pause.until_revision(), catalog.wall_text(pause.from_ms()),
+                        catalog.wall_text(pause.until_ms()));
+  return text;
+}
+
+void list_spans(context& it, backup_restorer& from, bool json) {
+  const auto& catalog = from.catalog();
+  auto damage = catalog.damage;
+  pause_list pauses;
+  try {
+    pauses = read_pauses(from.files(), catalog);
+  } catch (const backup_damaged& error) {
+    damage.emplace_back(error.what());
+  }
+  for (const auto& span : catalog.spans) {
+    auto own = pauses;
+    std::erase_if(own, [&](const auto& pause) {
+      return pause.first_segment() < span.bases.front().first_segment()
+             || pause.first_segment() > span.end.number();
+    });
+    it.out << (json ? span_json(catalog, span, own) : span_lines(catalog, span, own)) << '\n';
+  }
+  if (!damage.empty())
+    from.fail(damage.front(), {});
 }
 
 /// Restores one base with the changes up to the next one.
@@ -116,7 +180,9 @@ void verify_backup(context& it, backup_restorer& from, const restore_progress& s
       checked.insert(base.file());
       check([&] { verify_base(it, from, shown, span, index); },
             [&] {
-              return read_tail(files).header.oldest_base().first_segment() <= base.first_segment();
+              const auto now = read_catalog(files);
+              return now.spans.empty() || !now.damage.empty()
+                     || now.spans.front().bases.front().first_segment() <= base.first_segment();
             });
     }
   }
@@ -137,6 +203,10 @@ moment_query restore_query_of(const flag_values& flags) {
   };
   refuse_if(flags.given("revision") && flags.given("time"),
             "set only one of --revision and --time");
+  refuse_if(flags.given("segment") && (flags.given("revision") || flags.given("time")),
+            "--segment cannot be used with --revision or --time");
+  refuse_if(flags.boolean("accept-nearby") && !flags.given("time"),
+            "--accept-nearby requires --time");
   refuse_if(flags.boolean("kubernetes") && flags.given("bump-revision"),
             "set only one of --kubernetes and --bump-revision");
   refuse_if(flags.given("revision-margin") && !flags.boolean("kubernetes"),
@@ -144,7 +214,10 @@ moment_query restore_query_of(const flag_values& flags) {
   const auto margin = flags.integer("revision-margin");
   refuse_if(margin < 1 || margin > std::int64_t{1} << 60,
             "--revision-margin must be between 1 and 2^60");
-  moment_query query{.timeline = flags.count("timeline")};
+  moment_query query{.timeline = flags.count("timeline"),
+                     .accept_nearby = flags.boolean("accept-nearby")};
+  if (flags.given("segment"))
+    query.segment = flags.count("segment");
   if (flags.given("revision"))
     query.revision = flags.integer("revision");
   if (flags.given("time"))
@@ -152,14 +225,23 @@ moment_query restore_query_of(const flag_values& flags) {
   return query;
 }
 
-void bump_for_kubernetes(context& it, std::int64_t newest, const backup_moment& moment,
-                         backup::restore_rules& rules) {
+void bump_for_kubernetes(context& it, backup_restorer& from, const backup_moment& moment,
+                         restore_order& order) {
   const auto margin = it.flags().integer("revision-margin");
-  rules.bump_revision = newest - moment.revision + margin;
-  rules.mark_compacted = true;
-  it.out << fmt::format("Bumping to revision {}, {} past the newest recorded revision {}, and "
-                        "marking it compacted\n",
-                        newest + margin, margin, newest);
+  const auto recorded = from.catalog().tail.header.highest_revision();
+  const auto earlier = read_raised_revision(from.files(), moment, order);
+  const auto newest = std::max(recorded, earlier.revision);
+  if (newest > INT64_MAX - margin)
+    throw command_failed(exit_error, fmt::format("cannot raise the revision past {}", newest));
+  const bool joins = earlier.by_other_members && earlier.revision - moment.revision >= margin;
+  const auto revision = joins ? earlier.revision : newest + margin;
+  order.rules.bump_revision = revision - moment.revision;
+  order.rules.mark_compacted = true;
+  const auto* origin =
+    newest == recorded ? "the newest recorded revision" : "an earlier restore's revision";
+  it.out << fmt::format("Bumping to revision {}, {}, and marking it compacted\n", revision,
+                        joins ? std::string{"as for the other members"}
+                              : fmt::format("{} past {} {}", margin, origin, newest));
 }
 
 /// Returns flags that select the same state later, when the backup has grown.
@@ -167,20 +249,41 @@ std::string repeatable_flags(const backup_moment& moment, const backup::restore_
   auto text =
     moment.by_revision && moment.revision < moment.end.position().revision()
       ? fmt::format("--timeline={} --revision={}", moment.end.base().timeline(), moment.revision)
-      : "--time=" + time_text(moment.end.time_ms());
+      : fmt::format("--segment={}", moment.end.number());
   if (rules.mark_compacted)
     text += fmt::format(" --bump-revision={} --mark-compacted", rules.bump_revision);
   return text;
 }
 
-/// Lets `backup run` tell the restored cluster from an unrelated one.
-void mark_restored(context& it, backup_files& files, std::uint64_t cluster) try {
-  const auto name = backup_files::restore_marker(cluster);
-  files.target().overwrite(name, pack_bytes(name, {}));
-} catch (const target_error& error) {
-  it.err << fmt::format("Warning: {}. The restore is complete, but to continue this backup, "
-                        "'backup run' needs --accept-cluster={:x}\n",
-                        it.for_err(error.what()), cluster);
+/// The restore is complete, so a failure is only a warning.
+void record_restore(context& it, backup_files& files, const backup_moment& moment,
+                    const restore_order& order, const restored_directory& made) {
+  const auto record = [&](const std::function<void()>& write, const std::string& consequence) {
+    try {
+      write();
+    } catch (const command_failed& error) {
+      it.err << fmt::format("Warning: {}. The restore is complete, but {}\n",
+                            it.for_err(error.what()), consequence);
+    }
+  };
+  if (order.rules.mark_compacted)
+    record([&] { write_raised_revision(files, moment, order); },
+           fmt::format("its revision is not recorded: a later restore for Kubernetes must start "
+                       "well above {}, with a larger --revision-margin",
+                       made.state.revision));
+  const auto cluster = made.identity.cluster.value;
+  record([&] { write_restore_marker(files, cluster); },
+         fmt::format("to continue this backup, 'backup run' needs --accept-cluster={:x}", cluster));
+}
+
+void warn_of_earlier_timelines(context& it, const backup_catalog& catalog, std::uint64_t timeline) {
+  if (catalog.spans.front().timeline() == timeline)
+    return;
+  it.err
+    << "Warning: this passes over an earlier history of the cluster, which --timeline selects:\n";
+  for (const auto& span : catalog.spans)
+    if (span.timeline() != timeline)
+      it.err << "  " << span_text(catalog, span) << '\n';
 }
 
 void restore_member(context& it, backup_restorer& from, const moment_query& query,
@@ -188,15 +291,14 @@ void restore_member(context& it, backup_restorer& from, const moment_query& quer
   if (query.time_ms)
     it.out << "Understood --time as " << time_text(*query.time_ms) << '\n';
   const auto moment = from.find(query);
-  it.out << "Restoring revision " << moment.revision << " of timeline "
-         << moment.end.base().timeline();
-  if (!moment.by_revision)
-    it.out << ", which has every write up to " << time_text(moment.end.complete_until_ms());
-  it.out << '\n';
+  it.out << "Restoring " << moment_text(from.catalog(), moment) << '\n' << std::flush;
+  if (!query.revision && !query.time_ms && !query.segment && query.timeline == 0)
+    warn_of_earlier_timelines(it, from.catalog(), moment.end.base().timeline());
   if (it.flags().boolean("kubernetes"))
-    bump_for_kubernetes(it, from.catalog().tail.header.highest_revision(), moment, order.rules);
+    bump_for_kubernetes(it, from, moment, order);
   it.out.flush();
   auto made = from.restore(moment, order);
+  record_restore(it, from.files(), moment, order, made);
   it.out << "Restored to " << it.for_out(order.data_dir) << '\n';
   made.imported.reset(); // it describes only the base
   print_restored(it, made);
@@ -206,23 +308,14 @@ void restore_member(context& it, backup_restorer& from, const moment_query& quer
     it.err << "Warning: the cluster had no change feed, so users and roles are those of revision "
            << made.from.revision << ", and etcd's v2 keys are missing\n";
   warn_of_single_member(it, order, made);
-  mark_restored(it, from.files(), made.identity.cluster.value);
 }
 
 } // namespace
 
 int backup_list(context& it) {
   const bool json = it.json_lines();
-  return with_backup(it, [&](backup_restorer& from, restore_progress&) {
-    for (const auto& span : from.catalog().spans)
-      it.out << (json ? span_json(span)
-                      : fmt::format("{}, cluster {:x}, {}", span_text(span),
-                                    span.end.position().cluster_id(),
-                                    count_text(span.bases.size(), "base")))
-             << '\n';
-    if (!from.catalog().damage.empty())
-      from.fail(from.catalog().damage.front(), {});
-  });
+  return with_backup(it,
+                     [&](backup_restorer& from, restore_progress&) { list_spans(it, from, json); });
 }
 
 int backup_verify(context& it) {

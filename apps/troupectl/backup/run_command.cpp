@@ -2,23 +2,24 @@
 
 #include "actors/api/metrics/family_writer.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
+#include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/backup/backup_recorder.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/commands/added.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/target/s3_target.hpp"
 
 #include <csignal>
-#include <fmt/format.h>
 #include <prometheus/exposer.h>
 
 namespace troupe::ctl {
 
 const std::vector<flag> backup_run_flags{
   {"accept-cluster", flag_kind::text, "",
-   "Hexadecimal ID of another cluster that may continue the backup on a new timeline"},
+   "Another cluster that may continue the backup on a new timeline, as the refusal names it"},
   {"base-interval", flag_kind::text, "6h", "Time between full copies of the store"},
+  encrypt_to_flag,
   {"interval", flag_kind::text, "1s", "Time between writes of changes"},
   {"keep", flag_kind::text, "7d", "How long a moment stays restorable"},
   {"listen-metrics", flag_kind::text, "", "Address for /metrics over HTTP, as [HOST]:PORT"},
@@ -27,51 +28,48 @@ const std::vector<flag> backup_run_flags{
 
 namespace {
 
-/// Computes the age at each scrape, so it also grows while the recorder is blocked.
+/// Computes the ages at each scrape, so they also grow while the recorder is blocked.
 class recorder_metrics final : public prometheus::Collectable {
 public:
+  explicit recorder_metrics(std::chrono::milliseconds base_interval)
+      : base_interval_(base_interval) {}
+
   std::vector<prometheus::MetricFamily> Collect() const override {
-    const std::int64_t until_ms = status.complete_until_ms;
-    const auto age_ms = wall_clock_ms() - (until_ms != 0 ? until_ms : started_ms_);
+    const auto seconds_since = [](std::int64_t time_ms) {
+      return static_cast<double>(uptime_ms() - time_ms) / 1000;
+    };
     metrics::family_writer out;
     out.gauge("troupe_backup_age_seconds", "Time since the backup last had every write.",
-              static_cast<double>(age_ms) / 1000);
+              seconds_since(status.complete_until_ms));
+    out.gauge("troupe_backup_base_age_seconds", "Time since the newest base was stored.",
+              seconds_since(status.base_stored_ms));
+    out.gauge("troupe_backup_base_interval_seconds", "The value of --base-interval.",
+              base_interval_.count());
+    out.gauge("troupe_backup_expiry_failing", "1 if the last removal of expired files failed.",
+              status.expiry_failing ? 1 : 0);
     out.gauge("troupe_backup_revision", "The last revision in the backup.",
               static_cast<double>(status.revision));
     out.counter("troupe_backup_gaps_total", "Gaps that required a new base.", status.gaps);
     out.counter("troupe_backup_failures_total", "Failed attempts to read or store data.",
-                status.failures);
+                status.failures + s3_retried_attempts());
+    out.counter("troupe_backup_clock_steps_total", "Steps of the wall clock.", status.clock_steps);
     return out.take();
   }
 
   recorder_status status;
 
 private:
-  const std::int64_t started_ms_ = wall_clock_ms();
+  const std::chrono::duration<double> base_interval_;
 };
-
-std::chrono::milliseconds period_flag(const context& it, std::string_view name) {
-  const auto& text = it.flags().text(name);
-  const auto period = parse_period(text);
-  if (!period || period->count() == 0)
-    throw command_failed(
-      exit_bad_arguments,
-      fmt::format("--{} must be a positive duration such as 30s, 6h or 7d, not {}", name,
-                  go::quote(text)));
-  return *period;
-}
 
 recorder_settings recorder_settings_of(const context& it) {
   recorder_settings settings{backup_location(it, "to"), period_flag(it, "interval"),
-                             period_flag(it, "base-interval"), period_flag(it, "keep")};
+                             period_flag(it, "base-interval"), period_flag(it, "keep"),
+                             keyring_of(it.flags())};
   if (settings.interval > std::chrono::hours{1})
     throw command_failed(exit_bad_arguments, "--interval must be at most 1h");
-  if (it.flags().given("accept-cluster")) {
-    const auto id = go::parse_uint(it.flags().text("accept-cluster"), 16);
-    if (!id.problem.empty())
-      throw command_failed(exit_bad_arguments, "--accept-cluster must be a hexadecimal cluster ID");
-    settings.accepted_cluster = id.value;
-  }
+  if (it.flags().given("accept-cluster"))
+    settings.accepted = parse_accepted_cluster(it.flags().text("accept-cluster"));
   return settings;
 }
 
@@ -87,16 +85,6 @@ std::unique_ptr<prometheus::Exposer> listen_for_scrapes(const std::string& text)
   }
 }
 
-/// Gives the recorder a moment to store the writes that preceded a signal.
-void wait_for_last_segment(const recorder_status& status) {
-  using namespace std::chrono_literals;
-  const auto signaled_ms = wall_clock_ms();
-  const auto deadline = std::chrono::steady_clock::now() + 3s;
-  while (status.complete_until_ms != 0 && status.complete_until_ms <= signaled_ms
-         && std::chrono::steady_clock::now() < deadline)
-    std::this_thread::sleep_for(10ms);
-}
-
 } // namespace
 
 int backup_run(context& it) {
@@ -105,18 +93,26 @@ int backup_run(context& it) {
   // May prompt for a password. Afterwards other threads can call it.
   it.connection();
   std::signal(SIGPIPE, SIG_IGN);
+  std::stop_source finish;
   std::stop_source stop;
-  const auto exported = std::make_shared<recorder_metrics>();
+  interrupt_on_hangup();
   const interrupt on_signal([&] {
-    wait_for_last_segment(exported->status);
+    finish.request_stop();
+    sleep_until(std::chrono::steady_clock::now() + std::chrono::seconds{3}, stop.get_token());
     stop.request_stop();
   });
+  const auto exported = std::make_shared<recorder_metrics>(settings.base_interval);
   std::unique_ptr<prometheus::Exposer> listener;
   if (const auto& address = it.flags().text("listen-metrics"); !address.empty()) {
     listener = listen_for_scrapes(address);
     listener->RegisterCollectable(exported);
   }
-  record_backup(it, settings, exported->status, stop.get_token());
+  const bool complete =
+    record_backup(it, settings, exported->status, finish.get_token(), stop.get_token());
+  stop.request_stop();
+  if (!complete)
+    throw command_failed(
+      exit_error, "stopped before the last writes were stored; the next run resumes with them");
   return exit_success;
 }
 

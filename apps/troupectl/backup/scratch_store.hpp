@@ -4,6 +4,8 @@
 #include "apps/troupectl/backup/backup_restorer.hpp"
 #include "apps/troupectl/commands/range_pages.hpp"
 
+#include <csignal>
+
 namespace troupe {
 class stopped_store;
 } // namespace troupe
@@ -25,6 +27,16 @@ public:
   void check_keys(const restore_progress& shown) const;
 
 private:
+  /// Ignores SIGPIPE while it lives, so that a closed pipe does not leave the directory behind.
+  struct pipe_guard {
+    decltype(SIG_DFL) previous = std::signal(SIGPIPE, SIG_IGN);
+
+    ~pipe_guard() {
+      std::signal(SIGPIPE, previous);
+    }
+  };
+
+  pipe_guard pipe_guard_;
   temporary_directory directory_;
   std::unique_ptr<stopped_store> restored_;
 };

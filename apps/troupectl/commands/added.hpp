@@ -50,14 +50,21 @@ extern const std::vector<flag> migrate_flags;
 int backup_run(context& it);
 extern const std::vector<flag> backup_run_flags;
 
+// backup/prune_command.cpp
+int backup_prune(context& it);
+extern const std::vector<flag> backup_prune_flags;
+
 // backup/read_commands.cpp
 int backup_list(context& it);
 int backup_verify(context& it);
 int backup_restore(context& it);
 extern const std::vector<flag> backup_read_flags;
+extern const std::vector<flag> backup_verify_flags;
 /// A function, because it extends a table of another translation unit.
 std::span<const flag> backup_restore_flags();
 /// Returns the value of --to or --from, and refuses arguments. @throws command_failed
 const std::string& backup_location(const context& it, const std::string& flag_name);
+/// Returns the value of a flag such as --keep=7d. @throws command_failed
+std::chrono::milliseconds period_flag(const context& it, std::string_view name);
 
 } // namespace troupe::ctl

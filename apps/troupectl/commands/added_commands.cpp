@@ -63,11 +63,11 @@ std::span<const command> added_commands() {
      "revision defaults to the latest. The exit status is 0 if no key differs, 1 if any key\n"
      "differs, and 2 on an error.",
      "", true, 2},
-    {"undo", "[options] <key>", "Returns keys to their state at an earlier revision or time", undo,
-     undo_flags,
+    {"undo", "[options] <key or prefixes>",
+     "Returns keys to their state at an earlier revision or time", undo, undo_flags,
      "undo greeting --to-revision=100\n"
      "undo /services/ --prefix --to-revision=100 --dry-run\n"
-     "undo /services/ --prefix --from=/var/backups/troupe --to-time='10m ago'",
+     "undo /services/ /config/ --prefix --from=/var/backups/troupe --to-time='10m ago'",
      "Previews the changes, asks for confirmation, and prints the command that reverts them.\n"
      "Newer keys are deleted. Locks and the keys of ended leases are skipped. So is a key that\n"
      "changes after the preview, and the exit status is then 1. An undo that needs several\n"
@@ -102,13 +102,18 @@ std::span<const command> added_commands() {
      "Runs until it is interrupted, and resumes an existing backup. With authentication, it needs\n"
      "the root role. S3 is configured by the AWS_* variables. A base passes through $TMPDIR, or\n"
      "/var/tmp. From etcd, users and roles are stored only with each base, and v2 keys never."},
-    {"backup list", "--from <location>", "Lists the restorable spans of a backup", backup_list,
-     backup_read_flags,
+    {"backup list", "--from <location>", "Lists the restorable spans of a backup, and their pauses",
+     backup_list, backup_read_flags,
      "backup list --from=/var/backups/troupe\n"
      "backup list --from=s3://backups/prod -o json",
      "Reads only a few files; 'backup verify' reads all."},
+    {"backup prune", "--from <location> --keep <duration> [options]",
+     "Removes the expired files of a backup", backup_prune, backup_prune_flags,
+     "backup prune --from=/var/backups/troupe --keep=2d --dry-run",
+     "'backup run' does this by itself. The newest base and its changes are always kept. Needs no\n"
+     "cluster, private key or free space, and is safe while the backup runs."},
     {"backup verify", "--from <location>",
-     "Checks a backup by restoring it to a temporary directory", backup_verify, backup_read_flags,
+     "Checks a backup by restoring it to a temporary directory", backup_verify, backup_verify_flags,
      "backup verify --from=/var/backups/troupe",
      "Restores each base with its changes in $TMPDIR, or /var/tmp, and compares the keys with the\n"
      "hashes that were recorded from the cluster."},

@@ -9,6 +9,9 @@
 #include <filesystem>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <tuple>
+#include <unistd.h>
+#include <utility>
 
 namespace troupe::ctl {
 
@@ -81,15 +84,34 @@ void remove_abandoned_files(const fs::path& root) {
       ::unlink((root / entry.name).c_str());
 }
 
+/// For root: returns the status of a folder of another user who owns the backup, and must be able
+/// to read what root adds. `root` may be a shared mount point, so its first folder decides.
+std::optional<struct stat> other_owner(const fs::path& root) {
+  if (::geteuid() != 0)
+    return std::nullopt;
+  auto entries = entries_of(root);
+  std::ranges::sort(entries, {}, &target_entry::name);
+  const auto folder = std::ranges::find_if(entries, [](const target_entry& entry) {
+    return entry.name.ends_with('/') && !entry.name.starts_with('.');
+  });
+  struct stat status{};
+  if (::stat((folder == entries.end() ? root : root / folder->name).c_str(), &status) < 0
+      || status.st_uid == 0)
+    return std::nullopt;
+  return status;
+}
+
 class directory_writer final : public target_writer {
 public:
   directory_writer(const fs::path& root, const std::string& name)
-      : path_(root / name), partial_((root / (partial_prefix + "XXXXXX")).string()),
+      : root_(root), name_(name), path_(root / name), owner_(other_owner(root)),
+        partial_((root / (partial_prefix + "XXXXXX")).string()),
         file_(::mkostemp(partial_.data(), O_CLOEXEC)) {
     if (file_.descriptor < 0)
       fail_path("create a file in", root);
     // On a file system without locks, no partial file counts as abandoned.
     ::flock(file_.descriptor, LOCK_EX);
+    give_to_owner(file_);
   }
 
   ~directory_writer() override {
@@ -122,9 +144,27 @@ private:
     if (::fsync(file_.descriptor) < 0 || ::access(partial_.c_str(), F_OK) < 0)
       fail_path("write", path_);
     make_directories(path_.parent_path());
+    if (!owner_)
+      return;
+    // The owner can plant symbolic links, so none is followed.
+    auto folder = std::make_unique<open_file>(root_);
+    for (const auto& part : name_.parent_path()) {
+      folder = std::make_unique<open_file>(::openat(
+        folder->descriptor, part.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+      give_to_owner(*folder);
+    }
   }
 
+  /// Ignores a failure: some file systems have no owners, and NFS may deny root.
+  void give_to_owner(const open_file& file) const {
+    if (owner_)
+      std::ignore = ::fchown(file.descriptor, owner_->st_uid, owner_->st_gid);
+  }
+
+  fs::path root_;
+  fs::path name_;
   fs::path path_;
+  std::optional<struct stat> owner_;
   std::string partial_;
   open_file file_;
 };
@@ -156,6 +196,7 @@ public:
     struct stat status{};
     if (file.descriptor < 0 || ::fstat(file.descriptor, &status) < 0)
       fail_path("read", path);
+    has_root_ = true;
     const auto size = static_cast<std::uint64_t>(status.st_size);
     std::string bytes(std::min<std::uint64_t>(max_bytes, size - std::min(size, offset)), '\0');
     for (std::size_t done = 0; done < bytes.size();) {
@@ -188,11 +229,11 @@ public:
 
 private:
   void make_root() {
-    if (!has_root_) {
+    if (!has_root_)
       make_directories(root_);
+    has_root_ = true;
+    if (!std::exchange(has_written_, true))
       remove_abandoned_files(root_);
-      has_root_ = true;
-    }
   }
 
   void check_root() const {
@@ -202,12 +243,23 @@ private:
 
   fs::path root_;
   bool has_root_ = false;
+  bool has_written_ = false;
 };
 
 } // namespace
 
+std::string expand_home(const std::string& path) {
+  if (!path.starts_with('~'))
+    return path;
+  const char* home = std::getenv("HOME");
+  if (home == nullptr || *home == '\0' || (path.size() > 1 && path[1] != '/'))
+    throw command_failed(exit_bad_arguments,
+                         "cannot expand the ~ in " + path + "; use an absolute path");
+  return home + path.substr(1);
+}
+
 std::unique_ptr<backup_target> open_directory_target(const std::string& path) {
-  return std::make_unique<directory_target>(path);
+  return std::make_unique<directory_target>(expand_home(path));
 }
 
 } // namespace troupe::ctl

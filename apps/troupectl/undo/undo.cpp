@@ -1,9 +1,11 @@
 #include "actors/api/edge/status_table.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/changes/change_source.hpp"
 #include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
+#include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
@@ -12,19 +14,28 @@
 #include "apps/troupectl/undo/undo_plan.hpp"
 #include "apps/troupectl/undo/undo_writer.hpp"
 
+#include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <set>
 
 namespace troupe::ctl {
 
 const std::vector<flag> undo_flags{
-  {"prefix", flag_kind::boolean, "false", "Undo all keys that start with the given key"},
+  {"prefix", flag_kind::boolean, "false", "Undo all keys that start with one of the arguments"},
+  {"exact", flag_kind::list, "",
+   "Single keys to undo before the arguments, separated by commas; can be repeated"},
   {"to-revision", flag_kind::integer, "0", "Revision whose state the keys return to"},
   {"to-time", flag_kind::text, "",
    "With --from, the time to return to: '10m ago', RFC 3339 or local time"},
   {"from", flag_kind::text, "",
    "Continuous backup to read instead of the history: a directory or s3://BUCKET/PREFIX"},
   {"timeline", flag_kind::count, "0", "With --from, the timeline to read; see 'backup list'"},
+  {"accept-nearby", flag_kind::boolean, "false",
+   "With --to-time, use the nearest earlier moment if the backup lacks that time"},
+  {"accept-cluster", flag_kind::text, "",
+   "With --from, the hexadecimal ID of another cluster whose backup may be used"},
+  identity_flag,
   {"include-leased", flag_kind::boolean, "false",
    "Also change or delete the keys that have been attached to a lease since then"},
   {"dry-run", flag_kind::boolean, "false", "Print the preview and write nothing"},
@@ -45,25 +56,75 @@ void check_undo_arguments(const context& it) {
   require(flags.integer("max-txn-ops") > 0, "--max-txn-ops must be positive");
   if (flags.given("resume")) {
     it.refuse_surplus(0, "--resume takes the keys from the plan");
-    for (const std::string name :
-         {"prefix", "to-revision", "to-time", "from", "timeline", "include-leased"})
+    for (const std::string name : {"prefix", "exact", "to-revision", "to-time", "from", "timeline",
+                                   "include-leased", "accept-nearby", "accept-cluster", "identity"})
       require(!flags.given(name), "--" + name + " cannot be used with --resume");
     return;
   }
-  require(it.arguments.size() == 1 && (flags.boolean("prefix") || !it.arguments[0].empty()),
-          "undo needs one key, or a prefix with --prefix");
+  const auto& keys = it.arguments;
+  require(flags.boolean("prefix") ? !keys.empty()
+          : keys.empty()          ? !flags.list("exact").empty()
+                                  : keys.size() == 1 && !keys[0].empty(),
+          "undo needs one key, or prefixes with --prefix; --exact adds more keys");
   require(flags.given("to-revision") != flags.given("to-time"),
           "undo needs either --to-revision, or --to-time with --from");
   require(flags.given("to-time") || flags.integer("to-revision") > 0,
           "--to-revision must be positive");
   require(flags.given("from") || (!flags.given("to-time") && !flags.given("timeline")),
           "--to-time and --timeline need --from: only a backup records times and timelines");
+  require(flags.given("from") || (!flags.given("accept-cluster") && !flags.given("identity")),
+          "--accept-cluster and --identity need --from");
+  require(flags.given("to-time") || !flags.boolean("accept-nearby"),
+          "--accept-nearby needs --to-time");
 }
 
-/// Quotes a key as the last argument of a printed command.
-std::string key_argument(const std::string& key) {
-  return (key.starts_with('-') ? "-- " : "")
-         + (is_safe(key) ? shell_word(key) : "$'" + go::escaped_hex(key) + "'");
+/// Returns the ranges of --exact and the arguments in that order, without those that lie in
+/// another.
+std::vector<paged_range> undo_ranges(const context& it) {
+  const bool prefix = it.flags().boolean("prefix");
+  const auto in_prefix = [&](const std::string& key, std::size_t max_prefix_bytes) {
+    return prefix && std::ranges::any_of(it.arguments, [&](const std::string& other) {
+             return other.size() < max_prefix_bytes && key.starts_with(other);
+           });
+  };
+  std::vector<paged_range> ranges;
+  std::set<std::pair<std::string, std::string>> seen;
+  const auto add = [&](const paged_range& range) {
+    if (seen.emplace(range.key, range.end).second)
+      ranges.push_back(range);
+  };
+  for (const auto& key : it.flags().list("exact"))
+    if (!in_prefix(key, SIZE_MAX))
+      add({key, ""});
+  for (const auto& key : it.arguments)
+    if (!in_prefix(key, key.size()))
+      add(prefix ? range_of_prefix(key) : paged_range{key, ""});
+  return ranges;
+}
+
+/// Returns the flags and arguments that select the same keys in a printed command.
+std::string selection_arguments(const context& it) {
+  const auto quoted = [](const std::string& key) {
+    return is_safe(key) ? shell_word(key) : "$'" + go::escaped_hex(key) + "'";
+  };
+  std::string text = it.flags().boolean("prefix") ? " --prefix" : "";
+  for (const auto& key : it.flags().list("exact"))
+    text += " --exact=" + quoted(key);
+  if (std::ranges::any_of(it.arguments, [](const auto& key) { return key.starts_with('-'); }))
+    text += " --";
+  for (const auto& key : it.arguments)
+    text += " " + quoted(key);
+  return text;
+}
+
+/// Returns true if the cluster's history does not contain `position`. A user who may not read the
+/// change feed cannot tell.
+bool has_diverged(context& it, const troupepb::Position& position) try {
+  return open_change_source(it)->read(position, 0).outcome() == troupepb::ChangesResponse::DIVERGED;
+} catch (const call_failed& error) {
+  if (error.status != status_permission_denied)
+    throw;
+  return false;
 }
 
 std::string key_count_text(std::int64_t count) {
@@ -75,6 +136,7 @@ class undo_run {
 public:
   explicit undo_run(context& it)
       : it_(it), json_(it.json_lines()), resumed_(it.flags().given("resume")),
+        ranges_(undo_ranges(it)),
         plan_(resumed_ ? undo_plan{it.flags().text("resume")} : undo_plan{}),
         writer_(it.client(), std::bind_front(&undo_run::report_skip, this)), progress_(it, "keys") {
   }
@@ -109,29 +171,43 @@ private:
 
   pb::ResponseHeader current_header() {
     pb::RangeRequest request;
-    request.set_key(range().key);
+    request.set_key(ranges_.front().key);
     request.set_count_only(true);
     return it_.client().call(request).header();
   }
 
-  paged_range range() const {
-    const auto& key = it_.arguments[0];
-    return it_.flags().boolean("prefix") ? range_of_prefix(key) : paged_range{key};
+  /// A dry run writes nothing, so it only warns.
+  void check_history(const backup_moment& moment) {
+    const auto& position = moment.end.position();
+    const auto id = go::hex(position.cluster_id());
+    const auto accepted = go::parse_uint(it_.flags().text("accept-cluster"), 16);
+    if (accepted.problem.empty() && accepted.value == position.cluster_id())
+      return;
+    const auto now = current_header();
+    const bool same_id = now.cluster_id() == position.cluster_id();
+    if (same_id && now.revision() >= moment.revision && !has_diverged(it_, position))
+      return;
+    const auto text = "that revision is from another cluster (" + id
+                      + ") than the one at the endpoints (" + go::hex(now.cluster_id())
+                      + (same_id ? ", bootstrapped again or restored" : "")
+                      + "); to write its keys, add --accept-cluster=" + id;
+    if (!it_.flags().boolean("dry-run"))
+      throw command_failed(exit_error, text);
+    it_.err << "Warning: " << text << '\n';
   }
 
   backup_moment find_in_backup(backup_restorer& from) {
-    moment_query query{.timeline = it_.flags().count("timeline")};
+    moment_query query{.timeline = it_.flags().count("timeline"),
+                       .accept_nearby = it_.flags().boolean("accept-nearby")};
     if (it_.flags().given("to-time"))
       query.time_ms = parse_time(it_.flags().text("to-time"), wall_clock_ms());
     else
       query.revision = it_.flags().integer("to-revision");
+    if (query.time_ms)
+      it_.err << "Understood --to-time as " << time_text(*query.time_ms) << ".\n";
     auto moment = from.find(query);
-    it_.err << "Reading revision " << moment.revision << " from the backup"
-            << (query.time_ms ? ", the last one stored by " + time_text(*query.time_ms) : "")
-            << ".\n";
-    if (const auto id = moment.end.position().cluster_id(); id != current_header().cluster_id())
-      it_.err << "Warning: that revision is from another cluster, with the ID " << go::hex(id)
-              << '\n';
+    it_.err << "Reading " << moment_text(from.catalog(), moment) << ".\n";
+    check_history(moment);
     return moment;
   }
 
@@ -148,12 +224,14 @@ private:
       backup_restorer from{it_, shown, it_.flags().text("from")};
       const scratch_store store{from, find_in_backup(from)};
       shown.hide();
-      const auto pages = store.pages(range());
-      const auto next_page = [&](pb::RangeResponse& page) {
-        shown.check_canceled();
-        return pages(page);
-      };
-      plan_difference(next_page, reader);
+      for (const auto& range : ranges_) {
+        const auto pages = store.pages(range);
+        const auto next_page = [&](pb::RangeResponse& page) {
+          shown.check_canceled();
+          return pages(page);
+        };
+        plan_difference(range, next_page, reader);
+      }
     } catch (...) {
       if (shown.canceled())
         throw command_failed(exit_interrupted, "interrupted; nothing was written");
@@ -163,21 +241,22 @@ private:
 
   void plan_from_history() {
     client reader{bounded(it_.connection())};
-    auto earlier = range();
-    earlier.revision = it_.flags().integer("to-revision");
-    range_pages history{reader, earlier};
+    const auto revision = it_.flags().integer("to-revision");
     try {
-      plan_difference(std::bind_front(&range_pages::next, &history), reader);
+      for (const auto& range : ranges_) {
+        range_pages history{reader, {range.key, range.end, revision}};
+        plan_difference(range, std::bind_front(&range_pages::next, &history), reader);
+      }
     } catch (const call_failed& error) {
       if (error.message != status_of(errc::compacted).text)
         throw;
-      throw command_failed(exit_error, "revision " + std::to_string(earlier.revision)
+      throw command_failed(exit_error, "revision " + std::to_string(revision)
                                          + " is compacted; read it from a backup with --from");
     }
   }
 
-  void plan_difference(const page_source& earlier, client& reader) {
-    range_pages current{reader, range()};
+  void plan_difference(const paged_range& range, const page_source& earlier, client& reader) {
+    range_pages current{reader, range};
     std::int64_t compared = 0;
     const auto next_page = [&](pb::RangeResponse& page) {
       const bool more = current.next(page);
@@ -236,8 +315,7 @@ private:
     const auto now = current_header();
     plan_.header = {now.cluster_id(), "--to-revision=" + std::to_string(now.revision())
                                         + (attaches_leases_ ? " --include-leased" : "")
-                                        + (it_.flags().boolean("prefix") ? " --prefix " : " ")
-                                        + key_argument(it_.arguments[0])};
+                                        + selection_arguments(it_)};
     if (transaction_count_ > 1)
       plan_.save();
   }
@@ -298,6 +376,7 @@ private:
   context& it_;
   bool json_;
   bool resumed_;
+  std::vector<paged_range> ranges_;
   undo_plan plan_;
   undo_writer writer_;
   progress progress_;
@@ -311,8 +390,10 @@ private:
 
 int undo(context& it) {
   check_undo_arguments(it);
-  if (it.flags().given("from"))
+  if (it.flags().given("from")) {
+    interrupt_on_hangup();
     keep_signals();
+  }
   try {
     return undo_run{it}.run();
   } catch (const std::system_error& error) {

@@ -1,52 +1,17 @@
+#include "apps/troupectl/backup/backup_clock.hpp"
 #include "apps/troupectl/backup/backup_moment.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
+#include "apps/troupectl/migrate/markers.hpp"
 #include "storage/backup/sha256.hpp"
 
 #include <cstdlib>
-#include <ctime>
 #include <fstream>
 #include <gtest/gtest.h>
 
 namespace troupe::ctl {
 
 namespace {
-
-class backup_time : public testing::Test {
-protected:
-  backup_time() {
-    ::setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
-    ::tzset();
-  }
-
-  ~backup_time() override {
-    ::unsetenv("TZ");
-    ::tzset();
-  }
-
-  /// Parses `text` on 2026-03-01 at 13:00 local time.
-  static std::string understood(const std::string& text) {
-    return time_text(parse_time(text, 1'772'366'400'000));
-  }
-};
-
-TEST_F(backup_time, parses_relative_local_and_rfc_3339_times) {
-  EXPECT_EQ(understood("10m ago"), "2026-03-01T12:50:00.000+01:00");
-  EXPECT_EQ(understood("1 day 1.5 hours ago"), "2026-02-28T11:30:00.000+01:00");
-  EXPECT_EQ(understood("9:05"), "2026-03-01T09:05:00.000+01:00");
-  EXPECT_EQ(understood("yesterday 23:59:58"), "2026-02-28T23:59:58.000+01:00");
-  EXPECT_EQ(understood("2026-07-01 14:05"), "2026-07-01T14:05:00.000+02:00");
-  EXPECT_EQ(understood("2026-07-01 14:05 UTC"), "2026-07-01T16:05:00.000+02:00");
-  EXPECT_EQ(understood("2026-01-02T03:04:05.678901Z"), "2026-01-02T04:04:05.678+01:00");
-  EXPECT_EQ(understood("2026-01-02T03:04:05.5-03:30"), "2026-01-02T07:34:05.500+01:00");
-}
-
-TEST_F(backup_time, rejects_malformed_skipped_and_repeated_times) {
-  for (const auto* text :
-       {"", " ago", "10m", "10 ago", "-5m ago", "2 months ago", "999999w ago", "25:00", "2:05 pm",
-        "2026-03-01", "2026-02-30 10:00", "2026-03-29 02:30", "2026-10-25 02:30"})
-    EXPECT_THROW(understood(text), command_failed) << text;
-}
 
 /// Revision N has the time 10 N.
 backup_span span_with_bases(std::uint64_t timeline, const std::vector<std::int64_t>& revisions,
@@ -132,7 +97,7 @@ TEST_F(backup_directory, detects_every_truncation_and_flipped_bit_and_a_renamed_
 }
 
 TEST_F(backup_directory, refuses_a_newer_format) {
-  const std::string bytes{"troupecb\2\0\0\0", 12};
+  const std::string bytes{"troupecb\3\0\0\0", 12};
   backup::sha256 hash;
   hash.add("file" + bytes);
   EXPECT_THROW(unpacked(bytes + hash.digest()), backup_refused);
@@ -150,6 +115,108 @@ TEST_F(backup_directory, time_selects_the_last_segment_unless_its_successor_is_m
   EXPECT_EQ(revision_at(9985), 998);
   EXPECT_EQ(revision_at(9990), 999);
   EXPECT_THROW(revision_at(9991), backup_damaged);
+}
+
+constexpr std::int64_t year_ms = 365LL * 86'400'000;
+
+/// Writes headers as `backup run` does, with clocks that the test sets. Segment N has revision N.
+class backup_with_clock : public backup_directory {
+protected:
+  /// Stores one segment a second.
+  void record(int seconds) {
+    for (int second = 0; second < seconds; ++second) {
+      pass(1000);
+      update_clock(*last.mutable_clock(), last.time_ms(), now);
+      last.set_number(last.number() + 1);
+      last.mutable_position()->set_revision(static_cast<std::int64_t>(last.number()));
+      last.set_unchanged_until_ms(last.complete_until_ms());
+      last.set_time_ms(last.clock().boot_ms() + now.uptime_ms);
+      last.set_complete_until_ms(last.time_ms());
+      last.set_interval_ms(1000);
+      if (last.number() == 1) {
+        last.mutable_base()->set_first_segment(1);
+        last.mutable_base()->set_first_time_ms(last.time_ms());
+        *last.mutable_oldest_base() = last.base();
+      }
+      troupepb::BackupSegment segment;
+      *segment.mutable_header() = last;
+      ASSERT_TRUE(files.append(segment));
+    }
+  }
+
+  void pass(std::int64_t time_ms) {
+    now.wall_ms += time_ms;
+    now.uptime_ms += time_ms;
+  }
+
+  /// Returns the revision half a second after `second`, or 0 for a refusal.
+  std::int64_t selected(int second, bool accept_nearby = false) try {
+    const auto wall_ms = start_ms + 1000 * second + 500;
+    return select_time(files, read_catalog(files), wall_ms, 0, accept_nearby).revision;
+  } catch (const command_failed&) {
+    return 0;
+  }
+
+  static constexpr std::int64_t start_ms = 50 * year_ms;
+  clock_reading now{start_ms, 7000, "first boot"};
+  troupepb::SegmentHeader last;
+};
+
+TEST_F(backup_with_clock, reverted_steps_change_no_time) {
+  for (const std::int64_t step_ms : {year_ms, -year_ms, std::int64_t{-2000}}) {
+    record(2);
+    now.wall_ms += step_ms;
+    record(2);
+    now.wall_ms -= step_ms;
+  }
+  record(2);
+  for (int second = 1; second < 14; ++second)
+    EXPECT_EQ(selected(second), second);
+}
+
+TEST_F(backup_with_clock, times_before_a_lasting_step_are_ambiguous) {
+  now.wall_ms -= 2000;
+  record(6);
+  now.wall_ms += 2000;
+  record(3);
+  EXPECT_EQ(selected(2), 0);
+  EXPECT_EQ(selected(2, true), 2);
+  EXPECT_EQ(selected(7), 7);
+}
+
+TEST_F(backup_with_clock, a_reboot_with_a_wrong_clock_ages_no_base_and_moves_no_time) {
+  record(3);
+  now = {now.wall_ms + year_ms, 0, "second boot"};
+  record(2);
+  now.wall_ms -= year_ms;
+  record(3);
+  EXPECT_EQ(selected(2), 2);
+  EXPECT_EQ(selected(7), 7);
+  const std::vector spans{span_with_bases(1, {1, 5}, 9)};
+  EXPECT_EQ(oldest_needed_base(spans, year_ms, last.clock().unmeasured_ms()).first_revision(), 1);
+}
+
+TEST_F(backup_with_clock, a_pause_and_the_times_outside_need_consent) {
+  record(2);
+  pass(10'000);
+  record(2);
+  EXPECT_EQ(selected(2), 2);
+  for (const auto& [second, nearby] : {std::pair{-5, 1}, {3, 2}, {12, 2}, {20, 4}}) {
+    EXPECT_EQ(selected(second), 0) << second;
+    EXPECT_EQ(selected(second, true), nearby) << second;
+  }
+}
+
+TEST(migration_fence, is_told_from_the_alarm_of_a_member) {
+  restore_order order;
+  order.name = "a";
+  order.initial_cluster = {{.name = "a", .peer_urls = {"http://a:2380"}}};
+  const migration_markers markers{order};
+  const auto fenced = markers.own(migration_markers::stage::fenced);
+  const auto vote = markers.own(migration_markers::stage::verified, "state");
+  EXPECT_TRUE(migration_markers::is_fence({vote, fenced}));
+  EXPECT_FALSE(migration_markers::is_fence({fenced, 0x8e9e05c52164694d}));
+  EXPECT_FALSE(migration_markers::is_fence({0}));
 }
 
 TEST(restored_store, needs_a_quota_flag_from_80_percent_of_the_default) {

@@ -1,0 +1,39 @@
+#include "apps/troupectl/backup/backup_expiry.hpp"
+
+namespace troupe::ctl {
+
+const troupepb::BackupBase& oldest_kept_base(const backup_catalog& catalog, std::int64_t since_ms,
+                                             std::int64_t unmeasured_ms) {
+  const auto& needed = oldest_needed_base(catalog.spans, since_ms, unmeasured_ms);
+  // Unreadable files, for example during an outage, can hide older bases that are still needed.
+  return catalog.damage.empty()
+             || needed.first_time_ms() + unmeasured_since(needed, unmeasured_ms) <= since_ms
+           ? needed
+           : catalog.tail.header.oldest_base();
+}
+
+removed_files expire_before(backup_files& files, const backup_catalog& catalog,
+                            const troupepb::BackupBase& oldest) {
+  if (oldest.first_segment() <= catalog.tail.header.oldest_base().first_segment())
+    return files.remove_before(oldest);
+  // A restore replays from an earlier base if one is lost.
+  if (!files.exists(oldest.file()))
+    throw backup_damaged("backup file " + oldest.file()
+                         + " is missing, so the earlier bases are kept");
+  const auto marker = expiry_marker(oldest);
+  const auto record = [&] { files.target().overwrite(marker, pack_bytes(marker, {})); };
+  std::optional<removed_files> removed;
+  try {
+    // The marker comes first if it can, so that readers do not take the removal for damage.
+    record();
+  } catch (const target_error&) {
+    removed = files.remove_before(oldest);
+    record();
+  }
+  for (const auto& name : expiry_markers(files))
+    if (name < marker)
+      files.target().remove(name);
+  return removed ? *removed : files.remove_before(oldest);
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,70 @@
+#include "apps/troupectl/backup/retention_keeper.hpp"
+
+#include "actors/runtime/log/log.hpp"
+#include "apps/troupectl/backup/backup_expiry.hpp"
+
+#include <algorithm>
+
+namespace troupe::ctl {
+
+bool retention_keeper::is_due() const {
+  return !expiry_job_.is_pending() && std::chrono::steady_clock::now() >= due_;
+}
+
+void retention_keeper::start(const troupepb::SegmentHeader& last,
+                             const troupepb::BackupClock& clock, std::int64_t now_ms) {
+  constexpr int expiry_intervals = 60;
+  due_ = std::chrono::steady_clock::now()
+         + std::min(expiry_intervals * settings_.interval, settings_.keep);
+  expiry_job_ = background_job<expiry_result>{
+    [this, last, now_ms, unmeasured_ms = clock.unmeasured_ms()](std::stop_token stop) {
+      auto files = open_files(stop);
+      const auto catalog = read_catalog(files);
+      if (catalog.spans.empty() || catalog.tail.header.base().span() != last.base().span())
+        return expiry_result{last.oldest_base()};
+      const auto& oldest =
+        oldest_kept_base(catalog, now_ms - settings_.keep.count(), unmeasured_ms);
+      return expiry_result{oldest, expire_before(files, catalog, oldest)};
+    }};
+  if (!merge_job_.is_pending())
+    merge_job_ =
+      background_job<void>{[this](std::stop_token stop) { open_files(stop).merge_segments(); }};
+}
+
+bool retention_keeper::collect() {
+  const auto succeeds = [this](std::string_view message, const auto& take) {
+    try {
+      take();
+      return true;
+    } catch (const std::runtime_error& error) {
+      ++status_.failures;
+      log::warn(message, {{"error", error.what()}});
+      return false;
+    }
+  };
+  if (merge_job_.is_done())
+    succeeds("failed to merge segments; retrying", [this] { merge_job_.take(); });
+  if (!expiry_job_.is_done())
+    return false;
+  expiry_result result{oldest_base_};
+  status_.expiry_failing =
+    !succeeds("failed to remove expired files; retrying", [&] { result = expiry_job_.take(); });
+  oldest_base_ = result.oldest;
+  if (result.removed.bases + result.removed.segments > 0)
+    log::info("removed expired files", {{"bases", result.removed.bases},
+                                        {"segments", result.removed.segments},
+                                        {"oldest-timeline", oldest_base_.timeline()},
+                                        {"oldest-revision", oldest_base_.first_revision()}});
+  return result.removed.bases > 0;
+}
+
+void retention_keeper::discard() {
+  expiry_job_ = {};
+  oldest_base_.Clear();
+}
+
+backup_files retention_keeper::open_files(const std::stop_token& stop) const {
+  return {settings_.location, [stop] { return stop.stop_requested(); }, settings_.keys};
+}
+
+} // namespace troupe::ctl
