@@ -46,7 +46,8 @@ field_rules::verdict field_rules::on(std::string_view name, std::string_view val
 
 field_rules::verdict field_rules::on_pseudo(std::string_view name, std::string_view value) {
   auto found = std::ranges::find(pseudo_fields, name);
-  if (regular_ || found == pseudo_fields.end() || value.empty() || !is_value(value))
+  if (regular_ || found == pseudo_fields.end() || (value.empty() && name != ":authority")
+      || !is_value(value))
     return verdict::malformed;
   auto bit = static_cast<std::uint8_t>(1U << (found - pseudo_fields.begin()));
   if ((seen_ & bit) != 0)

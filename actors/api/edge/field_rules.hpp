@@ -7,7 +7,7 @@ namespace troupe {
 
 /// The rules for the fields of an HTTP/2 request (RFC 9113, 8.2 and 8.3), as far as they concern a
 /// gRPC server. nghttp2 knows them too, but refuses an `:authority` that is a URL, which is what
-/// etcd's clients send that were given one as endpoint, and what grpc-go takes.
+/// etcd's clients send that were given one as endpoint, or that is empty. grpc-go accepts both.
 class field_rules {
 public:
   enum class verdict : std::uint8_t {

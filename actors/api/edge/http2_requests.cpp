@@ -53,6 +53,7 @@ int http2_session::on_field(const nghttp2_frame& frame, std::string_view name,
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   switch (s.rules.on(name, value)) {
   case field_rules::verdict::malformed:
+    nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id, NGHTTP2_PROTOCOL_ERROR);
     return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
   case field_rules::verdict::ignored:
     return 0;

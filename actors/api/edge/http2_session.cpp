@@ -82,6 +82,8 @@ void http2_session::receive(std::string_view bytes, time_point now, heard& out) 
   out_ = &out;
   last_heard_ = now;
   ping_answer_due_ = time_point::max();
+  std::string filtered;
+  bytes = goaway_filter_.apply(bytes, filtered);
   auto taken = nghttp2_session_mem_recv(
     session_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
   // Protocol errors are answered by nghttp2 with GOAWAY; what comes back here is a flood or no

@@ -4,9 +4,11 @@
 #include "actors/api/edge/connection_limits.hpp"
 #include "actors/api/edge/edge_shared.hpp"
 #include "actors/api/edge/eviction.hpp"
+#include "actors/api/edge/goaway_filter.hpp"
 #include "actors/api/edge/heard.hpp"
 #include "actors/api/edge/http2_arena.hpp"
 #include "actors/api/edge/http2_stream.hpp"
+#include "actors/api/edge/leaky_bucket.hpp"
 #include "actors/api/edge/transport_info.hpp"
 #include "messages/clock.hpp"
 
@@ -153,7 +155,7 @@ private:
   void end_http(http2_stream& s);
   void close_http(const http2_stream& s);
   void check_http(http2_stream& s);
-  /// The connection is not a gRPC client's, so it has an idle timeout and no PING policy.
+  /// The connection is not a gRPC client's, so it has an idle timeout.
   bool is_http_only() const;
   bool withholds_settings() const {
     return first_request_due_ != time_point::max();
@@ -203,6 +205,7 @@ private:
   transport_info transport_;
   http2_arena arena_;
   nghttp2_session* session_ = nullptr;
+  goaway_filter goaway_filter_;
 
   /// Set while one of the public functions runs.
   time_point now_;
@@ -259,9 +262,8 @@ private:
   bool client_pinged_ = false;
   bool sent_since_ping_ = false;
   unsigned ping_strikes_ = 0;
-  /// A leaky bucket of the client's stream resets, as of `last_reset_`.
-  double recent_resets_ = 0;
-  time_point last_reset_;
+  leaky_bucket pings_;
+  leaky_bucket resets_;
   enum class draining : std::uint8_t { no, announced, final_notice } draining_ = draining::no;
   bool closing_ = false;
   bool broken_ = false;

@@ -14,6 +14,10 @@ namespace {
 constexpr unsigned max_ping_strikes = 2;
 constexpr auto ping_interval_without_calls = std::chrono::hours{2};
 
+// Where that rule does not apply, more pings than these are a flood. No keepalive timer gets there.
+constexpr std::uint64_t ping_burst = 1'000;
+constexpr std::uint64_t pings_per_second = 1'000;
+
 // A client resets a call at its own deadline. One that has not done so this much later still waits.
 constexpr std::chrono::seconds write_deadline_grace{1};
 
@@ -53,8 +57,14 @@ void http2_session::check(time_point now, heard& out) {
 }
 
 void http2_session::on_ping() {
-  if (is_http_only())
+  // etcd serves these connections with Go's HTTP/2 server, which has no rule for keepalive pings.
+  if (is_http_only() || (transport_.tls && transport_.serves_http)) {
+    // gRPC clients also ping once per round trip while they receive data, to size their windows.
+    if (!std::exchange(sent_since_ping_, false)
+        && pings_.overflows(now_, ping_burst, pings_per_second) && !closing_)
+      close_now(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
     return;
+  }
   auto first = !client_pinged_;
   auto since = now_ - last_client_ping_;
   client_pinged_ = true;
@@ -71,10 +81,7 @@ void http2_session::on_ping() {
 }
 
 void http2_session::on_reset() {
-  const std::chrono::duration<double> passed = now_ - std::exchange(last_reset_, now_);
-  const auto leaked = passed.count() * static_cast<double>(limits_.resets_per_second);
-  recent_resets_ = std::max(recent_resets_ - leaked, 0.0) + 1;
-  if (recent_resets_ > static_cast<double>(limits_.reset_burst) && !closing_)
+  if (resets_.overflows(now_, limits_.reset_burst, limits_.resets_per_second) && !closing_)
     close_now(NGHTTP2_INTERNAL_ERROR, "too many stream resets");
 }
 

@@ -127,6 +127,55 @@ TEST(limits, too_many_pings_end_the_connection) {
   EXPECT_TRUE(c.link.finished());
 }
 
+TEST(limits, a_tls_port_with_http_answers_pings_until_they_are_a_flood) {
+  conversation c;
+  c.link.set_transport({.tls = true});
+  const auto ping = [&](int count, std::chrono::nanoseconds interval) {
+    for (int i = 0; i < count && !c.link.finished(); ++i) {
+      c.peer.ping();
+      c.pass(interval);
+    }
+  };
+  ping(2'000, 10ms);
+  c.peer.call(watch, framed("x"), false);
+  ping(2'000, 10ms);
+  EXPECT_EQ(c.peer.ping_acks, 4'000U);
+  EXPECT_TRUE(c.peer.goaways.empty());
+  ping(2'000, 10us);
+  ASSERT_EQ(c.peer.goaways.size(), 1U);
+  EXPECT_EQ(c.peer.goaways[0].second, "too_many_pings");
+}
+
+TEST(limits, a_tls_port_without_http_keeps_the_ping_rule_of_grpc) {
+  conversation c;
+  c.link.set_transport({.tls = true, .serves_http = false});
+  for (int i = 0; i < 4; ++i) {
+    c.peer.ping();
+    c.pass(1s);
+  }
+  EXPECT_TRUE(c.link.finished());
+}
+
+TEST(limits, a_goaway_with_an_odd_id_ends_the_connection_only_after_its_calls) {
+  const auto goaway = frame(NGHTTP2_GOAWAY, 0, 0, std::string{"\0\0\1\1\0\0\0\0bye", 11});
+  for (std::size_t cut = 0; cut < goaway.size(); ++cut) {
+    conversation c;
+    const auto id = c.peer.call(put, framed(goaway));
+    c.run();
+    c.link.receive(goaway.substr(0, cut), c.now, c.out);
+    c.link.receive(goaway.substr(cut) + goaway, c.now, c.out);
+    c.run();
+    EXPECT_FALSE(c.link.finished());
+    const auto calls = c.take();
+    EXPECT_EQ(calls.at(0).body.view(), goaway) << "a message is not filtered";
+    c.answer_all(calls);
+    EXPECT_EQ(c.peer.of(id).status(), "0");
+    EXPECT_TRUE(c.link.finished());
+    EXPECT_TRUE(c.peer.goaways.empty());
+    EXPECT_TRUE(c.shared.warnings.empty());
+  }
+}
+
 TEST(limits, draining_lets_open_calls_end_and_takes_no_more) {
   conversation c;
   auto open = c.peer.call(put, framed("x"));

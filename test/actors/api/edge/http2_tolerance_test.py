@@ -1,0 +1,74 @@
+"""Pings, GOAWAY frames and header fields that etcd accepts. Usage: http2_tolerance_test.py TROUPE"""
+
+import struct
+import unittest
+
+from tls_case import API, TlsCase
+
+from raw_grpc import DATA, END_HEADERS, HEADERS, PREFACE, RST_STREAM, SETTINGS, frame  # isort: skip
+
+PING, GOAWAY = 6, 7
+ACK = PROTOCOL_ERROR = 1
+
+
+class Tolerance(TlsCase):
+    def setUp(self):
+        super().setUp()
+        self.start()
+        self.socket = self.connect_tls(protocols=("h2",))
+        self.input = self.enterContext(self.socket.makefile("rb"))
+        self.socket.sendall(PREFACE + frame(SETTINGS, 0, 0) + frame(SETTINGS, ACK, 0))
+
+    def receive(self, *kinds):
+        """Returns the kind and payload of the next frame that is of one of `kinds`, or ends a stream or all."""
+        while True:
+            header = self.input.read(9)
+            self.assertEqual(len(header), 9, "the connection ended")
+            payload = self.input.read(int.from_bytes(header[:3], "big"))
+            if header[3] in (*kinds, RST_STREAM, GOAWAY):
+                return header[3], payload
+
+    def begin_watch(self, stream, changed_fields=None):
+        fields = {":method": "POST", ":scheme": "https", ":path": "/etcdserverpb.Watch/Watch", ":authority": "test",
+                  "content-type": "application/grpc", **(changed_fields or {})}
+        block = b"".join(bytes([0, len(name), *name.encode(), len(value), *value.encode()])
+                         for name, value in fields.items())
+        request = API.WatchRequest(create_request={"key": b"k"}).SerializeToString()
+        self.socket.sendall(frame(HEADERS, END_HEADERS, stream, block)
+                            + frame(DATA, 0, stream, struct.pack(">BI", 0, len(request)) + request))
+
+    def watch_response(self):
+        kind, payload = self.receive(DATA)
+        self.assertEqual(kind, DATA, payload)
+        return API.WatchResponse.FromString(payload[5:])
+
+    def ping(self, count):
+        for number in range(count):
+            payload = struct.pack(">Q", number)
+            self.socket.sendall(frame(PING, 0, 0, payload))
+            self.assertEqual(self.receive(PING), (PING, payload))
+
+    def test_pings_are_answered_with_and_without_a_call(self):
+        self.ping(20)
+        self.begin_watch(1)
+        self.assertTrue(self.watch_response().created)
+        self.ping(20)
+
+    def test_a_watch_outlives_the_goaway_of_a_go_client(self):
+        self.begin_watch(1)
+        self.assertTrue(self.watch_response().created)
+        self.socket.sendall(frame(GOAWAY, 0, 0, struct.pack(">II", 3, 0) + b"client transport shutdown"))
+        self.assertTrue(self.put(self.client()))
+        self.assertEqual(len(self.watch_response().events), 1)
+        self.assertEqual(self.log_lines("closed connection"), [])
+
+    def test_an_empty_authority_is_served_and_a_malformed_field_is_a_protocol_error(self):
+        for stream, fields in ((1, {"Upper": "case"}), (3, {":path": ""}), (5, {"connection": "close"})):
+            self.begin_watch(stream, fields)
+            self.assertEqual(self.receive(DATA), (RST_STREAM, struct.pack(">I", PROTOCOL_ERROR)), fields)
+        self.begin_watch(7, {":authority": ""})
+        self.assertTrue(self.watch_response().created)
+
+
+if __name__ == "__main__":
+    unittest.main()
