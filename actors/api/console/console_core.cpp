@@ -4,8 +4,8 @@
 #include "actors/api/console/static_files.hpp"
 #include "actors/api/edge/answer_status.hpp"
 #include "actors/api/edge/call_header.hpp"
+#include "actors/api/edge/error_json.hpp"
 #include "actors/api/edge/http_rules.hpp"
-#include "actors/api/gateway/transcoder.hpp"
 
 #include <algorithm>
 #include <string_view>
@@ -36,8 +36,8 @@ http_response json_response(call_id call, unsigned status, std::string body) {
                                .body = std::move(body)});
 }
 
-http_response error_response(call_id call, const grpc_refusal& why) {
-  return json_response(call, http_status_of(why.code), gateway::status_json(why.code, why.text));
+http_response console_error(call_id call, const grpc_refusal& why) {
+  return json_response(call, http_status_of(why.code), status_json(why.code, why.text));
 }
 
 grpc_refusal refusal_of(errc error) {
@@ -54,7 +54,7 @@ void console_core::on(const http_request& request, console_output& out) {
   if (request.path != cluster_path)
     out.responses.push_back(with_console_headers(serve_file(config_.files, request)));
   else if (polls_.size() >= config_.max_polls)
-    out.responses.push_back(error_response(
+    out.responses.push_back(console_error(
       request.call, {grpc_code::resource_exhausted, refusal_of(errc::too_many_requests).text}));
   else
     begin(request, out);
@@ -210,7 +210,7 @@ void console_core::finish(poll_table::iterator poll, console_output& out) {
 }
 
 void console_core::fail(poll_table::iterator poll, const grpc_refusal& why, console_output& out) {
-  out.responses.push_back(error_response(poll->second.http, why));
+  out.responses.push_back(console_error(poll->second.http, why));
   polls_.erase(poll);
 }
 

@@ -62,9 +62,10 @@ void connection::reject(std::string cause) {
 
 bool connection::end_input(time_point now) {
   auto* http1 = std::get_if<http1_ptr>(&session_);
-  if (http1 != nullptr)
-    (*http1)->end_input(now);
-  return http1 != nullptr;
+  if (http1 == nullptr || (*http1)->is_websocket())
+    return false;
+  (*http1)->end_input(now);
+  return true;
 }
 
 bool connection::survives_half_close() const {

@@ -41,7 +41,7 @@ public:
   void receive(std::string_view bytes, time_point now, heard& out);
 
   /// The client has closed its sending side. Returns false if the connection cannot go on like
-  /// that, which only HTTP/1 can. May be called repeatedly.
+  /// that, which only HTTP/1 can, until it becomes a WebSocket. May be called repeatedly.
   bool end_input(time_point now);
 
   /// Whether every open request gets a complete response even if the client half-closes.

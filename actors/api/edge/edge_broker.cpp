@@ -8,6 +8,7 @@
 #include "actors/api/edge/reflection.hpp"
 #include "actors/api/edge/tls_worker.hpp"
 #include "actors/api/edge/url_text.hpp"
+#include "actors/api/edge/websocket_upgrade.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -86,6 +87,7 @@ private:
   bool is_resuming(time_point now);
   void hand_on();
   void hand_on(http_request&& request);
+  void send_to_gateway(http_request&& request);
   void grant_accepts();
   void write_logs();
 
@@ -314,12 +316,23 @@ void edge_host::hand_on(http_request&& request) {
     return;
   }
   if (parts_.gateway && config_.http.is_gateway_path(request.path))
-    return self_->send(parts_.gateway, std::move(request));
+    return send_to_gateway(std::move(request));
   if (parts_.pages)
     return self_->send(parts_.pages, std::move(request));
   http_response nothing{.call = request.call, .status = 404, .content_type = "text/plain"};
   nothing.body = "404 page not found\n";
   on(nothing);
+}
+
+void edge_host::send_to_gateway(http_request&& request) {
+  if (is_websocket_upgrade(request)) {
+    auto response = upgrade_to_websocket(request, config_.http);
+    const bool upgraded = response.status == switching_protocols;
+    on(response);
+    if (!upgraded)
+      return;
+  }
+  self_->send(parts_.gateway, std::move(request));
 }
 
 void edge_host::note_lag(time_point now) {

@@ -1,7 +1,9 @@
 #include "actors/api/edge/http1_session.hpp"
 
+#include "actors/api/edge/error_json.hpp"
 #include "actors/api/edge/http1_parser.hpp"
 #include "actors/api/edge/http_message.hpp"
+#include "actors/api/edge/websocket_upgrade.hpp"
 #include "actors/runtime/fairness/flow_id.hpp"
 
 #include <algorithm>
@@ -23,11 +25,6 @@ std::string to_lower(boost::beast::string_view name) {
   return result;
 }
 
-bool waits_for_others(std::string_view gateway_path) {
-  return gateway_path.ends_with("/lock/lock") || gateway_path.ends_with("/election/campaign")
-         || gateway_path.ends_with("/election/observe");
-}
-
 } // namespace
 
 http1_session::http1_session(const connection_limits& limits, edge_shared& shared, call_id origin,
@@ -43,6 +40,8 @@ void http1_session::receive(std::string_view bytes, time_point now, heard& out) 
     return;
   input_.append(bytes);
   partial_.add(bytes.size());
+  if (websocket_)
+    return read_messages(now, out);
   if (reads())
     parse(now, out);
   if (!busy() && !closing_
@@ -139,7 +138,8 @@ void http1_session::hand_on(heard& out) {
   auto target = parser_->target();
   request.path = std::move(target.path);
   request.query = target.query;
-  waits_for_others_ = shared_.http.is_gateway_path(request.path) && waits_for_others(request.path);
+  waits_for_others_ = waits_for_others(request.path);
+  is_json_call_ = is_json_call(request.path);
   for (const auto& field : message) {
     if (field.name() == http::field::host)
       request.host = std::string{field.value()};
@@ -180,6 +180,54 @@ void http1_session::expect_request() {
   continued_ = false;
 }
 
+void http1_session::start_websocket(const http_response& response, std::int64_t unix_seconds) {
+  version_ = 11;
+  keep_alive_ = true;
+  chunked_ = false;
+  append_header(response, unix_seconds);
+  websocket_.emplace(limits_.max_http_body_bytes);
+  receiving_ = true;
+  streams_ = true;
+}
+
+void http1_session::read_messages(time_point now, heard& out) {
+  if (!websocket_ || closing_)
+    return;
+  auto [lines, ping, close] = websocket_->read(input_);
+  partial_.set(input_.size() + websocket_->buffered_bytes());
+  const bool is_partial = !input_.empty() || websocket_->is_in_message();
+  // Lease renewals pass, as over gRPC.
+  constexpr std::size_t always_accepted_bytes = 64;
+  if ((is_partial && edge_shared::refuses(shared_.requests, shared_.max_requests, partial_.bytes()))
+      || (lines.size() > always_accepted_bytes
+          && shared_.refuses_request(under_way_, lines.size())))
+    return close_websocket({websocket_status::try_again_later, "too many requests"}, out);
+  if (ping)
+    pong_ = websocket_pong_frame(*ping);
+  if (!lines.empty() || !is_partial)
+    message_due_ = time_point::max();
+  if (is_partial)
+    message_due_ = std::min(message_due_, now + limits_.body_timeout);
+  if (!lines.empty()) {
+    unread_ += lines.size();
+    emit(http_event::what::body, out);
+    out.http_events.back().body = under_way_.hold(std::move(lines));
+  }
+  if (waits_for_answer())
+    due_ = std::min(due_, now + limits_.body_timeout);
+  if (close)
+    close_websocket(*close, out);
+}
+
+void http1_session::close_websocket(const websocket_close& close, heard& out) {
+  if (!close.reason.empty())
+    shared_.warnings.push_back({client_warning::what::closed_connection, remote_,
+                                "WebSocket: " + std::string{close.reason}});
+  let_go(out);
+  output_.append(websocket_close_frame(close));
+  charge_output();
+}
+
 void http1_session::emit(http_event::what kind, heard& out) {
   out.http_events.push_back({.kind = kind, .call = origin_, .body = {}});
 }
@@ -218,13 +266,19 @@ void http1_session::abort(heard& out) {
 }
 
 // What is written already still leaves, and the answer has an end.
-void http1_session::end_stream(heard& out, std::string_view reason) {
+void http1_session::end_stream(errc cause, heard& out) {
+  const auto& row = status_of(cause);
+  const grpc_refusal why{row.code, std::string{row.text}};
   let_go(out);
-  if (!responded_)
-    return refuse(503, reason);
-  if (chunked_ && !head_)
-    output_.append("0\r\n\r\n");
-  charge_output();
+  if (responded_ || websocket_)
+    return append_part(is_json_call_ ? error_line(why) : "", true);
+  if (cause != errc::stopped)
+    return refuse(503, "the client closed its sending side while the request was waiting");
+  auto response = error_response(origin_, why);
+  keep_alive_ = false;
+  chunked_ = false;
+  append_header(response, std::nullopt);
+  append_body(std::move(response.body));
 }
 
 void http1_session::let_go(heard& out) {
@@ -233,6 +287,8 @@ void http1_session::let_go(heard& out) {
   receiving_ = false;
   closing_ = true;
   input_ = {};
+  pong_.clear();
+  message_due_ = time_point::max();
   partial_.set(0);
 }
 
@@ -244,20 +300,23 @@ void http1_session::lost(heard& out) {
 void http1_session::answer(http_response response, std::int64_t unix_seconds) {
   if (!waiting_ || responded_ || closing_ || response.call.stream != origin_.stream)
     return;
+  if (response.status == switching_protocols)
+    return start_websocket(response, unix_seconds);
   responded_ = true;
   chunked_ = response.body_goes_on && version_ >= 11;
   keep_alive_ = keep_alive_ && !draining_ && (!response.body_goes_on || chunked_)
                 && (!receiving_ || response.body_goes_on);
-  append_header(response, unix_seconds);
-  if (response.body_goes_on) {
-    owes_writable_ = true;
-    append_part(std::move(response.body), false);
-  } else {
-    if (response.generator && !head_)
-      output_.append(std::move(response.generator));
-    append_body(std::move(response.body));
-    complete_answer();
+  if (!websocket_)
+    append_header(response, unix_seconds);
+  if (response.generator && !head_) {
+    if (websocket_)
+      output_.append(websocket_text_header(response.generator->size()));
+    output_.append(std::move(response.generator));
   }
+  append_part(std::move(response.body), !response.body_goes_on);
+  owes_writable_ = response.body_goes_on;
+  if (!response.body_goes_on)
+    complete_answer();
 }
 
 void http1_session::answer(http_body_part part, heard& out) {
@@ -280,7 +339,8 @@ void http1_session::answer(http_body_part part, heard& out) {
 void http1_session::complete_answer() {
   waiting_ = false;
   answering_ = true;
-  due_ = time_point::max();
+  due_ = message_due_ = time_point::max();
+  pong_.clear();
   // What an unfinished request still brings is not worth reading.
   closing_ = !keep_alive_ || draining_ || receiving_;
   receiving_ = false;
@@ -309,7 +369,11 @@ void http1_session::list_output(std::vector<output_holder>& to, time_point last_
 }
 
 void http1_session::append_part(std::string&& bytes, bool last) {
-  auto framed = chunked_ && !head_;
+  const bool framed = chunked_ && !head_ && !websocket_;
+  if (websocket_ && bytes.ends_with('\n'))
+    bytes.pop_back();
+  if (websocket_ && !bytes.empty())
+    output_.append(websocket_text_header(bytes.size()));
   if (framed && !bytes.empty()) {
     char size[20];
     auto n = std::snprintf(size, sizeof size, "%zx\r\n", bytes.size());
@@ -321,6 +385,9 @@ void http1_session::append_part(std::string&& bytes, bool last) {
   }
   if (last && framed)
     output_.append("0\r\n\r\n");
+  if (last && websocket_)
+    output_.append(
+      websocket_close_frame({draining_ ? websocket_status::going_away : websocket_status::normal}));
   charge_output();
 }
 
@@ -330,7 +397,8 @@ void http1_session::append_body(std::string&& bytes) {
   charge_output();
 }
 
-void http1_session::append_header(const http_response& response, std::int64_t unix_seconds) {
+void http1_session::append_header(const http_response& response,
+                                  std::optional<std::int64_t> unix_seconds) {
   std::string header = version_ >= 11 ? "HTTP/1.1 " : "HTTP/1.0 ";
   header += status_text(response.status);
   auto field = [&](std::string_view name, std::string_view value) {
@@ -354,6 +422,8 @@ void http1_session::append_response_start(std::string&& text) {
 }
 
 void http1_session::write(std::vector<char>& to, std::size_t budget, time_point now, heard& out) {
+  read_messages(now, out); // those that came with the handshake
+  output_.append(std::exchange(pong_, {}));
   auto room = budget > to.size() ? budget - to.size() : 0;
   output_.move_to(to, std::min(room, output_.bytes()));
   charge_output();
@@ -381,15 +451,17 @@ void http1_session::go_on(time_point now, heard& out) {
 
 void http1_session::check(time_point now, heard& out) {
   if (is_to_end())
-    return end_stream(out);
-  if (now < due_)
+    return end_stream(errc::stopped, out);
+  if (now < std::min(due_, message_due_))
     return;
   due_ = time_point::max();
   if (input_ended_ && is_open_ended()) {
     if (output_.empty()) // otherwise the next write sets a new deadline
-      end_stream(out, "the client closed its sending side while the request was waiting");
+      end_stream(errc::canceled, out);
     return;
   }
+  if (receiving_ && websocket_)
+    return close_websocket({websocket_status::policy_violation, "the request timed out"}, out);
   if (receiving_)
     return refuse_rest(408, out);
   if (parser_->head().has_begun() && !closing_)
@@ -408,7 +480,7 @@ bool http1_session::finished() const {
 }
 
 bool http1_session::wants_pause() const {
-  return (busy() && input_.size() > limits_.max_header_bytes) || waits_for_answer();
+  return (busy() && !websocket_ && input_.size() > limits_.max_header_bytes) || waits_for_answer();
 }
 
 } // namespace troupe

@@ -5,9 +5,13 @@
 #include "actors/api/edge/edge_shared.hpp"
 #include "actors/api/edge/eviction.hpp"
 #include "actors/api/edge/heard.hpp"
+#include "actors/api/edge/websocket_frames.hpp"
 #include "messages/clock.hpp"
+#include "messages/errc.hpp"
 
+#include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +32,10 @@ class http1_parser;
 ///
 /// A client that closes its sending side still gets the responses to its complete requests. It may
 /// also have gone, so an open-ended request then ends after `half_close_timeout` without output.
+///
+/// A response with status 101 makes the connection a WebSocket, and leaves the request open. Each
+/// message of the client is then a line of the request's body, and has the limits of a whole body.
+/// The response that follows has no header, and its body or each of its parts is one message.
 class http1_session {
 public:
   /// `limits` and `shared` outlive the session.
@@ -45,6 +53,10 @@ public:
     return waiting_ && (streams_ || responded_ || waits_for_others_);
   }
 
+  bool is_websocket() const {
+    return websocket_.has_value();
+  }
+
   /// Dropped unless it answers the open request. `unix_seconds` becomes the Date field.
   void answer(http_response response, std::int64_t unix_seconds);
 
@@ -57,7 +69,7 @@ public:
   void write(std::vector<char>& to, std::size_t budget, time_point now, heard& out);
 
   bool wants_write() const {
-    return !output_.empty() || answering_;
+    return !output_.empty() || answering_ || !pong_.empty();
   }
 
   /// The transport is gone.
@@ -66,11 +78,11 @@ public:
   void check(time_point now, heard& out);
 
   time_point next_check() const {
-    return is_to_end() ? time_point::min() : due_;
+    return is_to_end() ? time_point::min() : std::min(due_, message_due_);
   }
 
   /// The next answer closes the connection; an idle one is finished at once, and one whose request
-  /// streams when it is checked next.
+  /// streams or waits for others when it is checked next.
   void drain();
 
   /// Everything is written and nothing more will be read.
@@ -116,10 +128,15 @@ private:
 
   /// A request that may go on for ever, while the node ends.
   bool is_to_end() const {
-    return draining_ && waiting_ && streams_;
+    return draining_ && waiting_ && (streams_ || waits_for_others_);
   }
 
-  void end_stream(heard& out, std::string_view reason = {});
+  void start_websocket(const http_response& response, std::int64_t unix_seconds);
+  void read_messages(time_point now, heard& out);
+  void close_websocket(const websocket_close& close, heard& out);
+
+  /// Ends an open-ended request, because the node stops or the client has closed its side.
+  void end_stream(errc cause, heard& out);
   void refuse(unsigned status, std::string_view reason = {});
   void refuse_rest(unsigned status, heard& out, std::string_view reason = {});
   void abort(heard& out);
@@ -128,7 +145,7 @@ private:
   void emit(http_event::what kind, heard& out);
   void complete_answer();
   void charge_output();
-  void append_header(const http_response& response, std::int64_t unix_seconds);
+  void append_header(const http_response& response, std::optional<std::int64_t> unix_seconds);
   void append_response_start(std::string&& text);
   void append_body(std::string&& bytes);
   void append_part(std::string&& bytes, bool last);
@@ -154,6 +171,7 @@ private:
   bool streams_ = false;
   /// It waits for a lock or an election.
   bool waits_for_others_ = false;
+  bool is_json_call_ = false;
   bool input_ended_ = false;
   /// Bytes of the next response's status line that were sent in advance.
   std::size_t sent_ahead_ = 0;
@@ -175,6 +193,11 @@ private:
   bool draining_ = false;
   bool closing_ = false;
   time_point due_;
+  std::optional<websocket_reader> websocket_;
+  /// The frame that answers the last ping, until the socket takes more.
+  std::string pong_;
+  /// When the WebSocket message that has begun must be complete.
+  time_point message_due_ = time_point::max();
 };
 
 } // namespace troupe

@@ -1,5 +1,6 @@
 // The part of http2_session that serves plain HTTP requests.
 
+#include "actors/api/edge/error_json.hpp"
 #include "actors/api/edge/http2_callbacks.hpp"
 #include "actors/api/edge/http2_field.hpp"
 #include "actors/api/edge/http2_session.hpp"
@@ -92,6 +93,7 @@ unsigned http2_session::read_http_header(http2_stream& s) {
   request.common_name = transport_.common_name;
   http.allowed_origin = shared_.http.allowed_origin(header_value(request, "origin"));
   http.is_streamed = shared_.http.streams_body(request.method, request.path);
+  http.waits_for_others = waits_for_others(request.path);
   request.body_goes_on = http.is_streamed;
   return !http.is_streamed && http.content_length > limits_.max_http_body_bytes ? 413 : 0;
 }
@@ -305,10 +307,14 @@ void http2_session::check_http(http2_stream& s) {
       s.message_due = time_point::max();
       nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id, NGHTTP2_NO_ERROR);
     }
-  } else if (draining_ == draining::final_notice && s.http->is_streamed) {
-    if (!s.responded)
-      return refuse_http(s, 503);
+  } else if (draining_ == draining::final_notice
+             && (s.http->is_streamed || s.http->waits_for_others)) {
+    const auto& row = status_of(errc::stopped);
+    const grpc_refusal why{row.code, std::string{row.text}};
     cancel(s);
+    if (!s.responded)
+      return respond_http(s, error_response({}, why), std::nullopt);
+    push_http(s, error_line(why));
     end_http(s);
     respond(s);
   } else if (s.message_due <= now_) {

@@ -26,6 +26,8 @@ struct http_stream_state {
   bool is_head = false;
   /// The body is dispatched as it arrives and may never end; see `http_rules::streamed_paths`.
   bool is_streamed = false;
+  /// It waits for a lock or an election.
+  bool waits_for_others = false;
 };
 
 /// The members of `http2_stream` that start anew with each request.

@@ -32,6 +32,16 @@ std::string_view header_value(const http_request& request, std::string_view name
   return found == request.headers.end() ? std::string_view{} : found->second;
 }
 
+bool is_json_call(std::string_view path) {
+  return path.starts_with("/v3");
+}
+
+bool waits_for_others(std::string_view path) {
+  return is_json_call(path)
+         && (path.ends_with("/lock/lock") || path.ends_with("/election/campaign")
+             || path.ends_with("/election/observe"));
+}
+
 std::string status_text(unsigned status) {
   const auto reason = obsolete_reason(static_cast<boost::beast::http::status>(status));
   return std::to_string(status) + " " + std::string{reason};

@@ -18,6 +18,12 @@ void set_target(http_request& request, std::string_view target);
 /// Returns the value of the first field with this lower-case name; empty if there is none.
 std::string_view header_value(const http_request& request, std::string_view name);
 
+/// Whether a path is one of the JSON gateway's, whose streams report an error in their last line.
+bool is_json_call(std::string_view path);
+
+/// Whether a path is that of a gateway call that waits for a lock or an election.
+bool waits_for_others(std::string_view path);
+
 /// Returns the code with its reason phrase, such as "404 Not Found".
 std::string status_text(unsigned status);
 

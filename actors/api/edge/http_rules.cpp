@@ -3,6 +3,7 @@
 #include "actors/api/edge/grpc_wire.hpp"
 #include "actors/api/edge/http_message.hpp"
 #include "actors/api/edge/url_text.hpp"
+#include "actors/api/edge/websocket_upgrade.hpp"
 #include "actors/runtime/port/host_and_port.hpp"
 
 #include <algorithm>
@@ -128,12 +129,12 @@ std::optional<http_response> http_rules::answer_at_once(const http_request& requ
   // Metrics listeners usually require no certificate.
   if (!takes_calls && request.path == "/debug/vars")
     return plain_refusal(request.call, 404, "404 page not found\n");
-  // Browsers send a form POST to any origin without a preflight; CORS only hides the response.
+  // Browsers send a form POST, and open a WebSocket, to any origin without a preflight.
   const auto origin = header_value(request, "origin");
   const bool forbidden = tls && verifies_clients
                            ? !contains(origins, origin) && origin != "https://" + request.host
-                           : request.method == "POST" && is_gateway_path(request.path)
-                               && allowed_origin(origin).empty()
+                           : (request.method == "POST" || is_websocket_upgrade(request))
+                               && is_gateway_path(request.path) && allowed_origin(origin).empty()
                                && !origin.ends_with("://" + request.host);
   if (!origin.empty() && forbidden)
     return plain_refusal(request.call, 403, "the Origin of this request is not listed in --cors\n");

@@ -2,6 +2,7 @@
 
 #include "actors/api/edge/answer_status.hpp"
 #include "actors/api/edge/call_header.hpp"
+#include "actors/api/edge/error_json.hpp"
 #include "actors/api/edge/http_message.hpp"
 #include "actors/api/edge/request_account.hpp"
 #include "actors/api/gateway/routes.hpp"
@@ -67,23 +68,6 @@ caller caller_of(const http_request& request, time_point now) {
   return result;
 }
 
-/// A text that a header field may hold.
-std::string printable(std::string text) {
-  std::ranges::replace_if(text, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
-  return text;
-}
-
-http_response failure(call_id call, const grpc_refusal& why) {
-  http_response result{.call = call,
-                       .status = http_status_of(why.code),
-                       .content_type = std::string{json_type},
-                       .headers = {},
-                       .body = status_json(why.code, why.text)};
-  if (why.code == grpc_code::unauthenticated)
-    result.headers.emplace_back("WWW-Authenticate", printable(why.text));
-  return result;
-}
-
 http_response success(call_id call) {
   return {.call = call,
           .content_type = std::string{json_type},
@@ -98,10 +82,6 @@ void charge_messages(gateway_output& out, const std::shared_ptr<const void>& cha
       event.body = with_charge(event.body, charge);
 }
 
-std::string error_line(const grpc_refusal& why) {
-  return "{\"error\":" + status_json(why.code, why.text) + "}\n";
-}
-
 } // namespace
 
 gateway_core::gateway_core(gateway_config config, std::shared_ptr<metrics::rpc_counters> counters)
@@ -112,7 +92,7 @@ gateway_core::gateway_core(gateway_config config, std::shared_ptr<metrics::rpc_c
 void gateway_core::on(const http_request& request, time_point now, gateway_output& out) {
   now_ = now;
   auto refuse = [&](grpc_code code, std::string text) {
-    out.responses.push_back(failure(request.call, {code, std::move(text)}));
+    out.responses.push_back(error_response(request.call, {code, std::move(text)}));
   };
   auto method = find_route(request.path);
   if (!method)
@@ -139,23 +119,25 @@ void gateway_core::on(const http_request& request, time_point now, gateway_outpu
   by_request_[c.http] = number;
   if (c.deadline != time_point::max())
     deadlines_.emplace(c.deadline, number);
-  if (c.shape->client_stream)
-    take_text(c, request.body.view(), !request.body_goes_on, out);
-  else
-    start_single(c, request, out);
-  charge_messages(out, request.charge);
+  take_text(c, request.body.view(), !request.body_goes_on, request.charge, out);
 }
 
-// As in etcd, what follows the first object is not looked at.
-void gateway_core::start_single(call& c, const http_request& http, gateway_output& out) {
-  c.text.add(http.body.view());
+// As in etcd, what follows the first object is not looked at. Only on a WebSocket does the text of
+// such a call come in parts.
+void gateway_core::start_single(call& c, const std::shared_ptr<const void>& charge,
+                                gateway_output& out) {
   auto json = c.text.next();
-  if (!json && (c.text.malformed() || c.text.unfinished())) {
-    bool malformed = c.text.malformed();
-    return fail(
-      c, {grpc_code::invalid_argument, malformed ? "a JSON object is expected" : "unexpected EOF"},
-      out);
-  }
+  if (!json && c.text.malformed())
+    return fail(c, {grpc_code::invalid_argument, "a JSON object is expected"}, out);
+  if (!json && !c.text_ends && c.text.size() <= config_.max_object_bytes)
+    return hold(c, out);
+  if (!json && c.text.unfinished())
+    return fail(c,
+                {grpc_code::invalid_argument,
+                 c.text_ends ? "unexpected EOF" : "the JSON object is too large"},
+                out);
+  c.half_closed = true;
+  held_ -= std::exchange(c.held, 0);
   c.text = {};
   auto request = json_.request(c.shape->method, json.value_or("{}"));
   if (!request.error.empty())
@@ -164,16 +146,20 @@ void gateway_core::start_single(call& c, const http_request& http, gateway_outpu
     return fail(c, too_large(request.message.size()), out);
   c.request_bytes = request.message.size();
   emit(c, call_event::what::request, std::move(request.message), out);
-  c.request = with_charge(out.calls.back().body, http.charge);
+  c.request = with_charge(out.calls.back().body, charge);
   out.calls.back().body = c.request;
 }
 
-void gateway_core::take_text(call& c, std::string_view bytes, bool last, gateway_output& out) {
+void gateway_core::take_text(call& c, std::string_view bytes, bool last,
+                             const std::shared_ptr<const void>& charge, gateway_output& out) {
   if (c.half_closed)
     return;
   c.text.add(bytes);
   c.text_ends = last;
+  if (!c.shape->client_stream)
+    return start_single(c, charge, out);
   hand_on(c, out);
+  charge_messages(out, charge);
 }
 
 void gateway_core::hand_on(call& c, gateway_output& out) {
@@ -212,7 +198,7 @@ void gateway_core::look_at_rest(call& c, gateway_output& out) {
 // the requests that came before, as in etcd.
 void gateway_core::end_requests(call& c, std::string_view why, gateway_output& out) {
   if (!why.empty() && !c.opened) {
-    out.responses.push_back(failure(
+    out.responses.push_back(error_response(
       c.http, {grpc_code::invalid_argument, "Failed to decode request: " + std::string{why}}));
     return forget(c);
   }
@@ -265,8 +251,7 @@ void gateway_core::on(const http_event& event, time_point now, gateway_output& o
   auto& c = open_.at(known->second);
   switch (event.kind) {
   case http_event::what::body:
-    take_text(c, event.body.view(), event.last, out);
-    charge_messages(out, std::make_shared<blob>(event.body));
+    take_text(c, event.body.view(), event.last, std::make_shared<blob>(event.body), out);
     break;
   case http_event::what::writable:
     if (c.opened)
@@ -421,7 +406,7 @@ void gateway_core::fail(call& c, const grpc_refusal& why, gateway_output& out) {
   if (c.responded) {
     out.parts.push_back({c.http, error_line(why), true});
   } else {
-    out.responses.push_back(failure(c.http, why));
+    out.responses.push_back(error_response(c.http, why));
     if (c.shape->server_stream)
       out.responses.back().body = error_line(why);
   }

@@ -124,8 +124,9 @@ private:
   };
 
   // Some of these end the call: it is not to be used after them.
-  void start_single(call& c, const http_request& http, gateway_output& out);
-  void take_text(call& c, std::string_view bytes, bool last, gateway_output& out);
+  void start_single(call& c, const std::shared_ptr<const void>& charge, gateway_output& out);
+  void take_text(call& c, std::string_view bytes, bool last,
+                 const std::shared_ptr<const void>& charge, gateway_output& out);
   void hand_on(call& c, gateway_output& out);
   void look_at_rest(call& c, gateway_output& out);
   void end_requests(call& c, std::string_view why, gateway_output& out);

@@ -15,7 +15,6 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
-#include <nlohmann/json.hpp>
 #include <utility>
 
 namespace troupe::gateway {
@@ -103,12 +102,6 @@ std::optional<std::string> transcoder::answer(rpc_method method, const std::stri
 
 std::shared_ptr<body_generator> transcoder::generate_answer(rpc_method method, blob message) const {
   return make_json_body(*types_[static_cast<std::size_t>(method)].answer, std::move(message));
-}
-
-std::string status_json(grpc_code code, std::string_view text) {
-  auto quoted = nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  return "{\"code\":" + std::to_string(static_cast<unsigned>(code)) + ",\"message\":" + quoted
-         + "}";
 }
 
 } // namespace troupe::gateway

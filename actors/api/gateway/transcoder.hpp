@@ -61,7 +61,4 @@ private:
   std::vector<types> types_;
 };
 
-/// `{"code":3,"message":"..."}`; what is no UTF-8 in `text` is replaced.
-std::string status_json(grpc_code code, std::string_view text);
-
 } // namespace troupe::gateway

@@ -137,7 +137,7 @@ class TypedHttp(unittest.TestCase):
 
     def test_watch_of_a_closed_client_ends(self):
         request = post("/v3/watch", create_request={"key": "dw=="})
-        self.assertTrue(exchange(self.member.address, request).endswith(b'"created":true}}\n\r\n0\r\n\r\n'))
+        self.assertTrue(exchange(self.member.address, request).endswith(b'"context canceled"}}\n\r\n0\r\n\r\n'))
         self.wait_for_watches(0)
         with connect(self.member.address) as connection:
             connection.sendall(request)
