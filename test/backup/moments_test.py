@@ -99,20 +99,6 @@ class Moments(MomentsCase):
             self.undo(member, "key", f"--to-time={moment}")
             self.assertEqual(self.value(member), value)
 
-    def test_trial_restore_never_takes_over_without_consent(self):
-        member = self.running_troupe()
-        real = self.record([member], "--interval=200ms")
-        real.sync()
-        trial = self.restored()
-        standby = self.record([trial])
-        standby.wait_for_log("standing by")
-        real.process.send_signal(signal.SIGSTOP)
-        self.assertEqual(standby.wait_for_exit(), 1)
-        self.assertIn("another cluster", self.refusal(trial))
-        real.process.send_signal(signal.SIGCONT)
-        real.stop()
-        self.assertEqual([span["timeline"] for span in self.spans()], [1])
-
     def test_undo_from_the_backup_of_another_cluster_needs_consent(self):
         member = self.running_troupe()
         member.wait_for_v2_writes()
@@ -131,6 +117,20 @@ class Moments(MomentsCase):
 
 
 class LongMoments(MomentsCase):
+    def test_trial_restore_never_takes_over_without_consent(self):
+        member = self.running_troupe()
+        real = self.record([member], "--interval=200ms")
+        real.sync()
+        trial = self.restored()
+        standby = self.record([trial])
+        standby.wait_for_log("standing by")
+        real.process.send_signal(signal.SIGSTOP)
+        self.assertEqual(standby.wait_for_exit(), 1)
+        self.assertIn("another cluster", self.refusal(trial))
+        real.process.send_signal(signal.SIGCONT)
+        real.stop()
+        self.assertEqual([span["timeline"] for span in self.spans()], [1])
+
     def test_emptied_etcd_needs_consent_each_time(self):
         etcd = self.etcd()
         self.put(etcd, b"precious")

@@ -43,6 +43,46 @@ class Protection(ProtectionCase):
         self.backup("verify")
         self.assertEqual(self.value(self.restored()), b"after")
 
+    def test_sigterm_stores_the_last_writes(self):
+        member = self.running_troupe()
+        recorder = self.record([member], "--interval=30s")
+        recorder.wait_for_log("up to date")
+        last = self.put(member, b"last")
+        recorder.process.terminate()
+        self.assertEqual(recorder.wait_for_exit(), 0)
+        self.assertEqual(self.spans()[0]["last_revision"], last)
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_restore_by_root_leaves_the_backup_to_its_user(self):
+        shutil.copytree(FIXTURE, self.location)
+        for path in (self.location, *self.location.rglob("*")):
+            os.chown(path, NOBODY, NOBODY)
+        self.backup("restore", "--kubernetes")
+        self.assertEqual(len(list(self.location.glob("restores/*"))), 2)
+        self.assertEqual({path.stat().st_uid for path in self.location.rglob("*")}, {NOBODY})
+
+    def test_hangup_removes_the_restored_store(self):
+        shutil.copytree(FIXTURE, self.location)
+        (base,) = self.bases()
+        base.unlink()
+        os.mkfifo(base)  # holds the command until it is opened
+        with subprocess.Popen(["env", "--default-signal=HUP", TROUPECTL, "backup", "verify", f"--from={self.location}"],
+                              env=ENVIRONMENT, stderr=subprocess.DEVNULL) as verify:
+            wait_until(lambda: list(self.home.glob("troupectl-*")), "the temporary directory")
+            verify.send_signal(signal.SIGHUP)
+            with base.open("r+b", buffering=0):
+                verify.wait(60)
+        self.assertEqual(list(self.home.glob("troupectl-*")), [])
+
+    def test_tilde_is_the_home_directory(self):
+        member = self.running_troupe()
+        command = ["env", "-C", str(self.home), f"HOME={self.home}", TROUPECTL]
+        self.record([member], "--to=~/backup", command=command).stop()
+        self.assertEqual(len(self.bases()), 1)
+        self.assertIn("cannot expand", self.ctl("backup", "list", "--from=~user/backup", code=128))
+
+
+class LongProtection(ProtectionCase):
     def test_prune_removes_expired_bases_beside_a_running_backup(self):
         member = self.running_troupe()
         self.store_bases(member, 3)
@@ -59,15 +99,6 @@ class Protection(ProtectionCase):
         last = self.put(member, b"after")
         recorder.stop()
         self.assertIn(f"to {last}; hashes matched", self.backup("verify"))
-
-    def test_sigterm_stores_the_last_writes(self):
-        member = self.running_troupe()
-        recorder = self.record([member], "--interval=30s")
-        recorder.wait_for_log("up to date")
-        last = self.put(member, b"last")
-        recorder.process.terminate()
-        self.assertEqual(recorder.wait_for_exit(), 0)
-        self.assertEqual(self.spans()[0]["last_revision"], last)
 
     def test_restart_starts_no_backup_below_an_unmounted_volume(self):
         member = self.running_troupe()
@@ -102,37 +133,6 @@ class Protection(ProtectionCase):
         (self.location / "oldest").unlink()
         self.wait_for_status(member, "continuous backup", shown=False)
 
-    @unittest.skipUnless(os.geteuid() == 0, "needs root")
-    def test_restore_by_root_leaves_the_backup_to_its_user(self):
-        shutil.copytree(FIXTURE, self.location)
-        for path in (self.location, *self.location.rglob("*")):
-            os.chown(path, NOBODY, NOBODY)
-        self.backup("restore", "--kubernetes")
-        self.assertEqual(len(list(self.location.glob("restores/*"))), 2)
-        self.assertEqual({path.stat().st_uid for path in self.location.rglob("*")}, {NOBODY})
-
-    def test_hangup_removes_the_restored_store(self):
-        shutil.copytree(FIXTURE, self.location)
-        (base,) = self.bases()
-        base.unlink()
-        os.mkfifo(base)  # holds the command until it is opened
-        with subprocess.Popen(["env", "--default-signal=HUP", TROUPECTL, "backup", "verify", f"--from={self.location}"],
-                              env=ENVIRONMENT, stderr=subprocess.DEVNULL) as verify:
-            wait_until(lambda: list(self.home.glob("troupectl-*")), "the temporary directory")
-            verify.send_signal(signal.SIGHUP)
-            with base.open("r+b", buffering=0):
-                verify.wait(60)
-        self.assertEqual(list(self.home.glob("troupectl-*")), [])
-
-    def test_tilde_is_the_home_directory(self):
-        member = self.running_troupe()
-        command = ["env", "-C", str(self.home), f"HOME={self.home}", TROUPECTL]
-        self.record([member], "--to=~/backup", command=command).stop()
-        self.assertEqual(len(self.bases()), 1)
-        self.assertIn("cannot expand", self.ctl("backup", "list", "--from=~user/backup", code=128))
-
-
-class LongProtection(ProtectionCase):
     def test_sigterm_during_an_outage_is_an_error(self):
         member = self.running_troupe()
         recorder = self.record([member])
