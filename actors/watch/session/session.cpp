@@ -2,6 +2,7 @@
 
 #include "actors/watch/watcher/compact_actor.hpp"
 
+#include <algorithm>
 #include <caf/send.hpp>
 #include <chrono>
 #include <utility>
@@ -66,12 +67,14 @@ private:
     core_.check_permissions(out_);
     const auto& meter = context_->meter;
     const auto start = meter.now();
+    std::uint64_t responses = 0;
     std::uint64_t events = 0;
     for (auto& delivery : deliveries) {
+      responses += std::max<std::size_t>(delivery.piece.revisions.size(), 1);
       events += delivery.events;
       core_.on_delivery(std::move(delivery), out_);
     }
-    meter->watches.sent(deliveries.size(), events, meter.since(start));
+    meter->watches.sent(responses, events, meter.since(start));
   }
 
   void decide(const watch_notice& notice) {

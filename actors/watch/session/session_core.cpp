@@ -416,7 +416,8 @@ void session_core::answer(watch_piece&& piece, output_charge&& charge, session_o
   // Bytes that several answers in a row share cost their memory once.
   bool shared =
     !held_.empty() && held_.back().piece.bytes.view().data() == piece.bytes.view().data();
-  auto cost = sizeof(held_answer) + (shared ? 0 : piece.bytes.size());
+  auto cost = sizeof(held_answer) + (shared ? 0 : piece.bytes.size())
+              + piece.revisions.capacity() * sizeof(revision_size);
   held_.push_back({std::move(piece), cost, std::move(charge)});
   hold(static_cast<std::int64_t>(cost));
   send_held(out);
@@ -432,15 +433,39 @@ void session_core::send_held(session_output& out) {
 }
 
 void session_core::send(const watch_piece& piece, output_charge&& charge, session_output& out) {
-  const auto head = piece.frame ? encode_frame(identity_, *piece.frame) : std::string_view{};
-  set_unconfirmed(unconfirmed_ + head.size() + piece.bytes.size());
+  if (piece.frame && !piece.revisions.empty()) {
+    send_each_revision(piece, *piece.frame, out);
+  } else {
+    const auto head = piece.frame ? encode_frame(identity_, *piece.frame) : std::string_view{};
+    set_unconfirmed(unconfirmed_ + head.size() + piece.bytes.size());
+    out.answers.add(call_, head, piece.bytes);
+  }
   silent_ = false;
-  out.answers.add(call_, head, piece.bytes);
   out.charges.add(std::move(charge));
   if (told_unconfirmed_ > 0 || limits_.budget->is_under_pressure()) {
     out.answers.want_writable();
     awaits_writable_ = true;
   }
+}
+
+// The responses leave in one bundle, and so in one write to the socket.
+void session_core::send_each_revision(const watch_piece& piece, response_frame frame,
+                                      session_output& out) {
+  std::size_t offset = 0;
+  std::size_t sent = 0;
+  // The piece's charge covers the events that all watchers share, and not this stream's copies.
+  std::size_t copied = 0;
+  for (const auto& [revision, bytes] : piece.revisions) {
+    frame.revision = revision;
+    const auto head = encode_frame(identity_, frame);
+    out.answers.add(call_, head, piece.bytes.slice(offset, bytes));
+    const auto size = head.size() + bytes;
+    offset += bytes;
+    sent += size;
+    copied += size <= output_budget::min_shared_bytes ? size : output_budget::reference_bytes;
+  }
+  set_unconfirmed(unconfirmed_ + sent);
+  out.charges.add(limits_.budget->charge(copied));
 }
 
 // Nothing to do while an answer is to come, be it the hub or the client it waits for: that says it

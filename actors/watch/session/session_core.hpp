@@ -331,6 +331,7 @@ private:
   void answer(watch_piece&& piece, output_charge&& charge, session_output& out);
   void send_held(session_output& out);
   void send(const watch_piece& piece, output_charge&& charge, session_output& out);
+  void send_each_revision(const watch_piece& piece, response_frame frame, session_output& out);
   void hold(std::int64_t bytes);
   void set_unconfirmed(std::size_t bytes);
 

@@ -4,7 +4,6 @@
 #include <array>
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
-#include <cstring>
 #include <google/protobuf/wire_format_lite.h>
 #include <span>
 #include <string>
@@ -13,6 +12,8 @@
 namespace troupe::watch {
 
 namespace {
+
+using google::protobuf::internal::WireFormatLite;
 
 using encodings = boost::container::small_vector<const blob*, 4>;
 
@@ -33,6 +34,27 @@ encodings encodings_of(const watch_events& events, const packed_interest& intere
   for (auto i = span.first; i < std::min(span.last, events.size()); ++i)
     if (const auto* encoding = encoding_of(events[i], interest))
       result.push_back(encoding);
+  return result;
+}
+
+/// Empty unless the interest leaves events of several revisions.
+std::vector<revision_size> revision_sizes(const watch_events& events,
+                                          const packed_interest& interest, event_span span) {
+  std::vector<revision_size> result;
+  const auto last = std::min(span.last, events.size());
+  if (events[span.first].change.at.main == events[last - 1].change.at.main)
+    return result;
+  result.reserve(last - span.first);
+  for (auto i = span.first; i < last; ++i) {
+    const auto* encoding = encoding_of(events[i], interest);
+    if (encoding == nullptr)
+      continue;
+    if (const auto at = events[i].change.at.main; result.empty() || result.back().revision != at)
+      result.push_back({at, 0});
+    result.back().bytes += encoding->size();
+  }
+  if (result.size() < 2)
+    result.clear();
   return result;
 }
 
@@ -71,28 +93,10 @@ std::size_t fragment_length(std::span<const blob* const> parts, std::size_t head
   return count;
 }
 
-/// The header, serialized as the first field of a response. Many watches are told of the same
-/// revision one after the other.
-class header_bytes {
-public:
-  std::string_view of(const response_identity& identity, const response_frame& frame) {
-    if (bytes_.empty() || identity != identity_ || frame.revision != revision_
-        || frame.term != term_) {
-      identity_ = identity;
-      revision_ = frame.revision;
-      term_ = frame.term;
-      bytes_ = response_of(identity, {.watch = 0, .revision = revision_, .term = term_})
-                 .SerializeAsString();
-    }
-    return bytes_;
-  }
-
-private:
-  std::string bytes_;
-  response_identity identity_;
-  std::int64_t revision_ = 0;
-  term_t term_;
-};
+/// Writes an integer field, unless it has the default value. Returns the end.
+std::uint8_t* write_integer(int field, std::uint64_t value, std::uint8_t* to) {
+  return value == 0 ? to : WireFormatLite::WriteUInt64ToArray(field, value, to);
+}
 
 } // namespace
 
@@ -110,18 +114,23 @@ etcdserverpb::WatchResponse response_of(const response_identity& identity,
 }
 
 std::string_view encode_frame(const response_identity& identity, const response_frame& frame) {
+  using etcdserverpb::ResponseHeader;
   using etcdserverpb::WatchResponse;
-  using google::protobuf::internal::WireFormatLite;
-  thread_local header_bytes header;
-  thread_local std::array<char, 96> bytes;
-  const auto first = header.of(identity, frame);
-  std::memcpy(bytes.data(), first.data(), first.size());
-  auto* to = reinterpret_cast<std::uint8_t*>(bytes.data() + first.size());
-  if (frame.watch != 0)
-    to = WireFormatLite::WriteInt64ToArray(WatchResponse::kWatchIdFieldNumber, frame.watch, to);
-  if (frame.fragment)
-    to = WireFormatLite::WriteBoolToArray(WatchResponse::kFragmentFieldNumber, true, to);
-  return {bytes.data(), reinterpret_cast<const char*>(to)};
+  // Runs once per response, so it builds no message. The header's length fits into one byte.
+  thread_local std::array<std::uint8_t, 64> bytes;
+  auto* const length = WireFormatLite::WriteTagToArray(
+    WatchResponse::kHeaderFieldNumber, WireFormatLite::WIRETYPE_LENGTH_DELIMITED, bytes.data());
+  auto* to =
+    write_integer(ResponseHeader::kClusterIdFieldNumber, identity.cluster.value, length + 1);
+  to = write_integer(ResponseHeader::kMemberIdFieldNumber, identity.member.value, to);
+  to = write_integer(ResponseHeader::kRevisionFieldNumber,
+                     static_cast<std::uint64_t>(frame.revision), to);
+  to = write_integer(ResponseHeader::kRaftTermFieldNumber, frame.term.value, to);
+  *length = static_cast<std::uint8_t>(to - length - 1);
+  to =
+    write_integer(WatchResponse::kWatchIdFieldNumber, static_cast<std::uint64_t>(frame.watch), to);
+  to = write_integer(WatchResponse::kFragmentFieldNumber, frame.fragment ? 1 : 0, to);
+  return {reinterpret_cast<const char*>(bytes.data()), reinterpret_cast<const char*>(to)};
 }
 
 event_span next_response(const watch_events& events, const packed_interest& interest,
@@ -143,7 +152,8 @@ event_span next_response(const watch_events& events, const packed_interest& inte
 
 bool encode_events(const watch_events& events, const packed_interest& interest,
                    const response_identity& identity, const response_frame& frame,
-                   std::size_t fragment_bytes, watch_delivery& to, event_span span) {
+                   std::size_t fragment_bytes, watch_delivery& to, event_span span,
+                   revision_grouping grouping) {
   if (events.size() == 1) {
     const auto* only = encoding_of(events[0], interest);
     if (only != nullptr)
@@ -157,9 +167,13 @@ bool encode_events(const watch_events& events, const packed_interest& interest,
   auto whole = rest.size() < 2 || bytes_of(rest) < min_cached_bytes
                  ? concatenated(rest)
                  : events.batch->concatenations.get(rest, [&] { return concatenated(rest); });
-  if (fragment_bytes == 0 || rest.size() < 2
+  auto revisions = grouping == revision_grouping::one_response_each
+                     ? revision_sizes(events, interest, span)
+                     : std::vector<revision_size>{};
+  // Several revisions are at most `max_response_bytes`, so none of them needs fragments.
+  if (!revisions.empty() || fragment_bytes == 0 || rest.size() < 2
       || encode_frame(identity, frame).size() + whole.size() < fragment_bytes) {
-    to.piece = {frame, std::move(whole)};
+    to.piece = {frame, std::move(whole), std::move(revisions)};
     return true;
   }
   auto part = frame;

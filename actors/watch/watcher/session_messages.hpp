@@ -46,11 +46,19 @@ struct response_frame {
   bool fragment = false;
 };
 
+/// The size of the encoded events of one revision.
+struct revision_size {
+  std::int64_t revision = 0;
+  std::size_t bytes = 0;
+};
+
 /// A `WatchResponse`: without a frame `bytes` are all of it, else they are its events, which many
 /// watchers share.
 struct watch_piece {
   std::optional<response_frame> frame;
   blob bytes;
+  /// If not empty, it divides `bytes`, and each revision is sent as a response of its own.
+  std::vector<revision_size> revisions = {};
 };
 
 /// Events of one watch.

@@ -115,7 +115,9 @@ private:
                             .events = span.last - span.first,
                             .slot = config_.slot};
     if (!encode_events(events, config_.interest, context_->identity, frame,
-                       config_.fragment ? context_->fragment_bytes : 0, delivery, span))
+                       config_.fragment ? context_->fragment_bytes : 0, delivery, span,
+                       x.from_history ? revision_grouping::joined
+                                      : revision_grouping::one_response_each))
       return;
     if (auto* train = job_train::running())
       train->deliver(context_->session, std::move(delivery));

@@ -12,3 +12,4 @@ troupe_python_test(remote_subscription SCRIPT remote_subscription_test.py
 troupe_python_test(remote_subscription_to_6dc6fa1 SCRIPT remote_subscription_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:print_subscription> FirstRelease LABELS release SERIAL TIMEOUT 7200)
 troupe_python_test(watch_auth SCRIPT watch_auth_test.py ARGUMENTS $<TARGET_FILE:troupe>)
+troupe_python_test(watch_revisions SCRIPT revisions_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

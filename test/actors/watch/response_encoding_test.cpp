@@ -117,6 +117,26 @@ TEST(next_response, cuts_large_batches_between_revisions_only) {
   EXPECT_EQ(ends, (std::vector<std::size_t>{0, 2, 4, 5, 6}));
 }
 
+TEST(encode_events, divides_the_wanted_events_of_a_current_watch_by_revision) {
+  auto batch = std::make_shared<event_batch>(*encoded_events({5, 6, 7, 8}).batch);
+  auto& events = batch->events;
+  events[0].change.at.main = events[1].change.at.main = 4;
+  events[2].change.at.main = 5;
+  events[2].change.kind = mvcc::event::type::deletion;
+  events[3].change.at.main = 6;
+  const packed_interest puts{watch_interest{.deletions = false}};
+  watch_delivery delivery;
+  encode_events({batch}, puts, identity, {}, 0, delivery, {}, revision_grouping::one_response_each);
+  const auto sizes = delivery.piece.revisions;
+  ASSERT_EQ(sizes.size(), 2U);
+  EXPECT_EQ(sizes[0].revision, 4);
+  EXPECT_EQ(sizes[0].bytes, events[0].encoded.size() + events[1].encoded.size());
+  EXPECT_EQ(sizes[1].revision, 6);
+  EXPECT_EQ(sizes[0].bytes + sizes[1].bytes, delivery.piece.bytes.size());
+  encode_events({batch}, puts, identity, {}, 0, delivery, {}, revision_grouping::joined);
+  EXPECT_TRUE(delivery.piece.revisions.empty());
+}
+
 TEST(encode_events, copies_what_lies_apart) {
   auto pieces = pieces_of(encoded_events({5, 6}, false));
   ASSERT_EQ(pieces.size(), 1u);
@@ -147,8 +167,10 @@ TEST(encode_events, a_large_response_is_cut_and_all_but_the_last_piece_say_so) {
 TEST(encode_frame, says_the_same_as_protobuf) {
   for (const response_frame& frame :
        {response_frame{}, response_frame{-1, 2, term_t{3}}, response_frame{INT64_MAX, 2, term_t{3}},
-        response_frame{5, INT64_MAX, term_t{UINT64_MAX}, true}, response_frame{5, 6, term_t{7}}})
-    for (const auto& who : {identity, response_identity{cluster_id{UINT64_MAX}, member_id{8}}})
+        response_frame{5, INT64_MAX, term_t{UINT64_MAX}, true}, response_frame{5, 6, term_t{7}},
+        response_frame{-1, -1, term_t{UINT64_MAX}, true}})
+    for (const auto& who :
+         {identity, response_identity{cluster_id{UINT64_MAX}, member_id{UINT64_MAX}}})
       EXPECT_EQ(encode_frame(who, frame), response_of(who, frame).SerializeAsString());
 }
 

@@ -32,6 +32,36 @@ TEST_F(budgeted_session, queued_events_are_charged_until_the_stream_ends) {
   EXPECT_EQ(budget->used(), 0u);
 }
 
+TEST_F(budgeted_session, the_responses_of_several_revisions_are_one_bundle_and_are_charged) {
+  const auto a = open_idle();
+  WatchResponse one;
+  one.add_events()->mutable_kv()->set_value(std::string(100, 'v'));
+  std::string bytes;
+  std::vector<revision_size> revisions;
+  for (std::int64_t revision = 101; revision <= 200; ++revision) {
+    bytes += one.SerializeAsString();
+    revisions.push_back({revision, one.ByteSizeLong()});
+  }
+  core.on_delivery({.watch = a.watch,
+                    .epoch = a.epoch,
+                    .first = 101,
+                    .events = 100,
+                    .piece = {response_frame{a.watch, 200}, blob{bytes}, revisions},
+                    .slot = a.slot},
+                   out);
+  EXPECT_GT(budget->used(), 2 * bytes.size()) << "the shared events, and the stream's copy";
+  const auto sent = out.answers.take();
+  EXPECT_EQ(sent.size(), 1U);
+  std::int64_t revision = 100;
+  for (const auto& each : unbundled(sent)) {
+    WatchResponse response;
+    ASSERT_TRUE(response.ParseFromString(std::string{each.message.view()}));
+    EXPECT_EQ(response.header().revision(), ++revision);
+    EXPECT_EQ(response.events_size(), 1);
+  }
+  EXPECT_EQ(revision, 200);
+}
+
 TEST_F(budgeted_session, under_pressure_a_stream_sends_ahead_only_its_share) {
   auto a = open_idle();
   const auto others = test::fill_budget(*budget, 900'000);
