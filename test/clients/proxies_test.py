@@ -17,7 +17,7 @@ import sys
 import tempfile
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 
 import websocket
@@ -68,7 +68,13 @@ class BehindProxy:
         self.enterContext(self.members)
         self.start_proxy()
         self.caller = self.enterContext(Caller(self))
-        wait_until(lambda: self.caller.status("KV/Range", key=b"k") == OK, (self.directory / "log").read_text)
+        wait_until(self.is_ready, (self.directory / "log").read_text)
+
+    def is_ready(self):
+        """Asks over HTTP, because grpcio waits for many seconds after a refused connection."""
+        with suppress(OSError):
+            return self.caller.page("/readyz")[0] == 200
+        return False
 
     def start_proxy(self):
         manual = (SOURCE_ROOT / "docs/proxies.md").read_text()
