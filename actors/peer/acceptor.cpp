@@ -66,8 +66,11 @@ void acceptor::start(on_arrival arrived) {
 void acceptor::watch(std::vector<pollfd>& watched) const {
   watched.clear();
   watched.push_back({stop_.get(), POLLIN, 0});
-  for (const auto& guest : newcomers_)
-    watched.push_back({guest.descriptor(), static_cast<short>(guest.wants() | POLLRDHUP), 0});
+  for (const auto& guest : newcomers_) {
+    // An HTTP client may close its sending side, and still wait for the response.
+    const int hang_up = guest.speaks_http() ? 0 : POLLRDHUP;
+    watched.push_back({guest.descriptor(), static_cast<short>(guest.wants() | hang_up), 0});
+  }
   if (room_->full() || time_->now() < rests_until_)
     return;
   for (const auto& listener : listeners_)
@@ -154,7 +157,7 @@ void acceptor::admit(unique_socket socket, const endpoint& at) {
   // A Unix socket has no address to compare with the certificate.
   const bool checks_origin = at.tls && !is_unix && tls_->wants_clients_at_home();
   newcomers_.emplace_back(std::move(guest), time_->now() + options_.deadline, std::move(seat),
-                          checks_origin ? &origins_ : nullptr);
+                          checks_origin ? &origins_ : nullptr, options_.pages.get());
 }
 
 /// @param watched what the newcomers' sockets have to say, from the second on.
@@ -178,6 +181,8 @@ bool acceptor::leaves(newcomer& guest, short news, time_point now) {
     arrived_({guest.take_connection(), guest.take_seat()});
     return true;
   }
+  if (guest.speaks_http())
+    return phase == newcomer::phase::responded || guest.deadline() <= now;
   if (phase == newcomer::phase::refused || guest.deadline() <= now) {
     part_with(guest);
     return true;

@@ -34,7 +34,7 @@ class acceptor {
 public:
   struct options {
     std::vector<endpoint> listen;
-    /// For everything up to the first header.
+    /// For everything up to the first header, or for a whole HTTP exchange.
     std::chrono::milliseconds deadline{2000};
     /// After the process has run out of descriptors.
     std::chrono::milliseconds rest{100};
@@ -42,6 +42,8 @@ public:
     std::chrono::milliseconds reload{1000};
     /// Tell where the certificates of those who connect are for.
     name_service names = system_names();
+    /// Null: HTTP requests are refused.
+    std::shared_ptr<const peer_pages> pages = {};
   };
 
   using on_arrival = std::function<void(arrival)>;

@@ -1,8 +1,10 @@
 #include "actors/peer/inquiry.hpp"
 
+#include "actors/peer/peer_pages.hpp"
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/peer/peer_system.hpp"
 #include "actors/peer/wire.hpp"
+#include "actors/runtime/log/log.hpp"
 #include "messages/type_ids.hpp"
 
 #include <array>
@@ -121,20 +123,29 @@ inquiry_result inquiry::ask(const rejoin_request_v1& request, bool detect_etcd) 
     return result;
   result.unverified = uses_tls_;
   result.verifying = uses_tls_ && time_->now() - started >= timeout_ / 2;
-  result.is_etcd = detect_etcd && answers_as_etcd();
-  result.error = url_ + ": " + (result.is_etcd ? "this peer is etcd" : result.error);
+  // etcd names its cluster in a header. Troupe does so only if a proxy has added to the request.
+  const auto response = detect_etcd ? probe_with_http() : "";
+  const bool names_cluster = boost::algorithm::icontains(response, "\r\nX-Etcd-Cluster-ID:");
+  const bool is_troupe = boost::algorithm::icontains(response, peer_pages::marker_header);
+  const bool is_other_http = response.starts_with("HTTP/") && (names_cluster || !is_troupe);
+  result.is_etcd = names_cluster && !is_troupe;
+  if (is_other_http)
+    result.error = result.is_etcd ? "this peer is etcd" : http_peer_error;
+  // A link cannot tell if the proxy waits for the end of a request line, and stays silent.
+  if (is_other_http && !result.is_etcd)
+    log::warn("failed to reach peer", {{"url", url_}, {"error", result.error}});
+  result.error = url_ + ": " + result.error;
   // In TLS 1.3 the server checks the client's certificate last, and then just closes.
-  if (uses_tls_ && !result.is_etcd)
+  if (uses_tls_ && !is_other_http)
     result.error += "; the peer may have rejected this member's certificate, see its log";
   return result;
 }
 
-/// etcd's peer port speaks HTTP and names its cluster in a header of /members.
-bool inquiry::answers_as_etcd() {
+std::string inquiry::probe_with_http() {
   std::string unused;
   auto opened = dialer_->dial(unused);
   if (!opened || !send_request(*opened, "GET /members HTTP/1.0\r\n\r\n"))
-    return false;
+    return {};
   constexpr std::size_t max_header_bytes = 4096;
   const auto deadline = time_->now() + timeout_;
   std::string response;
@@ -142,7 +153,7 @@ bool inquiry::answers_as_etcd() {
     if (!receive_some(
           *opened, std::chrono::ceil<std::chrono::milliseconds>(deadline - time_->now()), response))
       break;
-  return boost::algorithm::icontains(response, "\r\nX-Etcd-Cluster-ID:");
+  return response;
 }
 
 } // namespace troupe::peer

@@ -52,11 +52,12 @@ public:
           std::chrono::milliseconds timeout, std::string local_address = {});
 
   /// Makes one blocking attempt. May be called again.
-  /// @param detect_etcd after a failure, connects once more to set `is_etcd`.
+  /// @param detect_etcd after a failure, connects once more to detect etcd or an HTTP proxy.
   inquiry_result ask(const rejoin_request_v1& request = {}, bool detect_etcd = true);
 
 private:
-  bool answers_as_etcd();
+  /// Returns the start of the response to "GET /members"; empty if there is none.
+  std::string probe_with_http();
 
   std::string url_;
   bool uses_tls_;

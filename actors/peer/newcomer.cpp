@@ -28,11 +28,9 @@ bool opens_a_connection(std::span<const unsigned char, header_bytes> header) {
 }
 
 newcomer::newcomer(connection from, time_point by, std::shared_ptr<waiting_room::seat> seat,
-                   origin_checks* origins)
+                   origin_checks* origins, const peer_pages* pages)
     : connection_(std::move(from)), by_(by), seat_(std::move(seat)), origins_(origins),
-      phase_(connection_.tls ? phase::securing : phase::announcing), wants_(POLLIN) {
-  if (!connection_.tls)
-    wake_from(descriptor(), header_bytes);
+      pages_(pages), phase_(connection_.tls ? phase::securing : phase::announcing), wants_(POLLIN) {
 }
 
 newcomer::phase newcomer::advance(time_point now, bool over) {
@@ -42,6 +40,8 @@ newcomer::phase newcomer::advance(time_point now, bool over) {
     phase_ = locate(now);
   if (phase_ == phase::announcing)
     phase_ = read_header(over);
+  if (phase_ == phase::responding)
+    phase_ = respond();
   return phase_;
 }
 
@@ -86,6 +86,8 @@ newcomer::phase newcomer::read_header(bool over) {
     return peek_through_tls();
   unsigned char header[header_bytes];
   auto result = recv(descriptor(), header, sizeof header, MSG_PEEK | MSG_DONTWAIT);
+  if (result > 0 && begins_http(header[0]))
+    return phase::responding;
   if (result == static_cast<ssize_t>(header_bytes))
     return judge(header);
   if (over || result == 0)
@@ -95,6 +97,9 @@ newcomer::phase newcomer::read_header(bool over) {
     return refuse("not a peer: a short first write");
   if (result < 0 && errno != EAGAIN && errno != EINTR)
     return refuse(std::strerror(errno));
+  // Not earlier: a whole HTTP request can be shorter than a header.
+  if (result > 0)
+    wake_from(descriptor(), header_bytes);
   return phase::announcing;
 }
 
@@ -107,7 +112,18 @@ newcomer::phase newcomer::peek_through_tls() {
     return phase::announcing;
   if (outcome != tls::outcome::done)
     return refuse(connection_.tls->why());
+  if (begins_http(header[0]))
+    return phase::responding;
   return bytes == header_bytes ? judge(header) : refuse("not a peer: a short first record");
+}
+
+bool newcomer::begins_http(unsigned char first) const {
+  return pages_ != nullptr && first >= 'A' && first <= 'Z';
+}
+
+newcomer::phase newcomer::respond() {
+  wants_ = http_.advance(connection_, *pages_);
+  return wants_ == 0 ? phase::responded : phase::responding;
 }
 
 newcomer::phase newcomer::judge(const unsigned char* header) {

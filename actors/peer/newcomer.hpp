@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/peer/connection.hpp"
+#include "actors/peer/http_exchange.hpp"
 #include "actors/peer/origin_check.hpp"
 #include "actors/peer/waiting_room.hpp"
 #include "messages/clock.hpp"
@@ -20,19 +21,22 @@ bool opens_a_connection(std::span<const unsigned char, header_bytes> header);
 
 /// A connection at the door: first TLS, if the port has it, with a certificate for the address it
 /// comes from, if the port wants that; then the first header, which is looked at and left where it
-/// is.
+/// is. An HTTP request in its place gets a response.
 ///
+///                                              +--HTTP--> responding --> responded
+///                                              |
 ///   securing --done--> locating --at home--> announcing --header--> ready
 ///      |                  |                      |
 ///      +------------------+----------------------+--closed, elsewhere, garbage--> refused
 class newcomer {
 public:
-  enum class phase { securing, locating, announcing, ready, refused };
+  enum class phase { securing, locating, announcing, ready, refused, responding, responded };
 
   /// @param by when it must be ready. @param seat what it occupies until somebody knows it.
   /// @param origins for a port that wants to know where it comes from; outlives it.
+  /// @param pages outlives it. Null: HTTP is refused.
   newcomer(connection from, time_point by, std::shared_ptr<waiting_room::seat> seat,
-           origin_checks* origins = nullptr);
+           origin_checks* origins = nullptr, const peer_pages* pages = nullptr);
 
   /// Goes as far as it can without waiting. @param over nothing more will come.
   phase advance(time_point now, bool over = false);
@@ -49,6 +53,10 @@ public:
 
   time_point deadline() const {
     return by_;
+  }
+
+  bool speaks_http() const {
+    return phase_ == phase::responding || phase_ == phase::responded;
   }
 
   /// Why it was refused; for people.
@@ -79,6 +87,8 @@ private:
   phase locate(time_point now);
   phase read_header(bool over);
   phase peek_through_tls();
+  bool begins_http(unsigned char first) const;
+  phase respond();
   phase judge(const unsigned char* header);
   phase refuse(std::string why);
 
@@ -86,7 +96,9 @@ private:
   time_point by_;
   std::shared_ptr<waiting_room::seat> seat_;
   origin_checks* origins_;
+  const peer_pages* pages_;
   std::optional<origin_check> origin_;
+  http_exchange http_;
   phase phase_;
   short wants_;
   std::string why_;

@@ -131,7 +131,9 @@ void open(link_pointer self, connection& opened) {
       },
       [=](const caf::error& error) {
         if (is_present())
-          fail(self, "handshake failed: " + caf::to_string(error));
+          fail(self, self->state.wire->received_http()
+                       ? std::string{http_peer_error}
+                       : "handshake failed: " + caf::to_string(error));
       });
 }
 

@@ -1,5 +1,6 @@
 #include "actors/peer/peer_manager.hpp"
 
+#include "actors/peer/peer_pages.hpp"
 #include "actors/peer/replacement.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
@@ -167,9 +168,16 @@ std::set<member_id> ids_of(const std::map<member_id, configured_member>& members
 
 void on_configuration(manager_pointer self, const configuration_changed& changed) {
   auto& state = self->state;
-  if (changed.committed && changed.now.contains(state.host->own.member))
+  if (state.host->pages)
+    state.host->pages->on(changed);
+  const bool has_joined = changed.now.contains(state.host->own.member);
+  if (changed.committed && has_joined)
     state.introduced.clear();
-  state.others = changed.now.everyone();
+  // A joining member replays configurations from before it was added. Their members were either
+  // introduced or removed, and a removed member's URL may now be this member's or another one's.
+  state.others.clear();
+  if (has_joined || state.introduced.empty())
+    state.others = changed.now.everyone();
   state.others.insert(state.introduced.begin(), state.introduced.end());
   state.others.erase(state.host->own.member);
   state.rules->configured(ids_of(state.others));
@@ -188,6 +196,8 @@ void on_configuration(manager_pointer self, const configuration_changed& changed
 }
 
 void on_members(manager_pointer self, const members_applied& news) {
+  if (self->state.host->pages)
+    self->state.host->pages->on(news);
   auto& said = self->state.description;
   said.configuration = news.now.members.empty() ? blob{} : encode(news.now);
   said.started.clear();

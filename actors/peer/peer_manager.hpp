@@ -13,6 +13,8 @@
 
 namespace troupe::peer {
 
+class peer_pages;
+
 /// What a manager starts with.
 struct manager_host {
   own_identity own;
@@ -30,6 +32,8 @@ struct manager_host {
   rejoin_status_v1 status;
   /// Takes the proposals to replace a member.
   caf::typed_actor<caf::reacts_to<propose>> proposer;
+  /// Receives the members. May be null.
+  std::shared_ptr<peer_pages> pages;
 };
 
 struct manager_state {

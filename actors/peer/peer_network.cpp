@@ -3,6 +3,7 @@
 #include "actors/peer/acceptor.hpp"
 #include "actors/peer/peer_link.hpp"
 #include "actors/peer/peer_manager.hpp"
+#include "actors/peer/peer_pages.hpp"
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/peer/peer_session.hpp"
 #include "actors/peer/peer_system.hpp"
@@ -81,8 +82,10 @@ struct peer_network::parts {
   explicit parts(peer_config wanted)
       : config(std::move(wanted)), tls(config.tls),
         room(std::make_shared<waiting_room>(config.newcomers)),
-        door({.listen = config.listen, .deadline = config.newcomer_deadline}, config.time, tls,
-             room) {}
+        pages(
+          std::make_shared<peer_pages>(config.own.cluster, config.own.member, config.introduced)),
+        door({.listen = config.listen, .deadline = config.newcomer_deadline, .pages = pages},
+             config.time, tls, room) {}
 
   caf::io::network::default_multiplexer& multiplexer() {
     return multiplexer_of(*system);
@@ -97,6 +100,7 @@ struct peer_network::parts {
   peer_config config;
   std::shared_ptr<tls::tls_context> tls;
   std::shared_ptr<waiting_room> room;
+  std::shared_ptr<peer_pages> pages;
   peer_system_config system_config{config.inline_actors};
   std::unique_ptr<caf::actor_system> system;
   /// Connections in and connections out are apart, so that two members that connect to each other
@@ -123,6 +127,7 @@ void peer_network::parts::begin(raft::peer_handle to, network_listener listener)
   host->status = config.status;
   host->proposer = caf::actor_cast<decltype(host->proposer)>(member);
   host->counters = config.counters;
+  host->pages = pages;
   host->start_link = [this](const peer_manager_actor& judge, member_id peer, hello_v1 hello,
                             const std::vector<std::string>& urls) {
     return start_link(judge, peer, std::move(hello), urls);

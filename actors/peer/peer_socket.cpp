@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <string_view>
 #include <sys/socket.h>
 #include <utility>
 
@@ -119,6 +120,9 @@ std::optional<std::size_t> peer_socket::read_some(std::span<char> to) {
   } else {
     result = moved_by_system_call(::recv(descriptor_, to.data(), to.size(), 0));
   }
+  if (wire_->received() == 0
+      && std::string_view{to.data(), result.value_or(0)}.starts_with("HTTP/"))
+    wire_->note_http();
   wire_->receive(result.value_or(0));
   return result;
 }

@@ -4,8 +4,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <mutex>
+#include <string_view>
 
 namespace troupe::peer {
+
+/// The error for a peer URL that leads to an HTTP server.
+inline constexpr std::string_view http_peer_error =
+  "the peer answered with HTTP instead of Troupe's peer protocol: its URL leads to an HTTP proxy, "
+  "a client port or etcd; the peer port needs plain TCP forwarding";
 
 /// One connection, as those see it who do not own its socket: what moves on it, and a way to end
 /// it. Shared by the scribe, in the I/O thread, and by the link or session that judges it.
@@ -38,6 +44,11 @@ public:
     return received_.load(std::memory_order_relaxed);
   }
 
+  /// Whether the first bytes from the other end began an HTTP response. Any thread.
+  bool received_http() const {
+    return received_http_;
+  }
+
   /// Ends the connection; whoever waits for it on either side hears of it. Any thread, repeatable.
   void hang_up();
 
@@ -58,6 +69,10 @@ public:
     add(received_, bytes);
   }
 
+  void note_http() {
+    received_http_ = true;
+  }
+
   bool hung_up() const {
     return hung_up_.load(std::memory_order_relaxed);
   }
@@ -75,6 +90,7 @@ private:
   std::atomic<std::uint64_t> sent_{0};
   std::atomic<std::uint64_t> received_{0};
   std::atomic<bool> hung_up_{false};
+  std::atomic<bool> received_http_{false};
   std::mutex mutex_;
   /// Guarded by `mutex_`; negative once released.
   int descriptor_;

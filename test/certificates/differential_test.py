@@ -116,11 +116,7 @@ class Trial:
                 pass
         pattern = f".*rejected connection.*{own_address}.*\n"
         line = wait_until(lambda: re.search(pattern, self.server.log_path.read_text()), self.server.log_tail)
-        error = json.loads(line[0])["error"]
-        # Troupe's peer port speaks no HTTP, but says so only after it has accepted the certificate.
-        if "not a peer" in error:
-            return True
-        self.refusals.append(error)
+        self.refusals.append(json.loads(line[0])["error"])
         return False
 
     def receives_data(self, listener, is_running):

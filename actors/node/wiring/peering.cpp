@@ -132,6 +132,10 @@ open_peer_network(const node_config& config, const opened_data& data,
   result.own = {data.identity.cluster, data.identity.member, data.hard.boot, data.incarnation,
                 data.features};
   result.introduced = std::move(introduced);
+  // For /members, until the log reaches the entry that added this member.
+  if (!result.introduced.empty())
+    result.introduced[data.identity.member] = {.peer_urls = config.advertise_peer_urls,
+                                               .name = config.name};
   result.known_runs = data.runs;
   result.status = configured_status(config);
   result.status.has_data = data.identity.joined || data.log->last().index > log_index{1};

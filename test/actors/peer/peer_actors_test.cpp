@@ -173,9 +173,9 @@ TEST_F(peer_actors, who_joins_reaches_those_it_was_told_of_until_it_is_known_to_
   start_again({{{2}, {.peer_urls = {"b"}}}, {{3}, {.peer_urls = {"c"}}}});
   EXPECT_EQ(table()->size(), 2u);
   configure({{{4}, "d"}, {{5}, "e"}});
-  EXPECT_EQ(table()->size(), 4u) << "the log begins long before";
+  EXPECT_FALSE(table()) << "the log begins long before, with members that were removed since";
   configure({{{1}, "a"}, {{2}, "b"}}, {}, false);
-  EXPECT_EQ(table()->size(), 2u);
+  EXPECT_EQ(links.size(), 2u);
   EXPECT_TRUE(links[1]->all<end_peers>().empty()) << "this one may be undone";
   configure({{{1}, "a"}, {{2}, "b"}});
   EXPECT_EQ(table()->size(), 1u);
