@@ -1,7 +1,7 @@
 # Flags, the environment and the configuration file, as plain values.
 set(main_sources gateway_command.cpp tcp_gateway.cpp
   allocator.cpp discovery.cpp main.cpp preflight.cpp serve.cpp srv_discovery.cpp v3_discovery.cpp
-  rocksdb_crc32c.cpp)
+  rocksdb_crc32c.cpp thread_limit.cpp)
 troupe_library(troupe_options COLD
   SOURCES *.cpp EXCEPT ${main_sources}
     ALONE checks.cpp discovery_options.cpp relay_flags.cpp relay_options.cpp transport_security.cpp
@@ -22,5 +22,5 @@ add_executable(troupe ${main_sources} ${version_source})
 add_dependencies(troupe troupe_git_commit)
 target_compile_options(troupe PRIVATE ${TROUPE_WARNINGS} ${TROUPE_COLD_OPTIMIZATION})
 target_link_libraries(troupe PRIVATE troupe_options troupe_relay troupe_node_allocator troupe_console_files
-  PkgConfig::troupe_systemd)
+  PkgConfig::troupe_systemd ${CMAKE_DL_LIBS})
 install(TARGETS troupe)

@@ -6,13 +6,16 @@
 #include "apps/troupe/relay_flags.hpp"
 #include "apps/troupe/serve.hpp"
 #include "apps/troupe/server_options.hpp"
+#include "apps/troupe/thread_limit.hpp"
 #include "apps/troupe/version.hpp"
 
+#include <cerrno>
 #include <csignal>
 #include <cstdio>
 #include <exception>
 #include <span>
 #include <string>
+#include <string_view>
 #include <troupe/log.hpp>
 #include <vector>
 
@@ -23,6 +26,12 @@ using namespace troupe;
 void print(std::FILE* to, const std::string& text) {
   std::fwrite(text.data(), 1, text.size(), to);
   std::fflush(to);
+}
+
+/// Under the name `etcd`, the log is JSON on a terminal too, unless --log-format is set.
+log::format resolve_log_format(log::format wanted) {
+  const bool is_etcd = std::string_view{program_invocation_short_name} == "etcd";
+  return is_etcd && wanted == log::format::automatic ? log::format::json : wanted;
 }
 
 /// As etcd: a command line that cannot be read shows the usage, a wrong setting is a line of the
@@ -64,7 +73,8 @@ int run(const options::command& command) {
 int run_relay(const std::string& command, std::span<const std::string> arguments) try {
   const bool is_proxy = command == "grpc-proxy";
   const auto read = is_proxy ? options::read_grpc_proxy_command : options::read_relay_command;
-  const auto wanted = read(arguments, options::process_environment());
+  auto wanted = read(arguments, options::process_environment());
+  wanted.log.shape = resolve_log_format(wanted.log.shape);
   if (wanted.wanted == options::action::run)
     return serve(wanted);
   const auto& flags = is_proxy ? options::grpc_proxy_flags() : options::relay_flags();
@@ -89,7 +99,11 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   block_end_signals();
   capture_dependency_logs();
+  thread_limit::begin_startup();
   try {
+    if (const auto shape = resolve_log_format(log::format::automatic);
+        shape != log::format::automatic)
+      log::configure({.shape = shape});
     std::vector<std::string> arguments(argv + 1, argv + argc);
     if (!arguments.empty() && (arguments.front() == "relay" || arguments.front() == "grpc-proxy"))
       return run_relay(arguments.front(), std::span{arguments}.subspan(1));
@@ -98,6 +112,7 @@ int main(int argc, char** argv) {
     auto command = options::read_command(arguments, options::process_environment());
     command.server.node.command_line =
       options::redacted_arguments(std::vector<std::string>(argv, argv + argc));
+    command.server.log.shape = resolve_log_format(command.server.log.shape);
     return run(command);
   } catch (const options::option_error& error) {
     return refuse(error);

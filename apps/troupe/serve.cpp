@@ -16,6 +16,7 @@
 #include "apps/troupe/discovery.hpp"
 #include "apps/troupe/memory_budget.hpp"
 #include "apps/troupe/srv_discovery.hpp"
+#include "apps/troupe/thread_limit.hpp"
 #include "apps/troupe/version.hpp"
 #include "messages/version.hpp"
 
@@ -270,6 +271,7 @@ bool is_end_signal_pending() {
 } // namespace
 
 void notify_ready() {
+  thread_limit::end_startup();
   log::info("notifying init daemon");
   if (const int result = sd_notify(0, "READY=1"); result < 0)
     log::error("failed to notify systemd for readiness",

@@ -62,6 +62,10 @@ std::uint64_t v1_cpus(const fs::path& group) {
   return cpus_of(read_limit(group / "cpu.cfs_quota_us"), read_limit(group / "cpu.cfs_period_us"));
 }
 
+std::uint64_t max_tasks(const fs::path& group) {
+  return read_limit(group / "pids.max");
+}
+
 /// The lowest limit from `mount` down to `group`. In a container `group` may not exist, because
 /// the container's own cgroup is what is mounted.
 std::uint64_t lowest_on_path(fs::path mount, const fs::path& group, limit_reader limit_of) {
@@ -107,6 +111,10 @@ std::optional<std::uint64_t> memory_limit(const fs::path& root) {
 
 std::optional<std::uint64_t> cpu_limit(const fs::path& root) {
   return lowest_limit(root, "cpu", v2_cpus, v1_cpus);
+}
+
+std::optional<std::uint64_t> task_limit(const fs::path& root) {
+  return lowest_limit(root, "pids", max_tasks, max_tasks);
 }
 
 } // namespace troupe::cgroup

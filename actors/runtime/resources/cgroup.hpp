@@ -15,4 +15,7 @@ std::optional<std::uint64_t> memory_limit(const std::filesystem::path& root = "/
 /// The CPU quota in CPUs, rounded up. At least 1.
 std::optional<std::uint64_t> cpu_limit(const std::filesystem::path& root = "/");
 
+/// The limit on processes and threads together.
+std::optional<std::uint64_t> task_limit(const std::filesystem::path& root = "/");
+
 } // namespace troupe::cgroup

@@ -55,6 +55,16 @@ TEST_F(cgroup_test, v2_takes_the_lowest_limit_of_the_group_and_its_parents) {
   EXPECT_EQ(cgroup::memory_limit(root), 1000U);
 }
 
+TEST_F(cgroup_test, reads_the_task_limit_of_v1_and_v2) {
+  write("proc/self/cgroup", "0::/a\n3:pids:/b");
+  write("sys/fs/cgroup/a/pids.max", "max");
+  EXPECT_FALSE(cgroup::task_limit(root));
+  write("sys/fs/cgroup/a/pids.max", "40");
+  EXPECT_EQ(cgroup::task_limit(root), 40U);
+  write("sys/fs/cgroup/pids/b/pids.max", "30");
+  EXPECT_EQ(cgroup::task_limit(root), 30U);
+}
+
 TEST_F(cgroup_test, v2_root_limit_applies_only_inside_the_namespace) {
   write("sys/fs/cgroup/memory.max", "3000");
   write("proc/self/cgroup", "0::/");
