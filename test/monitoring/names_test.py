@@ -160,7 +160,10 @@ class ExportedNames(unittest.TestCase):
     def test_manual_lists_every_alert_and_only_exported_metrics(self):
         page = (ROOT / "docs/monitoring.md").read_text()
         self.assertEqual(set(re.findall(r"`(Troupe\w+)`", page)), {rule["alert"] for rule in alert_rules()})
-        self.assertEqual(set(re.findall(r"`((?:troupe|etcd)_\w+[a-z])`", page)) - set(self.exported), {"etcd_selector"})
+        name = r"`((?:troupe|etcd)_\w+[a-z])`"
+        missing = re.findall(r"^\|[^|]*", page.partition("These are not exported:")[2], re.MULTILINE)
+        self.assertEqual(set(re.findall(name, page)) - set(self.exported),
+                         {"etcd_selector", *re.findall(name, "".join(missing))})
 
     def test_members_and_relays_export_their_memory_budget(self):
         self.assertIn(f"\ntroupe_memory_budget_bytes {MEMBER_BUDGET}\n", self.member_page)

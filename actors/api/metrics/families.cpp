@@ -289,6 +289,19 @@ void write_process(const process_stats& from, family_writer& to) {
            static_cast<double>(from.resident_bytes));
   to.gauge("process_virtual_memory_bytes", "Virtual memory size in bytes.",
            static_cast<double>(from.virtual_bytes));
+  to.gauge("process_virtual_memory_max_bytes",
+           "Maximum amount of virtual memory available in bytes.",
+           static_cast<double>(from.max_virtual_bytes));
+  if (from.received_bytes && from.transmitted_bytes) {
+    to.begin("process_network_receive_bytes_total",
+             "Bytes received over IPv4 in the network namespace of the process.",
+             prometheus::MetricType::Counter);
+    to.sample({}, *from.received_bytes);
+    to.begin("process_network_transmit_bytes_total",
+             "Bytes sent over IPv4 in the network namespace of the process.",
+             prometheus::MetricType::Counter);
+    to.sample({}, *from.transmitted_bytes);
+  }
   to.gauge("process_start_time_seconds", "Start time of the process since unix epoch in seconds.",
            from.start_seconds);
   to.gauge("troupe_process_threads", "Threads of this process.", static_cast<double>(from.threads));

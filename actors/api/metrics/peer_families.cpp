@@ -25,6 +25,8 @@ void write_pairs(const figures_of_members& members, member_id own, Read read, fa
 
 void write_connections(const figures_of_members& members, member_id own, family_writer& to) {
   to.begin("etcd_network_known_peers", "The current number of known peers.", MetricType::Gauge);
+  // As in etcd, a member counts itself.
+  to.sample({{"Local", hex(own)}, {"Remote", hex(own)}}, 1);
   write_pairs(
     members, own, [](const auto&) { return 1; }, to);
   to.begin("etcd_network_active_peers", "The current number of active peer connections.",

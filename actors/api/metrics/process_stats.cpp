@@ -52,6 +52,23 @@ std::uint64_t open_descriptors() {
   return static_cast<std::uint64_t>(std::distance(begin(names), end(names))) - 1;
 }
 
+/// The file has pairs of lines, one with names and one with their values.
+void read_network_bytes(process_stats& to) {
+  std::ifstream file{"/proc/self/net/netstat"};
+  for (std::string names, values; std::getline(file, names) && std::getline(file, values);) {
+    if (!names.starts_with("IpExt:"))
+      continue;
+    std::istringstream name_words{names.substr(names.find(':') + 1)};
+    std::istringstream numbers{values.substr(values.find(':') + 1)};
+    std::string name;
+    for (double value = 0; name_words >> name && numbers >> value;)
+      if (name == "InOctets")
+        to.received_bytes = value;
+      else if (name == "OutOctets")
+        to.transmitted_bytes = value;
+  }
+}
+
 } // namespace
 
 std::optional<process_stats> read_process_stats() {
@@ -77,6 +94,9 @@ std::optional<process_stats> read_process_stats() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0)
     result.max_descriptors = limit.rlim_cur;
+  if (getrlimit(RLIMIT_AS, &limit) == 0)
+    result.max_virtual_bytes = limit.rlim_cur;
+  read_network_bytes(result);
   return result;
 }
 

@@ -11,11 +11,15 @@ struct process_stats {
   double cpu_seconds = 0;
   std::uint64_t resident_bytes = 0;
   std::uint64_t virtual_bytes = 0;
+  std::uint64_t max_virtual_bytes = 0;
   std::uint64_t open_descriptors = 0;
   std::uint64_t max_descriptors = 0;
   std::uint64_t threads = 0;
   /// Unix time.
   double start_seconds = 0;
+  /// IPv4 traffic of the process's whole network namespace, as in Prometheus' Go client.
+  std::optional<double> received_bytes;
+  std::optional<double> transmitted_bytes;
 };
 
 /// Nothing where the system has no /proc.

@@ -19,6 +19,7 @@
 #include "storage/engine/rocksdb_engine.hpp"
 
 #include <algorithm>
+#include <array>
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 #include <exception>
@@ -62,6 +63,33 @@ void write_rocksdb(const storage::rocksdb_statistics& from, metrics::family_writ
            static_cast<double>(from.memory_bytes));
 }
 
+/// Reports the behaviour in effect, also for the gates that Troupe does not let a user change.
+auto feature_gate_writer(const node_config& config) {
+  struct gate {
+    std::string_view name;
+    std::string_view stage;
+    bool is_on;
+  };
+  const auto gates = std::to_array<gate>({
+    {"CompactHashCheck", "ALPHA", true},
+    {"FastLeaseKeepAlive", "BETA", true},
+    {"InitialCorruptCheck", "ALPHA", config.check_state},
+    {"LeaseCheckpoint", "ALPHA", true},
+    {"LeaseCheckpointPersist", "ALPHA", true},
+    {"PriorityRequest", "ALPHA", config.prioritize_revocations},
+    {"SetMemberLocalAddr", "ALPHA", !config.peer_local_address.empty()},
+    {"StopGRPCServiceOnDefrag", "ALPHA", false},
+    {"TxnModeWriteWithSharedBuffer", "BETA", false},
+  });
+  return [gates](metrics::family_writer& to) {
+    to.begin("etcd_server_feature_enabled",
+             "1 if the behaviour of a feature gate is in effect, else 0.",
+             prometheus::MetricType::Gauge);
+    for (const auto& [name, stage, is_on] : gates)
+      to.sample({{"name", name}, {"stage", stage}}, is_on ? 1 : 0);
+  };
+}
+
 std::shared_ptr<metrics::node_metrics>
 metrics_of(const node_config& config, const opened_data& data,
            std::shared_ptr<metrics::node_counters> counters) {
@@ -81,6 +109,7 @@ metrics_of(const node_config& config, const opened_data& data,
                                   .compacted = source->compacted(),
                                   .keys = store.keys()};
   });
+  result->add_families(feature_gate_writer(config));
   // A quarantined member has no RocksDB. The HTTP endpoints stop before the engine is closed.
   if (const auto* engine = dynamic_cast<const storage::rocksdb_engine*>(data.engine.get()))
     result->add_families(
@@ -157,6 +186,9 @@ void node::parts::start() {
   });
   core_config = std::make_unique<core_system_config>(config.threads);
   core = std::make_unique<caf::actor_system>(*core_config);
+  // After a restart within the process, some of them may have been removed long ago.
+  if (!introduced.empty() && in_force(data).contains(identity.member))
+    introduced.clear();
   // It began to join, and its log does not reach so far yet.
   if (identity.joined && introduced.empty() && !in_force(data).contains(identity.member))
     introduced =

@@ -4,6 +4,8 @@ import contextlib
 import json
 import os
 import pathlib
+import pty
+import re
 import select
 import signal
 import socket
@@ -17,7 +19,7 @@ import urllib.request
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from auth_client import Caller  # noqa: E402
 from etcd_api import Client  # noqa: E402
-from server_process import Server, free_port, wait_until  # noqa: E402
+from server_process import DIE_WITH_PARENT, Server, free_port, wait_until  # noqa: E402
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
 
@@ -232,6 +234,85 @@ class Running(unittest.TestCase):
         server.start()
         self.assertEqual(server.wait_end(), 1)
         self.assertIn('"fatal"', server.log_tail(1))
+
+    def first_line_on_a_terminal(self, name, *arguments):
+        link = self.directory / name
+        if not link.exists():
+            link.symlink_to(PROGRAM)
+        reader, terminal = pty.openpty()
+        with (open(reader, "rb") as output,
+              subprocess.Popen([*DIE_WITH_PARENT, link, *arguments], stderr=terminal, cwd=self.directory) as process):
+            os.close(terminal)
+            try:
+                return output.readline()
+            finally:
+                process.kill()
+
+    def test_under_the_name_etcd_a_terminal_gets_json(self):
+        address = f"127.0.0.1:{free_port()}"
+        member = ["--listen-peer-urls=unix://peer:1", f"--listen-client-urls=http://{address}",
+                  f"--advertise-client-urls=http://{address}"]
+        proxy = ["start", f"--listen-addr={address}", f"--endpoints=127.0.0.1:{free_port()}"]
+        for arguments in (member, ["stray"], ["gateway", *proxy], ["grpc-proxy", *proxy]):
+            self.assertIn("msg", json.loads(self.first_line_on_a_terminal("etcd", *arguments)), arguments)
+        self.assertNotIn(b'"msg"', self.first_line_on_a_terminal("etcd", *member, "--log-format=console"))
+        self.assertNotIn(b'"msg"', self.first_line_on_a_terminal("troupe", *member))
+
+    def test_flags_may_precede_the_start_of_a_gateway_or_proxy(self):
+        server = self.start()
+        for command in ("gateway", "grpc-proxy"):
+            address = f"127.0.0.1:{free_port()}"
+
+            def version(address=address):
+                with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{address}/version", timeout=30) as page:
+                    return page.read()
+
+            with subprocess.Popen([*DIE_WITH_PARENT, PROGRAM, command, f"--endpoints={server.address}", "--listen-addr",
+                                   address, "start"], stderr=subprocess.DEVNULL) as process:
+                try:
+                    wait_until(lambda: process.poll() is not None or version(), command)
+                    self.assertIsNone(process.poll(), command)
+                finally:
+                    process.kill()
+
+    def test_a_thread_limit_ends_the_start_and_is_named(self):
+        # The limit does not apply to root. Another user may be unable to reach the program by its path.
+        user = 3_000_000 + os.getpid()
+        as_user = ["setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"] if os.getuid() == 0 else []
+        if subprocess.run([*as_user, "true"], check=False).returncode != 0:
+            self.skipTest("cannot change the user")
+        program = self.enterContext(open(PROGRAM, "rb")).fileno()
+        self.directory.chmod(0o777)
+        for limit in (1, 2, 6, 12, 18, 24, 30):
+            client, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
+            result = subprocess.run(
+                [*as_user, *DIE_WITH_PARENT, "prlimit", f"--nproc={limit}", f"/proc/self/fd/{program}", f"--name={limit}",
+                 f"--listen-client-urls={client}", f"--advertise-client-urls={client}", f"--listen-peer-urls={peer}"],
+                pass_fds=[program], cwd=self.directory, capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual(result.returncode, 1, result.stderr)
+            self.assertRegex(result.stderr.splitlines()[-1], f"failed to start.*RLIMIT_NPROC.* allows {limit} threads")
+
+    def test_metrics_name_feature_gates_network_bytes_and_the_member_itself(self):
+        server = self.start("--feature-gates=InitialCorruptCheck=true")
+        with Caller(server) as caller:
+            page = caller.page("/metrics")[1].decode()
+        gates = dict(re.findall(r'^etcd_server_feature_enabled{name="(\w+)",stage="[A-Z]+"} (\d)$', page, re.M))
+        self.assertEqual((gates["InitialCorruptCheck"], gates["PriorityRequest"]), ("1", "0"))
+        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/configuration.md").read_text()
+        documented = "".join(re.findall(r"^\|([^|]*)\| (?:alpha|beta) \|", manual, re.M))
+        self.assertEqual(set(gates), set(re.findall(r"\w+", documented)))
+        self.assertRegex(page, r'\netcd_network_known_peers{Local="(\w+)",Remote="\1"} 1\n')
+        for name in ("process_network_receive_bytes_total", "process_network_transmit_bytes_total"):
+            self.assertLess(server.metric(name), server.metric(name))
+        self.assertGreater(server.metric("process_virtual_memory_max_bytes"), 0)
+
+    def test_a_snapshot_in_the_format_of_etcd_has_the_storage_version(self):
+        server = self.start("--snapshot-format=etcd")
+        path = self.directory / "b.db"
+        subprocess.run(["etcdctl", f"--endpoints={server.url}", "--dial-timeout=30s", "snapshot", "save", path],
+                       env={"PATH": os.environ["PATH"]}, capture_output=True, timeout=60, check=True)
+        # bbolt stores a value right behind its key.
+        self.assertTrue(b"storageVersion3.6.0" in path.read_bytes())
 
     def test_systemd_is_told(self):
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
