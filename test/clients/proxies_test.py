@@ -28,6 +28,7 @@ from auth_client import API, CHEAP_HASHES, DENIED, OK, Caller, prefix
 from etcd_api import SOURCE_ROOT, Client
 from relay_process import GrpcProxy
 from server_process import DIE_WITH_PARENT, founding, free_port, wait_until
+from tcp_forwarder import forwarder
 
 # What Debian's nginx.conf provides, for one process that writes only to its own directory.
 NGINX_FRAME = """
@@ -66,9 +67,7 @@ class BehindProxy:
         for member in self.members:
             member.client_scheme, member.tls = "https", self.tls
         self.enterContext(self.members)
-        self.start_proxy()
-        self.caller = self.enterContext(Caller(self))
-        wait_until(self.is_ready, (self.directory / "log").read_text)
+        self.start_proxy([member.address for member in self.members])
 
     def is_ready(self):
         """Asks over HTTP, because grpcio waits for many seconds after a refused connection."""
@@ -76,10 +75,10 @@ class BehindProxy:
             return self.caller.page("/readyz")[0] == 200
         return False
 
-    def start_proxy(self):
+    def start_proxy(self, upstreams):
         manual = (SOURCE_ROOT / "docs/proxies.md").read_text()
         (config,) = re.findall(rf"(?s)```{self.language}\n(.*?)```", manual)
-        addresses = {f"10.0.0.{number}:2379": member.address for number, member in enumerate(self.members, 1)}
+        addresses = {f"10.0.0.{number}:2379": upstream for number, upstream in enumerate(upstreams, 1)}
         addresses |= {f"10.0.0.10:{port}": f"127.0.0.1:{free_port()}" for port in (2379, 2479)}
         config = re.sub(r"\d+\.\d+\.\d+\.\d+:\d+", lambda found: addresses[found[0]], config)
         (self.directory / "proxy.conf").write_text(config.replace("/etc/troupe", str(self.directory)))
@@ -88,11 +87,13 @@ class BehindProxy:
             process = subprocess.Popen([*DIE_WITH_PARENT, *self.command()], cwd=self.directory, stdout=log, stderr=log)
         self.enterContext(process)
         self.addCleanup(process.kill)
+        self.caller = self.enterContext(Caller(self))
+        wait_until(self.is_ready, (self.directory / "log").read_text)
 
-    def troupectl(self, *arguments):
+    def troupectl(self, *arguments, status=0):
         done = subprocess.run([TROUPECTL, f"--endpoints=https://{self.address}", *self.tls.ctl_flags(), *arguments],
                               capture_output=True, text=True, timeout=120, check=False, cwd=self.directory)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(done.returncode, status, done.stderr)
         return done.stdout
 
     def grpc_stream(self, method):
@@ -143,6 +144,22 @@ class BehindProxy:
             send(API.LeaseKeepAliveRequest(ID=lease))
             self.assertEqual(API.LeaseKeepAliveResponse.FromString(next(responses)).TTL, 600)
 
+    def test_a_write_whose_response_is_lost_is_not_repeated(self):
+        lost = []
+
+        def is_first_large(data):
+            # Under TLS, only its size identifies the put.
+            if len(data) > 5000 and not lost:
+                lost.append(data)
+                return True
+            return False
+
+        self.start_proxy([self.enterContext(forwarder(member.address, loses_response=is_first_large))
+                          for member in self.members])
+        self.troupectl("put", "k", "v" * 12_000, status=1)
+        self.assertTrue(lost)
+        self.assertIn([kv.version for kv in self.caller.call("KV/Range", key=b"k").kvs], ([], [1]))
+
     def test_clients_continue_after_the_loss_of_the_leader(self):
         self.members.leader().kill()
         wait_until(lambda: self.caller.status("KV/Put", key=b"k", value=b"after") == OK, "a write")
@@ -178,6 +195,8 @@ class HaproxyTcp(BehindProxy, unittest.TestCase):
 
 class HaproxyHttp(HaproxyTcp):
     documented_address = "10.0.0.10:2479"
+    # HAProxy reports such a write as unprocessed, and the manual warns of that.
+    test_a_write_whose_response_is_lost_is_not_repeated = None
 
 
 if __name__ == "__main__":

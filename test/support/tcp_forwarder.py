@@ -8,9 +8,14 @@ import time
 from collections.abc import Callable, Iterator
 
 
-def _copy(source: socket.socket, to: socket.socket, bytes_per_second: int) -> None:
+def _copy(source: socket.socket, to: socket.socket, bytes_per_second: int,
+          is_last: Callable[[bytes], bool] = lambda _: False) -> None:
     with contextlib.suppress(OSError):
         while data := source.recv(16384):
+            if is_last(data):
+                source.shutdown(socket.SHUT_RDWR)
+                to.sendall(data)
+                return
             to.sendall(data)
             if bytes_per_second:
                 time.sleep(len(data) / bytes_per_second)
@@ -20,10 +25,11 @@ def _copy(source: socket.socket, to: socket.socket, bytes_per_second: int) -> No
 
 @contextlib.contextmanager
 def forwarder(upstream: str, admit: Callable[[socket.socket], bool] = lambda _: True,
-              bytes_per_second: int = 0) -> Iterator[str]:
+              bytes_per_second: int = 0, loses_response: Callable[[bytes], bool] = lambda _: False) -> Iterator[str]:
     """Yields its address. `admit` may talk to each client first, and returns whether to forward the connection.
 
-    `bytes_per_second` limits what each client receives.
+    `bytes_per_second` limits what each client receives. If `loses_response` is true for bytes of a client, the server
+    gets them, and the client is disconnected.
     """
     host, port = upstream.rsplit(":", 1)
 
@@ -34,7 +40,7 @@ def forwarder(upstream: str, admit: Callable[[socket.socket], bool] = lambda _: 
             with socket.create_connection((host, int(port))) as server:
                 for each in (server, self.request):
                     each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                requests = threading.Thread(target=_copy, args=(self.request, server, 0), daemon=True)
+                requests = threading.Thread(target=_copy, args=(self.request, server, 0, loses_response), daemon=True)
                 requests.start()
                 _copy(server, self.request, bytes_per_second)
                 requests.join()
