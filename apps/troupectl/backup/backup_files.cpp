@@ -12,7 +12,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <fmt/format.h>
 #include <google/protobuf/io/coded_stream.h>
 
@@ -327,14 +326,6 @@ void backup_files::check(const std::string& name) {
 void backup_files::check_canceled() const {
   if (canceled_ && canceled_())
     throw command_failed(exit_interrupted, "interrupted");
-}
-
-std::filesystem::path scratch_directory() {
-  const char* set = std::getenv("TMPDIR");
-  const std::string path = set != nullptr && *set != '\0' ? set : "/var/tmp";
-  if (std::error_code error; !std::filesystem::is_directory(path, error))
-    throw command_failed(exit_error, path + " is not a directory; set TMPDIR for temporary files");
-  return std::filesystem::absolute(path);
 }
 
 } // namespace troupe::ctl

@@ -2,6 +2,7 @@
 
 #include "apps/troupectl/backup/packed_file.hpp"
 #include "apps/troupectl/encryption/age_keys.hpp"
+#include "apps/troupectl/scratch_directory.hpp"
 #include "messages/proto/backup.pb.h"
 
 #include <chrono>
@@ -108,9 +109,5 @@ private:
   /// The name and the recipients of the last base that `has_current_recipients` has read.
   std::pair<std::string, std::vector<std::string>> known_base_;
 };
-
-/// Returns $TMPDIR, or else /var/tmp: temporary files are as large as the store, and /tmp is often
-/// in memory. @throws command_failed if it is not a directory.
-std::filesystem::path scratch_directory();
 
 } // namespace troupe::ctl
