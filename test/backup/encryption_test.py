@@ -23,6 +23,12 @@ def run(*command, data=b"", check=True):
     return subprocess.run(command, input=data, capture_output=True, check=check).stdout
 
 
+def sync_and_kill(recorder):
+    """Saves the two seconds that the metrics listener takes to shut down."""
+    recorder.sync()
+    recorder.kill()
+
+
 def secrets_in(data):
     """Searches the bytes, their Zstandard frames, and the bodies of age stanzas."""
     parts = [data]
@@ -53,11 +59,11 @@ class EncryptionCase(BackupCase):
         login = f"--user=root:{password_of('root')}"
         flags = (to_first, f"--encrypt-to={self.home / 'recipients'}", login)
         self.write(root)
-        self.record([member], *flags).stop()
+        sync_and_kill(self.record([member], *flags))
         root.add_user("alice")
         revision = self.write(root, VALUE + b" again")
         self.write(root, b"a mistake")
-        self.record([member], *flags).stop()
+        sync_and_kill(self.record([member], *flags))
 
         self.assertEqual([(span["bases"], span["last_revision"]) for span in self.spans()], [(1, revision + 1)])
         self.assertEqual({path: found for path in stored_files() if (found := secrets_in(path.read_bytes()))}, {})
@@ -94,22 +100,22 @@ class Encryption(EncryptionCase):
         (to_old, _), (to_new, new) = map(self.new_key, ("old", "new"))
         member = self.running_troupe()
         self.write(self.caller(member))
-        self.record([member]).stop()
+        sync_and_kill(self.record([member]))
         for flag in (to_old, to_new):
             recorder = self.record([member], flag)
             recorder.wait_for_log("stored a base")
-            recorder.stop()
+            sync_and_kill(recorder)
             self.assertIn("older files are not encrypted", recorder.log())
         self.assertEqual([span["bases"] for span in self.spans()], [3])
         self.assertEqual(self.read(self.caller(self.restored(new))), VALUE)
         recorder = self.record([member], to_new, "--keep=1ms")
         wait_until(lambda: len(list(self.location.glob("bases/*"))) == 1, recorder.log)
-        recorder.stop()
+        sync_and_kill(recorder)
         self.assertIn("intact", self.backup("verify", new))
 
     def test_does_not_continue_in_clear(self):
         member = self.running_troupe()
-        self.record([member], self.new_key("key")[0]).stop()
+        sync_and_kill(self.record([member], self.new_key("key")[0]))
         self.write(self.caller(member))
         arguments = ("backup", "run", f"--to={self.location}", f"--endpoints={member.address}", "--interval=30ms")
         self.assertIn("a value is empty", self.ctl(*arguments, "--encrypt-to=", code=128))
@@ -129,7 +135,7 @@ class Encryption(EncryptionCase):
         self.start(etcd)
         for _ in range(2):
             self.write(self.caller(etcd))
-            self.record([etcd], to_key).stop()
+            sync_and_kill(self.record([etcd], to_key))
         self.assertEqual([(span["bases"], span["last_revision"]) for span in self.spans()], [(1, 4)])
         self.assertEqual([path for path in self.files() if secrets_in(path.read_bytes())], [])
 
@@ -139,7 +145,7 @@ class Encryption(EncryptionCase):
         self.start(etcd)
         for _ in range(3):
             self.write(self.caller(etcd), b"forked")
-        self.record([etcd], to_key, f"--accept-cluster={self.spans()[0]['cluster_id']}").stop()
+        sync_and_kill(self.record([etcd], to_key, f"--accept-cluster={self.spans()[0]['cluster_id']}"))
         self.assertEqual([span["timeline"] for span in self.spans()], [1, 2])
         self.assertIn("intact", self.backup("verify", key))
 

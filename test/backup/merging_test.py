@@ -47,7 +47,8 @@ class Merging(BackupCase):
         recipient = subprocess.check_output(["age-keygen", "-y", IDENTITY.partition("=")[2]], text=True).strip()
         recorder = self.record([self.restored(IDENTITY)], f"--encrypt-to={recipient}", "--keep=36500d")
         wait_until(lambda: not (self.location / "changes/000000000000").exists(), recorder.log)
-        recorder.stop()
+        recorder.sync()
+        recorder.kill()
         self.assertTrue((self.location / MERGED).exists())
         self.assertIn("intact", self.backup("verify", IDENTITY))
 
@@ -105,7 +106,8 @@ class Merging(BackupCase):
         recorder = self.record([member], "--base-interval=100ms")
         recorder.wait_for_log("stored a base", 2)
         self.put(member, b"last")
-        recorder.stop()
+        recorder.sync()
+        recorder.kill()
         self.assertIn("MaxVersionsExceeded", recorder.log())
         self.assertEqual(self.value(self.restored()), b"last")
 

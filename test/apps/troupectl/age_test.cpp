@@ -7,7 +7,7 @@
 
 #include <fstream>
 #include <gtest/gtest.h>
-#include <iterator>
+#include <sstream>
 
 namespace troupe::ctl {
 namespace {
@@ -39,8 +39,9 @@ protected:
   }
 
   std::string read(const std::string& name) const {
-    std::ifstream file{path(name)};
-    return {std::istreambuf_iterator<char>{file}, {}};
+    std::ostringstream bytes;
+    bytes << std::ifstream{path(name)}.rdbuf();
+    return bytes.str();
   }
 
   std::string write(const std::string& name, const std::string& bytes) const {
