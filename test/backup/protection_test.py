@@ -7,9 +7,11 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from backup_case import ENVIRONMENT, TROUPECTL, BackupCase, main
+from backup_case import ENVIRONMENT, TROUPECTL, YEAR_SECONDS, BackupCase, SteppedClock, main
+from s3_mock import Bucket, s3_error, serve
 
 # isort: split
+from minio_server import Minio
 from server_process import wait_until
 
 FIXTURE = Path(__file__).with_name("format_1")
@@ -99,6 +101,38 @@ class LongProtection(ProtectionCase):
         last = self.put(member, b"after")
         recorder.stop()
         self.assertIn(f"to {last}; hashes matched", self.backup("verify"))
+
+    def test_prune_on_another_host_with_a_wrong_clock_keeps_young_bases(self):
+        self.store_bases(self.running_troupe(), 3)
+        bases = self.bases()
+        clock = SteppedClock(self.home / "clock")
+        clock.set_offset(YEAR_SECONDS)
+        (self.home / "boot_id").write_text("another-host")
+        prune = ["unshare", "-Urm", "sh", "-ec", 'mount --bind boot_id /proc/sys/kernel/random/boot_id; exec "$@"',
+                 "sh", *clock.command, "backup", "prune", f"--from={self.location}", "--yes"]
+        subprocess.run([*prune, "--keep=1d"], cwd=self.home, env=ENVIRONMENT, check=True)
+        self.assertEqual(self.bases(), bases)
+        subprocess.run([*prune, "--keep=1ms"], cwd=self.home, env=ENVIRONMENT, check=True)
+        self.assertNotIn(bases[0], self.bases())
+
+    def test_base_whose_segment_was_stored_despite_an_error_is_not_failing(self):
+        bucket, errors = Bucket(), []
+
+        def respond(request):
+            response = bucket(request)
+            if request.command == "PUT" and "/bases/" in request.path and "/bases/000000000001-" not in request.path:
+                errors.append(s3_error(403, "AccessDenied"))
+            return errors.pop() if errors and request.command == "PUT" and "/changes/" in request.path else response
+
+        self.enterContext(serve(respond))
+        self.location = Minio.url("prod")
+        member = self.running_troupe()
+        self.record([member]).stop()
+        del bucket.objects[next(name for name in bucket.objects if "/bases/" in name)]
+        recorder = self.record([member])
+        recorder.wait_for_log("AccessDenied")
+        recorder.sync()
+        self.wait_for_status(member, "continuous backup", shown=False)
 
     def test_restart_starts_no_backup_below_an_unmounted_volume(self):
         member = self.running_troupe()

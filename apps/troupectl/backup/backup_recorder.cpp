@@ -199,6 +199,7 @@ private:
     if (other_base) {
       discard_base();
       retention_.discard();
+      base_failed_ = false;
     }
     const bool extended = tail.number > last_.number() && tail.header.writer() != id_;
     if (other_base || extended)

@@ -31,7 +31,8 @@ int backup_prune(context& it) {
   auto clock = catalog.tail.header.clock();
   const auto now = read_clocks();
   update_clock(clock, catalog.tail.header.time_ms(), now);
-  const auto& oldest = oldest_kept_base(catalog, clock.boot_ms() + now.uptime_ms - keep.count(), 0);
+  const auto& oldest = oldest_kept_base(catalog, clock.boot_ms() + now.uptime_ms - keep.count(),
+                                        clock.unmeasured_ms());
   std::uint64_t expired = 0;
   for (const auto& span : catalog.spans)
     for (const auto& base : span.bases)
