@@ -40,6 +40,9 @@ class Undo(BackupCase):
         revision = max(client.call("KV/Put", key=key).header.revision for key in keys)
         self.record([member]).stop()
         client.call("KV/DeleteRange", key=b"a", range_end=b"z")
+        for other in ("sets/shop/", "--exact=ns/shop"):
+            refusal = self.undo(member, f"--to-revision={revision}", "--prefix", other, "", code=128)
+            self.assertIn("empty prefix", refusal)
         output = self.undo(member, f"--to-revision={revision}", "--exact=ns/shop,pods/shop/a", "--prefix",
                            "sets/shop/", "pods/shop/b/", "pods/shop/", "sets/shop/")
         self.assertEqual(re.findall("create (.*)", output), ["ns/shop", "sets/shop/a", "pods/shop/a", "pods/shop/b/c"])

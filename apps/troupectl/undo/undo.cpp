@@ -66,6 +66,10 @@ void check_undo_arguments(const context& it) {
           : keys.empty()          ? !flags.list("exact").empty()
                                   : keys.size() == 1 && !keys[0].empty(),
           "undo needs one key, or prefixes with --prefix; --exact adds more keys");
+  // An unset shell variable must not widen the undo to the whole store.
+  require(std::ranges::count(keys, std::string{}) == 0
+            || (keys.size() == 1 && flags.list("exact").empty()),
+          "an empty prefix selects all keys, so it cannot be used with other prefixes or --exact");
   require(flags.given("to-revision") != flags.given("to-time"),
           "undo needs either --to-revision, or --to-time with --from");
   require(flags.given("to-time") || flags.integer("to-revision") > 0,
