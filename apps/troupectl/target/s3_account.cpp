@@ -1,7 +1,6 @@
 #include "apps/troupectl/target/s3_account.hpp"
 
 #include "actors/runtime/log/log.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/safe_text.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_credentials_file.hpp"
@@ -10,6 +9,7 @@
 #include <boost/algorithm/string/trim.hpp>
 #include <cerrno>
 #include <fstream>
+#include <google/protobuf/util/time_util.h>
 #include <system_error>
 #include <utility>
 
@@ -92,8 +92,12 @@ void s3_account::assume_role(s3_http& http) try {
       throw std::runtime_error{"the response of " + identity_.sts_url + " has no valid " + tag};
     return value;
   };
-  const auto now_ms = wall_clock_ms();
-  const std::chrono::milliseconds lifetime{parse_time(field("Expiration"), now_ms) - now_ms};
+  using google::protobuf::util::TimeUtil;
+  google::protobuf::Timestamp expiration;
+  if (!TimeUtil::FromString(field("Expiration"), &expiration))
+    throw std::runtime_error{"the response of " + identity_.sts_url + " has no valid Expiration"};
+  const std::chrono::milliseconds lifetime{
+    TimeUtil::DurationToMilliseconds(expiration - TimeUtil::GetCurrentTime())};
   current_ = {field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken")};
   renew_at_ = std::chrono::steady_clock::now()
               + std::clamp<std::chrono::milliseconds>(lifetime / 2, std::chrono::seconds{1},
