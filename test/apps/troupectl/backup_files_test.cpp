@@ -132,8 +132,8 @@ TEST_F(merged_segments, stay_readable_during_two_concurrent_merges) {
 
 TEST_F(merged_segments, survive_an_interruption_at_any_stage) {
   store(1, 1000);
-  // The first stops fall into the copying, and the last into the removal.
-  for (const int calls : {1, 500, 1500}) {
+  // Two stops fall into the copying. Once the merged file exists, 1500 falls into the removal.
+  for (const int calls : {1, 500, 1500, 1500}) {
     std::atomic<int> left = calls;
     backup_files{directory.path(), [&] { return --left < 0; }}.merge_segments();
     EXPECT_EQ(names_in("merged/"), calls == 1500 ? "0 " : "");
@@ -160,6 +160,16 @@ TEST_F(merged_segments, report_damage_only_at_the_segments_that_have_it) {
   std::filesystem::resize_file(merged, 520);
   files.read_ahead(5, 1000);
   EXPECT_EQ(damage_at(5), "backup file merged/000000000000 is corrupt: checksum mismatch");
+}
+
+TEST_F(merged_segments, do_not_replace_an_intact_segment_by_a_damaged_copy) {
+  store(1, 1000);
+  std::fstream{path(segment_name(500))}.put('x');
+  files.merge_segments();
+  EXPECT_EQ(names_in("changes/"), "1000 ");
+  store(499, 501);
+  EXPECT_THROW(files.merge_segments(), backup_damaged);
+  EXPECT_EQ(names_in(segment_folder(500)), "499 500 501 ");
 }
 
 TEST_F(merged_segments, may_be_larger_than_a_request) {
