@@ -1,7 +1,7 @@
 #include "actors/runtime/log/log.hpp"
+#include "actors/sim/core/timeline.hpp"
 #include "actors/sim/scenario/handover.hpp"
 #include "actors/sim/scenario/simulation.hpp"
-#include "actors/sim/core/timeline.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -102,6 +102,11 @@ TEST_F(simulation, a_sample_of_many_seeds_passes) {
   for (const auto count : {elections, restarts, installations, quarantines, configurations, writes,
                            reads, watch_events, denials})
     EXPECT_GT(count, 0u);
+}
+
+TEST_F(simulation, decides_a_history_with_dozens_of_unanswered_writes) {
+  run_seeds({3, 203480, 203480});
+  run_seeds({3, 204069, 204069});
 }
 
 class many_seeds : public simulation, public ::testing::WithParamInterface<range_of_seeds> {};

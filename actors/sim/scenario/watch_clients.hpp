@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/sim/cluster/cluster.hpp"
 #include "actors/sim/checks/watch_validator.hpp"
+#include "actors/sim/cluster/cluster.hpp"
 
 #include <cstdint>
 #include <deque>
@@ -37,6 +37,11 @@ public:
   }
 
   std::uint64_t events() const;
+
+  /// The changes that the members stored, by revision.
+  const std::map<std::int64_t, std::vector<mvcc::event>>& changes() const {
+    return truth_;
+  }
 
   void answered(node_number from, const rpc_answers& answers) override;
   void started(node_number node) override;
