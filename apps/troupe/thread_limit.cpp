@@ -47,7 +47,7 @@ std::string describe_limits() {
 
 void report_failure() {
   const auto error = describe_limits();
-  switch (current_stage) {
+  switch (current_stage.load()) {
   case process_stage::without_log:
     std::fprintf(stderr, "failed to start: %s\n", error.c_str());
     std::_Exit(1);

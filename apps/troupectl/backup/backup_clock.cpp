@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <fstream>
+#include <ranges>
 
 namespace troupe::ctl {
 
@@ -100,11 +101,11 @@ std::vector<std::int64_t> backup_times_of(const troupepb::BackupClock& clock,
     return {wall_ms};
   std::vector<std::int64_t> times;
   std::int64_t end_ms = INT64_MAX;
-  for (auto period = clock.periods().rbegin(); period != clock.periods().rend(); ++period) {
-    const auto time_ms = wall_ms - period->offset_ms();
-    if (time_ms >= period->measured_from_ms() && time_ms < end_ms)
+  for (const auto& period : std::views::reverse(clock.periods())) {
+    const auto time_ms = wall_ms - period.offset_ms();
+    if (time_ms >= period.measured_from_ms() && time_ms < end_ms)
       times.push_back(time_ms);
-    end_ms = period->from_ms();
+    end_ms = period.from_ms();
   }
   return times;
 }
