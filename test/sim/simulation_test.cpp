@@ -105,6 +105,7 @@ TEST_F(simulation, a_sample_of_many_seeds_passes) {
 }
 
 TEST_F(simulation, decides_a_history_with_dozens_of_unanswered_writes) {
+  span = 10s;
   run_seeds({3, 203480, 203480});
   run_seeds({3, 204069, 204069});
 }
