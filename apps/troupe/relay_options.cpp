@@ -52,19 +52,17 @@ server_options check_as_server(const settings& given) {
 
 /// Returns the first line, without a UTF-8 byte order mark and without the line ending.
 std::string read_password(const std::string& path) {
-  const auto fail = [&](const std::string& why) {
-    return option_error::transient("--password-file " + path + ": " + why);
-  };
+  const auto subject = "--password-file " + path + ": ";
   std::string line;
   if (std::ifstream file{path}; !std::getline(file, line))
-    throw fail("the file is empty or cannot be read");
+    throw option_error::transient(subject + "the file is empty or cannot be read");
   if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") || line.find('\0') != line.npos)
-    throw fail("the file is UTF-16 or binary; save it as UTF-8");
+    throw option_error(1, subject + "the file is UTF-16 or binary; save it as UTF-8");
   if (constexpr std::string_view mark = "\xef\xbb\xbf"; line.starts_with(mark))
     line.erase(0, mark.size());
   line.resize(std::min(line.size(), line.find('\r')));
   if (line.empty())
-    throw fail("the first line is empty");
+    throw option_error(1, subject + "the first line is empty");
   return line;
 }
 

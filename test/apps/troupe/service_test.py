@@ -73,7 +73,9 @@ class Manager(Case):
 
     def test_exit_status_of_relay_and_gateway(self):
         relay = ["relay", "--endpoints=127.0.0.1:1", "--listen-client-urls=http://127.0.0.1:0", "--user=relay"]
+        (self.directory / "wide").write_text("secret", encoding="utf-16")
         for arguments, status, text in [([*relay, "--password-file=late"], 1, "cannot be read"),
+                                        ([*relay, "--password-file=wide"], PERMANENT, "UTF-16"),
                                         (relay, PERMANENT, "--user requires"),
                                         (["gateway", "start", "--listen-addr=x"], PERMANENT, "host:port")]:
             done = subprocess.run([TROUPE, *arguments], cwd=self.directory, env=self.notify, capture_output=True,
