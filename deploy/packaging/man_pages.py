@@ -78,7 +78,9 @@ def page(words: list[str], text: str, version: str, related: list[str]) -> str:
     text = re.sub(r"(?m)^Usage: (.*)", r"Usage:\n  \1", text)
     if len(words) > 1:
         text = re.sub(r"(?m)^GLOBAL OPTIONS:\n( .*\n)+", f"GLOBAL OPTIONS:\n\nSee {words[0]}(1).\n", text)
-    lines = [f'.TH "{escape(name.upper())}" 1 "" "Troupe {version}" "Troupe Manual"', ".nh", ".ad l"]
+    # groff 1.23 resets hyphenation and adjustment to HY and AD at each paragraph.
+    lines = [".nr HY 0", ".ds AD l", f'.TH "{escape(name.upper())}" 1 "" "Troupe {version}" "Troupe Manual"']
+    lines += [".nh", ".ad l"]
     lines += [".SH NAME", rf"{escape(name)} \- {escape(summary)}", *body(text)]
     if related:
         lines += ['.SH "SEE ALSO"', ",\n".join(f".BR {escape(other)} (1)" for other in related)]
