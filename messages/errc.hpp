@@ -5,7 +5,7 @@
 
 namespace troupe {
 
-/// Every way in which a request can fail. `actors/api/edge/status_table` maps each to its gRPC
+/// Every way in which a request can fail. `actors/grpc/status_table` maps each to its gRPC
 /// code, etcd's text and the HTTP status. "Not executed" and "unknown" are told apart: only the
 /// codes of the second group leave the fate of a write open.
 enum class errc : std::uint8_t {

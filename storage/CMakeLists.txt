@@ -1,6 +1,8 @@
-# The folders outside UNITS do not need RocksDB, so a program that uses only files or the Raft log does not load it.
+troupe_library(troupe_fs SOURCES fs/*.cpp LINKS troupe_messages Boost::headers PkgConfig::troupe_isal)
+
+# The folders outside UNITS do not need RocksDB, so a program that uses only the Raft log does not load it.
+file(GLOB fs_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} fs/*.cpp)
 troupe_library(troupe_storage
-  SOURCES *.cpp UNITS auth backup changes engine etcd mvcc requests v2
-  LINKS troupe_messages Boost::headers OpenSSL::Crypto PkgConfig::troupe_isal PkgConfig::troupe_xxhash
-    RocksDB::rocksdb-shared)
+  SOURCES *.cpp EXCEPT ${fs_sources} UNITS auth backup changes engine etcd mvcc requests v2
+  LINKS troupe_fs OpenSSL::Crypto PkgConfig::troupe_xxhash RocksDB::rocksdb-shared)
 target_compile_definitions(troupe_storage PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")

@@ -19,18 +19,20 @@ LAYERS = ["messages", "storage", "actors", "apps"]
 # Lowest first: a folder may include only those before it. Files directly in storage/ are below all of its folders.
 FOLDERS = {
     "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "changes", "auth", "etcd", "v2", "requests"],
-    "actors": ["runtime", "auth", "raft", "peer", "snapshot", "storage", "lease", "watch", "read", "apply", "api",
-               "client", "node", "relay", "cluster", "include", "cli", "sim", "lab"],
+    "actors": ["runtime", "scheduler", "admission", "net", "grpc", "auth", "raft", "peer", "snapshot", "storage",
+               "lease", "watch", "read", "apply", "edge", "api", "diagnostics", "client", "node", "relay", "cluster",
+               "include", "cli", "sim", "lab"],
 }
 RELEASED_HEADERS = ["actors/node/node.hpp", "actors/node/node_config.hpp", "actors/watch/subscription.hpp",
-                    "actors/watch/remote_subscription.hpp", "messages/subscription.hpp"]
+                    "actors/watch/remote_subscription.hpp", "messages/subscription.hpp",
+                    "actors/runtime/tls/tls_options.hpp", "actors/runtime/resources/thread_defaults.hpp"]
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
 PUBLIC = "actors/include/"
 # The one source below actors/client that implements a public header.
 HOST_LOG = ("actors/runtime/log/host_log.cpp", "troupe/log.hpp")
 CORE = "actors/raft/core/"
 # The rule for the core holds for these queues too, so nothing else reaches the core through them.
-CORE_QUEUES = "actors/runtime/fairness/"
+CORE_QUEUES = "actors/admission/fairness/"
 CAF_IN_MESSAGES = "messages/type_ids."
 # The lab needs only the general simulator, except for the store that it offers to protocols: a simulated Troupe cluster.
 GENERAL_SIMULATOR = ("actors/sim/core/", "actors/sim/chart/")

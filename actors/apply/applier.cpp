@@ -2,9 +2,9 @@
 
 #include "actors/apply/membership_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/indexed_behavior.hpp"
-#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/scheduler/indexed_behavior.hpp"
+#include "actors/scheduler/opt_in.hpp"
 #include "storage/auth/auth_state.hpp"
 
 #include <algorithm>

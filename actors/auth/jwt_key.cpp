@@ -1,6 +1,6 @@
 #include "actors/auth/jwt_key.hpp"
 
-#include "actors/runtime/tls/pem.hpp"
+#include "actors/net/tls/pem.hpp"
 
 #include <algorithm>
 #include <array>

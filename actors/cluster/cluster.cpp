@@ -1,7 +1,7 @@
 #include "actors/cluster/cluster_member.hpp"
 #include "actors/cluster/leader_probe.hpp"
 #include "actors/node/wiring/embedded_client.hpp"
-#include "actors/runtime/files/temporary_directory.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <algorithm>
 #include <atomic>

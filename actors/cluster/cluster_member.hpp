@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/net/port/tcp_socket.hpp"
 #include "actors/node/wiring/node_internals.hpp"
-#include "actors/runtime/port/tcp_socket.hpp"
 
 #include <cstdint>
 #include <filesystem>

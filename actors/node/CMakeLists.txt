@@ -5,7 +5,7 @@ troupe_library(troupe_embedded SOURCES embedded/*.cpp LINKS troupe_api)
 troupe_library(troupe_node_core ACTORS COLD
   SOURCES config/*.cpp data/*.cpp joining/*.cpp wiring/*.cpp EXCEPT wiring/embedded_client.cpp UNITS data joining
     ALONE data/quarantine.cpp
-  LINKS troupe_apply troupe_embedded troupe_snapshot troupe_watch)
+  LINKS troupe_apply troupe_diagnostics troupe_embedded troupe_snapshot troupe_watch)
 
 # `node::connect`, which the program `troupe` does not need.
 troupe_library(troupe_node_client COLD SOURCES wiring/embedded_client.cpp LINKS troupe_client troupe_node_core)

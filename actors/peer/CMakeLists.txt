@@ -1,1 +1,1 @@
-troupe_library(troupe_peer ACTORS SOURCES *.cpp LINKS troupe_runtime resolv)
+troupe_library(troupe_peer ACTORS SOURCES *.cpp LINKS troupe_net)

@@ -1,11 +1,11 @@
 #pragma once
 
-#include "actors/peer/connection.hpp"
-#include "actors/peer/endpoint.hpp"
+#include "actors/net/connection.hpp"
+#include "actors/net/endpoint.hpp"
+#include "actors/net/socket.hpp"
+#include "actors/net/tls/tls_context.hpp"
 #include "actors/peer/newcomer.hpp"
-#include "actors/peer/socket.hpp"
 #include "actors/peer/waiting_room.hpp"
-#include "actors/runtime/tls/tls_context.hpp"
 #include "messages/clock.hpp"
 
 #include <chrono>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/peer/dialer.hpp"
-#include "actors/runtime/tls/tls_context.hpp"
+#include "actors/net/dialer.hpp"
+#include "actors/net/tls/tls_context.hpp"
 #include "messages/clock.hpp"
 #include "messages/peer.hpp"
 #include "messages/rejoin.hpp"

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "actors/peer/connection.hpp"
+#include "actors/net/connection.hpp"
+#include "actors/net/origin_check.hpp"
 #include "actors/peer/http_exchange.hpp"
-#include "actors/peer/origin_check.hpp"
 #include "actors/peer/waiting_room.hpp"
 #include "messages/clock.hpp"
 

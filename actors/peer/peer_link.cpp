@@ -4,9 +4,9 @@
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/indexed_behavior.hpp"
-#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/scheduler/indexed_behavior.hpp"
+#include "actors/scheduler/opt_in.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>

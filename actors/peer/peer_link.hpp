@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/peer/connector.hpp"
+#include "actors/net/connector.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/link_core.hpp"
 #include "actors/peer/link_filter.hpp"

@@ -1,13 +1,13 @@
 #pragma once
 
-#include "actors/peer/endpoint.hpp"
+#include "actors/net/endpoint.hpp"
+#include "actors/net/socket.hpp"
+#include "actors/net/tls/tls_context.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/link_core.hpp"
 #include "actors/peer/link_filter.hpp"
 #include "actors/peer/peer_counters.hpp"
-#include "actors/peer/socket.hpp"
 #include "actors/peer/waiting_room.hpp"
-#include "actors/runtime/tls/tls_context.hpp"
 #include "messages/clock.hpp"
 
 #include <caf/actor_control_block.hpp>

@@ -1,6 +1,6 @@
 #include "actors/peer/peer_pages.hpp"
 
-#include "actors/runtime/port/url_parts.hpp"
+#include "actors/net/port/url_parts.hpp"
 #include "actors/runtime/text/json_string.hpp"
 #include "messages/version.hpp"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/peer/connection.hpp"
+#include "actors/net/connection.hpp"
 #include "actors/peer/peer_socket.hpp"
 #include "actors/peer/wire.hpp"
 

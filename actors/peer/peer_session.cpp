@@ -3,9 +3,9 @@
 #include "actors/peer/hello_rules.hpp"
 #include "actors/raft/forward.hpp"
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/indexed_behavior.hpp"
-#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/scheduler/indexed_behavior.hpp"
+#include "actors/scheduler/opt_in.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <caf/typed_event_based_actor.hpp>

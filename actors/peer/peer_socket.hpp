@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/net/tls/tls_session.hpp"
 #include "actors/peer/wire.hpp"
-#include "actors/runtime/tls/tls_session.hpp"
 
 #include <cstddef>
 #include <deque>

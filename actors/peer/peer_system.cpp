@@ -1,7 +1,7 @@
 #include "actors/peer/peer_system.hpp"
 
-#include "actors/runtime/inlining/multiplexer.hpp"
-#include "actors/runtime/port/random_node_id.hpp"
+#include "actors/scheduler/multiplexer.hpp"
+#include "actors/scheduler/random_node_id.hpp"
 #include "messages/type_ids.hpp"
 
 #include <caf/io/middleman.hpp>

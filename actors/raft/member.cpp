@@ -4,8 +4,8 @@
 #include "actors/raft/forward.hpp"
 #include "actors/raft/role_host.hpp"
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/indexed_behavior.hpp"
-#include "actors/runtime/inlining/opt_in.hpp"
+#include "actors/scheduler/indexed_behavior.hpp"
+#include "actors/scheduler/opt_in.hpp"
 #include "messages/ensure.hpp"
 
 #include <algorithm>

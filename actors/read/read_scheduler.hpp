@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/admission/fairness/fair_queue.hpp"
 #include "actors/read/fiber.hpp"
-#include "actors/runtime/fairness/fair_queue.hpp"
 #include "storage/mvcc/scan_meter.hpp"
 
 #include <cstddef>

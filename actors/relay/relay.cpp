@@ -1,11 +1,11 @@
-#include "actors/api/edge/descriptor_limit.hpp"
+#include "actors/net/port/host_and_port.hpp"
+#include "actors/net/tls/tls_error.hpp"
 #include "actors/relay/feed/prefix_set.hpp"
 #include "actors/relay/relay_parts.hpp"
 #include "actors/relay/relay_settings.hpp"
 #include "actors/runtime/callbacks/lifecycle_callbacks.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
-#include "actors/runtime/tls/tls_error.hpp"
+#include "actors/runtime/resources/descriptor_limit.hpp"
 
 #include <caf/logger.hpp>
 #include <future>

@@ -1,7 +1,7 @@
 #include "actors/relay/relay_core.hpp"
 
-#include "actors/api/edge/status_table.hpp"
 #include "actors/client/transport/call_status.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "actors/relay/relay_path.hpp"
 #include "messages/proto/rpc.pb.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/api/metrics/family_writer.hpp"
+#include "actors/diagnostics/metrics/family_writer.hpp"
 #include "actors/relay/access/access_options.hpp"
 #include "actors/relay/cache/cache_config.hpp"
 #include "actors/relay/feed/feed_config.hpp"

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/net/port/tcp_socket.hpp"
 #include "actors/node/wiring/client_port.hpp"
 #include "actors/node/wiring/ticker.hpp"
 #include "actors/relay/access/upstream_authority.hpp"
@@ -9,7 +10,6 @@
 #include "actors/relay/forwarder.hpp"
 #include "actors/relay/leases/keep_alive_actor.hpp"
 #include "actors/relay/relay_service.hpp"
-#include "actors/runtime/port/tcp_socket.hpp"
 #include "actors/watch/remote/remote_port.hpp"
 #include "actors/watch/watcher/subscriber_set.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/relay/relay_service.hpp"
 
-#include "actors/api/edge/status_table.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "actors/relay/relay_path.hpp"
 #include "actors/runtime/failure/failure.hpp"
 

@@ -1,9 +1,9 @@
 #include "actors/relay/relay_settings.hpp"
 
 #include "actors/client/transport/grpc_channel.hpp"
+#include "actors/net/port/host_and_port.hpp"
 #include "actors/node/config/config_check.hpp"
 #include "actors/node/config/message_limit.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
 
 #include <algorithm>
 #include <utility>

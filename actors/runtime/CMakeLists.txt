@@ -1,4 +1,4 @@
 troupe_library(troupe_runtime ACTORS
-  SOURCES *.cpp UNITS inlining
-  LINKS troupe_messages_caf Boost::headers CAF::io fmt::fmt nlohmann_json::nlohmann_json OpenSSL::SSL)
+  SOURCES *.cpp
+  LINKS troupe_fs troupe_messages_caf Boost::headers fmt::fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
 target_link_libraries(troupe_runtime PRIVATE PkgConfig::troupe_isal PkgConfig::troupe_systemd)

@@ -1,5 +1,5 @@
 # The general simulator: virtual time, the scheduler, the network, disks and timelines.
-troupe_library(troupe_sim_core ACTORS SOURCES chart/*.cpp core/*.cpp LINKS troupe_runtime troupe_storage)
+troupe_library(troupe_sim_core ACTORS SOURCES chart/*.cpp core/*.cpp LINKS troupe_scheduler troupe_storage)
 target_sources(troupe_sim_core PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/chart_assets.cpp)
 add_custom_command(OUTPUT chart_assets.cpp
   COMMAND ${CMAKE_COMMAND} -DOUTPUT=chart_assets.cpp -P ${CMAKE_CURRENT_SOURCE_DIR}/chart/embed.cmake

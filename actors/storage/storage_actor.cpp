@@ -1,9 +1,9 @@
 #include "actors/storage/storage_actor.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/thread_owner.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
+#include "actors/scheduler/thread_owner.hpp"
 #include "messages/peer.hpp"
 #include "storage/storage_error.hpp"
 

@@ -1,9 +1,9 @@
 #include "actors/storage/store_actor.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/run_queue.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
+#include "actors/scheduler/run_queue.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "storage/storage_error.hpp"
 

@@ -2,7 +2,7 @@
 
 #include "actors/runtime/callbacks/callback_queue.hpp"
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/port/random_node_id.hpp"
+#include "actors/scheduler/random_node_id.hpp"
 
 #include <algorithm>
 #include <atomic>

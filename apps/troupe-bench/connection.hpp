@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/client/transport/grpc_session.hpp"
-#include "actors/runtime/port/tcp_socket.hpp"
+#include "actors/net/port/tcp_socket.hpp"
 #include "apps/troupe-bench/pace.hpp"
 #include "apps/troupe-bench/settings.hpp"
 

@@ -1,7 +1,7 @@
 #include "apps/troupe-bench/wire.hpp"
 
 #include "messages/proto/rpc.pb.h"
-#include "storage/etcd/wire_reader.hpp"
+#include "messages/wire_reader.hpp"
 
 namespace troupe::bench {
 

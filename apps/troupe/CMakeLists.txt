@@ -5,7 +5,7 @@ set(main_sources gateway_command.cpp tcp_gateway.cpp
 troupe_library(troupe_options COLD
   SOURCES *.cpp EXCEPT ${main_sources}
     ALONE checks.cpp discovery_options.cpp relay_flags.cpp relay_options.cpp transport_security.cpp
-  LINKS troupe_cli troupe_peer)
+  LINKS troupe_cli troupe_net)
 target_link_libraries(troupe_options PRIVATE PkgConfig::troupe_yaml)
 
 # The commit is looked up at each build; the first pass only puts the versions in.

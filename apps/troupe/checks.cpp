@@ -1,7 +1,7 @@
 #include "apps/troupe/checks.hpp"
 
+#include "actors/net/port/host_and_port.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
 #include "apps/troupe/memory_budget.hpp"
 
 #include <algorithm>

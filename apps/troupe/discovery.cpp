@@ -1,11 +1,11 @@
 #include "apps/troupe/discovery.hpp"
 
+#include "actors/net/endpoint.hpp"
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/known_members.hpp"
 #include "actors/node/data/member_directory.hpp"
 #include "actors/node/launch_error.hpp"
-#include "actors/peer/endpoint.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "apps/troupe/srv_discovery.hpp"
 #include "apps/troupe/v3_discovery.hpp"

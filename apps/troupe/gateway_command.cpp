@@ -1,10 +1,10 @@
 #include "apps/troupe/gateway_command.hpp"
 
-#include "actors/api/edge/descriptor_limit.hpp"
 #include "actors/client/dial/address.hpp"
 #include "actors/client/dial/dialing.hpp"
 #include "actors/client/dial/tls_credentials.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/resources/descriptor_limit.hpp"
 #include "apps/troupe/command_line.hpp"
 #include "apps/troupe/help.hpp"
 #include "apps/troupe/relay_flags.hpp"

@@ -1,14 +1,14 @@
 #include "apps/troupe/preflight.hpp"
 
 #include "actors/auth/jwt.hpp"
+#include "actors/net/port/host_and_port.hpp"
+#include "actors/net/tls/tls_context.hpp"
 #include "actors/node/config/config_check.hpp"
 #include "actors/node/data/directory_inspection.hpp"
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/runtime/log/log_sink.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
-#include "actors/runtime/tls/tls_context.hpp"
 #include "apps/console/embedded_files.hpp"
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 #include "apps/troupe/serve.hpp"
 
 #include "actors/client/dial/address.hpp"
+#include "actors/net/port/host_and_port.hpp"
 #include "actors/node/config/console_listeners.hpp"
 #include "actors/node/data/member_directory.hpp"
 #include "actors/node/node.hpp"
@@ -8,7 +9,6 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/rotating_file.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
 #include "actors/runtime/resources/cgroup.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
 #include "apps/console/embedded_files.hpp"

@@ -1,7 +1,7 @@
 #include "apps/troupe/server_options.hpp"
 
+#include "actors/net/dialer.hpp"
 #include "actors/node/data/data_directory.hpp"
-#include "actors/peer/dialer.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/config_file.hpp"
 #include "apps/troupe/default_values.hpp"

@@ -1,8 +1,8 @@
 #include "apps/troupe/srv_discovery.hpp"
 
+#include "actors/net/endpoint.hpp"
+#include "actors/net/resolver.hpp"
 #include "actors/node/launch_error.hpp"
-#include "actors/peer/endpoint.hpp"
-#include "actors/peer/resolver.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "apps/troupe/tcp_gateway.hpp"
 
+#include "actors/net/port/tcp_socket.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/runtime/port/tcp_socket.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/client/dial/srv_records.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
+#include "actors/net/port/host_and_port.hpp"
 
 #include <chrono>
 #include <functional>

@@ -1,8 +1,8 @@
 #include "apps/troupe/transport_security.hpp"
 
-#include "actors/peer/endpoint.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
-#include "actors/runtime/tls/cipher_suites.hpp"
+#include "actors/net/endpoint.hpp"
+#include "actors/net/port/host_and_port.hpp"
+#include "actors/net/tls/cipher_suites.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/discovery_options.hpp"
 

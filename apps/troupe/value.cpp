@@ -1,7 +1,7 @@
 #include "apps/troupe/value.hpp"
 
-#include "actors/runtime/port/host_and_port.hpp"
-#include "actors/runtime/port/url_parts.hpp"
+#include "actors/net/port/host_and_port.hpp"
+#include "actors/net/port/url_parts.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>

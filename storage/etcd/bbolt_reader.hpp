@@ -1,7 +1,7 @@
 #pragma once
 
 #include "storage/etcd/bbolt_format.hpp"
-#include "storage/etcd/input_file.hpp"
+#include "storage/fs/input_file.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -4,7 +4,7 @@
 #include "storage/backup/sha256.hpp"
 #include "storage/etcd/bbolt_format.hpp"
 #include "storage/etcd/database.hpp"
-#include "storage/etcd/staged_file.hpp"
+#include "storage/fs/staged_file.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "storage/etcd/backup_converter.hpp"
-#include "storage/etcd/staged_file.hpp"
+#include "storage/fs/staged_file.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "storage/etcd/schema.hpp"
 
 #include "messages/varint.hpp"
-#include "storage/etcd/wire_reader.hpp"
+#include "messages/wire_reader.hpp"
 
 namespace troupe::etcd {
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "messages/ids.hpp"
-#include "storage/etcd/input_file.hpp"
+#include "storage/fs/input_file.hpp"
 
 #include <cstdint>
 #include <string>

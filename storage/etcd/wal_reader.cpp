@@ -1,8 +1,8 @@
 #include "storage/etcd/wal_reader.hpp"
 
+#include "messages/wire_reader.hpp"
 #include "storage/etcd/database.hpp"
-#include "storage/etcd/input_file.hpp"
-#include "storage/etcd/wire_reader.hpp"
+#include "storage/fs/input_file.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include "messages/proto/rpc.pb.h"
 #include "storage/backup/backup_writer.hpp"
-#include "storage/etcd/input_file.hpp"
+#include "storage/fs/input_file.hpp"
 
 #include <cstddef>
 #include <cstdint>

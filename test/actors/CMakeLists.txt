@@ -1,3 +1,4 @@
-foreach(folder runtime auth raft peer snapshot storage lease watch read apply api client node relay cluster cli sim lab)
+foreach(folder runtime scheduler net auth raft peer snapshot storage lease watch read apply edge api diagnostics
+    client node relay cluster cli sim lab)
   add_subdirectory(${folder})
 endforeach()

@@ -8,7 +8,7 @@
 //   frame
 // A first byte from 0xd0 up also selects a quarantined member or a listener for one protocol.
 
-#include "actors/api/edge/connection.hpp"
+#include "actors/edge/sockets/connection.hpp"
 #include "messages/ensure.hpp"
 
 #include <algorithm>

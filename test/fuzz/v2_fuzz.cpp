@@ -1,9 +1,9 @@
 // Fuzzes the routes and the form parser of the v2 API. The lines of an input are the method, the
 // path and the query, and the rest is the body.
 
-#include "actors/api/edge/url_text.hpp"
 #include "actors/api/v2/responses.hpp"
 #include "actors/api/v2/routes.hpp"
+#include "actors/grpc/url_text.hpp"
 #include "actors/runtime/text/json_string.hpp"
 #include "actors/runtime/text/utf8.hpp"
 #include "messages/ensure.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/api/edge/edge_actor.hpp"
 #include "actors/api/gateway/gateway_core.hpp"
+#include "actors/edge/edge_actor.hpp"
 #include "messages/clock.hpp"
 #include "messages/type_ids.hpp"
 

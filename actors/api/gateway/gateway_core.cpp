@@ -1,12 +1,12 @@
 #include "actors/api/gateway/gateway_core.hpp"
 
-#include "actors/api/edge/answer_status.hpp"
-#include "actors/api/edge/call_header.hpp"
-#include "actors/api/edge/error_json.hpp"
-#include "actors/api/edge/http_message.hpp"
-#include "actors/api/edge/request_account.hpp"
+#include "actors/admission/fairness/flow_id.hpp"
+#include "actors/admission/request_account.hpp"
 #include "actors/api/gateway/routes.hpp"
-#include "actors/runtime/fairness/flow_id.hpp"
+#include "actors/edge/protocol/answer_status.hpp"
+#include "actors/edge/protocol/call_header.hpp"
+#include "actors/edge/protocol/error_json.hpp"
+#include "actors/edge/protocol/http_message.hpp"
 #include "messages/answer_bundle.hpp"
 
 #include <algorithm>

@@ -1,11 +1,11 @@
 #pragma once
 
-#include "actors/api/edge/client_log.hpp"
-#include "actors/api/edge/grpc_wire.hpp"
+#include "actors/admission/output_budget.hpp"
 #include "actors/api/gateway/json_objects.hpp"
 #include "actors/api/gateway/transcoder.hpp"
+#include "actors/edge/protocol/client_log.hpp"
+#include "actors/grpc/grpc_wire.hpp"
 #include "actors/runtime/counters/rpc_counters.hpp"
-#include "actors/runtime/port/output_budget.hpp"
 #include "messages/clock.hpp"
 #include "messages/http.hpp"
 #include "messages/rpc.hpp"

@@ -1,6 +1,6 @@
 #include "actors/api/recipe/recipe_call.hpp"
 
-#include "actors/api/edge/status_table.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "messages/ensure.hpp"
 
 namespace troupe::recipe {

@@ -1,6 +1,6 @@
 #include "actors/api/recipe/relayed_renewals.hpp"
 
-#include "actors/api/edge/answer_status.hpp"
+#include "actors/edge/protocol/answer_status.hpp"
 #include "messages/proto/relay.pb.h"
 #include "storage/requests/request_parser.hpp"
 

@@ -1,7 +1,7 @@
 #include "actors/api/service/cluster_calls.hpp"
 
-#include "actors/runtime/port/host_and_port.hpp"
-#include "actors/runtime/port/url_parts.hpp"
+#include "actors/net/port/host_and_port.hpp"
+#include "actors/net/port/url_parts.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "storage/requests/request_parser.hpp"

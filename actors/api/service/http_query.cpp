@@ -1,6 +1,6 @@
 #include "actors/api/service/http_query.hpp"
 
-#include "actors/api/edge/url_text.hpp"
+#include "actors/grpc/url_text.hpp"
 
 #include <algorithm>
 

@@ -1,9 +1,9 @@
 #include "actors/api/service/service_actor.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/indexed_behavior.hpp"
-#include "actors/runtime/inlining/opt_in.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/scheduler/indexed_behavior.hpp"
+#include "actors/scheduler/opt_in.hpp"
 
 #include <algorithm>
 #include <caf/send.hpp>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/runtime/fairness/fair_queue.hpp"
-#include "actors/runtime/fairness/pacing_window.hpp"
+#include "actors/admission/fairness/fair_queue.hpp"
+#include "actors/admission/fairness/pacing_window.hpp"
 #include "messages/clock.hpp"
 #include "messages/raft.hpp"
 #include "messages/service.hpp"

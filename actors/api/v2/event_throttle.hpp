@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/admission/output_budget.hpp"
 #include "actors/api/v2/waiter_core.hpp"
-#include "actors/runtime/port/output_budget.hpp"
 
 #include <cstddef>
 #include <cstdint>

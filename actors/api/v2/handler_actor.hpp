@@ -1,11 +1,11 @@
 #pragma once
 
-#include "actors/api/edge/edge_actor.hpp"
-#include "actors/api/edge/http_batch.hpp"
 #include "actors/api/gateway/gateway_actor.hpp"
 #include "actors/api/v2/handler_core.hpp"
 #include "actors/api/v2/waiter_actor.hpp"
 #include "actors/apply/v2_feed.hpp"
+#include "actors/edge/edge_actor.hpp"
+#include "actors/edge/http_batch.hpp"
 #include "messages/clock.hpp"
 #include "messages/type_ids.hpp"
 

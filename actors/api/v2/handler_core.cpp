@@ -1,10 +1,10 @@
 #include "actors/api/v2/handler_core.hpp"
 
-#include "actors/api/edge/http_message.hpp"
-#include "actors/api/edge/request_account.hpp"
-#include "actors/api/edge/status_table.hpp"
+#include "actors/admission/request_account.hpp"
 #include "actors/api/v2/responses.hpp"
 #include "actors/auth/audit_log.hpp"
+#include "actors/edge/protocol/http_message.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "messages/proto/rpc.pb.h"
 
 #include <algorithm>

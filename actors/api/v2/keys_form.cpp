@@ -1,7 +1,7 @@
 #include "actors/api/v2/keys_form.hpp"
 
-#include "actors/api/edge/http_message.hpp"
-#include "actors/api/edge/url_text.hpp"
+#include "actors/edge/protocol/http_message.hpp"
+#include "actors/grpc/url_text.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include "actors/api/v2/read_throttle.hpp"
 
-#include "actors/runtime/fairness/flow_id.hpp"
+#include "actors/admission/fairness/flow_id.hpp"
 
 #include <utility>
 

@@ -1,9 +1,9 @@
 #include "actors/api/v2/routes.hpp"
 
-#include "actors/api/edge/http_message.hpp"
-#include "actors/api/edge/url_text.hpp"
 #include "actors/api/v2/keys_form.hpp"
 #include "actors/api/v2/responses.hpp"
+#include "actors/edge/protocol/http_message.hpp"
+#include "actors/grpc/url_text.hpp"
 #include "messages/proto/rpc.pb.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/api/edge/edge_actor.hpp"
 #include "actors/api/v2/waiter_core.hpp"
+#include "actors/edge/edge_actor.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/stateful_actor.hpp>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/runtime/port/output_budget.hpp"
+#include "actors/admission/output_budget.hpp"
 #include "messages/http.hpp"
 
 #include <cstddef>

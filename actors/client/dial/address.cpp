@@ -1,8 +1,8 @@
 #include "actors/client/dial/address.hpp"
 
-#include "actors/api/edge/grpc_wire.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
-#include "actors/runtime/port/url_parts.hpp"
+#include "actors/grpc/grpc_wire.hpp"
+#include "actors/net/port/host_and_port.hpp"
+#include "actors/net/port/url_parts.hpp"
 
 #include <arpa/inet.h>
 #include <array>

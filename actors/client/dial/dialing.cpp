@@ -1,7 +1,7 @@
 #include "actors/client/dial/dialing.hpp"
 
 #include "actors/client/dial/http_proxy.hpp"
-#include "actors/peer/dns_query.hpp"
+#include "actors/net/dns_query.hpp"
 #include "actors/runtime/monotonic_clock.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/client/dial/address.hpp"
-#include "actors/peer/dialer.hpp"
+#include "actors/net/dialer.hpp"
 
 #include <chrono>
 #include <memory>

@@ -1,8 +1,8 @@
 #include "actors/client/dial/http_proxy.hpp"
 
-#include "actors/api/edge/grpc_wire.hpp"
-#include "actors/api/edge/url_text.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
+#include "actors/grpc/grpc_wire.hpp"
+#include "actors/grpc/url_text.hpp"
+#include "actors/net/port/host_and_port.hpp"
 #include "actors/runtime/text/base64.hpp"
 
 #include <algorithm>

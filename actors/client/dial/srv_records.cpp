@@ -1,6 +1,6 @@
 #include "actors/client/dial/srv_records.hpp"
 
-#include "actors/peer/dns_query.hpp"
+#include "actors/net/dns_query.hpp"
 
 #include <algorithm>
 #include <arpa/nameser.h>

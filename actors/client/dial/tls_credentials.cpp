@@ -1,8 +1,8 @@
 #include "actors/client/dial/tls_credentials.hpp"
 
+#include "actors/net/tls/certificate_files.hpp"
+#include "actors/net/tls/tls_error.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/runtime/tls/certificate_files.hpp"
-#include "actors/runtime/tls/tls_error.hpp"
 
 #include <array>
 #include <cctype>

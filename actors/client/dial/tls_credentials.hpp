@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/runtime/tls/client_context.hpp"
+#include "actors/net/tls/client_context.hpp"
 
 #include <cstdint>
 #include <memory>

@@ -2,7 +2,7 @@
 
 #include "actors/client/dial/address.hpp"
 #include "actors/client/dial/tls_credentials.hpp"
-#include "actors/runtime/tls/tls_stream.hpp"
+#include "actors/net/tls/tls_stream.hpp"
 
 #include <memory>
 #include <string>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/api/edge/status_table.hpp"
+#include "actors/grpc/status_table.hpp"
 
 #include <string>
 

@@ -1,10 +1,10 @@
 #include "actors/client/transport/grpc_broker.hpp"
 
 #include "actors/client/dial/dialing.hpp"
-#include "actors/peer/connector.hpp"
+#include "actors/net/connector.hpp"
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/port/port_system_config.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
+#include "actors/scheduler/port_system_config.hpp"
 
 #include <algorithm>
 #include <caf/actor_system.hpp>

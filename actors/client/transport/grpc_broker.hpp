@@ -2,7 +2,7 @@
 
 #include "actors/client/dial/http_proxy.hpp"
 #include "actors/client/transport/grpc_session.hpp"
-#include "actors/peer/dialer.hpp"
+#include "actors/net/dialer.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/io/system_messages.hpp>

@@ -1,7 +1,7 @@
 #include "actors/client/transport/grpc_headers.hpp"
 
-#include "actors/api/edge/grpc_wire.hpp"
-#include "actors/api/edge/url_text.hpp"
+#include "actors/grpc/grpc_wire.hpp"
+#include "actors/grpc/url_text.hpp"
 
 #include <algorithm>
 #include <charconv>

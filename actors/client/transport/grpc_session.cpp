@@ -1,7 +1,7 @@
 #include "actors/client/transport/grpc_session.hpp"
 
-#include "actors/api/edge/http2_field.hpp"
 #include "actors/client/transport/grpc_callbacks.hpp"
+#include "actors/grpc/http2_field.hpp"
 #include "actors/runtime/text/base64.hpp"
 
 #include <algorithm>

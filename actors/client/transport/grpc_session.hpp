@@ -1,9 +1,9 @@
 #pragma once
 
-#include "actors/api/edge/grpc_wire.hpp"
 #include "actors/client/dial/tls_layer.hpp"
 #include "actors/client/transport/grpc_headers.hpp"
 #include "actors/client/transport/grpc_options.hpp"
+#include "actors/grpc/grpc_wire.hpp"
 
 #include <cstdint>
 #include <list>

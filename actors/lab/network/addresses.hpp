@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/runtime/port/tcp_socket.hpp"
+#include "actors/net/port/tcp_socket.hpp"
 
 #include <cstddef>
 #include <string>

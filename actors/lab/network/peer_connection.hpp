@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/lab/network/event_log.hpp"
-#include "actors/runtime/port/tcp_socket.hpp"
+#include "actors/net/port/tcp_socket.hpp"
 
 #include <caf/actor.hpp>
 #include <caf/message.hpp>

@@ -2,7 +2,7 @@
 
 #include "actors/lab/network/gateway.hpp"
 #include "actors/lab/network/node_scheduler.hpp"
-#include "actors/runtime/port/random_node_id.hpp"
+#include "actors/scheduler/random_node_id.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <caf/io/basp_broker.hpp>

@@ -1,6 +1,6 @@
 #include "actors/lab/store/call_labels.hpp"
 
-#include "actors/api/edge/answer_status.hpp"
+#include "actors/edge/protocol/answer_status.hpp"
 #include "actors/node/embedded/call.hpp"
 #include "messages/answer_bundle.hpp"
 #include "messages/proto/rpc.pb.h"

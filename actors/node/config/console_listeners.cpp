@@ -1,7 +1,7 @@
 #include "actors/node/config/console_listeners.hpp"
 
-#include "actors/peer/endpoint.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
+#include "actors/net/endpoint.hpp"
+#include "actors/net/port/host_and_port.hpp"
 
 namespace troupe {
 

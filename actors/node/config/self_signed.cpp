@@ -1,8 +1,8 @@
 #include "actors/node/config/self_signed.hpp"
 
+#include "actors/net/tls/pem.hpp"
+#include "actors/net/tls/tls_error.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/runtime/tls/pem.hpp"
-#include "actors/runtime/tls/tls_error.hpp"
 #include "storage/fs/whole_file.hpp"
 
 #include <openssl/err.h>

@@ -4,7 +4,7 @@
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "storage/etcd/input_file.hpp"
+#include "storage/fs/input_file.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"

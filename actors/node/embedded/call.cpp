@@ -1,7 +1,7 @@
 #include "actors/node/embedded/call.hpp"
 
-#include "actors/api/edge/answer_status.hpp"
-#include "actors/api/edge/client_log.hpp"
+#include "actors/edge/protocol/answer_status.hpp"
+#include "actors/edge/protocol/client_log.hpp"
 #include "actors/node/embedded/session.hpp"
 
 #include <algorithm>

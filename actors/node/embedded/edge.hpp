@@ -1,9 +1,9 @@
 #pragma once
 
-#include "actors/api/edge/connection_limits.hpp"
-#include "actors/api/edge/status_table.hpp"
+#include "actors/admission/output_budget.hpp"
+#include "actors/edge/protocol/connection_limits.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "actors/runtime/counters/rpc_counters.hpp"
-#include "actors/runtime/port/output_budget.hpp"
 #include "messages/clock.hpp"
 #include "messages/rpc.hpp"
 

@@ -1,8 +1,8 @@
 #include "actors/node/embedded/stream_call.hpp"
 
-#include "actors/api/edge/client_log.hpp"
-#include "actors/api/edge/edge_shared.hpp"
-#include "actors/api/edge/eviction.hpp"
+#include "actors/edge/protocol/client_log.hpp"
+#include "actors/edge/protocol/edge_shared.hpp"
+#include "actors/edge/protocol/eviction.hpp"
 #include "messages/answer_bundle.hpp"
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 #pragma once
 
+#include "actors/net/tls/tls_context.hpp"
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/node_config.hpp"
 #include "actors/peer/inquiry.hpp"
-#include "actors/runtime/tls/tls_context.hpp"
 #include "messages/clock.hpp"
 #include "messages/membership.hpp"
 #include "messages/peer.hpp"

@@ -1,7 +1,7 @@
 #include "actors/node/joining/peer_url_matcher.hpp"
 
+#include "actors/net/endpoint.hpp"
 #include "actors/node/launch_error.hpp"
-#include "actors/peer/endpoint.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/peer/resolver.hpp"
+#include "actors/net/resolver.hpp"
 
 #include <chrono>
 #include <map>

@@ -1,14 +1,14 @@
 #include "actors/node/wiring/client_port.hpp"
 
-#include "actors/api/edge/edge_broker.hpp"
 #include "actors/api/gateway/routes.hpp"
-#include "actors/api/metrics/family_writer.hpp"
-#include "actors/api/metrics/node_metrics.hpp"
+#include "actors/diagnostics/metrics/family_writer.hpp"
+#include "actors/diagnostics/metrics/node_metrics.hpp"
+#include "actors/edge/edge_broker.hpp"
+#include "actors/net/tls/tls_context.hpp"
 #include "actors/node/config/console_listeners.hpp"
 #include "actors/node/config/message_limit.hpp"
 #include "actors/node/node_config.hpp"
-#include "actors/runtime/port/port_system_config.hpp"
-#include "actors/runtime/tls/tls_context.hpp"
+#include "actors/scheduler/port_system_config.hpp"
 
 #include <algorithm>
 #include <caf/actor_system.hpp>

@@ -1,13 +1,13 @@
 #pragma once
 
-#include "actors/api/edge/edge_actor.hpp"
-#include "actors/api/edge/listener.hpp"
+#include "actors/admission/output_budget.hpp"
 #include "actors/api/gateway/gateway_actor.hpp"
-#include "actors/api/service/http_pages.hpp"
 #include "actors/api/v2/handler_actor.hpp"
+#include "actors/diagnostics/http_pages.hpp"
+#include "actors/edge/edge_actor.hpp"
+#include "actors/edge/sockets/listener.hpp"
+#include "actors/net/port/unix_socket.hpp"
 #include "actors/node/wiring/supervisor.hpp"
-#include "actors/runtime/port/output_budget.hpp"
-#include "actors/runtime/port/unix_socket.hpp"
 #include "actors/runtime/routing/answer_router.hpp"
 #include "messages/clock.hpp"
 

@@ -1,11 +1,11 @@
 #pragma once
 
 #include "actors/api/gateway/gateway_core.hpp"
-#include "actors/api/metrics/node_metrics.hpp"
 #include "actors/api/recipe/recipe_core.hpp"
-#include "actors/api/service/page_core.hpp"
 #include "actors/api/service/service_core.hpp"
 #include "actors/apply/auto_compaction.hpp"
+#include "actors/diagnostics/metrics/node_metrics.hpp"
+#include "actors/diagnostics/page_core.hpp"
 #include "actors/lease/lease_calls.hpp"
 #include "actors/lease/lease_core.hpp"
 #include "actors/node/data/opened_data.hpp"

@@ -1,6 +1,6 @@
 #include "actors/node/node.hpp"
 
-#include "actors/api/edge/descriptor_limit.hpp"
+#include "actors/net/tls/tls_context.hpp"
 #include "actors/node/config/config_check.hpp"
 #include "actors/node/config/self_signed.hpp"
 #include "actors/node/data/etcd_files.hpp"
@@ -10,8 +10,8 @@
 #include "actors/runtime/counters/measured_storage.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/monotonic_clock.hpp"
+#include "actors/runtime/resources/descriptor_limit.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
-#include "actors/runtime/tls/tls_context.hpp"
 #include "actors/watch/remote/remote_port.hpp"
 #include "messages/ensure.hpp"
 #include "messages/type_ids.hpp"

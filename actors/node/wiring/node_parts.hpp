@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/api/metrics/node_metrics.hpp"
+#include "actors/diagnostics/metrics/node_metrics.hpp"
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/data/opened_data.hpp"
 #include "actors/node/joining/rejoin_rules.hpp"

@@ -1,6 +1,6 @@
 #include "actors/node/wiring/ticker.hpp"
 
-#include "actors/runtime/inlining/opt_in.hpp"
+#include "actors/scheduler/opt_in.hpp"
 #include "messages/clock.hpp"
 
 #include <algorithm>

@@ -1,12 +1,12 @@
 #pragma once
 
+#include "actors/admission/fairness/fair_queue.hpp"
 #include "actors/raft/core/apply_pacer.hpp"
 #include "actors/raft/core/config_change.hpp"
 #include "actors/raft/core/lead_lease.hpp"
 #include "actors/raft/core/progress.hpp"
 #include "actors/raft/core/read_rounds.hpp"
 #include "actors/raft/core/role_core.hpp"
-#include "actors/runtime/fairness/fair_queue.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/runtime/fairness/pacing_window.hpp"
+#include "actors/admission/fairness/pacing_window.hpp"
 #include "messages/clock.hpp"
 #include "messages/ids.hpp"
 

@@ -1,6 +1,6 @@
 #include "actors/runtime/log/log_archive.hpp"
 
-#include "actors/runtime/files/temporary_file.hpp"
+#include "storage/fs/temporary_file.hpp"
 
 #include <cerrno>
 #include <charconv>

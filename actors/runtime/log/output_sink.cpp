@@ -1,6 +1,6 @@
 #include "actors/runtime/log/output_sink.hpp"
 
-#include "actors/runtime/files/write_all.hpp"
+#include "storage/fs/write_all.hpp"
 
 #include <array>
 #include <cstdio>

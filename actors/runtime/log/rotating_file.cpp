@@ -1,6 +1,6 @@
 #include "actors/runtime/log/rotating_file.hpp"
 
-#include "actors/runtime/files/write_all.hpp"
+#include "storage/fs/write_all.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -2,7 +2,7 @@
 
 #include "actors/runtime/text/base64.hpp"
 #include "actors/runtime/text/utf8.hpp"
-#include "storage/etcd/wire_reader.hpp"
+#include "messages/wire_reader.hpp"
 
 #include <algorithm>
 #include <array>

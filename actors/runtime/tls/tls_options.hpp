@@ -31,7 +31,7 @@ struct tls_options {
   std::filesystem::path crl;
   /// Who connects must show a certificate of the CA.
   bool client_certificates = true;
-  /// ... that is for the address they come from (peer/origin_check.hpp).
+  /// ... that is for the address they come from (net/origin_check.hpp).
   bool clients_at_home = true;
   /// If not empty, the subject's common name of whoever is at the other end is one of these.
   std::vector<std::string> allowed_common_names;

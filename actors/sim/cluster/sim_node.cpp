@@ -1,6 +1,6 @@
 #include "actors/sim/cluster/sim_node.hpp"
 
-#include "actors/api/metrics/node_metrics.hpp"
+#include "actors/diagnostics/metrics/node_metrics.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/raft/role_host.hpp"

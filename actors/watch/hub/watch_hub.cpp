@@ -1,7 +1,7 @@
 #include "actors/watch/hub/watch_hub.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/opt_in.hpp"
+#include "actors/scheduler/opt_in.hpp"
 #include "actors/watch/watcher/job_train.hpp"
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 #include "actors/watch/remote/remote_port.hpp"
 
+#include "actors/net/port/host_and_port.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
-#include "actors/runtime/port/port_system_config.hpp"
-#include "actors/runtime/port/random_node_id.hpp"
+#include "actors/scheduler/port_system_config.hpp"
+#include "actors/scheduler/random_node_id.hpp"
 #include "actors/watch/remote/remote_face.hpp"
 
 #include <caf/actor_cast.hpp>

@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/admission/output_budget.hpp"
 #include "actors/runtime/load/load_tracker.hpp"
-#include "actors/runtime/port/output_budget.hpp"
 #include "actors/watch/cursor.hpp"
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/remote/remote_flow.hpp"

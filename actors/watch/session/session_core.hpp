@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/admission/output_budget.hpp"
 #include "actors/runtime/counters/meter.hpp"
-#include "actors/runtime/port/output_budget.hpp"
 #include "actors/watch/watch_authority.hpp"
 #include "actors/watch/watch_interest.hpp"
 #include "actors/watch/watcher/packed_interest.hpp"

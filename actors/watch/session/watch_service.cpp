@@ -1,8 +1,8 @@
 #include "actors/watch/session/watch_service.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
-#include "actors/runtime/inlining/indexed_behavior.hpp"
-#include "actors/runtime/inlining/opt_in.hpp"
+#include "actors/scheduler/indexed_behavior.hpp"
+#include "actors/scheduler/opt_in.hpp"
 #include "actors/watch/health_refusal.hpp"
 
 #include <algorithm>

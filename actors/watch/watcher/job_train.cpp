@@ -1,7 +1,7 @@
 #include "actors/watch/watcher/job_train.hpp"
 
-#include "actors/runtime/inlining/run_queue.hpp"
-#include "actors/watch/watcher/compact_actor.hpp"
+#include "actors/scheduler/compact_actor.hpp"
+#include "actors/scheduler/run_queue.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/runtime/inlining/opt_in.hpp"
+#include "actors/scheduler/opt_in.hpp"
 #include "actors/watch/watcher/watcher.hpp"
 
 #include <caf/abstract_actor.hpp>

@@ -1,6 +1,6 @@
 #include "actors/watch/watcher/subscriber.hpp"
 
-#include "actors/watch/watcher/compact_actor.hpp"
+#include "actors/scheduler/compact_actor.hpp"
 
 #include <algorithm>
 #include <caf/send.hpp>

@@ -1,6 +1,6 @@
 #include "actors/watch/watcher/watcher.hpp"
 
-#include "actors/watch/watcher/compact_actor.hpp"
+#include "actors/scheduler/compact_actor.hpp"
 #include "actors/watch/watcher/job_train.hpp"
 
 #include <algorithm>

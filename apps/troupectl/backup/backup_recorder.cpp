@@ -1,8 +1,7 @@
 #include "apps/troupectl/backup/backup_recorder.hpp"
 
-#include "actors/api/edge/status_table.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "actors/node/data/seed.hpp"
-#include "actors/runtime/files/temporary_file.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/backup/backup_catalog.hpp"
@@ -12,6 +11,7 @@
 #include "apps/troupectl/backup/volume_record.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
 #include "apps/troupectl/go_text.hpp"
+#include "storage/fs/temporary_file.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,5 @@
 #include "apps/troupectl/backup/backup_restorer.hpp"
 
-#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/backup/backup_clock.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
@@ -8,6 +7,7 @@
 #include "storage/changes/replayer.hpp"
 #include "storage/etcd/database.hpp"
 #include "storage/etcd/schema.hpp"
+#include "storage/fs/temporary_file.hpp"
 #include "storage/storage_error.hpp"
 
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 // `troupectl backup run`: its flags and metrics.
 
-#include "actors/api/metrics/family_writer.hpp"
-#include "actors/runtime/port/host_and_port.hpp"
+#include "actors/diagnostics/metrics/family_writer.hpp"
+#include "actors/net/port/host_and_port.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/backup/backup_recorder.hpp"

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "actors/runtime/files/temporary_directory.hpp"
 #include "apps/troupectl/backup/backup_restorer.hpp"
 #include "apps/troupectl/commands/range_pages.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <csignal>
 

@@ -1,6 +1,6 @@
 // The change source for a cluster that serves Changes.Read.
 
-#include "actors/api/edge/status_table.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
 #include "apps/troupectl/commands/snapshot_download.hpp"
 #include "storage/backup/backup_file.hpp"

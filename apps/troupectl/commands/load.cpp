@@ -1,6 +1,6 @@
 #include "apps/troupectl/commands/load.hpp"
 
-#include "actors/api/edge/descriptor_limit.hpp"
+#include "actors/runtime/resources/descriptor_limit.hpp"
 #include "apps/troupectl/progress.hpp"
 
 #include <atomic>

@@ -1,5 +1,4 @@
 #include "actors/node/data/etcd_files.hpp"
-#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/commands/endpoints.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
@@ -14,6 +13,7 @@
 #include "storage/backup/backup_file.hpp"
 #include "storage/etcd/file_hashes.hpp"
 #include "storage/etcd/import.hpp"
+#include "storage/fs/temporary_file.hpp"
 #include "storage/mvcc/record.hpp"
 
 #include <algorithm>

@@ -1,10 +1,10 @@
 #include "apps/troupectl/commands/snapshot_input.hpp"
 
-#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/encryption/age_cipher.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "storage/backup/backup_file.hpp"
+#include "storage/fs/temporary_file.hpp"
 
 namespace troupe::ctl {
 

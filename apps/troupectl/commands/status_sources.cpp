@@ -1,6 +1,6 @@
 #include "apps/troupectl/commands/status_sources.hpp"
 
-#include "actors/runtime/diagnostics/findings.hpp"
+#include "actors/diagnostics/findings/findings.hpp"
 #include "apps/troupectl/commands/metrics_page.hpp"
 
 #include <algorithm>

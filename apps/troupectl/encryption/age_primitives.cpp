@@ -1,6 +1,6 @@
 #include "apps/troupectl/encryption/age_primitives.hpp"
 
-#include "actors/runtime/tls/openssl_ptr.hpp"
+#include "actors/net/tls/openssl_ptr.hpp"
 #include "apps/troupectl/exit.hpp"
 
 #include <array>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/changes/etcd_source.hpp"
+#include "storage/fs/temporary_file.hpp"
 
 #include <condition_variable>
 #include <exception>

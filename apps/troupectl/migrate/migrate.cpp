@@ -1,5 +1,4 @@
 #include "actors/node/data/log_directory.hpp"
-#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/go_text.hpp"
@@ -9,6 +8,7 @@
 #include "storage/etcd/database.hpp"
 #include "storage/etcd/import.hpp"
 #include "storage/etcd/stopped_member.hpp"
+#include "storage/fs/temporary_file.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>

@@ -1,6 +1,5 @@
 #include "apps/troupectl/migrate/running_source.hpp"
 
-#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/changes/etcd_queries.hpp"
 #include "apps/troupectl/commands/metrics_page.hpp"
 #include "apps/troupectl/commands/range_pages.hpp"
@@ -8,6 +7,7 @@
 #include "storage/etcd/bbolt_reader.hpp"
 #include "storage/etcd/file_hashes.hpp"
 #include "storage/etcd/schema.hpp"
+#include "storage/fs/temporary_file.hpp"
 
 #include <algorithm>
 #include <ostream>

@@ -1,7 +1,7 @@
 #include "apps/troupectl/target/directory_target.hpp"
 
-#include "actors/runtime/files/write_all.hpp"
-#include "storage/etcd/staged_file.hpp"
+#include "storage/fs/staged_file.hpp"
+#include "storage/fs/write_all.hpp"
 
 #include <algorithm>
 #include <cstdlib>

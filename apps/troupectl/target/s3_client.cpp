@@ -1,6 +1,6 @@
 #include "apps/troupectl/target/s3_client.hpp"
 
-#include "actors/api/edge/url_text.hpp"
+#include "actors/grpc/url_text.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "apps/troupectl/safe_text.hpp"
 #include "apps/troupectl/target/backup_target.hpp"

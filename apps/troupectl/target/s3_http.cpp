@@ -1,7 +1,7 @@
 #include "apps/troupectl/target/s3_http.hpp"
 
-#include "actors/api/edge/url_text.hpp"
-#include "actors/runtime/tls/certificate_files.hpp"
+#include "actors/grpc/url_text.hpp"
+#include "actors/net/tls/certificate_files.hpp"
 #include "apps/troupectl/safe_text.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_settings.hpp"

@@ -1,8 +1,8 @@
 #include "apps/troupectl/target/s3_settings.hpp"
 
-#include "actors/api/edge/url_text.hpp"
 #include "actors/cli/value_text.hpp"
-#include "actors/runtime/port/url_parts.hpp"
+#include "actors/grpc/url_text.hpp"
+#include "actors/net/port/url_parts.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/safe_text.hpp"
 

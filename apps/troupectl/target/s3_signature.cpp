@@ -1,6 +1,6 @@
 #include "apps/troupectl/target/s3_signature.hpp"
 
-#include "actors/runtime/port/url_parts.hpp"
+#include "actors/net/port/url_parts.hpp"
 #include "actors/runtime/text/base64.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 

@@ -1,6 +1,6 @@
 #include "apps/troupectl/undo/history_match.hpp"
 
-#include "actors/api/edge/status_table.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
 #include "apps/troupectl/commands/range_difference.hpp"
 

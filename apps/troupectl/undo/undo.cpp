@@ -1,4 +1,4 @@
-#include "actors/api/edge/status_table.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/backup/timeline_consent.hpp"

@@ -1,9 +1,9 @@
 #include "apps/troupectl/undo/undo_plan.hpp"
 
 #include "actors/cli/value_text.hpp"
-#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "storage/fs/crc32c.hpp"
+#include "storage/fs/temporary_file.hpp"
 
 #include <cstdlib>
 #include <fcntl.h>

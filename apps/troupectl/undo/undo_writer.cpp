@@ -1,6 +1,6 @@
 #include "apps/troupectl/undo/undo_writer.hpp"
 
-#include "actors/api/edge/status_table.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "apps/troupectl/go_text.hpp"
 
 namespace troupe::ctl {

@@ -2,7 +2,7 @@
 
 #include "actors/auth/jwt.hpp"
 #include "actors/auth/jwt_key.hpp"
-#include "actors/runtime/tls/openssl_ptr.hpp"
+#include "actors/net/tls/openssl_ptr.hpp"
 #include "messages/ensure.hpp"
 
 #include <cstdlib>

@@ -1,8 +1,8 @@
 #pragma once
 
+#include "actors/net/port/tcp_socket.hpp"
 #include "actors/node/embedded/channel.hpp"
 #include "actors/node/wiring/node_internals.hpp"
-#include "actors/runtime/port/tcp_socket.hpp"
 #include "test/support/fake_transport.hpp"
 #include "test/support/faulty_file_system.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/api/metrics/node_metrics.hpp"
+#include "actors/diagnostics/metrics/node_metrics.hpp"
 #include "actors/node/node_config.hpp"
 #include "actors/node/wiring/client_port.hpp"
 #include "actors/runtime/monotonic_clock.hpp"

@@ -1,4 +1,4 @@
-#include "actors/api/metrics/node_metrics.hpp"
+#include "actors/diagnostics/metrics/node_metrics.hpp"
 #include "actors/node/wiring/core_actors.hpp"
 #include "actors/runtime/monotonic_clock.hpp"
 #include "actors/sim/core/simulated_disk.hpp"

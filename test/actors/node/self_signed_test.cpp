@@ -1,5 +1,5 @@
+#include "actors/net/tls/pem.hpp"
 #include "actors/node/config/self_signed.hpp"
-#include "actors/runtime/tls/pem.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "storage/storage_error.hpp"
 

@@ -5,7 +5,8 @@ target_link_libraries(peer_stand_in PUBLIC troupe_peer)
 
 troupe_test_program(peer_child ACTORS SOURCES peer_child.cpp LINKS peer_stand_in)
 
-troupe_test(peer_test ACTORS SOURCES *_test.cpp EXCEPT peer_process_test.cpp LINKS peer_stand_in troupe_api ISOLATED WAITS)
+troupe_test(peer_test ACTORS SOURCES *_test.cpp EXCEPT peer_process_test.cpp LINKS peer_stand_in troupe_diagnostics
+  ISOLATED WAITS)
 troupe_test(peer_process_test ACTORS SOURCES peer_process_test.cpp LINKS peer_stand_in ISOLATED WAITS LABELS process)
 target_compile_definitions(peer_process_test PRIVATE PEER_CHILD="$<TARGET_FILE:peer_child>")
 add_dependencies(peer_process_test peer_child)

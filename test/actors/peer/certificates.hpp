@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/runtime/tls/openssl_ptr.hpp"
+#include "actors/net/tls/openssl_ptr.hpp"
 
 #include <filesystem>
 #include <string>

@@ -1,5 +1,5 @@
+#include "actors/net/socket.hpp"
 #include "actors/peer/inquiry.hpp"
-#include "actors/peer/socket.hpp"
 #include "test/actors/peer/certificates.hpp"
 #include "test/actors/peer/member_stand_in.hpp"
 #include "test/actors/peer/raw_client.hpp"

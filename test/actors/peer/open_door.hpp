@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/net/dialer.hpp"
 #include "actors/peer/acceptor.hpp"
-#include "actors/peer/dialer.hpp"
 
 #include <chrono>
 #include <condition_variable>

@@ -1,7 +1,7 @@
 /// Manager and session, message by message.
 
-#include "actors/api/metrics/family_writer.hpp"
-#include "actors/api/metrics/peer_families.hpp"
+#include "actors/diagnostics/metrics/family_writer.hpp"
+#include "actors/diagnostics/metrics/peer_families.hpp"
 #include "actors/peer/peer_manager.hpp"
 #include "actors/peer/peer_session.hpp"
 #include "messages/feature_level.hpp"

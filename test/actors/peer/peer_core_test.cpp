@@ -1,6 +1,6 @@
 /// The rules of the peer network, by value.
 
-#include "actors/peer/endpoint.hpp"
+#include "actors/net/endpoint.hpp"
 #include "actors/peer/hello_rules.hpp"
 #include "actors/peer/link_core.hpp"
 #include "actors/peer/newcomer.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/peer/socket.hpp"
+#include "actors/net/socket.hpp"
 
 #include <chrono>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "actors/runtime/fairness/pacing_window.hpp"
+#include "actors/admission/fairness/pacing_window.hpp"
 
 #include <gtest/gtest.h>
 

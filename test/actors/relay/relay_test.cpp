@@ -1,7 +1,7 @@
 #include "actors/client/transport/connection.hpp"
 #include "actors/client/transport/grpc_channel.hpp"
+#include "actors/net/port/tcp_socket.hpp"
 #include "actors/node/node.hpp"
-#include "actors/runtime/port/tcp_socket.hpp"
 
 #include <cstdlib>
 #include <future>

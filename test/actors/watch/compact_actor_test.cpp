@@ -1,4 +1,4 @@
-#include "actors/watch/watcher/compact_actor.hpp"
+#include "actors/scheduler/compact_actor.hpp"
 #include "actors/watch/watcher/job_train.hpp"
 #include "test/support/actor_fixture.hpp"
 

@@ -1,9 +1,9 @@
-#include "actors/runtime/files/temporary_directory.hpp"
 #include "apps/troupectl/encryption/age_cipher.hpp"
 #include "apps/troupectl/encryption/age_primitives.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/process.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <fstream>
 #include <gtest/gtest.h>

@@ -1,9 +1,9 @@
-#include "actors/runtime/files/temporary_directory.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/backup/encrypted_file.hpp"
 #include "apps/troupectl/backup/segment_names.hpp"
 #include "apps/troupectl/encryption/age_primitives.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <atomic>
 #include <fstream>

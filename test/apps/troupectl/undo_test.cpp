@@ -1,5 +1,5 @@
-#include "actors/runtime/files/temporary_file.hpp"
 #include "apps/troupectl/undo/undo_plan.hpp"
+#include "storage/fs/temporary_file.hpp"
 
 #include <gmock/gmock.h>
 

@@ -1,6 +1,6 @@
 #include "storage/etcd/bbolt_reader.hpp"
 #include "storage/etcd/bbolt_writer.hpp"
-#include "storage/etcd/staged_file.hpp"
+#include "storage/fs/staged_file.hpp"
 #include "storage/storage_error.hpp"
 #include "test/storage/engine_machine.hpp"
 

@@ -1,9 +1,9 @@
 // The conventions of etcd's gateway (etcd-semantics 17), and that every method has them.
 
-#include "actors/api/edge/error_json.hpp"
 #include "actors/api/gateway/request_json.hpp"
 #include "actors/api/gateway/routes.hpp"
 #include "actors/api/gateway/transcoder.hpp"
+#include "actors/edge/protocol/error_json.hpp"
 #include "messages/proto/rpc.pb.h"
 
 #include <google/protobuf/descriptor.h>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "actors/api/edge/status_table.hpp"
 #include "actors/api/recipe/recipe_core.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "messages/proto/v3election.pb.h"
 #include "messages/proto/v3lock.pb.h"
 #include "test/actors/api/recipe/fake_service.hpp"

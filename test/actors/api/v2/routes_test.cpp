@@ -1,6 +1,6 @@
-#include "actors/api/edge/url_text.hpp"
 #include "actors/api/v2/keys_form.hpp"
 #include "actors/api/v2/routes.hpp"
+#include "actors/grpc/url_text.hpp"
 
 #include <gtest/gtest.h>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "actors/api/edge/answer_status.hpp"
+#include "actors/edge/protocol/answer_status.hpp"
 #include "actors/relay/leases/keep_alive_core.hpp"
 #include "messages/proto/relay.pb.h"
 

@@ -1,0 +1,1 @@
+troupe_library(troupe_admission SOURCES *.cpp LINKS troupe_messages)

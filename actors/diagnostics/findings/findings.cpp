@@ -1,0 +1,361 @@
+#include "actors/diagnostics/findings/findings.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <fmt/format.h>
+#include <functional>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace troupe::diagnostics {
+
+namespace {
+
+using troupepb::ClusterStatus;
+using troupepb::Finding;
+using troupepb::MemberStatus;
+
+// docs/troubleshooting.md lists these thresholds.
+constexpr std::int64_t minute = 60, hour = 60 * minute, day = 24 * hour;
+constexpr std::uint64_t max_lag = 5000;
+constexpr std::uint64_t max_fsync_us = 50'000, min_fsyncs = 10;
+constexpr std::uint32_t max_elections = 3;
+constexpr std::uint64_t quota_warning_percent = 80;
+constexpr std::int64_t max_history = 100'000;
+constexpr std::int64_t certificate_warning = 14 * day;
+constexpr std::int64_t max_backup_age = 5 * minute;
+
+struct remedy {
+  std::string advice;
+  std::vector<std::string> commands = {};
+};
+
+Finding& add(ClusterStatus& cluster, const char* kind, Finding::Severity severity,
+             const std::string& title, const remedy& fix) {
+  auto& finding = *cluster.add_findings();
+  finding.set_kind(kind);
+  finding.set_severity(severity);
+  finding.set_title(title);
+  finding.set_advice(fix.advice);
+  finding.mutable_commands()->Add(fix.commands.begin(), fix.commands.end());
+  return finding;
+}
+
+void add(ClusterStatus& cluster, const char* kind, Finding::Severity severity,
+         const MemberStatus& member, const std::string& problem, const remedy& fix) {
+  add(cluster, kind, severity, display_name(member) + " " + problem, fix).set_member(member.id());
+}
+
+std::string span_text(std::int64_t seconds) {
+  if (seconds >= 2 * day)
+    return fmt::format("{} days", seconds / day);
+  return seconds >= 2 * hour ? fmt::format("{} hours", seconds / hour)
+                             : fmt::format("{} min", seconds / minute);
+}
+
+bool is_connected(const MemberStatus& member) {
+  return member.state() != MemberStatus::UNREACHABLE && member.state() != MemberStatus::UNSTARTED;
+}
+
+bool is_working(const MemberStatus& member) {
+  return is_connected(member) && member.state() != MemberStatus::SILENT
+         && member.degradation().empty() && !member.quarantined();
+}
+
+/// Returns by how many the voters that satisfy `counts` exceed a majority.
+int spare_voters(const ClusterStatus& cluster, bool (*counts)(const MemberStatus&)) {
+  int voters = 0, counted = 0;
+  for (const auto& member : cluster.members()) {
+    voters += member.learner() ? 0 : 1;
+    counted += !member.learner() && counts(member) ? 1 : 0;
+  }
+  return counted - (voters / 2) - 1;
+}
+
+/// Returns the member with the highest `figure`. @pre There is a member.
+template <class Figure>
+const MemberStatus& highest(const ClusterStatus& cluster, Figure figure) {
+  return *std::max_element(
+    cluster.members().begin(), cluster.members().end(),
+    [&](const auto& a, const auto& b) { return std::invoke(figure, a) < std::invoke(figure, b); });
+}
+
+std::string server_program(const ClusterStatus& cluster) {
+  return highest(cluster, &MemberStatus::version).version().starts_with("etcd") ? "etcd" : "troupe";
+}
+
+std::uint64_t quota_percent(const MemberStatus& member) {
+  return member.quota_bytes() > 0
+           ? 100 * member.db_bytes() / static_cast<std::uint64_t>(member.quota_bytes())
+           : 0;
+}
+
+/// Adds a membership change to `advice`, unless the cluster could not commit it.
+remedy or_change(const ClusterStatus& cluster, const std::string& advice, const char* condition,
+                 const char* change, const MemberStatus& member) {
+  if (cluster.failures_tolerated() < 0)
+    return {advice};
+  return {advice + " " + condition, {fmt::format("troupectl member {} {:x}", change, member.id())}};
+}
+
+/// Moves the leadership away from a slow leader if a voter is faster; otherwise looks for load.
+remedy relieve(const ClusterStatus& cluster, const MemberStatus& slow, const std::string& advice) {
+  for (const auto& other : cluster.members())
+    if (slow.id() == cluster.leader() && other.id() != slow.id() && !other.learner()
+        && is_working(other) && other.fsync_us() <= max_fsync_us && other.lag() <= max_lag)
+      return {advice + " Meanwhile, let another member lead:",
+              {fmt::format("troupectl move-leader --find-leader {:x}", other.id())}};
+  return {advice + " To see whether a client overloads it:", {"troupectl top --once"}};
+}
+
+void check_quorum(ClusterStatus& cluster) {
+  const auto elections = highest(cluster, &MemberStatus::recent_elections).recent_elections();
+  if (spare_voters(cluster, is_connected) < 0)
+    add(cluster, "no_quorum", Finding::CRITICAL,
+        "No quorum: this member cannot reach a majority of the voters",
+        {"Start the others or repair the network. Check their status first: they may have a "
+         "quorum without this member. Only if they are lost for good, restart one survivor as "
+         "below, which can lose acknowledged writes and splits the cluster if they return:",
+         {server_program(cluster) + " ITS_USUAL_FLAGS --force-new-cluster"}});
+  else if (cluster.leader() == 0)
+    add(cluster, "no_leader", Finding::CRITICAL, "There is no leader",
+        {"An election normally ends within seconds. If not, check the members' logs."});
+  if (elections > max_elections)
+    add(cluster, "frequent_elections", Finding::WARNING,
+        fmt::format("{} elections in the last 10 minutes", elections),
+        {"Unless you restarted members, look for slow disks, a lossy network or starved CPUs, or "
+         "raise --election-timeout."});
+}
+
+void check_contact(ClusterStatus& cluster, const MemberStatus& member) {
+  if (member.state() == MemberStatus::UNREACHABLE)
+    add(cluster, "member_down", Finding::DEGRADED, member, "is unreachable",
+        or_change(cluster, "Start it or repair its network.",
+                  "If its data is lost, run this and start it with an empty directory:", "replace",
+                  member));
+  else if (member.state() == MemberStatus::UNSTARTED)
+    add(cluster, "member_unstarted",
+        member.learner() && !member.awaits_promotion() ? Finding::WARNING : Finding::DEGRADED,
+        member, "was added but has not started",
+        or_change(cluster, "Start it.", "If it is not needed:", "remove", member));
+  else if (member.state() == MemberStatus::SILENT)
+    add(cluster, "member_silent", Finding::DEGRADED, member,
+        "is connected but does not report its status",
+        {"It is paused or overloaded. Check its log and its CPU load."});
+  else
+    add(cluster, "member_unchecked", Finding::WARNING, member,
+        "is connected to its peers but does not respond at its client URLs",
+        {"Check its --advertise-client-urls, and whether this host may reach them."});
+}
+
+void check_progress(ClusterStatus& cluster, const MemberStatus& member) {
+  if (member.quarantined())
+    add(cluster, "member_quarantined", Finding::DEGRADED, member,
+        "found its data corrupt and is quarantined",
+        or_change(cluster, "It fetches the leader's state by itself. Check its disk.",
+                  "If this lasts, stop it, run this and start it with an empty directory:",
+                  "replace", member));
+  else if (!member.degradation().empty())
+    add(cluster, "member_sick", Finding::DEGRADED, member, "is sick: " + member.degradation(),
+        or_change(cluster, "It recovers by itself when the cause ends.",
+                  "If it cannot be repaired, remove it and add another:", "remove", member));
+  else if (member.leader() == 0 && cluster.leader() != 0)
+    add(cluster, "member_leaderless", Finding::DEGRADED, member, "has no contact with the leader",
+        {"Unless it has just started, check the network between their peer URLs."});
+  else if (member.lag() > max_lag)
+    add(cluster, "member_lagging", Finding::WARNING, member,
+        fmt::format("is {} entries behind", member.lag()),
+        relieve(cluster, member, "If the lag does not shrink, check its disk and network."));
+  else if (member.recent_fsyncs() >= min_fsyncs && member.fsync_us() > max_fsync_us)
+    add(cluster, "slow_disk", Finding::WARNING, member,
+        fmt::format("has a slow disk: an fsync takes {} ms", member.fsync_us() / 1000),
+        relieve(cluster, member, "Put its log on a faster disk with --wal-dir."));
+  if (member.learner() && !member.awaits_promotion() && is_working(member)
+      && member.lag() <= max_lag)
+    add(cluster, "forgotten_learner", Finding::WARNING, member,
+        "has caught up but is still a learner",
+        or_change(cluster, "It does not vote.", "Unless that is intended:", "promote", member));
+}
+
+void check_certificate(ClusterStatus& cluster, const MemberStatus& member,
+                       const troupepb::CertificateExpiry& expiry) {
+  const auto left = expiry.time() - cluster.time();
+  if (left >= certificate_warning)
+    return;
+  const auto* flag = expiry.file() == "ca"            ? "trusted-ca"
+                     : expiry.file() == "certificate" ? "cert"
+                                                      : "client-cert";
+  add(cluster, "certificate_expiry", left > 0 ? Finding::WARNING : Finding::DEGRADED, member,
+      fmt::format("has a certificate in --{}{}-file that {}",
+                  expiry.port() == "peer" ? "peer-" : "", flag,
+                  left > 0 ? "expires in " + span_text(left) : "has expired"),
+      {"Renew it and replace the file, and its key if that changes. No restart is needed:",
+       {"cp RENEWED_FILE CURRENT_FILE"}});
+}
+
+remedy free_space(const ClusterStatus& cluster) {
+  const auto& newest = highest(cluster, &MemberStatus::revision);
+  remedy fix{"See what fills it, and discard the history. If live keys fill it, delete some first, "
+             "or raise --quota-backend-bytes:",
+             {"troupectl du"}};
+  if (newest.revision() > newest.compact_revision())
+    fix.commands.push_back(fmt::format("troupectl compaction --physical {}", newest.revision()));
+  fix.commands.emplace_back("troupectl defrag --cluster --command-timeout=1h");
+  return fix;
+}
+
+void check_alarms_and_quota(ClusterStatus& cluster) {
+  std::set<int> types;
+  for (const auto& alarm : cluster.alarms())
+    types.insert(alarm.alarm());
+  const bool corrupt = types.erase(etcdserverpb::CORRUPT) != 0;
+  if (corrupt)
+    add(cluster, "alarm_corrupt", Finding::CRITICAL, "All writes are refused (CORRUPT alarm)",
+        {"A member's data is corrupt, or a migration has fenced this cluster. Replace a member "
+         "whose hash differs, and only then run 'troupectl alarm disarm'. To compare them:",
+         {"troupectl endpoint hashkv --cluster"}});
+  const auto& fullest = highest(cluster, quota_percent);
+  auto fix = free_space(cluster);
+  if (types.erase(etcdserverpb::NOSPACE) != 0) {
+    if (!corrupt) // The command clears all alarms.
+      fix.commands.emplace_back("troupectl alarm disarm");
+    add(cluster, "alarm_nospace", Finding::CRITICAL,
+        "The store is full, so puts are refused (NOSPACE alarm)", fix);
+  } else if (quota_percent(fullest) >= quota_warning_percent) {
+    add(cluster, "quota_nearly_full", Finding::WARNING, fullest,
+        fmt::format("uses {}% of its quota", quota_percent(fullest)), fix);
+  }
+  if (!types.empty())
+    add(cluster, "alarm_unknown", Finding::DEGRADED, "An unknown alarm is raised",
+        {"It makes /health fail. To see it:", {"troupectl alarm list"}});
+}
+
+void check_compaction(ClusterStatus& cluster) {
+  const auto& newest = highest(cluster, [](const MemberStatus& member) {
+    return std::pair{member.compact_revision() != 0, member.revision()};
+  });
+  if (newest.compact_revision() == 0
+      || highest(cluster, &MemberStatus::auto_compaction).auto_compaction())
+    return;
+  // A client such as Kubernetes may compact. Members forget when it did as they restart.
+  const auto quiet_since = std::max(newest.start_time(), newest.compaction_time());
+  if (newest.compact_revision() > 0 && (quiet_since == 0 || cluster.time() - quiet_since < hour))
+    return;
+  const auto kept = newest.revision() - std::max<std::int64_t>(newest.compact_revision(), 1);
+  const auto obsolete = kept - newest.keys();
+  // Kubernetes first compacts after 10 minutes. By then it has few revisions per key.
+  const bool is_due = cluster.time() - quiet_since > 15 * minute || obsolete > 100 * newest.keys();
+  const auto percent = quota_percent(highest(cluster, quota_percent));
+  if ((obsolete < max_history || !is_due) && (obsolete <= newest.keys() || percent < 50))
+    return;
+  remedy fix{"Start the members with --auto-compaction-retention=1h."};
+  if (percent < quota_warning_percent) { // Otherwise another finding compacts further.
+    fix.advice += " To discard all but the newest tenth now:";
+    fix.commands = {fmt::format("troupectl compaction {}", newest.revision() - (kept / 10))};
+  }
+  add(cluster, "no_compaction", Finding::WARNING,
+      fmt::format("The history is not being compacted: it has {} revisions", kept), fix);
+}
+
+void check_versions(ClusterStatus& cluster) {
+  std::map<std::string, std::vector<std::string>> names;
+  for (const auto& member : cluster.members())
+    if (!member.version().empty())
+      names[member.version()].push_back(display_name(member));
+  if (names.size() < 2)
+    return;
+  std::string title = "The members run different versions:";
+  for (const auto& [version, members] : names)
+    title += fmt::format(" {} on {};", version, fmt::join(members, ", "));
+  title.pop_back();
+  add(cluster, "mixed_versions", Finding::WARNING, title,
+      {"Install the newest release on the others, and restart one at a time. With systemd:",
+       {"systemctl restart " + server_program(cluster)}});
+}
+
+void check_backup(ClusterStatus& cluster) {
+  // A member keeps its last report, so one from a clock that was ahead must not hide later ones.
+  const auto& newest = highest(cluster, [&](const MemberStatus& member) {
+    const auto time = member.backup_time();
+    return std::tuple{time > 0, time <= cluster.time() + max_backup_age, time};
+  });
+  if (newest.backup_time() == 0)
+    return;
+  if (const auto age = cluster.time() - newest.backup_time(); age > max_backup_age)
+    add(cluster, "stale_backup", Finding::WARNING,
+        "The continuous backup has stored nothing "
+          + (newest.backup_time() == 1 ? "since it started" : "for " + span_text(age)),
+        {"Check its log, its target and its clock. If it has stopped, start it again:",
+         {"troupectl backup run --to=LOCATION"}});
+  else if (-age > max_backup_age)
+    add(cluster, "backup_clock", Finding::WARNING,
+        "The clock of the continuous backup is ahead by " + span_text(-age),
+        {"Synchronize the clocks of its host and of the members."});
+  if (newest.backup_base_failing())
+    add(cluster, "backup_base_failing", Finding::WARNING,
+        "The continuous backup cannot store a new base",
+        {"Check its log, and the free space in its TMPDIR and its target."});
+  if (newest.backup_expiry_failing())
+    add(cluster, "backup_expiry_failing", Finding::WARNING,
+        "The continuous backup cannot remove expired files, or merge old ones",
+        {"Check its log, and whether it may write and delete files in its target."});
+}
+
+/// A member that is quarantined for good closes its peer connections.
+bool is_isolated_by_quarantine(const ClusterStatus& cluster) {
+  return std::count_if(cluster.members().begin(), cluster.members().end(), is_connected) == 1
+         && highest(cluster, is_connected).quarantined();
+}
+
+void derive_figures(ClusterStatus& cluster) {
+  auto& members = *cluster.mutable_members();
+  std::sort(members.pointer_begin(), members.pointer_end(),
+            [](const auto* a, const auto* b) { return display_name(*a) < display_name(*b); });
+  const auto committed = highest(cluster, &MemberStatus::commit_index).commit_index();
+  for (auto& member : members)
+    if (member.state() == MemberStatus::OK)
+      member.set_lag(committed - std::min(committed, member.applied_index()));
+  const auto led_term = [](const MemberStatus& of) { return of.leader() != 0 ? of.term() : 0; };
+  cluster.set_leader(highest(cluster, led_term).leader());
+  cluster.set_failures_tolerated(spare_voters(cluster, is_working));
+}
+
+} // namespace
+
+std::string display_name(const MemberStatus& member) {
+  return member.name().empty() ? fmt::format("{:x}", member.id()) : member.name();
+}
+
+void assess(ClusterStatus& cluster) {
+  if (cluster.members().empty())
+    return;
+  derive_figures(cluster);
+  if (is_isolated_by_quarantine(cluster)) {
+    add(cluster, "member_quarantined", Finding::DEGRADED, highest(cluster, is_connected),
+        "found its data corrupt, is quarantined, and reaches no peer",
+        {"It cannot judge the cluster. Check its log, and run this command at another member."});
+    return cluster.set_degraded(true);
+  }
+  check_quorum(cluster);
+  for (const auto& member : cluster.members()) {
+    if (member.state() == MemberStatus::OK)
+      check_progress(cluster, member);
+    else
+      check_contact(cluster, member);
+    for (const auto& expiry : member.certificates())
+      check_certificate(cluster, member, expiry);
+  }
+  check_compaction(cluster);
+  check_alarms_and_quota(cluster);
+  check_versions(cluster);
+  check_backup(cluster);
+  auto& findings = *cluster.mutable_findings();
+  std::stable_sort(findings.pointer_begin(), findings.pointer_end(),
+                   [](const auto* a, const auto* b) { return a->severity() > b->severity(); });
+  cluster.set_degraded(!findings.empty() && findings[0].severity() != Finding::WARNING);
+}
+
+} // namespace troupe::diagnostics

@@ -1,0 +1,98 @@
+// The part of http2_session that limits what a client may send.
+
+#include "actors/edge/http2/http2_session.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// Enlarges the receive window of a stream, or of the connection if `id` is 0. Never shrinks it.
+void grow_window(nghttp2_session* session, std::int32_t id, std::size_t bytes) {
+  const auto size =
+    static_cast<std::int32_t>(std::min<std::size_t>(bytes, NGHTTP2_MAX_WINDOW_SIZE));
+  const auto current = id == 0
+                         ? nghttp2_session_get_effective_local_window_size(session)
+                         : nghttp2_session_get_stream_effective_local_window_size(session, id);
+  if (size > current)
+    nghttp2_session_set_local_window_size(session, NGHTTP2_FLAG_NONE, id, size);
+}
+
+} // namespace
+
+void http2_session::charge(http2_stream& s, std::size_t bytes) {
+  s.charged += bytes;
+  partial_.add(bytes);
+}
+
+// What answers the client's frames: a few for each stream that it may open. nghttp2 bounds only
+// some kinds.
+std::size_t http2_session::max_waiting_frames() const {
+  return 1'000
+         + std::size_t{4}
+             * std::min(limits_.max_concurrent_streams, connection_limits::most_concurrent_streams);
+}
+
+bool http2_session::over_budget() const {
+  return partial_.bytes() > limits_.max_partial_bytes
+         || edge_shared::refuses(shared_.requests, shared_.max_requests, partial_.bytes());
+}
+
+// An HTTP body of unknown length counts as the largest allowed once it needs more window.
+std::size_t http2_session::announced_bytes(const http2_stream& s) const {
+  if (!s.http)
+    return s.assembler.announced();
+  if (s.http->is_streamed)
+    return 0;
+  const bool needs_window = s.http->body.size() >= limits_.stream_window_bytes / 2;
+  return s.http->content_length.value_or(needs_window ? limits_.max_http_body_bytes : 0);
+}
+
+bool http2_session::may_send(http2_stream& s) {
+  if (s.discarding)
+    return true;
+  if (s.unread > limits_.max_unread_bytes)
+    return false;
+  auto announced = announced_bytes(s);
+  if (announced <= limits_.stream_window_bytes || s.reserved > 0)
+    return true;
+  if (reserved_ + announced > limits_.max_assembly_bytes && reserved_ > 0) {
+    waiting_for_assembly_.insert(s.id);
+    return false;
+  }
+  s.reserved = announced;
+  reserved_ += announced;
+  // The rest of the request may now arrive in one round trip. A window allocates nothing: bytes are
+  // buffered and charged as they arrive. A client stream keeps its window, because its later
+  // messages would use a larger one without a reservation.
+  if (s.http || !s.shape->client_stream) {
+    grow_window(session_, s.id, announced + grpc_prefix_size);
+    // Twice, because nghttp2 replenishes a window only when half of it is used.
+    grow_window(session_, 0, 2 * reserved_ + limits_.connection_window_bytes);
+  }
+  return true;
+}
+
+void http2_session::give_window(http2_stream& s, std::size_t bytes) {
+  s.withheld += bytes;
+  if (!may_send(s))
+    return;
+  nghttp2_session_consume_stream(session_, s.id, std::exchange(s.withheld, 0));
+}
+
+void http2_session::release_reservation(http2_stream& s) {
+  reserved_ -= std::exchange(s.reserved, 0);
+  waiting_for_assembly_.erase(s.id);
+  // Oldest first, up to the first stream that still has to wait.
+  while (!waiting_for_assembly_.empty()) {
+    const auto id = *waiting_for_assembly_.begin();
+    waiting_for_assembly_.erase(id);
+    give_window(*stream(id), 0);
+    if (waiting_for_assembly_.contains(id))
+      break;
+  }
+}
+
+} // namespace troupe

@@ -1,0 +1,86 @@
+#pragma once
+
+#include "actors/admission/output_budget.hpp"
+#include "actors/edge/protocol/connection_limits.hpp"
+#include "actors/edge/protocol/http_rules.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+namespace troupe {
+
+namespace tls {
+class tls_context;
+}
+
+/// How one edge serves its clients.
+struct edge_config {
+  connection_limits limits;
+  http_rules http;
+
+  /// Refuses gRPC clients, so that they use other members. Plain HTTP is still served.
+  bool quarantined = false;
+
+  /// Distinguishes the edges of a node; `call_id::edge` of everything this edge hands on.
+  std::uint32_t number = 0;
+
+  /// Open connections, cut to what the process has descriptors for. At the limit the edge accepts
+  /// no more until one closes: newcomers wait in the kernel's queue. With several listeners it may
+  /// exceed the limit by one for each but the first.
+  std::size_t max_connections = 65'536;
+
+  /// At that limit, closes the connections that have been idle longest, to accept new ones.
+  bool closes_idle_connections = false;
+  /// Bytes of unfinished requests and open streams over all connections, and as many of requests
+  /// that are being executed; see `edge_shared`.
+  std::size_t max_request_bytes_held = 268'435'456;
+  /// Limits unsent responses; shared by all edges and watches of the node.
+  std::shared_ptr<output_budget> output = std::make_shared<output_budget>();
+  /// Descriptors of the process that clients may not use, more than the files of the storage
+  /// engine. The edge raises RLIMIT_NOFILE to the hard limit; an accept that fails for want of a
+  /// descriptor would be tried again without end. Of a limit that is hardly larger than the reserve
+  /// clients may use half.
+  std::size_t descriptor_reserve = 2'048;
+  /// Edges of the process, this one included: they share the descriptors evenly. At least 1.
+  std::size_t edges = 1;
+  /// Connections accepted per tick, over all addresses: a crowd that comes back after a restart
+  /// does not stop those who are served.
+  std::size_t accepts_per_tick = 200;
+  /// Period of the edge's own tick: deadlines are kept to this precision.
+  std::chrono::milliseconds tick{50};
+
+  /// Bytes handed to the socket at a time; the next piece follows when the last is nearly sent.
+  std::size_t write_chunk_bytes = 32'768;
+  /// Smallest and largest read buffer of a connection; it grows while reads fill it.
+  std::size_t min_read_bytes = 512;
+  std::size_t max_read_bytes = 65'536;
+  /// A client that takes none of the bytes offered for so long is cut off.
+  std::chrono::nanoseconds write_stall_timeout = std::chrono::seconds{30};
+  /// The same while no more than this waits for it: somebody may look at what came first, and a
+  /// machine may be moved.
+  std::chrono::nanoseconds small_stall_timeout = std::chrono::minutes{5};
+  std::size_t small_stall_bytes = 524'288;
+  /// How often connections that are not read are asked whether their client has gone.
+  std::chrono::nanoseconds hang_up_interval = std::chrono::seconds{2};
+  /// How long a connection that we ended waits for the client to close its side.
+  std::chrono::nanoseconds linger_timeout = std::chrono::seconds{2};
+  /// What such a client may still send before it is cut off.
+  std::size_t linger_bytes = 262'144;
+
+  /// Required if a listener accepts TLS.
+  std::shared_ptr<tls::tls_context> certificates;
+  /// Passes the common name of a verified client certificate on with each call.
+  bool client_cert_auth = false;
+  /// A client certificate with alternative names must match the address that it comes from.
+  bool checks_client_address = false;
+  /// From accepting a connection to the end of its TLS handshake.
+  std::chrono::nanoseconds handshake_timeout = std::chrono::seconds{10};
+  /// Handshakes in progress. Further ones wait; see `tls_handshakes`.
+  std::size_t max_handshakes = 512;
+  /// While handshakes wait, one that has spent this long waiting for its client is ended.
+  std::chrono::nanoseconds handshake_stall_timeout = std::chrono::seconds{2};
+};
+
+} // namespace troupe

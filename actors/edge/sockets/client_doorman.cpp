@@ -1,0 +1,129 @@
+#include "actors/edge/sockets/client_doorman.hpp"
+
+#include <caf/io/abstract_broker.hpp>
+#include <caf/io/network/default_multiplexer.hpp>
+#include <caf/io/network/doorman_impl.hpp>
+#include <caf/io/network/stream_impl.hpp>
+#include <caf/io/scribe.hpp>
+#include <caf/make_counted.hpp>
+#include <caf/policy/tcp.hpp>
+#include <cerrno>
+#include <sys/socket.h>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+namespace network = caf::io::network;
+
+/// CAF's TCP policy, except that the end of the input is not a failure, and that a short read ends
+/// the socket's turn.
+class half_close_policy : public caf::policy::tcp {
+public:
+  half_close_policy(caf::io::scribe& owner, network::default_multiplexer& multiplexer)
+      : owner_(owner), multiplexer_(multiplexer) {}
+
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): CAF binds policies statically.
+  network::rw_state read_some(std::size_t& size, int socket, void* buffer, std::size_t capacity) {
+    // CAF reads until it gets nothing. Its epoll is level-triggered, so skipping that is safe.
+    if (std::exchange(drained_, false))
+      return network::rw_state::indeterminate;
+    const auto result = ::recv(socket, buffer, capacity, 0);
+    size = result > 0 ? static_cast<std::size_t>(result) : 0;
+    drained_ = size > 0 && size < capacity;
+    if (result < 0 && errno != EAGAIN && errno != EINTR)
+      return network::rw_state::failure;
+    if (result == 0)
+      owner_.consume(&multiplexer_, nullptr, 0);
+    return network::rw_state::success;
+  }
+
+private:
+  caf::io::scribe& owner_;
+  network::default_multiplexer& multiplexer_;
+  bool drained_ = false;
+};
+
+/// CAF's own scribe has no parameter for the policy.
+class client_scribe final : public caf::io::scribe {
+public:
+  client_scribe(network::default_multiplexer& multiplexer, int socket)
+      : scribe(network::conn_hdl_from_socket(socket)),
+        stream_(multiplexer, socket, *this, multiplexer) {}
+
+  void configure_read(caf::io::receive_policy::config config) override {
+    stream_.configure_read(config);
+    if (!launched_)
+      stream_.start(this);
+    launched_ = true;
+  }
+
+  void ack_writes(bool enable) override {
+    stream_.ack_writes(enable);
+  }
+
+  std::vector<char>& wr_buf() override {
+    return stream_.wr_buf();
+  }
+
+  std::vector<char>& rd_buf() override {
+    return stream_.rd_buf();
+  }
+
+  void flush() override {
+    stream_.flush(this);
+  }
+
+  void graceful_shutdown() override {
+    stream_.graceful_shutdown();
+    detach(&stream_.backend(), false);
+  }
+
+  void add_to_loop() override {
+    stream_.activate(this);
+  }
+
+  void remove_from_loop() override {
+    stream_.passivate();
+  }
+
+  std::string addr() const override {
+    const auto address = network::remote_addr_of_fd(stream_.fd());
+    return address ? *address : "";
+  }
+
+  std::uint16_t port() const override {
+    const auto number = network::remote_port_of_fd(stream_.fd());
+    return number ? *number : 0;
+  }
+
+private:
+  network::stream_impl<half_close_policy> stream_;
+  bool launched_ = false;
+};
+
+class client_doorman final : public network::doorman_impl {
+public:
+  using doorman_impl::doorman_impl;
+
+  bool new_connection() override {
+    if (detached())
+      return false;
+    auto& multiplexer = acceptor_.backend();
+    const auto socket = acceptor_.accepted_socket();
+    network::keepalive(socket, true);
+    parent()->add_scribe(caf::make_counted<client_scribe>(multiplexer, socket));
+    return doorman::new_connection(&multiplexer, network::conn_hdl_from_socket(socket));
+  }
+};
+
+} // namespace
+
+caf::io::accept_handle add_client_doorman(caf::io::abstract_broker& broker, int descriptor) {
+  auto& multiplexer = dynamic_cast<network::default_multiplexer&>(broker.backend());
+  broker.add_doorman(caf::make_counted<client_doorman>(multiplexer, descriptor));
+  return network::accept_hdl_from_socket(descriptor);
+}
+
+} // namespace troupe

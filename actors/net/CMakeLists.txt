@@ -1,0 +1,1 @@
+troupe_library(troupe_net ACTORS SOURCES *.cpp LINKS troupe_scheduler OpenSSL::SSL resolv)

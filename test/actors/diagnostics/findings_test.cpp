@@ -1,0 +1,128 @@
+#include "actors/diagnostics/findings/findings.hpp"
+
+#include <google/protobuf/text_format.h>
+#include <gtest/gtest.h>
+#include <string>
+
+namespace troupe::diagnostics {
+namespace {
+
+/// Three healthy members at time 100,000. Member 1 serves and leads.
+class cluster_findings : public testing::Test {
+protected:
+  cluster_findings() {
+    cluster.set_time(100'000);
+    cluster.mutable_header()->set_member_id(1);
+    for (const auto id : {1U, 2U, 3U})
+      cluster.add_members()->set_id(id);
+    change_all("state: OK version: 'v1' leader: 1 term: 2 commit_index: 9000 applied_index: 9000 "
+               "quota_bytes: 100 revision: 5 compact_revision: -1 start_time: 1");
+  }
+
+  void change(int id, const std::string& fields) {
+    ASSERT_TRUE(
+      google::protobuf::TextFormat::MergeFromString(fields, cluster.mutable_members(id - 1)));
+  }
+
+  void change_all(const std::string& fields) {
+    for (const int id : {1, 2, 3})
+      change(id, fields);
+  }
+
+  std::string kinds() {
+    cluster.clear_findings();
+    assess(cluster);
+    std::string result;
+    for (const auto& finding : cluster.findings())
+      result += (result.empty() ? "" : " ") + finding.kind();
+    return result;
+  }
+
+  troupepb::ClusterStatus cluster;
+};
+
+TEST_F(cluster_findings, sick_silent_and_quarantined_voters_use_up_the_tolerance) {
+  EXPECT_EQ(kinds(), "");
+  EXPECT_EQ(cluster.failures_tolerated(), 1);
+  change(1, "degradation: 'slow' backup_time: 1");
+  change(2, "state: SILENT");
+  change(3, "quarantined: true");
+  EXPECT_EQ(kinds(), "member_sick member_silent member_quarantined stale_backup");
+  EXPECT_EQ(cluster.failures_tolerated(), -2);
+  EXPECT_TRUE(cluster.degraded());
+}
+
+TEST_F(cluster_findings, only_the_newest_credible_backup_report_counts) {
+  const auto report = [&](int id, std::int64_t age, const std::string& fields) {
+    change(id, "backup_time: " + std::to_string(cluster.time() - age) + " " + fields);
+  };
+  report(1, -86'400, "");
+  EXPECT_EQ(kinds(), "backup_clock");
+  report(2, 400, "backup_base_failing: true");
+  EXPECT_EQ(kinds(), "stale_backup backup_base_failing");
+  report(3, 1, "backup_expiry_failing: true");
+  EXPECT_EQ(kinds(), "backup_expiry_failing");
+}
+
+TEST_F(cluster_findings, an_isolated_quarantined_member_does_not_judge_the_others) {
+  change_all("state: UNREACHABLE leader: 0");
+  change(1, "state: OK");
+  EXPECT_EQ(kinds(), "no_quorum member_down member_down");
+  change(1, "quarantined: true");
+  EXPECT_EQ(kinds(), "member_quarantined");
+}
+
+TEST_F(cluster_findings, the_leader_is_that_of_the_newest_term) {
+  change(2, "term: 3 leader: 2 recent_elections: 4");
+  change(3, "term: 4 leader: 0");
+  EXPECT_EQ(kinds(), "member_leaderless frequent_elections");
+  EXPECT_EQ(cluster.leader(), 2U);
+  change_all("leader: 0");
+  EXPECT_EQ(kinds(), "no_leader frequent_elections");
+}
+
+TEST_F(cluster_findings, a_slow_leader_is_moved_to_a_voter_that_keeps_up) {
+  change(1, "fsync_us: 60000 recent_fsyncs: 10");
+  change(2, "applied_index: 1");
+  ASSERT_EQ(kinds(), "slow_disk member_lagging");
+  EXPECT_EQ(cluster.findings(0).commands(0), "troupectl move-leader --find-leader 3");
+  EXPECT_FALSE(cluster.degraded());
+}
+
+TEST_F(cluster_findings, history_is_reported_only_if_nothing_compacts_it) {
+  change_all("revision: 900000 keys: 899000");
+  EXPECT_EQ(kinds(), "");
+  change_all("keys: 20000 start_time: 99500");
+  EXPECT_EQ(kinds(), "");
+  change_all("start_time: 1");
+  EXPECT_EQ(kinds(), "no_compaction");
+  change_all("compact_revision: 600000 compaction_time: 99700");
+  EXPECT_EQ(kinds(), "");
+  change_all("compaction_time: 0 start_time: 99000");
+  EXPECT_EQ(kinds(), "");
+  change_all("compaction_time: 90000 start_time: 1");
+  EXPECT_EQ(kinds(), "no_compaction");
+  change_all("auto_compaction: true");
+  EXPECT_EQ(kinds(), "");
+}
+
+TEST_F(cluster_findings, a_learner_that_awaits_promotion_is_not_forgotten) {
+  change(3, "learner: true awaits_promotion: true");
+  EXPECT_EQ(kinds(), "");
+}
+
+TEST_F(cluster_findings, mixed_versions_are_listed_with_their_members) {
+  change(2, "version: 'v2'");
+  ASSERT_EQ(kinds(), "mixed_versions");
+  EXPECT_TRUE(cluster.findings(0).title().ends_with("v1 on 1, 3; v2 on 2"));
+}
+
+TEST_F(cluster_findings, the_fix_for_nospace_does_not_clear_a_corrupt_alarm) {
+  for (const int type : {1, 2, 3})
+    cluster.add_alarms()->set_alarm(static_cast<etcdserverpb::AlarmType>(type));
+  ASSERT_EQ(kinds(), "alarm_corrupt alarm_nospace alarm_unknown");
+  EXPECT_EQ(cluster.findings(1).DebugString().find("disarm"), std::string::npos);
+}
+
+} // namespace
+} // namespace troupe::diagnostics

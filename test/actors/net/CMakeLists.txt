@@ -1,0 +1,1 @@
+troupe_test(net_test SOURCES *.cpp LINKS peer_stand_in)

@@ -1,0 +1,66 @@
+#include "actors/scheduler/indexed_behavior.hpp"
+
+#include <caf/all.hpp>
+#include <gtest/gtest.h>
+
+namespace troupe::inlining::testing {
+
+template <int Number>
+struct numbered {};
+
+template <class Inspector, int Number>
+auto inspect(Inspector& f, numbered<Number>&) {
+  return f();
+}
+
+namespace {
+
+/// Counts how often a behavior looks at the type of its one element.
+template <class T>
+struct counting_message : caf::detail::tuple_vals_impl<caf::type_erased_tuple, T> {
+  caf::rtti_pair type(std::size_t) const noexcept override {
+    ++type_checks;
+    return caf::make_rtti_pair<T>();
+  }
+
+  mutable int type_checks = 0;
+};
+
+caf::behavior numbered_handlers() {
+  return {[](numbered<1>) { return 1; },    [](numbered<2>, int) { return 20; },
+          [](numbered<2>) { return 2; },    [](caf::get_atom) { return 30; },
+          [](caf::put_atom) { return 40; }, [](numbered<3>) { return 3; }};
+}
+
+/// Returns the handler's result, or 0 if none matches.
+template <class... Elements>
+int result_of(caf::behavior& handlers, Elements... elements) {
+  auto message = caf::make_message(elements...);
+  const auto result = handlers(message);
+  return result ? result->template get_as<int>(0) : 0;
+}
+
+TEST(indexed_behavior, selects_the_same_handler_as_caf) {
+  auto handlers = indexed(numbered_handlers());
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(result_of(handlers, numbered<2>{}), 2);
+    EXPECT_EQ(result_of(handlers, numbered<2>{}, 7), 20);
+    EXPECT_EQ(result_of(handlers, numbered<1>{}), 1);
+    EXPECT_EQ(result_of(handlers, caf::get_atom::value), 30);
+    EXPECT_EQ(result_of(handlers, caf::put_atom::value), 40);
+    EXPECT_EQ(result_of(handlers, numbered<4>{}), 0);
+    EXPECT_EQ(result_of(handlers), 0);
+  }
+}
+
+TEST(indexed_behavior, tries_only_one_handler_for_a_known_type) {
+  auto handlers = indexed(numbered_handlers());
+  result_of(handlers, numbered<3>{});
+  counting_message<numbered<3>> message;
+  EXPECT_TRUE(handlers(message));
+  EXPECT_EQ(message.type_checks, 2) << "one for the index, and the handler's own";
+}
+
+} // namespace
+
+} // namespace troupe::inlining::testing
