@@ -38,6 +38,18 @@ CAF_IN_MESSAGES = "messages/type_ids."
 GENERAL_SIMULATOR = ("actors/sim/core/", "actors/sim/chart/")
 LAB_STORE = ("actors/lab/store/", "actors/sim/cluster/")
 ONLY_IN = {"rocksdb/": ("storage/",), "boost/program_options": ("actors/cli/",)}
+# What CAF's manual does not document. General uses belong in actors/scheduler. Check these files too when CAF changes.
+CAF_INTERNALS = re.compile(r"<caf/(detail|intrusive|policy|scheduler|io/network)/|caf::(resumable|mailbox_element)\b|"
+                           r"caf::(detail|policy|scheduler|io::network)::|mailbox\(\)")
+USES_CAF_INTERNALS = {
+    "actors/edge/edge_broker", "actors/edge/sockets/client_doorman", "actors/edge/sockets/client_sockets",
+    "actors/edge/sockets/edge_rounds", "actors/include/troupe/lab/fields", "actors/include/troupe/lab/node_type",
+    "actors/lab/core/link_table", "actors/lab/core/node", "actors/lab/core/simulated_node",
+    "actors/lab/core/simulation", "actors/lab/network/node_scheduler", "actors/node/wiring/core_actors",
+    "actors/peer/peer_link", "actors/peer/peer_network", "actors/peer/peer_scribe", "actors/peer/peer_system",
+    "actors/sim/cluster/cluster_checks", "actors/sim/core/stage", "actors/watch/session/watch_service",
+    "actors/watch/watcher/job_train",
+}
 
 
 def includes(root):
@@ -159,6 +171,12 @@ def duplicate_types(root, files):
                 yield f"{file}: {name} is also defined in {first[name]}"
 
 
+def users_of_caf_internals(root):
+    """The files outside actors/scheduler, without their suffixes."""
+    return {name.rpartition(".")[0] for name in includes(root)
+            if not name.startswith("actors/scheduler/") and CAF_INTERNALS.search((root / name).read_text())}
+
+
 def violations(root):
     graph = includes(root)
     result = list(duplicate_types(root, graph))
@@ -178,6 +196,9 @@ class Arrows(unittest.TestCase):
     def test_this_tree(self):
         self.assertGreater(len(includes(ROOT)), 50, "the tree was not found")
         self.assertEqual(violations(ROOT), [])
+
+    def test_uses_of_caf_internals_are_listed(self):
+        self.assertEqual(users_of_caf_internals(ROOT), USES_CAF_INTERNALS)
 
     def test_released_headers_keep_their_paths(self):
         self.assertEqual([name for name in RELEASED_HEADERS if not (ROOT / name).is_file()], [])
