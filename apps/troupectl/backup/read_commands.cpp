@@ -5,7 +5,6 @@
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/commands/added.hpp"
-#include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"

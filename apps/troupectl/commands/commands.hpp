@@ -68,8 +68,6 @@ int snapshot_status_command(context&);
 int snapshot_restore(context&);
 extern const std::vector<flag> snapshot_save_flags;
 extern const std::vector<flag> snapshot_status_flags;
-/// Those that describe the new member; other commands that restore take them too.
-extern const std::vector<flag> snapshot_restore_flags;
 std::span<const flag> snapshot_restore_command_flags();
 
 // snapshot_convert.cpp

@@ -1,6 +1,6 @@
 #include "apps/troupectl/commands/range_pages.hpp"
 
-#include "apps/troupectl/commands/kv_requests.hpp"
+#include "apps/troupectl/key_range.hpp"
 
 namespace troupe::ctl {
 

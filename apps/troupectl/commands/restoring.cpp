@@ -5,7 +5,6 @@
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/command_line.hpp"
 #include "apps/troupectl/commands/added.hpp"
-#include "apps/troupectl/commands/commands.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/storage_error.hpp"

@@ -14,6 +14,9 @@
 /// The parts that `snapshot restore`, `snapshot convert` and `migrate` share.
 namespace troupe::ctl {
 
+/// The flags that describe the new member.
+extern const std::vector<flag> snapshot_restore_flags;
+
 class restore_canceled : public std::exception {};
 
 /// Shows the progress of the passes over a file, and stops them on request.
