@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/troupectl/backup/backup_moment.hpp"
-#include "apps/troupectl/commands/restoring.hpp"
+#include "apps/troupectl/transfer/restoring.hpp"
 
 namespace troupe::ctl {
 

@@ -1,10 +1,10 @@
 // `troupectl backup prune`.
 
+#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/backup/backup_clock.hpp"
 #include "apps/troupectl/backup/backup_expiry.hpp"
-#include "apps/troupectl/commands/added.hpp"
-#include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/confirm.hpp"
+#include "apps/troupectl/transfer/restoring.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>

@@ -1,10 +1,10 @@
 // `troupectl backup list`, `verify` and `restore`.
 
+#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/backup/restore_records.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
-#include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"

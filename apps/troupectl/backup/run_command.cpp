@@ -2,10 +2,10 @@
 
 #include "actors/diagnostics/metrics/family_writer.hpp"
 #include "actors/net/port/host_and_port.hpp"
+#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/backup/backup_recorder.hpp"
-#include "apps/troupectl/commands/added.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/target/s3_target.hpp"

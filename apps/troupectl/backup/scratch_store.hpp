@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/troupectl/backup/backup_restorer.hpp"
-#include "apps/troupectl/commands/range_pages.hpp"
+#include "apps/troupectl/transfer/range_pages.hpp"
 #include "storage/fs/temporary_directory.hpp"
 
 #include <csignal>

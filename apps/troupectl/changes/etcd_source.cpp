@@ -2,7 +2,7 @@
 
 #include "apps/troupectl/changes/etcd_queries.hpp"
 #include "apps/troupectl/changes/hidden_key.hpp"
-#include "apps/troupectl/commands/snapshot_download.hpp"
+#include "apps/troupectl/transfer/snapshot_download.hpp"
 #include "storage/backup/backup_file.hpp"
 #include "storage/changes/replayer.hpp"
 #include "storage/etcd/database.hpp"

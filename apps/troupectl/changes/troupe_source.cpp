@@ -2,7 +2,7 @@
 
 #include "actors/grpc/status_table.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
-#include "apps/troupectl/commands/snapshot_download.hpp"
+#include "apps/troupectl/transfer/snapshot_download.hpp"
 #include "storage/backup/backup_file.hpp"
 
 #include <algorithm>

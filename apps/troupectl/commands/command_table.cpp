@@ -1,8 +1,8 @@
-#include "apps/troupectl/commands/auth_commands.hpp"
-#include "apps/troupectl/commands/commands.hpp"
-#include "apps/troupectl/commands/kv_requests.hpp"
-#include "apps/troupectl/commands/offline.hpp"
-#include "apps/troupectl/commands/watch_arguments.hpp"
+#include "apps/troupectl/etcdctl/auth_commands.hpp"
+#include "apps/troupectl/etcdctl/commands.hpp"
+#include "apps/troupectl/etcdctl/kv_requests.hpp"
+#include "apps/troupectl/etcdctl/offline.hpp"
+#include "apps/troupectl/etcdctl/watch_arguments.hpp"
 #include "apps/troupectl/globals.hpp"
 #include "apps/troupectl/help.hpp"
 

@@ -1,9 +1,9 @@
 #include "apps/troupectl/migrate/running_source.hpp"
 
 #include "apps/troupectl/changes/etcd_queries.hpp"
-#include "apps/troupectl/commands/metrics_page.hpp"
-#include "apps/troupectl/commands/range_pages.hpp"
 #include "apps/troupectl/migrate/outage.hpp"
+#include "apps/troupectl/transfer/metrics_page.hpp"
+#include "apps/troupectl/transfer/range_pages.hpp"
 #include "storage/etcd/bbolt_reader.hpp"
 #include "storage/etcd/file_hashes.hpp"
 #include "storage/etcd/schema.hpp"

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/troupectl/commands/restoring.hpp"
-#include "apps/troupectl/commands/snapshot_download.hpp"
+#include "apps/troupectl/transfer/restoring.hpp"
+#include "apps/troupectl/transfer/snapshot_download.hpp"
 
 #include <filesystem>
 #include <memory>

@@ -1,6 +1,6 @@
 #include "apps/troupectl/statefulset/kubernetes_api.hpp"
 
-#include "apps/troupectl/commands/metrics_page.hpp"
+#include "apps/troupectl/transfer/metrics_page.hpp"
 
 #include <cstdlib>
 #include <fmt/format.h>

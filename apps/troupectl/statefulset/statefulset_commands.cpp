@@ -1,12 +1,12 @@
 // `troupectl statefulset`: the controller and the pod hooks of the Helm chart. See docs/helm.md.
 
+#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
-#include "apps/troupectl/commands/added.hpp"
-#include "apps/troupectl/commands/endpoints.hpp"
-#include "apps/troupectl/commands/metrics_page.hpp"
+#include "apps/troupectl/etcdctl/endpoints.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/statefulset/member_set.hpp"
+#include "apps/troupectl/transfer/metrics_page.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>

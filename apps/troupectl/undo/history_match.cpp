@@ -2,7 +2,7 @@
 
 #include "actors/grpc/status_table.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
-#include "apps/troupectl/commands/range_difference.hpp"
+#include "apps/troupectl/transfer/range_difference.hpp"
 
 namespace troupe::ctl {
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/commands/range_difference.hpp"
+#include "apps/troupectl/transfer/range_difference.hpp"
 
 #include <span>
 

@@ -1,4 +1,3 @@
-#include "apps/troupectl/commands/range_difference.hpp"
 #include "apps/troupectl/completion.hpp"
 #include "apps/troupectl/dispatch.hpp"
 #include "apps/troupectl/exit.hpp"
@@ -7,6 +6,7 @@
 #include "apps/troupectl/progress.hpp"
 #include "apps/troupectl/put_batch.hpp"
 #include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/transfer/range_difference.hpp"
 
 #include <gmock/gmock.h>
 #include <sstream>

@@ -1,8 +1,8 @@
 #include "apps/troupectl/backup/backup_clock.hpp"
 #include "apps/troupectl/backup/backup_moment.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
-#include "apps/troupectl/commands/restoring.hpp"
 #include "apps/troupectl/migrate/markers.hpp"
+#include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/backup/sha256.hpp"
 
 #include <cstdlib>

@@ -1,6 +1,6 @@
-#include "apps/troupectl/commands/dialog.hpp"
-#include "apps/troupectl/commands/kv_requests.hpp"
-#include "apps/troupectl/commands/watch_arguments.hpp"
+#include "apps/troupectl/etcdctl/dialog.hpp"
+#include "apps/troupectl/etcdctl/kv_requests.hpp"
+#include "apps/troupectl/etcdctl/watch_arguments.hpp"
 #include "apps/troupectl/exit.hpp"
 
 #include <gmock/gmock.h>

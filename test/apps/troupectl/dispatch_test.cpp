@@ -1,6 +1,6 @@
-#include "apps/troupectl/commands/resident_memory.hpp"
 #include "apps/troupectl/completion.hpp"
 #include "apps/troupectl/dispatch.hpp"
+#include "apps/troupectl/etcdctl/resident_memory.hpp"
 #include "apps/troupectl/exit.hpp"
 
 #include <gmock/gmock.h>

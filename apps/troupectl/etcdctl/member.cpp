@@ -1,0 +1,192 @@
+#include "apps/troupe/value.hpp"
+#include "apps/troupectl/added.hpp"
+#include "apps/troupectl/etcdctl/commands.hpp"
+#include "apps/troupectl/etcdctl/endpoints.hpp"
+#include "apps/troupectl/etcdctl/ids.hpp"
+#include "apps/troupectl/etcdctl/kv_requests.hpp"
+#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/go_text.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <ostream>
+#include <set>
+
+namespace troupe::ctl {
+
+const std::vector<flag> member_add_flags{
+  {"peer-urls", flag_kind::text, "", "Comma-separated peer URLs of the new member"},
+  {"learner", flag_kind::boolean, "false",
+   "Add the member as a learner, which does not vote until 'member promote'"},
+};
+
+const std::vector<flag> member_update_flags{
+  {"peer-urls", flag_kind::text, "", "Comma-separated new peer URLs of the member"},
+};
+
+const std::vector<flag> member_list_flags{
+  {"consistency", flag_kind::text, "l",
+   "Read consistency: l (linearizable) or s (serializable, may be stale)", 0, "l s"},
+};
+
+namespace {
+
+[[noreturn]] void refuse(const std::string& text) {
+  throw command_failed(exit_bad_arguments, text);
+}
+
+std::uint64_t only_member(context& it) {
+  if (it.arguments.size() != 1)
+    refuse("member ID is not provided");
+  return member_id(it, it.arguments[0]);
+}
+
+/// Adds the comma separated URLs. @throws command_failed for what is none
+template <class Request>
+void add_urls(const std::string& text, Request& request) {
+  if (auto problem = options::parse_urls(text).problem; !problem.empty())
+    throw command_failed(exit_error, problem);
+  for (const auto& url : options::split_list(text))
+    request.add_peerurls(url);
+}
+
+const std::string& peer_urls(const context& it) {
+  const auto& urls = it.flags().text("peer-urls");
+  if (urls.empty())
+    refuse("member peer urls not provided");
+  return urls;
+}
+
+const std::string& name_of_new(const context& it) {
+  if (it.arguments.empty())
+    refuse("member name not provided");
+  if (it.arguments.size() == 1)
+    return it.arguments[0];
+  std::string text = "too many arguments";
+  for (const auto& one : it.arguments)
+    if (one.size() >= 4 && (one.starts_with("http") || one.starts_with("HTTP")))
+      text += ", did you mean --peer-urls=" + one;
+  refuse(text);
+}
+
+/// What the new member is to be started with.
+void print_start_settings(const std::string& name, const std::string& urls,
+                          const pb::MemberAddResponse& response, std::ostream& out) {
+  std::string cluster;
+  for (const auto& one : response.members())
+    for (const auto& url : one.peerurls())
+      cluster += (cluster.empty() ? "" : ",")
+                 + (one.id() == response.member().id() ? name : one.name()) + "=" + url;
+  out << "\nETCD_NAME=" << go::quote(name) << "\nETCD_INITIAL_CLUSTER=" << go::quote(cluster)
+      << "\nETCD_INITIAL_ADVERTISE_PEER_URLS=" << go::quote(urls)
+      << "\nETCD_INITIAL_CLUSTER_STATE=\"existing\"\n";
+}
+
+bool answers_at(context& it, const std::string& endpoint, std::uint64_t id) try {
+  return probe_client(it, endpoint).call(pb::StatusRequest{}).header().member_id() == id;
+} catch (const call_failed& failure) {
+  // Any other error comes from a server that runs, and that may be this member.
+  if (!failure.tls_problem.empty()
+      || (failure.status != status_unavailable && failure.status != status_deadline_exceeded))
+    throw;
+  return false;
+}
+
+void refuse_if_running(context& it, const pb::Member& member) {
+  std::set<std::string> endpoints{member.clienturls().begin(), member.clienturls().end()};
+  endpoints.insert(it.connection().endpoints.begin(), it.connection().endpoints.end());
+  for (const auto& endpoint : endpoints)
+    if (answers_at(it, endpoint, member.id()))
+      throw command_failed(exit_error, fmt::format("member {:x} still answers at {}; stop it first",
+                                                   member.id(), endpoint));
+}
+
+} // namespace
+
+int member_add(context& it) {
+  const auto& name = name_of_new(it);
+  const auto& urls = peer_urls(it);
+  it.try_display([](printer& to) { to.member_add({}); });
+  pb::MemberAddRequest request;
+  add_urls(urls, request);
+  request.set_islearner(it.flags().boolean("learner"));
+  auto response = it.client().call(request);
+  it.display().member_add(response);
+  if (it.simple())
+    print_start_settings(name, urls, response, it.out);
+  return exit_success;
+}
+
+int member_remove(context& it) {
+  it.try_display([](printer& to) { to.member_remove(0, {}); });
+  auto id = only_member(it);
+  pb::MemberRemoveRequest request;
+  request.set_id(id);
+  it.display().member_remove(id, it.client().call(request));
+  return exit_success;
+}
+
+int member_replace(context& it) {
+  if (it.arguments.size() != 1 || it.arguments[0].empty())
+    refuse("member replace needs the name or ID of one member");
+  it.try_display([](printer& to) {
+    to.member_remove(0, {});
+    to.member_add({});
+  });
+  const auto old = find_member(it, it.arguments[0]);
+  const auto& name = old.name();
+  if (name.empty())
+    refuse("the member has never started; start it, or use 'member remove'");
+  refuse_if_running(it, old);
+  const auto urls = fmt::format("{}", fmt::join(old.peerurls(), ","));
+  pb::MemberRemoveRequest removal;
+  removal.set_id(old.id());
+  pb::MemberAddRequest addition;
+  *addition.mutable_peerurls() = old.peerurls();
+  addition.set_islearner(old.islearner());
+  try {
+    const auto removed = it.client().call(removal);
+    if (it.simple())
+      it.display().member_remove(old.id(), removed);
+    const auto added = it.client().call(addition);
+    it.display().member_add(added);
+    if (it.simple())
+      print_start_settings(name, urls, added, it.out);
+  } catch (const call_failed& failure) {
+    throw command_failed(exit_error,
+                         fmt::format("{}; if 'member list' no longer shows the member's peer URLs, "
+                                     "finish with 'member add {} --peer-urls={}{}'",
+                                     it.with_cause(failure), name, urls,
+                                     old.islearner() ? " --learner" : ""));
+  }
+  return exit_success;
+}
+
+int member_update(context& it) {
+  it.try_display([](printer& to) { to.member_update(0, {}); });
+  auto id = only_member(it);
+  pb::MemberUpdateRequest request;
+  request.set_id(id);
+  add_urls(peer_urls(it), request);
+  it.display().member_update(id, it.client().call(request));
+  return exit_success;
+}
+
+int member_list(context& it) {
+  it.refuse_surplus(0, "member list takes no arguments");
+  pb::MemberListRequest request;
+  request.set_linearizable(!serializable(it.flags()));
+  it.display().member_list(it.client().call(request));
+  return exit_success;
+}
+
+int member_promote(context& it) {
+  it.try_display([](printer& to) { to.member_promote(0, {}); });
+  auto id = only_member(it);
+  pb::MemberPromoteRequest request;
+  request.set_id(id);
+  it.display().member_promote(id, it.client().call(request));
+  return exit_success;
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,54 @@
+#include "apps/troupectl/transfer/range_pages.hpp"
+
+#include "apps/troupectl/key_range.hpp"
+
+namespace troupe::ctl {
+
+namespace {
+
+constexpr int greatest_answer = 64 << 20;
+
+pb::RangeRequest request_for(const paged_range& wanted) {
+  pb::RangeRequest request;
+  request.set_key(wanted.key);
+  request.set_range_end(wanted.end);
+  request.set_revision(wanted.revision);
+  request.set_keys_only(wanted.keys_only);
+  return request;
+}
+
+} // namespace
+
+client_options bounded(client_options options) {
+  if (options.max_receive_bytes == 0)
+    options.max_receive_bytes = greatest_answer;
+  return options;
+}
+
+paged_range range_of_prefix(const std::string& prefix) {
+  return {prefix.empty() ? std::string(1, '\0') : prefix, prefix_end(prefix)};
+}
+
+range_pages::range_pages(client& from, const paged_range& wanted)
+    : from_(from), pager_(request_for(wanted)) {}
+
+pb::RangeResponse range_pages::read() {
+  for (;;) {
+    try {
+      return from_.call(pager_.request());
+    } catch (const call_failed& error) {
+      if (!pager_.shrink_after(static_cast<grpc_code>(error.status)))
+        throw;
+    }
+  }
+}
+
+bool range_pages::next(pb::RangeResponse& page) {
+  if (pager_.done())
+    return false;
+  page = read();
+  pager_.advance(page);
+  return !page.kvs().empty();
+}
+
+} // namespace troupe::ctl
