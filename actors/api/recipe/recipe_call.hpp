@@ -29,27 +29,6 @@ struct step {
   recipe_output& out;
 };
 
-/// Bytes that all calls together may keep.
-class byte_budget {
-public:
-  explicit byte_budget(std::size_t limit) : left_(limit) {}
-
-  /// @returns false, and takes nothing, if so many are not left.
-  bool take(std::size_t bytes) {
-    if (bytes > left_)
-      return false;
-    left_ -= bytes;
-    return true;
-  }
-
-  void give_back(std::size_t bytes) {
-    left_ += bytes;
-  }
-
-private:
-  std::size_t left_;
-};
-
 /// What a call is told about itself when it begins.
 struct call_frame {
   /// The client's.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admission/byte_budget.hpp"
 #include "actors/api/recipe/queue_call.hpp"
 #include "actors/api/recipe/recipe_call.hpp"
 #include "actors/api/recipe/relayed_renewals.hpp"

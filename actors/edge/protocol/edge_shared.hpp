@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admission/byte_share.hpp"
 #include "actors/admission/output_budget.hpp"
 #include "actors/admission/request_account.hpp"
 #include "actors/edge/protocol/client_log.hpp"
@@ -70,42 +71,6 @@ struct edge_shared {
   static bool refuses(std::size_t total, std::size_t max, std::size_t held) {
     return total > max && (held > max / 16 || total / 2 > max);
   }
-};
-
-/// What one connection holds of a total; leaves the total when it ends.
-class byte_share {
-public:
-  /// `total` outlives the share.
-  explicit byte_share(std::size_t& total) : total_(total) {}
-
-  byte_share(const byte_share&) = delete;
-  byte_share& operator=(const byte_share&) = delete;
-
-  ~byte_share() {
-    total_ -= bytes_;
-  }
-
-  void set(std::size_t bytes) {
-    total_ += bytes - bytes_;
-    bytes_ = bytes;
-  }
-
-  void add(std::size_t bytes) {
-    set(bytes_ + bytes);
-  }
-
-  /// There must be as many.
-  void remove(std::size_t bytes) {
-    set(bytes_ - bytes);
-  }
-
-  std::size_t bytes() const {
-    return bytes_;
-  }
-
-private:
-  std::size_t& total_;
-  std::size_t bytes_ = 0;
 };
 
 } // namespace troupe
