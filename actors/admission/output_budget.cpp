@@ -9,6 +9,15 @@ std::optional<output_charge> output_budget::try_charge(std::size_t bytes, output
   return make_charge(bytes, priority, buffer, false);
 }
 
+std::optional<output_charge> output_budget::try_charge_client(std::uint64_t client,
+                                                              std::size_t bytes,
+                                                              output_priority priority) {
+  auto result = try_charge(bytes, priority);
+  if (result)
+    result->attribute_to(client);
+  return result;
+}
+
 output_charge output_budget::charge(std::size_t bytes, const void* buffer) {
   return *make_charge(bytes, output_priority::large_read, buffer, true);
 }

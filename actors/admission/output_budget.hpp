@@ -52,6 +52,10 @@ public:
   std::optional<output_charge> try_charge(std::size_t bytes, output_priority priority,
                                           const void* buffer = nullptr);
 
+  /// Like `try_charge`, and attributes the charge to a `flow_id::client`.
+  std::optional<output_charge> try_charge_client(std::uint64_t client, std::size_t bytes,
+                                                 output_priority priority);
+
   /// Like `try_charge`, but always succeeds.
   output_charge charge(std::size_t bytes, const void* buffer = nullptr);
 
@@ -164,6 +168,12 @@ public:
 
   /// This holder's bytes. Those of a shared buffer are divided among its holders.
   std::size_t bytes() const;
+
+  /// Whether this reservation for a repeated read admits a response of this size. One that grew a
+  /// little is not postponed again.
+  bool covers(std::size_t response_bytes) const {
+    return response_bytes <= bytes_ + (bytes_ / 8);
+  }
 
   /// Whether it is counted outside the limit, in the slot or as overflow.
   bool is_oversized() const;

@@ -18,8 +18,6 @@ namespace {
 
 constexpr std::string_view json_type = "application/json";
 constexpr std::string_view metadata_prefix = "grpc-metadata-";
-/// A smaller response is sent even if the output budget is full.
-constexpr std::size_t min_postponed_bytes = 65'536;
 /// The JSON of a message from this size on is generated as the socket drains.
 constexpr std::size_t min_generated_bytes = 262'144;
 constexpr std::chrono::milliseconds retry_interval{50};
@@ -272,56 +270,39 @@ void gateway_core::on_tick(time_point now, gateway_output& out) {
     const auto& row = status_of(errc::deadline_exceeded);
     abandon(open_.at(deadlines_.begin()->second), {row.code, std::string{row.text}}, out);
   }
-  if (now >= next_retry_)
-    retry_reads(out);
+  if (now >= next_retry_) {
+    next_retry_ = now + retry_interval;
+    retries_.retry(out.calls);
+  }
 }
 
 time_point gateway_core::next_check() const {
   return std::min(deadlines_.empty() ? time_point::max() : deadlines_.begin()->first,
-                  postponed_.empty() ? time_point::max() : next_retry_);
+                  retries_.queued() == 0 ? time_point::max() : next_retry_);
 }
 
 // -- reads that wait for room in the output budget
 
 bool gateway_core::postpone(call& c, const rpc_answer& answer, gateway_output& out) {
   const auto size = answer.message.size() + answer.tail.size();
-  const auto bytes = size + size / 3; // base64
-  const auto reserved = std::exchange(c.reservation, {}).bytes();
-  awaits_edge_charge_ = awaits_edge_charge_ || reserved > 0;
-  // A response that grew a little since its reservation is not postponed again.
-  if (!answer.only_read || size < min_postponed_bytes || bytes <= reserved + reserved / 8
-      || config_.output->has_room(
-        bytes, config_.output->large_read_priority(client_at(c.metadata->remote), bytes)))
+  if (!answer.only_read || size < read_retry_queue::min_postponed_bytes)
     return false;
-  if (postponed_.empty())
+  const auto bytes = size + size / 3; // base64
+  const auto client = client_at(c.metadata->remote);
+  const call_id id{config_.edge, c.number, 1};
+  if (retries_.admit(id, client, bytes))
+    return false;
+  if (retries_.queued() == 0)
     next_retry_ = now_ + retry_interval;
-  postponed_[c.number] = bytes;
+  retries_.postpone({.kind = call_event::what::request,
+                     .call = id,
+                     .method = c.shape->method,
+                     .body = c.request,
+                     .metadata = c.metadata,
+                     .deadline = c.deadline},
+                    client, bytes);
   hold(c, out);
   return true;
-}
-
-// The second execution also lies within the call, so the read stays linearizable.
-void gateway_core::retry_reads(gateway_output& out) {
-  next_retry_ = now_ + retry_interval;
-  if (std::exchange(awaits_edge_charge_, false))
-    return;
-  std::erase_if(postponed_, [&](const auto& read) {
-    auto& c = open_.at(read.first);
-    const auto client = client_at(c.metadata->remote);
-    auto reservation = config_.output->try_charge(
-      read.second, config_.output->large_read_priority(client, read.second));
-    if (!reservation)
-      return false;
-    c.reservation = std::move(*reservation);
-    c.reservation.attribute_to(client);
-    out.calls.push_back({.kind = call_event::what::request,
-                         .call = {config_.edge, c.number, 1},
-                         .method = c.shape->method,
-                         .body = c.request,
-                         .metadata = c.metadata,
-                         .deadline = c.deadline});
-    return true;
-  });
 }
 
 // -- answers
@@ -441,7 +422,7 @@ void gateway_core::forget(call& c) {
   held_ -= c.held;
   by_request_.erase(c.http);
   deadlines_.erase({c.deadline, c.number});
-  postponed_.erase(c.number);
+  retries_.forget({config_.edge, c.number, 1});
   open_.erase(c.number);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/admission/output_budget.hpp"
+#include "actors/admission/read_retry_queue.hpp"
 #include "actors/api/gateway/json_objects.hpp"
 #include "actors/api/gateway/transcoder.hpp"
 #include "actors/edge/protocol/client_log.hpp"
@@ -119,8 +120,6 @@ private:
     std::shared_ptr<body_generator> generator;
     /// The single request of the call: a read may be repeated.
     blob request;
-    /// Room for the response to a repeated read.
-    output_charge reservation;
   };
 
   // Some of these end the call: it is not to be used after them.
@@ -138,7 +137,6 @@ private:
   /// Drops the response to a read if the output budget has no room for it, and returns whether it
   /// did. May end the call.
   bool postpone(call& c, const rpc_answer& answer, gateway_output& out);
-  void retry_reads(gateway_output& out);
   /// @returns false if that ended the call.
   bool take_message(call& c, const rpc_answer& answer, gateway_output& out);
   void finish(call& c, gateway_output& out);
@@ -155,11 +153,8 @@ private:
   std::map<std::uint64_t, call> open_;
   std::map<call_id, std::uint64_t> by_request_;
   std::set<std::pair<time_point, std::uint64_t>> deadlines_;
-  /// Size of the dropped response of each postponed read, by call number.
-  std::map<std::uint64_t, std::size_t> postponed_;
+  read_retry_queue retries_{config_.output};
   time_point next_retry_;
-  /// A reservation has ended since the last retry, and the edge may not have charged its response.
-  bool awaits_edge_charge_ = false;
   std::uint64_t last_number_ = 0;
   std::size_t held_ = 0;
   /// Of the step under way.

@@ -1,24 +1,19 @@
 #pragma once
 
-#include "actors/admission/output_budget.hpp"
+#include "actors/admission/read_retry_queue.hpp"
 #include "messages/rpc.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <vector>
 
 namespace troupe::v2_http {
 
-/// Keeps large v2 reads within the output budget. A result without room is dropped, and the read
-/// runs again once room is reserved. The second execution also lies within the request, so a quorum
-/// read stays linearizable.
+/// Keeps large v2 reads within the output budget, through a `read_retry_queue`.
 class read_throttle {
 public:
-  /// A smaller result is delivered even if the budget is full.
-  static constexpr std::size_t min_postponed_bytes = 65'536;
   /// Beyond this many postponed reads, further ones are refused.
   static constexpr std::size_t max_postponed = 4096;
 
@@ -32,27 +27,15 @@ public:
   verdict on_answer(const rpc_answer& answer);
 
   bool needs_retry() const {
-    return !postponed_.empty();
+    return retries_.queued() > 0;
   }
 
   /// Returns the postponed reads that have room now, to be sent again.
   std::vector<call_event> retry();
 
 private:
-  struct open_read {
-    call_event call;
-    /// The size of its dropped result.
-    std::size_t bytes = 0;
-    output_charge reservation;
-  };
-
-  /// Outlives the reservations.
-  std::shared_ptr<output_budget> budget_;
-  std::map<call_id, open_read> reads_;
-  /// Oldest first.
-  std::deque<call_id> postponed_;
-  /// A reservation has ended, and the edge may not have charged its response yet.
-  bool awaits_edge_charge_ = false;
+  std::map<call_id, call_event> reads_;
+  read_retry_queue retries_;
 };
 
 } // namespace troupe::v2_http

@@ -43,16 +43,14 @@ std::optional<output_charge> http2_session::charge_for(http2_stream& s, const rp
   if (!answer.tail.empty() || answer.bundled > 0)
     return budget.charge(buffer.size(), buffer.data());
   const auto size = answer.message.size();
-  const auto reserved = std::exchange(s.reservation, {}).bytes();
+  const bool is_reserved = std::exchange(s.reservation, {}).covers(size);
   set_read_bytes(s, 0);
   if (size < min_postponed_bytes)
     return budget.charge(size);
   const auto client = recipient_of(s, remote_);
   const bool repeatable = is_repeatable(s, answer);
-  // A response that grew a little since its reservation is not postponed again.
-  auto result = !repeatable || size <= reserved + reserved / 8
-                  ? std::optional{budget.charge(size)}
-                  : budget.try_charge(size, read_priority(client, size));
+  auto result = !repeatable || is_reserved ? std::optional{budget.charge(size)}
+                                           : budget.try_charge(size, read_priority(client, size));
   if (result) {
     result->attribute_to(client);
     set_read_bytes(s, repeatable ? size : 0);
@@ -88,11 +86,11 @@ bool http2_session::retry_read(const postponed_read& read, heard& out) {
   auto* s = stream(read.stream);
   if (s == nullptr || s->ended || broken_)
     return true;
-  auto reservation = shared_.output->try_charge(read.bytes, read_priority(read.client, read.bytes));
+  auto reservation = shared_.output->try_charge_client(read.client, read.bytes,
+                                                       read_priority(read.client, read.bytes));
   if (!reservation)
     return false;
   s->reservation = std::move(*reservation);
-  s->reservation.attribute_to(read.client);
   set_read_bytes(*s, read.bytes);
   out.calls.push_back(event_of(*s, call_event::what::request, s->request));
   return true;

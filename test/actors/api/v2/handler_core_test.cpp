@@ -139,7 +139,7 @@ TEST_F(v2_handler, limits_open_requests) {
 
 struct v2_read_throttle : testing::Test {
   using verdict = read_throttle::verdict;
-  static constexpr auto large = read_throttle::min_postponed_bytes;
+  static constexpr auto large = read_retry_queue::min_postponed_bytes;
 
   verdict call(rpc_method method, std::size_t result_bytes) {
     throttle.on_sent({call_event{.call = {0, ++number, 1}, .method = method}});
