@@ -1,6 +1,7 @@
 #include "actors/lab/faults/script.hpp"
 
 #include "actors/lab/core/definition.hpp"
+#include "actors/sim/core/script_text.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -24,36 +25,6 @@ std::string quote_input(std::string_view text) {
   return "'" + result + (text.size() > longest ? "...'" : "'");
 }
 
-/// Keeps empty parts.
-std::vector<std::string_view> split_at(std::string_view text, std::string_view separators) {
-  std::vector<std::string_view> parts;
-  for (;;) {
-    const auto end = text.find_first_of(separators);
-    parts.push_back(text.substr(0, end));
-    if (end == std::string_view::npos)
-      return parts;
-    text.remove_prefix(end + 1);
-  }
-}
-
-/// Drops a byte order mark, and makes line ends and the no-break spaces of pasted text plain.
-std::string normalize_script(std::string_view text) {
-  if (text.find('\0') != std::string_view::npos)
-    throw std::invalid_argument{"the fault script is not UTF-8 text; save it as UTF-8"};
-  if (text.starts_with("\xef\xbb\xbf"))
-    text.remove_prefix(3);
-  std::string result;
-  for (; !text.empty(); text.remove_prefix(1)) {
-    if (text.starts_with("\xc2\xa0")) {
-      text.remove_prefix(1);
-      result += ' ';
-    } else if (!text.starts_with("\r\n")) {
-      result += text.front() == '\r' ? '\n' : text.front();
-    }
-  }
-  return result;
-}
-
 std::int64_t parse_integer(std::string_view text, std::string_view expected) {
   std::int64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -64,7 +35,7 @@ std::int64_t parse_integer(std::string_view text, std::string_view expected) {
 
 std::vector<node_id> parse_nodes(const definition& experiment, std::string_view list) {
   std::vector<node_id> nodes;
-  for (const auto name : split_at(list, ",")) {
+  for (const auto name : sim::split_at(list, ",")) {
     if (name.empty())
       throw std::invalid_argument{"expected node names after nodes=, with commas and no spaces"};
     const auto id = experiment.find_node(name);
@@ -96,20 +67,19 @@ void parse_field(const definition& experiment, std::string_view word, fault& par
       fmt::format("unexpected {}; a fault is {}", quote_input(word), fault_syntax)};
 }
 
-fault parse_fault(const definition& experiment, const std::vector<std::string_view>& words) {
-  if (words.size() < 2)
+fault parse_fault(const definition& experiment, const sim::script_entry& entry) {
+  if (entry.kind.empty())
     throw std::invalid_argument{
-      fmt::format("incomplete fault {}; expected {}", quote_input(words.front()), fault_syntax)};
+      fmt::format("incomplete fault {}; expected {}", quote_input(entry.at), fault_syntax)};
   const std::chrono::milliseconds at{
-    parse_integer(words[0], "the start time in whole milliseconds")};
-  const auto& kind = require_fault_kind(experiment, words[1]);
+    parse_integer(entry.at, "the start time in whole milliseconds")};
+  const auto& kind = require_fault_kind(experiment, entry.kind);
   const auto period = experiment.options.fault_period;
   fault parsed{.at = at, .kind = kind.name, .lasts = kind.permanent ? fault::forever : period};
   std::set<std::string_view> fields;
-  for (std::size_t index = 2; index < words.size(); ++index) {
-    parse_field(experiment, words[index], parsed);
-    if (const auto field = words[index].substr(0, words[index].find('='));
-        !fields.insert(field).second)
+  for (const auto word : entry.fields) {
+    parse_field(experiment, word, parsed);
+    if (const auto field = word.substr(0, word.find('=')); !fields.insert(field).second)
       throw std::invalid_argument{fmt::format("{}= is given twice", field)};
   }
   if (const auto error = fault_error(experiment, parsed); !error.empty())
@@ -167,25 +137,10 @@ std::string print_fault(const definition& experiment, const fault& printed) {
 }
 
 std::vector<fault> parse_script(const definition& experiment, std::string_view text) {
-  const auto plain = normalize_script(text);
   std::vector<fault> script;
-  std::size_t line_number = 0;
-  for (const auto line : split_at(plain, "\n")) {
-    ++line_number;
-    const auto entries = split_at(line.substr(0, line.find('#')), ";");
-    for (std::size_t index = 0; index < entries.size(); ++index) {
-      auto words = split_at(entries[index], " \t");
-      std::erase(words, std::string_view{});
-      if (words.empty())
-        continue;
-      try {
-        script.push_back(parse_fault(experiment, words));
-      } catch (const std::invalid_argument& error) {
-        const auto entry = entries.size() > 1 ? fmt::format(", fault {}", index + 1) : "";
-        throw std::invalid_argument{fmt::format("line {}{}: {}", line_number, entry, error.what())};
-      }
-    }
-  }
+  sim::for_each_script_entry(text, [&](const sim::script_entry& entry) {
+    script.push_back(parse_fault(experiment, entry));
+  });
   std::ranges::stable_sort(script, {}, &fault::at);
   return script;
 }

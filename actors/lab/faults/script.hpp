@@ -19,8 +19,7 @@ std::string fault_error(const definition& experiment, const fault& checked);
 std::string print_fault(const definition& experiment, const fault& printed);
 
 /// Parses faults of the form `MILLISECONDS KIND [nodes=NAME,...] [lasts=MILLISECONDS|forever]
-/// [amount=N]`, and orders them by time. Line ends and `;` separate faults, and `#` starts a
-/// comment that runs to the end of the line. Without `lasts`, a fault lasts to the end of the fault
+/// [amount=N]`, and orders them by time. Without `lasts`, a fault lasts to the end of the fault
 /// period, or forever if its kind is permanent.
 /// @throws std::invalid_argument, which names the line and says what would be right.
 std::vector<fault> parse_script(const definition& experiment, std::string_view text);

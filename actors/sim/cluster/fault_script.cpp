@@ -1,10 +1,11 @@
 #include "actors/sim/cluster/fault_script.hpp"
 
+#include "actors/cli/value_text.hpp"
+
 #include <algorithm>
 #include <array>
-#include <charconv>
+#include <fmt/format.h>
 #include <random>
-#include <sstream>
 
 namespace troupe::sim {
 
@@ -298,36 +299,33 @@ constexpr std::array fields{
         [](fault& f, std::int64_t x) { f.bytes = x; }, 0},
 };
 
-std::int64_t read_number(std::string_view text, const std::string& where) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size() || number < 0)
-    throw fault_text_error{where + ": '" + std::string{text} + "' is not a non-negative integer"};
-  return number;
+std::int64_t read_number(std::string_view text) {
+  const auto number = cli::parse_number<std::int64_t>(text);
+  if (!number || *number < 0)
+    throw fault_text_error{fmt::format("'{}' is not a non-negative integer", text)};
+  return *number;
 }
 
-fault parse_line(const std::string& line, const std::string& where) {
-  std::istringstream words{line};
-  std::string at;
-  std::string kind;
-  if (!(words >> at >> kind))
-    throw fault_text_error{where + ": expected 'MILLISECONDS KIND [FIELD=NUMBER ...]'"};
-  fault result{.at = std::chrono::milliseconds{read_number(at, where)}};
-  try {
-    result.kind = parse_fault_kind(kind);
-  } catch (const fault_text_error& error) {
-    throw fault_text_error{where + ": " + error.what()};
-  }
-  for (std::string word; words >> word;) {
-    auto equals = word.find('=');
-    auto known = std::ranges::find(fields, std::string_view{word}.substr(0, equals), &field::name);
-    if (equals == word.npos || known == fields.end()) {
-      std::string all;
-      for (const auto& each : fields)
-        all += (all.empty() ? "" : ", ") + std::string{each.name};
-      throw fault_text_error{where + ": '" + word + "' is not FIELD=NUMBER with a field of " + all};
-    }
-    known->set(result, read_number(std::string_view{word}.substr(equals + 1), where));
+template <class Table>
+std::string list_names(const Table& table) {
+  std::string all;
+  for (const auto& each : table)
+    all += (all.empty() ? "" : ", ") + std::string{each.name};
+  return all;
+}
+
+fault parse_entry(const script_entry& entry) {
+  if (entry.kind.empty())
+    throw fault_text_error{"expected 'MILLISECONDS KIND [FIELD=NUMBER ...]'"};
+  fault result{.at = std::chrono::milliseconds{read_number(entry.at)},
+               .kind = parse_fault_kind(entry.kind)};
+  for (const auto word : entry.fields) {
+    const auto equals = word.find('=');
+    const auto known = std::ranges::find(fields, word.substr(0, equals), &field::name);
+    if (equals == word.npos || known == fields.end())
+      throw fault_text_error{
+        fmt::format("'{}' is not FIELD=NUMBER with a field of {}", word, list_names(fields))};
+    known->set(result, read_number(word.substr(equals + 1)));
   }
   return result;
 }
@@ -376,10 +374,8 @@ fault_kind parse_fault_kind(std::string_view text) {
   auto found = std::ranges::find(names, text, &kind_name::name);
   if (found != names.end())
     return found->kind;
-  std::string all;
-  for (const auto& each : names)
-    all += (all.empty() ? "" : ", ") + std::string{each.name};
-  throw fault_text_error{"unknown fault '" + std::string{text} + "'; expected one of " + all};
+  throw fault_text_error{
+    fmt::format("unknown fault '{}'; expected one of {}", text, list_names(names))};
 }
 
 std::string print(const fault& what) {
@@ -399,15 +395,8 @@ std::string print(const fault_script& script) {
 
 fault_script parse_faults(std::string_view text) {
   fault_script script;
-  std::istringstream lines{std::string{text}};
-  std::size_t number = 0;
-  for (std::string line; std::getline(lines, line);) {
-    ++number;
-    line.resize(std::min(line.find('#'), line.size()));
-    if (line.find_first_not_of(" \t\r") == line.npos)
-      continue;
-    script.push_back(parse_line(line, "line " + std::to_string(number)));
-  }
+  for_each_script_entry(text,
+                        [&](const script_entry& entry) { script.push_back(parse_entry(entry)); });
   std::ranges::stable_sort(script, {}, &fault::at);
   return script;
 }

@@ -1,12 +1,12 @@
 #pragma once
 
 #include "actors/sim/core/network.hpp"
+#include "actors/sim/core/script_text.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <set>
 #include <span>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -145,12 +145,6 @@ node_number last_added(const fault_script& script);
 /// machines more than the plan's.
 fault_script generate_faults(std::uint64_t seed, const fault_plan& plan);
 
-/// The text of a script is wrong; says where and what would be right.
-class fault_text_error : public std::runtime_error {
-public:
-  using std::runtime_error::runtime_error;
-};
-
 std::string_view name(fault_kind kind);
 
 /// @throws fault_text_error
@@ -160,7 +154,7 @@ fault_kind parse_fault_kind(std::string_view name);
 std::string print(const fault& what);
 std::string print(const fault_script& script);
 
-/// The inverse; empty lines and what follows a '#' count for nothing. @throws fault_text_error
+/// The inverse of `print`. Orders the faults by time. @throws fault_text_error
 fault_script parse_faults(std::string_view text);
 
 } // namespace troupe::sim
