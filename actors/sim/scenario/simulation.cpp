@@ -3,7 +3,7 @@
 #include "actors/sim/checks/lease_check.hpp"
 #include "actors/sim/checks/linearizability.hpp"
 #include "actors/sim/cluster/cluster.hpp"
-#include "actors/sim/core/drop_unneeded.hpp"
+#include "actors/sim/core/fault_shrinker.hpp"
 #include "actors/sim/scenario/administrator.hpp"
 #include "actors/sim/scenario/auth_administrator.hpp"
 #include "actors/sim/scenario/clients.hpp"
@@ -341,13 +341,18 @@ void keep_memory() {
 
 fault_script shrink(simulation_plan plan, fault_script faults,
                     const std::function<void(std::size_t)>& progress) {
-  auto fails = [&](const fault_script& script) {
+  const auto fails = [&](const fault_script& script) {
     if (progress)
       progress(script.size());
     plan.faults = script;
     return !run_once(plan, sim::trace{}).failure.empty();
   };
-  return drop_unneeded(std::move(faults), fails);
+  // Times stay within those that are drawn. The checks of an overload run depend on its schedule.
+  const bool keeps_times = is_overload(plan);
+  const auto is_valid = [&](const fault& x) {
+    return !keeps_times && x.at >= fault_plan{}.begin && x.at <= plan.span - 1000ms;
+  };
+  return fault_shrinker<fault>::shrink(std::move(faults), {.fails = fails, .is_valid = is_valid});
 }
 
 } // namespace troupe::sim

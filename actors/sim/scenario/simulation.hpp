@@ -102,8 +102,8 @@ simulation_report simulate(const simulation_plan& plan);
 /// next.
 void keep_memory();
 
-/// The script of a failing run with as few faults as dropping them one by one and in halves leaves,
-/// while the run still fails, in whatever way. @pre simulate(plan) fails.
+/// Shrinks the script of a failing run with `fault_shrinker`, while the run still fails in any way.
+/// @pre simulate(plan) fails.
 /// @param progress called before each attempt; may be null.
 fault_script shrink(simulation_plan plan, fault_script faults,
                     const std::function<void(std::size_t faults)>& progress);
