@@ -252,11 +252,12 @@ private:
     if (!access.violation.empty())
       return cluster_.report(access.violation);
     constexpr std::uint64_t quick_search = 100'000;
-    if (plan_.bug == planted_bug::none
-        && check_linearizability(recorded.operations, quick_search).found
-             == linearizability_verdict::outcome::undecided)
-      add_reads_of_stored_changes(recorded.operations);
-    auto verdict = check_linearizability(recorded.operations);
+    auto verdict = check_linearizability(recorded.operations, quick_search);
+    if (verdict.found == linearizability_verdict::outcome::undecided) {
+      if (plan_.bug == planted_bug::none)
+        add_reads_of_stored_changes(recorded.operations);
+      verdict = check_linearizability(recorded.operations);
+    }
     if (verdict.found == linearizability_verdict::outcome::violated)
       cluster_.report("not linearizable: " + verdict.explanation);
     else if (!verdict.holds() && plan_.bug == planted_bug::none)
