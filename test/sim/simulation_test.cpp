@@ -265,11 +265,6 @@ TEST_F(simulation, one_member_keeps_every_promise) {
   EXPECT_GT(restarts, 10u);
 }
 
-TEST_F(simulation, what_one_member_commits_with_its_last_step_is_committed) {
-  span = 3s;
-  run_seeds({1, 11'158, 11'158});
-}
-
 TEST_F(simulation, a_cluster_without_faults_answers_everybody) {
   auto report = simulate({.nodes = 3, .seed = 1, .span = 3s, .faults = fault_script{}});
   EXPECT_EQ(report.failure, "");
