@@ -6,7 +6,7 @@
 
 namespace troupe {
 
-/// Every method of the client API. The order is that of the table in rpc_method.cpp.
+/// Every method of the client API. Each has a row in rpc_table.cpp, in this order.
 enum class rpc_method : std::uint8_t {
   kv_range,
   kv_range_stream,
@@ -72,6 +72,8 @@ enum class rpc_method : std::uint8_t {
   // Internal methods, which no client can name and `rpc_shapes` omits. See messages/v2.hpp.
   v2_read,
   v2_write,
+  // Not a method. It lets the compiler count the rows of the table.
+  end_of_methods,
 };
 
 /// Whether `method` is one of the two versions of gRPC server reflection.

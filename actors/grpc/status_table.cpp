@@ -1,6 +1,7 @@
 #include "actors/grpc/status_table.hpp"
 
 #include "messages/ensure.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <array>
 
@@ -142,48 +143,6 @@ const status_row& status_of(errc error) {
   auto index = static_cast<std::size_t>(error);
   ensure(index < rows.size(), "every error code has a gRPC status");
   return rows[index];
-}
-
-bool is_resumable(rpc_method method) {
-  return method == rpc_method::watch_watch || method == rpc_method::lease_keep_alive
-         || method == rpc_method::election_observe || method == rpc_method::relay_keep_alive;
-}
-
-bool never_writes(rpc_method method) {
-  switch (method) {
-  case rpc_method::kv_range:
-  case rpc_method::keys_list:
-  case rpc_method::keys_usage:
-  case rpc_method::keys_decode:
-  case rpc_method::changes_read:
-  case rpc_method::diagnostics_status:
-  case rpc_method::diagnostics_load:
-  case rpc_method::relay_check_watch:
-  case rpc_method::lease_time_to_live:
-  case rpc_method::lease_leases:
-  case rpc_method::cluster_member_list:
-  case rpc_method::maintenance_status:
-  case rpc_method::maintenance_hash:
-  case rpc_method::maintenance_hash_kv:
-  case rpc_method::auth_authenticate: // an unused token has no effect
-  case rpc_method::auth_auth_status:
-  case rpc_method::auth_user_get:
-  case rpc_method::auth_user_list:
-  case rpc_method::auth_role_get:
-  case rpc_method::auth_role_list:
-  case rpc_method::election_leader:
-  case rpc_method::health_check:
-    return true;
-  default:
-    return false;
-  }
-}
-
-bool is_at_most_once(rpc_method method) {
-  const bool idempotent = method == rpc_method::maintenance_defragment
-                          || method == rpc_method::lock_lock
-                          || method == rpc_method::election_campaign;
-  return !shape_of(method).server_stream && !never_writes(method) && !idempotent;
 }
 
 status_row status_of(errc error, rpc_method method) {

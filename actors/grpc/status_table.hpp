@@ -40,16 +40,6 @@ struct status_row {
 /// The row of an error; every value of `errc` has one.
 const status_row& status_of(errc error);
 
-/// Whether clients reopen a stream of this method and continue where it ended.
-bool is_resumable(rpc_method method);
-
-/// Whether a unary call of this method changes no data, whatever its request is.
-bool never_writes(rpc_method method);
-
-/// Whether a second execution of such a call could change data again. clientv3 repeats any unary
-/// call after CANCELED and DEADLINE_EXCEEDED, so once it has started it must not end with either.
-bool is_at_most_once(rpc_method method);
-
 /// The row of an error in a call of `method`. Overload is UNAVAILABLE on resumable streams:
 /// clientv3 ends a watch for good on any code but UNAVAILABLE and INTERNAL.
 status_row status_of(errc error, rpc_method method);

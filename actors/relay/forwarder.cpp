@@ -2,6 +2,7 @@
 
 #include "actors/relay/relay_path.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -62,8 +63,7 @@ request_traits traits_of(const blob& body) {
 }
 
 bool is_long_lived(rpc_method method) {
-  return shape_of(method).server_stream || method == rpc_method::lock_lock
-         || method == rpc_method::election_campaign;
+  return shape_of(method).server_stream || is_endless(method);
 }
 
 /// Field 1 of every response is its header. It is usually first, and then only it is parsed.
@@ -167,31 +167,25 @@ void forwarder::admit(const call_event& event) {
 }
 
 void forwarder::classify(open_call& call) {
-  request_traits traits{.writes = true};
-  switch (call.start.method) {
-  case rpc_method::kv_put:
-    break;
-  case rpc_method::kv_range:
-    traits = traits_of<pb::RangeRequest>(call.start.body);
-    break;
-  case rpc_method::kv_delete_range:
-    traits = traits_of<pb::DeleteRangeRequest>(call.start.body);
-    break;
-  case rpc_method::kv_txn:
-    traits = traits_of<pb::TxnRequest>(call.start.body);
-    break;
-  case rpc_method::keys_list:
-  case rpc_method::keys_usage:
-  case rpc_method::keys_decode:
-  case rpc_method::changes_read:
-    traits = {.lists = true};
-    break;
-  case rpc_method::kv_range_stream:
-  case rpc_method::maintenance_snapshot:
+  const auto method = call.start.method;
+  request_traits traits{.writes = !never_writes(method)};
+  switch (rule_of(method).window) {
+  case rpc_window::no_window:
+    return;
+  case rpc_window::transfers:
     call.window = &transfers_;
     return;
-  default:
-    return;
+  case rpc_window::lists:
+    traits.lists = true;
+    break;
+  case rpc_window::points:
+    if (method == rpc_method::kv_range)
+      traits = traits_of<pb::RangeRequest>(call.start.body);
+    else if (method == rpc_method::kv_delete_range)
+      traits = traits_of<pb::DeleteRangeRequest>(call.start.body);
+    else if (method == rpc_method::kv_txn)
+      traits = traits_of<pb::TxnRequest>(call.start.body);
+    break;
   }
   call.window = traits.lists ? &lists_ : &points_;
   call.is_read = !traits.writes;

@@ -1,6 +1,6 @@
 """Calls every RPC and every gateway route with no token, a bad token, no permission, permission, and as root.
 
-The RPCs come from the protobuf descriptors and the routes from the gateway's source, so a new one fails this test
+The RPCs come from the protobuf descriptors and the routes from the RPC table, so a new one fails this test
 until it has a row in CASES.
 """
 

@@ -50,8 +50,8 @@ def documented_rpcs():
 
 def served_rpcs():
     """The same, from the server's table, without the internal methods of the package troupe."""
-    methods = (ROOT / "messages/rpc_method.cpp").read_text()
-    return set(re.findall(r'\{rpc_method::\w+,\s*"(?!troupe\.)([\w.]+)",\s*"(\w+)"', methods))
+    methods = (ROOT / "messages/rpc_table.cpp").read_text()
+    return set(re.findall(r'\{\w+,\s*"(?!troupe\.)([\w.]+)",\s*"(\w+)"', methods))
 
 
 class Pages(unittest.TestCase):

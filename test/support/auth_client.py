@@ -44,11 +44,9 @@ def _describe(method: Any) -> descriptor_pb2.MethodDescriptorProto:
 
 
 def _routes() -> dict[str, str]:
-    methods = (SOURCE_ROOT / "messages/rpc_method.cpp").read_text()
-    table = (SOURCE_ROOT / "actors/api/gateway/routes.cpp").read_text()
-    rows = re.findall(r'\{rpc_method::(\w+),\s*"[\w.]+\.(\w+)",\s*"(\w+)"', methods)
-    names = {constant: f"{service}/{method}" for constant, service, method in rows}
-    return {path: names[constant] for path, constant in re.findall(r'\{"([^"]+)",\s*rpc_method::(\w+)\}', table)}
+    table = (SOURCE_ROOT / "messages/rpc_table.cpp").read_text()
+    rows = re.findall(r'\{\w+,\s*"[\w.]+\.(\w+)",\s*"(\w+)",\s*\w+,\s*\{([^}]*)\}', table)
+    return {path: f"{service}/{method}" for service, method, paths in rows for path in re.findall(r'"(.+?)"', paths)}
 
 
 STREAMING = {name for name, method in API.methods.items() if _describe(method).server_streaming}

@@ -16,7 +16,7 @@ struct route {
   rpc_method method;
 };
 
-/// Every route of etcd 3.6.
+/// The routes of all rows of `rpc_table`.
 std::span<const route> routes();
 
 /// "/v3/" and the prefixes of older releases, which mean the same.

@@ -1,7 +1,6 @@
 // The members of service_core that check callers and serve the Auth RPCs.
 
 #include "actors/api/service/auth_requests.hpp"
-#include "actors/api/service/rpc_table.hpp"
 #include "actors/api/service/service_core.hpp"
 #include "actors/api/service/watch_ticket.hpp"
 #include "actors/auth/audit_log.hpp"
@@ -9,6 +8,7 @@
 #include "messages/feature_level.hpp"
 #include "messages/proto/diagnostics.pb.h"
 #include "messages/proto/relay.pb.h"
+#include "messages/rpc_table.hpp"
 #include "storage/auth/auth_commands.hpp"
 #include "storage/requests/request_parser.hpp"
 

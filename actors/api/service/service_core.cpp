@@ -1,11 +1,7 @@
 #include "actors/api/service/service_core.hpp"
 
-#include "actors/api/service/rpc_table.hpp"
 #include "messages/peer.hpp"
-#include "messages/proto/keys.pb.h"
-#include "messages/proto/rpc.pb.h"
-#include "messages/proto/v2.pb.h"
-#include "storage/requests/request_parser.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -329,36 +325,17 @@ void service_core::release(service_output& out) {
 bool service_core::lacks_leader(const call_event& call) const {
   const auto& rule = rule_of(call.method);
   return raft_.leader == member_id{} && call.metadata && call.metadata->require_leader
-         && rule.leader_matters;
+         && rule.leader != rpc_leader::leaderless;
 }
 
-// As etcd, where also the answer of a learner that does not depend on others is welcome.
-bool service_core::is_beyond_a_learner(const call_event& call) const {
+bool service_core::is_beyond_a_learner(const call_event& call) {
   if (!own_.is_learner() || call.call.edge == limits_.probe_edge)
     return false;
-  switch (rule_of(call.method).path) {
-  case rpc_path::local_read:
-  case rpc_path::diagnostics:
-  case rpc_path::edge:
-    return false;
-  default:
-    break;
-  }
-  if (call.method == rpc_method::maintenance_snapshot)
-    return false;
-  if (call.method == rpc_method::v2_read) {
-    v2::Request request;
-    return !parse_accepted(request, call.body.view()) || request.quorum();
-  }
-  if (call.method == rpc_method::keys_usage || call.method == rpc_method::keys_decode)
-    return false;
-  if (call.method == rpc_method::keys_list) {
-    troupepb::ListRequest request;
-    return !parse_accepted(request, call.body.view()) || !request.serializable();
-  }
-  etcdserverpb::RangeRequest range;
-  return call.method != rpc_method::kv_range || !parse_accepted(range, call.body.view())
-         || !range.serializable();
+  const auto members = rule_of(call.method).members;
+  if (members != rpc_members::any_if_serializable)
+    return members == rpc_members::voters;
+  const auto request = requests_.judge(call);
+  return request.error == errc::malformed_message || !request.serializable;
 }
 
 } // namespace troupe::service

@@ -6,7 +6,6 @@
 #include "actors/api/service/own_member.hpp"
 #include "actors/api/service/read_gate.hpp"
 #include "actors/api/service/request_judge.hpp"
-#include "actors/api/service/rpc_table.hpp"
 #include "actors/api/service/write_queue.hpp"
 #include "actors/auth/authenticator.hpp"
 #include "actors/auth/password_queue.hpp"
@@ -14,6 +13,7 @@
 #include "messages/feature_commands.hpp"
 #include "messages/features.hpp"
 #include "messages/health.hpp"
+#include "messages/rpc_table.hpp"
 #include "messages/service.hpp"
 #include "storage/requests/catch_up.hpp"
 
@@ -196,8 +196,8 @@ private:
   void refuse_held(const call_event& event, service_output& out) const;
   /// Starts the `leader_wait` period if no leader is known and it has not started yet.
   void note_leaderless(time_point now);
-  /// Learners answer only what says what it is worth.
-  bool is_beyond_a_learner(const call_event& call) const;
+  /// Returns whether this member is a learner and the call needs a voter.
+  bool is_beyond_a_learner(const call_event& call);
   /// Queues an event of a call that a learner does not serve, or refuses the call.
   void check_role(const call_event& event, bool begins, time_point now, service_output& out);
   /// Refuses a read that leaves the gate without a read index.

@@ -36,8 +36,7 @@ errc service_core::check_health(const call_event& call) const {
   if (path == rpc_path::watch)
     return watch::refusal_for(health_, call.metadata && call.metadata->require_leader);
   const bool writes = path == rpc_path::auth || path == rpc_path::membership
-                      || (path == rpc_path::recipe && call.method != rpc_method::election_leader
-                          && call.method != rpc_method::election_observe);
+                      || (path == rpc_path::recipe && !never_writes(call.method));
   // A renewal does not need this member's disk.
   const bool renews = (relayed || call.method == rpc_method::lease_keep_alive)
                       && health_.cause != health_cause::replication_stalled;

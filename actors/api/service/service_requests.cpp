@@ -1,11 +1,11 @@
 // The members of service_core that turn a request into a read, a proposal or a transfer.
 
-#include "actors/api/service/rpc_table.hpp"
 #include "actors/api/service/service_core.hpp"
 #include "actors/api/service/write_cost.hpp"
 #include "messages/command.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/rpc.pb.h"
+#include "messages/rpc_table.hpp"
 #include "storage/auth/auth_commands.hpp"
 #include "storage/requests/kv_checks.hpp"
 #include "storage/requests/request_parser.hpp"
@@ -49,19 +49,13 @@ rpc_guard guard_of(rpc_method method, bool reads) {
                                                            : rule_of(method).guard;
 }
 
-/// Whether a reader holds something for the call between the parts of its answer.
-bool is_read_stream(rpc_method method) {
-  return rule_of(method).path == rpc_path::read && shape_of(method).server_stream;
-}
-
 /// Reads whose one answer takes long.
 bool is_hash(rpc_method method) {
   return method == rpc_method::maintenance_hash || method == rpc_method::maintenance_hash_kv;
 }
 
-/// Reads that stop when their client cancels. All others run to their end or their deadline.
 bool is_cancellable(rpc_method method) {
-  return is_read_stream(method) || is_hash(method) || method == rpc_method::keys_usage;
+  return rule_of(method).duration == rpc_duration::cancellable;
 }
 
 } // namespace

@@ -3,6 +3,7 @@
 #include "actors/client/dial/token_errors.hpp"
 #include "actors/client/transport/call_of.hpp"
 #include "messages/proto/keys.pb.h"
+#include "messages/rpc_table.hpp"
 
 #include <algorithm>
 #include <array>
@@ -157,19 +158,8 @@ bool needs_leader(rpc_method method, std::string_view request) {
     });
   case rpc_method::cluster_member_list:
     return has_flag(request, pb::MemberListRequest::kLinearizableFieldNumber);
-  case rpc_method::changes_read:
-  case rpc_method::kv_put:
-  case rpc_method::kv_delete_range:
-  case rpc_method::kv_compact:
-  case rpc_method::lease_grant:
-  case rpc_method::lease_revoke:
-  case rpc_method::cluster_member_add:
-  case rpc_method::cluster_member_remove:
-  case rpc_method::cluster_member_update:
-  case rpc_method::cluster_member_promote:
-    return true;
   default:
-    return shape_of(method).service == "etcdserverpb.Auth";
+    return rule_of(method).leader == rpc_leader::leader_required;
   }
 }
 

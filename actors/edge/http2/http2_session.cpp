@@ -4,6 +4,7 @@
 #include "actors/edge/protocol/answer_status.hpp"
 #include "actors/grpc/status_table.hpp"
 #include "messages/ensure.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <algorithm>
 #include <array>

@@ -186,7 +186,6 @@ private:
   void check_call(http2_stream& s);
   void check_idle(time_point& next);
   static bool may_stall(const http2_stream& s);
-  static bool is_endless(const http2_stream& s);
   void give_up(http2_stream& s, std::string cause);
   void check_connection(time_point& next);
   /// `now + wait`, at most `time_point::max()`.

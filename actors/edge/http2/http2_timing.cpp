@@ -2,6 +2,7 @@
 
 #include "actors/edge/http2/http2_session.hpp"
 #include "actors/grpc/status_table.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -89,26 +90,12 @@ void http2_session::on_reset() {
 bool http2_session::may_stall(const http2_stream& s) {
   if (s.http)
     return !s.ended && s.http->is_streamed;
-  auto method = s.shape->method;
-  return !s.ended && (method == rpc_method::watch_watch || method == rpc_method::election_observe);
-}
-
-// A call that ends only when its client wants it to, or somebody else's does.
-bool http2_session::is_endless(const http2_stream& s) {
-  const auto& shape = *s.shape;
-  switch (shape.method) {
-  case rpc_method::election_campaign:
-  case rpc_method::election_observe:
-  case rpc_method::health_watch:
-  case rpc_method::lock_lock:
-    return true;
-  default:
-    return shape.client_stream;
-  }
+  return !s.ended && is_subscription(s.shape->method);
 }
 
 void http2_session::check_call(http2_stream& s) {
-  if (draining_ == draining::final_notice && s.dispatched && !s.ended && is_endless(s)) {
+  if (draining_ == draining::final_notice && s.dispatched && !s.ended
+      && is_endless(s.shape->method)) {
     const auto& row = status_of(errc::stopped);
     abort(s, {row.code, std::string{row.text}});
   }

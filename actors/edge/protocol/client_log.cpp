@@ -2,6 +2,7 @@
 
 #include "actors/runtime/load/request_key.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <fmt/format.h>
 #include <string_view>
@@ -68,7 +69,7 @@ std::string request_content(rpc_method method, std::string_view request) {
 
 bool is_slow_call(const rpc_shape& method, std::chrono::nanoseconds took,
                   std::chrono::nanoseconds threshold) {
-  return took > threshold && metrics::has_latency(method);
+  return took > threshold && has_latency(method.method);
 }
 
 void write_log(const client_warning& warning) {

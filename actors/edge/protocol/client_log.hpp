@@ -44,7 +44,7 @@ struct slow_call {
   }
 };
 
-/// False for methods without `metrics::has_latency`.
+/// False for methods without `has_latency`.
 bool is_slow_call(const rpc_shape& method, std::chrono::nanoseconds took,
                   std::chrono::nanoseconds threshold);
 

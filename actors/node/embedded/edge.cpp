@@ -1,5 +1,7 @@
 #include "actors/node/embedded/edge.hpp"
 
+#include "messages/rpc_table.hpp"
+
 #include <utility>
 
 namespace troupe::embedded {
@@ -10,19 +12,6 @@ namespace {
 /// number in the connection.
 constexpr unsigned stream_bits = 31;
 constexpr unsigned client_shift = 32;
-
-/// Returns whether a call ends without further action by any client.
-bool is_finite(rpc_method method) {
-  switch (method) {
-  case rpc_method::election_campaign:
-  case rpc_method::election_observe:
-  case rpc_method::health_watch:
-  case rpc_method::lock_lock:
-    return false;
-  default:
-    return !shape_of(method).client_stream;
-  }
-}
 
 output_charge charge_message(output_budget& budget, const rpc_answer& answer) {
   const auto buffer = (answer.tail.empty() ? answer.message : answer.tail).view();
@@ -136,7 +125,7 @@ bool edge::take(std::uint32_t client, std::vector<charged_answer>& answers) {
 void edge::count_start(rpc_method method) {
   const std::scoped_lock lock{count_mutex_};
   settings_.counters->started(method, {});
-  if (is_finite(method))
+  if (!is_endless(method))
     ++finite_calls_;
 }
 
@@ -154,7 +143,7 @@ void edge::count_end(rpc_method method, grpc_code code, std::chrono::nanoseconds
                      bool only_read) {
   const std::scoped_lock lock{count_mutex_};
   settings_.counters->handled(method, static_cast<std::size_t>(code), took, only_read);
-  if (is_finite(method) && --finite_calls_ == 0)
+  if (!is_endless(method) && --finite_calls_ == 0)
     drained_.notify_all();
 }
 

@@ -4,6 +4,7 @@
 #include "actors/edge/protocol/edge_shared.hpp"
 #include "actors/edge/protocol/eviction.hpp"
 #include "messages/answer_bundle.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <algorithm>
 #include <string>
@@ -174,7 +175,7 @@ void stream_call::check_stall() {
     holder.bytes += charge.is_oversized() ? 0 : charge.bytes();
   }
   const auto& budget = *settings().output;
-  const bool has_timeout = !is_watch && shape().method != rpc_method::election_observe;
+  const bool has_timeout = !is_subscription(shape().method);
   if (!choose_evictions({holder}, budget, shortages_.poll(budget), now).empty())
     evict(eviction_cause);
   else if (!responses_.empty() && has_timeout

@@ -7,6 +7,7 @@
 #include "messages/command.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/proto/record.pb.h"
+#include "messages/rpc_table.hpp"
 #include "messages/version.hpp"
 #include "storage/auth/auth_commands.hpp"
 
@@ -184,8 +185,8 @@ service::service_core service_core_of(const node_config& config, const opened_da
   limits.bcrypt_cost = config.bcrypt_cost;
   limits.password_workers = std::max(config.threads.password_workers, 1U);
   // A login needs no level: it fails while auth is off.
-  for (const auto& rule : service::rpc_table())
-    if (rule.path == service::rpc_path::auth && rule.method != rpc_method::auth_authenticate)
+  for (const auto& rule : rpc_table())
+    if (rule.path == rpc_path::auth && rule.method != rpc_method::auth_authenticate)
       limits.required_levels[rule.method] = auth_feature_level;
   limits.required_levels[rpc_method::v2_write] = v2_feature_level;
   limits.max_txn_ops = config.max_txn_ops;

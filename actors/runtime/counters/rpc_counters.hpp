@@ -4,7 +4,7 @@
 #include "actors/runtime/counters/recent_events.hpp"
 #include "actors/runtime/load/load_tracker.hpp"
 #include "messages/clock.hpp"
-#include "messages/rpc_method.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <array>
 #include <chrono>
@@ -19,8 +19,7 @@ namespace troupe::metrics {
 /// Status codes of gRPC: 0 (OK) to 16 (UNAUTHENTICATED).
 inline constexpr std::size_t grpc_code_count = 17;
 
-inline constexpr std::size_t rpc_method_count =
-  static_cast<std::size_t>(rpc_method::reflection_v1alpha) + 1;
+inline constexpr std::size_t rpc_method_count = static_cast<std::size_t>(rpc_method::v2_read);
 
 /// Versions that clients name in `client-api-version`. Metric labels never hold what a client sent
 /// (checklist 118): a version of the form 3.N has a series of its own, everything else shares one.
@@ -47,14 +46,6 @@ struct api_versions {
     return minor < minors && !leading_zero ? first_minor + minor : other;
   }
 };
-
-/// False for streams, and for Lock, Campaign and Diagnostics, which wait by design.
-inline bool has_latency(const rpc_shape& method) {
-  return !method.client_stream && !method.server_stream && method.method != rpc_method::lock_lock
-         && method.method != rpc_method::election_campaign
-         && method.method != rpc_method::diagnostics_status
-         && method.method != rpc_method::diagnostics_load;
-}
 
 /// 25 us to 13 s.
 using latency_histogram = histogram<doubling_bounds<25 * microsecond, 20>>;
@@ -104,7 +95,7 @@ public:
     row(method).handled[code].add_alone();
     auto& by_success = only_read && method == rpc_method::kv_txn ? read_txns_ : row(method).took;
     by_success[code == 0 ? 1 : 0].observe_alone(took);
-    if (has_latency(shape_of(method)))
+    if (has_latency(method))
       latency_.observe_alone(took);
     if (durations_)
       (*durations_)[static_cast<std::size_t>(method)].observe_alone(took);
@@ -119,7 +110,7 @@ public:
   /// See `load_tracker::add_duration`. Thread-safe.
   void add_duration(const load_source& call, std::chrono::nanoseconds took,
                     std::size_t response_bytes) const {
-    if (load_ && has_latency(shape_of(call.method)))
+    if (load_ && has_latency(call.method))
       load_->add_duration(call, took, response_bytes);
   }
 

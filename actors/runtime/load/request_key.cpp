@@ -1,5 +1,6 @@
 #include "actors/runtime/load/request_key.hpp"
 
+#include "messages/rpc_table.hpp"
 #include "messages/varint.hpp"
 
 #include <cstddef>
@@ -56,30 +57,19 @@ std::string_view first_bytes_field(std::string_view message, std::uint64_t numbe
 }
 
 std::string_view first_key_of(rpc_method method, std::string_view message) {
-  using enum rpc_method;
-  switch (method) {
-  case kv_range:
-  case kv_range_stream:
-  case kv_put:
-  case kv_delete_range:
-  case keys_list:
-  case keys_usage:
-  case lock_lock:
-  case lock_unlock:
-  case election_campaign:
-  case election_leader:
-  case election_observe:
+  switch (rule_of(method).key) {
+  case rpc_key::key_in_1:
     return first_bytes_field(message, 1);
-  case kv_txn: // the range, put or delete of `success`, else `compare`
-    return first_of_paths(message, {{2, 1, 1}, {2, 2, 1}, {2, 3, 1}, {1, 3}});
-  case watch_watch: // `events.kv`, else `create_request`
-    return first_of_paths(message, {{11, 2, 1}, {1, 1}});
-  case v2_read:
-  case v2_write:
+  case rpc_key::key_in_2:
     return first_bytes_field(message, 2);
-  default:
-    return {};
+  case rpc_key::txn_key: // the range, put or delete of `success`, else `compare`
+    return first_of_paths(message, {{2, 1, 1}, {2, 2, 1}, {2, 3, 1}, {1, 3}});
+  case rpc_key::watch_key: // `events.kv`, else `create_request`
+    return first_of_paths(message, {{11, 2, 1}, {1, 1}});
+  case rpc_key::no_key:
+    break;
   }
+  return {};
 }
 
 std::string_view load_prefix_of(std::string_view key) {

@@ -1,4 +1,4 @@
-#include "actors/api/service/rpc_table.hpp"
+#include "messages/rpc_table.hpp"
 #include "test/actors/api/service/service_fixture.hpp"
 
 #include <vector>
@@ -78,7 +78,7 @@ TEST_F(require_leader_test, holds_every_method_that_needs_a_leader_until_one_is_
     if (rule.path == rpc_path::edge)
       continue;
     SCOPED_TRACE(shape_of(rule.method).name);
-    const bool held = rule.leader_matters;
+    const bool held = rule.leader != rpc_leader::leaderless;
     set_leader(0);
     const auto kind = shape_of(rule.method).client_stream ? what::open : what::request;
     const auto before = send(kind, ++stream, rule.method);

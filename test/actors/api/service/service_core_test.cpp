@@ -1,5 +1,5 @@
-#include "actors/api/service/rpc_table.hpp"
 #include "messages/command.hpp"
+#include "messages/rpc_table.hpp"
 #include "test/actors/api/service/service_fixture.hpp"
 
 namespace troupe::service {

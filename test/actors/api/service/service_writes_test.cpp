@@ -1,5 +1,5 @@
-#include "actors/api/service/rpc_table.hpp"
 #include "messages/command.hpp"
+#include "messages/rpc_table.hpp"
 #include "test/actors/api/service/service_fixture.hpp"
 
 namespace troupe::service {
@@ -156,7 +156,7 @@ TEST_F(service_writes_test, what_an_alarm_forbids_is_not_proposed) {
   auto raise = [&](raised_alarms alarms) { core.on(applied{{{2}, {5}}, {}, alarms}, none); };
   std::size_t seen = 0;
   for (const auto& rule : rpc_table()) {
-    if (!rule.quota)
+    if (rule.effect != rpc_effect::adds_data)
       continue;
     SCOPED_TRACE(shape_of(rule.method).name);
     ++seen;
