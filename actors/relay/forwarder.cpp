@@ -2,9 +2,11 @@
 
 #include "actors/relay/relay_path.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "messages/read_only_txn.hpp"
 #include "messages/rpc_table.hpp"
 
 #include <algorithm>
+#include <climits>
 #include <utility>
 
 namespace troupe::relays {
@@ -24,42 +26,31 @@ constexpr std::size_t small_backlog_bytes = 4096;
 /// About what gRPC buffers for a stream whose client does not read.
 constexpr std::size_t transfer_buffer_bytes = std::size_t{4} << 20;
 
-struct request_traits {
-  bool writes = false;
-  /// The response can hold many keys.
-  bool lists = false;
-};
-
-void add_traits(const pb::RangeRequest& request, request_traits& to) {
-  to.lists |= !request.range_end().empty() && !request.count_only() && request.limit() != 1;
+/// Returns whether the response can hold many keys.
+bool lists_keys(const pb::RangeRequest& request) {
+  return !request.range_end().empty() && !request.count_only() && request.limit() != 1;
 }
 
-void add_traits(const pb::DeleteRangeRequest& request, request_traits& to) {
-  to.writes = true;
-  to.lists |= !request.range_end().empty() && request.prev_kv();
+bool lists_keys(const pb::DeleteRangeRequest& request) {
+  return !request.range_end().empty() && request.prev_kv();
 }
 
 // The parser limits the depth.
-void add_traits(const pb::TxnRequest& request, request_traits& to) {
+bool lists_keys(const pb::TxnRequest& request) {
   for (const auto* branch : {&request.success(), &request.failure()})
-    for (const auto& operation : *branch)
-      if (operation.has_request_range())
-        add_traits(operation.request_range(), to);
-      else if (operation.has_request_delete_range())
-        add_traits(operation.request_delete_range(), to);
-      else if (operation.has_request_txn())
-        add_traits(operation.request_txn(), to);
-      else
-        to.writes = true;
+    for (const auto& op : *branch)
+      if (lists_keys(op.request_range()) || lists_keys(op.request_delete_range())
+          || (op.has_request_txn() && lists_keys(op.request_txn())))
+        return true;
+  return false;
 }
 
 /// The upstream reports a request that cannot be parsed.
 template <class Request>
-request_traits traits_of(const blob& body) {
+bool lists_keys(const blob& body) {
   Request request;
-  request_traits result{.writes = !connection::parse(body, request)};
-  add_traits(request, result);
-  return result;
+  connection::parse(body, request);
+  return lists_keys(request);
 }
 
 bool is_long_lived(rpc_method method) {
@@ -168,7 +159,8 @@ void forwarder::admit(const call_event& event) {
 
 void forwarder::classify(open_call& call) {
   const auto method = call.start.method;
-  request_traits traits{.writes = !never_writes(method)};
+  const auto& body = call.start.body;
+  bool lists = false;
   switch (rule_of(method).window) {
   case rpc_window::no_window:
     return;
@@ -176,19 +168,22 @@ void forwarder::classify(open_call& call) {
     call.window = &transfers_;
     return;
   case rpc_window::lists:
-    traits.lists = true;
+    lists = true;
     break;
   case rpc_window::points:
-    if (method == rpc_method::kv_range)
-      traits = traits_of<pb::RangeRequest>(call.start.body);
-    else if (method == rpc_method::kv_delete_range)
-      traits = traits_of<pb::DeleteRangeRequest>(call.start.body);
-    else if (method == rpc_method::kv_txn)
-      traits = traits_of<pb::TxnRequest>(call.start.body);
     break;
   }
-  call.window = traits.lists ? &lists_ : &points_;
-  call.is_read = !traits.writes;
+  call.is_read = never_writes(method);
+  if (method == rpc_method::kv_range) {
+    lists = lists_keys<pb::RangeRequest>(body);
+  } else if (method == rpc_method::kv_delete_range) {
+    lists = lists_keys<pb::DeleteRangeRequest>(body);
+  } else if (method == rpc_method::kv_txn) {
+    pb::TxnRequest txn;
+    call.is_read = connection::parse(body, txn) && is_read_only_txn(txn, INT_MAX);
+    lists = lists_keys(txn);
+  }
+  call.window = lists ? &lists_ : &points_;
 }
 
 void forwarder::run_waiting(call_window& window) {

@@ -1,5 +1,6 @@
 #include "storage/requests/kv_checks.hpp"
 
+#include "messages/read_only_txn.hpp"
 #include "messages/version.hpp"
 #include "storage/requests/key_cover.hpp"
 
@@ -128,10 +129,6 @@ errc collect(const op_list& ops, written_keys& written) {
   return errc::none;
 }
 
-bool only_ranges(const op_list& ops) {
-  return std::all_of(ops.begin(), ops.end(), [](const auto& op) { return op.has_request_range(); });
-}
-
 bool only_serializable(const op_list& ops) {
   return std::all_of(ops.begin(), ops.end(), [](const auto& op) {
     return op.has_request_range() && op.request_range().serializable();
@@ -249,7 +246,7 @@ bool can_put(const TxnRequest& request) {
 }
 
 bool is_read_only(const TxnRequest& request) {
-  return only_ranges(request.success()) && only_ranges(request.failure());
+  return is_read_only_txn(request, 0);
 }
 
 bool is_serializable(const TxnRequest& request) {

@@ -3,6 +3,7 @@
 #include "actors/client/dial/token_errors.hpp"
 #include "actors/client/transport/call_of.hpp"
 #include "messages/proto/keys.pb.h"
+#include "messages/read_only_txn.hpp"
 #include "messages/rpc_table.hpp"
 
 #include <algorithm>
@@ -71,15 +72,6 @@ bool all_operations(std::string_view txn, Predicate accept) {
   });
 }
 
-/// A transaction that is nested deeper than `max_depth` counts as a write.
-bool is_read_only_txn(std::string_view txn, int max_depth) {
-  return max_depth > 0 && all_operations(txn, [&](const wire_field& op) {
-           return op.number == pb::RequestOp::kRequestRangeFieldNumber
-                  || (op.number == pb::RequestOp::kRequestTxnFieldNumber
-                      && is_read_only_txn(op.bytes, max_depth - 1));
-         });
-}
-
 /// Some errors that look like refusals are missing. etcd applies the write that exceeds its quota
 /// and then returns `no_space`. It may forward a promotion twice, and return `member_not_learner`
 /// for the second. `leader_changed` and `stopped` can end a request that is in progress.
@@ -142,7 +134,12 @@ constexpr auto refusals = std::to_array<errc>({
 } // namespace
 
 bool is_read_only(rpc_method method, std::string_view request) {
-  return method == rpc_method::kv_txn ? is_read_only_txn(request, 16) : never_writes(method);
+  if (method != rpc_method::kv_txn)
+    return never_writes(method);
+  constexpr int max_nesting = 15;
+  pb::TxnRequest txn;
+  return txn.ParseFromArray(request.data(), static_cast<int>(request.size()))
+         && is_read_only_txn(txn, max_nesting);
 }
 
 bool needs_leader(rpc_method method, std::string_view request) {
