@@ -5,6 +5,7 @@
 #include "messages/feature_commands.hpp"
 #include "messages/proto/rpc.pb.h"
 #include "messages/raft.hpp"
+#include "messages/wire_reader.hpp"
 #include "storage/auth/auth_commands.hpp"
 
 #include <cstdint>
@@ -26,19 +27,21 @@ std::size_t cost_of_operations(std::string_view txn, int depth = 0) {
   // Protobuf's parser refuses deeper requests.
   constexpr int max_depth = 100;
   std::size_t cost = 0;
-  while (auto field = take_bytes_field(txn)) {
-    if (field->number == TxnRequest::kCompareFieldNumber) {
-      cost += cost_of_scan(field->bytes, etcdserverpb::Compare::kRangeEndFieldNumber);
+  for (etcd::wire_reader in{txn}; in.next();) {
+    if (!in.is_length_delimited())
+      continue;
+    if (in.field() == TxnRequest::kCompareFieldNumber) {
+      cost += cost_of_scan(in.bytes(), etcdserverpb::Compare::kRangeEndFieldNumber);
       continue;
     }
     cost += operation_cost;
-    const auto op = take_bytes_field(field->bytes).value_or(bytes_field{});
-    if (op.number == RequestOp::kRequestRangeFieldNumber)
-      cost += cost_of_scan(op.bytes, etcdserverpb::RangeRequest::kRangeEndFieldNumber);
-    else if (op.number == RequestOp::kRequestDeleteRangeFieldNumber)
-      cost += cost_of_scan(op.bytes, etcdserverpb::DeleteRangeRequest::kRangeEndFieldNumber);
-    else if (op.number == RequestOp::kRequestTxnFieldNumber && depth < max_depth)
-      cost += cost_of_operations(op.bytes, depth + 1);
+    for (etcd::wire_reader op{in.bytes()}; op.next();)
+      if (op.field() == RequestOp::kRequestRangeFieldNumber)
+        cost += cost_of_scan(op.bytes(), etcdserverpb::RangeRequest::kRangeEndFieldNumber);
+      else if (op.field() == RequestOp::kRequestDeleteRangeFieldNumber)
+        cost += cost_of_scan(op.bytes(), etcdserverpb::DeleteRangeRequest::kRangeEndFieldNumber);
+      else if (op.field() == RequestOp::kRequestTxnFieldNumber && depth < max_depth)
+        cost += cost_of_operations(op.bytes(), depth + 1);
   }
   return cost;
 }

@@ -5,71 +5,45 @@
 #include "messages/proto/keys.pb.h"
 #include "messages/read_only_txn.hpp"
 #include "messages/rpc_table.hpp"
+#include "messages/wire_reader.hpp"
 
 #include <algorithm>
 #include <array>
-#include <google/protobuf/io/coded_stream.h>
-#include <google/protobuf/wire_format_lite.h>
+#include <cstdint>
 
 namespace troupe::clients {
 
 namespace {
 
-struct wire_field {
-  int number = 0;
-  std::uint64_t varint = 0;
-  std::string_view bytes;
-};
-
-/// Returns whether `message` is well-formed and `accept` holds for each of its fields. This is
-/// cheaper than parsing, which would copy the keys and values.
-template <class Predicate>
-bool all_fields(std::string_view message, Predicate accept) {
-  using wire = google::protobuf::internal::WireFormatLite;
-  const auto size = static_cast<int>(message.size());
-  google::protobuf::io::CodedInputStream in{reinterpret_cast<const std::uint8_t*>(message.data()),
-                                            size};
-  while (in.CurrentPosition() < size) {
-    const auto tag = in.ReadTag();
-    wire_field field{.number = wire::GetTagFieldNumber(tag)};
-    bool valid = false;
-    if (wire::GetTagWireType(tag) == wire::WIRETYPE_VARINT) {
-      valid = in.ReadVarint64(&field.varint);
-    } else if (int length = 0; wire::GetTagWireType(tag) == wire::WIRETYPE_LENGTH_DELIMITED) {
-      valid = in.ReadVarintSizeAsInt(&length) && in.Skip(length);
-      if (valid)
-        field.bytes = message.substr(in.CurrentPosition() - length, length);
-    } else {
-      valid = wire::SkipField(&in, tag);
-    }
-    if (!valid || field.number == 0 || !accept(field))
-      return false;
-  }
-  return true;
-}
-
-bool has_flag(std::string_view message, int number) {
+/// Reads the wire format, because parsing would copy the keys and values.
+bool has_flag(std::string_view message, std::uint64_t number) {
   bool set = false;
-  const bool valid = all_fields(message, [&](const wire_field& field) {
-    if (field.number == number)
-      set = field.varint != 0;
-    return true;
-  });
-  return valid && set;
+  etcd::wire_reader in{message};
+  while (in.next())
+    if (in.field() == number)
+      set = in.number() != 0;
+  return set && !in.failed();
 }
 
 bool is_serializable_range(std::string_view range) {
   return has_flag(range, pb::RangeRequest::kSerializableFieldNumber);
 }
 
-/// Returns whether `accept` holds for each operation in both branches of a transaction.
-template <class Predicate>
-bool all_operations(std::string_view txn, Predicate accept) {
-  return all_fields(txn, [&](const wire_field& field) {
-    const bool is_operation = field.number == pb::TxnRequest::kSuccessFieldNumber
-                              || field.number == pb::TxnRequest::kFailureFieldNumber;
-    return !is_operation || all_fields(field.bytes, accept);
-  });
+bool has_only_serializable_ranges(std::string_view txn) {
+  etcd::wire_reader in{txn};
+  while (in.next()) {
+    if (in.field() != pb::TxnRequest::kSuccessFieldNumber
+        && in.field() != pb::TxnRequest::kFailureFieldNumber)
+      continue;
+    etcd::wire_reader op{in.bytes()};
+    while (op.next())
+      if (op.field() != pb::RequestOp::kRequestRangeFieldNumber
+          || !is_serializable_range(op.bytes()))
+        return false;
+    if (op.failed())
+      return false;
+  }
+  return !in.failed();
 }
 
 /// Some errors that look like refusals are missing. etcd applies the write that exceeds its quota
@@ -149,10 +123,7 @@ bool needs_leader(rpc_method method, std::string_view request) {
   case rpc_method::keys_list:
     return !has_flag(request, troupepb::ListRequest::kSerializableFieldNumber);
   case rpc_method::kv_txn:
-    return !all_operations(request, [](const wire_field& op) {
-      return op.number == pb::RequestOp::kRequestRangeFieldNumber
-             && is_serializable_range(op.bytes);
-    });
+    return !has_only_serializable_ranges(request);
   case rpc_method::cluster_member_list:
     return has_flag(request, pb::MemberListRequest::kLinearizableFieldNumber);
   default:

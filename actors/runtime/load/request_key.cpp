@@ -1,7 +1,7 @@
 #include "actors/runtime/load/request_key.hpp"
 
 #include "messages/rpc_table.hpp"
-#include "messages/varint.hpp"
+#include "messages/wire_reader.hpp"
 
 #include <cstddef>
 #include <initializer_list>
@@ -31,28 +31,12 @@ std::string_view through_slash(std::string_view key, std::size_t from) {
 
 } // namespace
 
-std::optional<bytes_field> take_bytes_field(std::string_view& message) {
-  constexpr std::uint64_t length_delimited = 2;
-  constexpr int max_varints = 16;
-  std::uint64_t tag = 0;
-  std::uint64_t size = 0;
-  for (int i = 0; i < max_varints && take_varint(message, tag) && take_varint(message, size); ++i) {
-    if (tag % 8 == 0)
-      continue;
-    if (tag % 8 != length_delimited || size > message.size())
-      break;
-    const bytes_field field{tag / 8, message.substr(0, size)};
-    message.remove_prefix(size);
-    return field;
-  }
-  return std::nullopt;
-}
-
 std::string_view first_bytes_field(std::string_view message, std::uint64_t number) {
   constexpr int max_fields = 512;
-  for (int i = 0; i < max_fields; ++i)
-    if (const auto field = take_bytes_field(message); !field || field->number == number)
-      return field ? field->bytes : std::string_view{};
+  etcd::wire_reader in{message};
+  for (int i = 0; i < max_fields && in.next(); ++i)
+    if (in.field() == number && in.is_length_delimited())
+      return in.bytes();
   return {};
 }
 

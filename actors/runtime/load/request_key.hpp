@@ -3,19 +3,9 @@
 #include "messages/rpc_method.hpp"
 
 #include <cstdint>
-#include <optional>
 #include <string_view>
 
 namespace troupe {
-
-struct bytes_field {
-  std::uint64_t number = 0;
-  std::string_view bytes;
-};
-
-/// Removes the next length-delimited field from `message`, and the varint fields before it. Empty
-/// at the end, and at a malformed field or one of another type.
-std::optional<bytes_field> take_bytes_field(std::string_view& message);
 
 /// Returns the first length-delimited field with this number among the leading fields of `message`.
 std::string_view first_bytes_field(std::string_view message, std::uint64_t number);
