@@ -240,7 +240,7 @@ struct node_config {
   unsigned snapshot_steps_per_tick = 10;
 
   /// The store's caches and write buffers, and the output not yet sent to clients, are shares of
-  /// this.
+  /// this, or of 16 MiB if it is less. It also sets the limit on requests in memory.
   std::uint64_t memory_budget_bytes = std::uint64_t{512} << 20;
 
   thread_config threads;

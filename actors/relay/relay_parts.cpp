@@ -1,5 +1,6 @@
 #include "actors/relay/relay_parts.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/node/wiring/core_settings.hpp"
 #include "actors/relay/feed/prefix_set.hpp"
@@ -57,8 +58,9 @@ relay_parts::relay_parts(relay_config config, std::shared_ptr<clients::event_loo
                          std::shared_ptr<watch::subscriber_set> subscribers)
     : config_(std::move(config)), loop_(std::move(loop)), id_(make_relay_id(draw_seed())),
       port_config_(port_config_of(config_)), time_(std::make_shared<monotonic_clock>()),
-      output_(std::make_shared<output_budget>(output_bytes_of(config_))), metrics_(make_metrics()),
-      system_config_(make_system_config(config_.client_io_threads)),
+      output_(std::make_shared<output_budget>(
+        memory_plan::unsent_output.of_relay(config_.memory_budget_bytes))),
+      metrics_(make_metrics()), system_config_(make_system_config(config_.client_io_threads)),
       system_(std::make_unique<caf::actor_system>(*system_config_)),
       subscribers_(std::move(subscribers)) {}
 
@@ -104,7 +106,7 @@ relay_config relay_parts::start() {
                .supervisor = supervisor_,
                .output = output_,
                .introduce = [this](const auto& edge) { introduce(edge); },
-               .max_request_bytes_held = request_bytes_of(config_),
+               .request_bytes = memory_plan::requests.of_relay(config_.memory_budget_bytes),
                .v2_refusal =
                  "a relay does not serve the v2 API; connect to a member that runs with "
                  "--enable-v2"},
@@ -221,7 +223,8 @@ void relay_parts::spawn_keep_alives() {
     };
   keep_alives_ =
     system_->spawn(keep_alive_behavior,
-                   keep_alive_host{keep_alive_bytes_of(config_), time_, keep_alive_counters_, run});
+                   keep_alive_host{memory_plan::keep_alives.of_relay(config_.memory_budget_bytes),
+                                   time_, keep_alive_counters_, run});
 }
 
 void relay_parts::spawn_actors() {

@@ -1,5 +1,6 @@
 #include "actors/relay/relay_settings.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/client/transport/grpc_channel.hpp"
 #include "actors/net/port/host_and_port.hpp"
 #include "actors/node/config/config_check.hpp"
@@ -11,10 +12,6 @@
 namespace troupe::relays {
 
 namespace {
-
-std::size_t sixteenth_of(const relay_config& config) {
-  return config.memory_budget_bytes / 16;
-}
 
 dial::tls_flags tls_flags_of(const upstream_tls_config& tls) {
   return {.ca = tls.ca,
@@ -77,39 +74,29 @@ node_config port_config_of(const relay_config& config) {
 }
 
 feed_config feed_config_of(const relay_config& config) {
+  const auto budget = config.memory_budget_bytes;
   return {.prefixes = config.prefixes,
-          .ring_bytes = 2 * sixteenth_of(config),
+          .ring_bytes = memory_plan::event_ring.of_relay(budget),
           .max_catch_ups = config.max_catch_ups,
-          .catch_up_bytes = sixteenth_of(config) / config.max_catch_ups,
-          .catch_up_response_bytes = 2 * sixteenth_of(config),
-          .backlog_bytes = sixteenth_of(config) / 2};
+          .catch_up_bytes = memory_plan::history.of_relay(budget) / config.max_catch_ups,
+          .catch_up_response_bytes = memory_plan::catch_up_responses.of_relay(budget),
+          .backlog_bytes = memory_plan::pending_events.of_relay(budget)};
 }
 
 cache_config cache_config_of(const relay_config& config) {
+  const auto budget = config.memory_budget_bytes;
   return {.prefixes = config.prefixes,
-          .max_bytes = 2 * sixteenth_of(config),
-          .max_waiting_bytes = sixteenth_of(config) / 2,
-          .max_backlog_bytes = sixteenth_of(config) / 2,
-          .max_response_bytes = output_bytes_of(config)};
+          .max_bytes = memory_plan::range_cache.of_relay(budget),
+          .max_waiting_bytes = memory_plan::waiting_cache_reads.of_relay(budget),
+          .max_backlog_bytes = memory_plan::cache_backlog.of_relay(budget),
+          .max_response_bytes = memory_plan::unsent_output.of_relay(budget)};
 }
 
 forwarder_config forwarder_config_of(const relay_config& config) {
-  return {.max_held_bytes = 2 * sixteenth_of(config),
-          .max_response_bytes = sixteenth_of(config),
+  const auto budget = config.memory_budget_bytes;
+  return {.max_held_bytes = memory_plan::forwarded_calls.of_relay(budget),
+          .max_response_bytes = memory_plan::forwarded_responses.of_relay(budget),
           .advertise_client_urls = config.advertise_client_urls};
-}
-
-std::size_t keep_alive_bytes_of(const relay_config& config) {
-  return sixteenth_of(config);
-}
-
-std::size_t output_bytes_of(const relay_config& config) {
-  return 3 * sixteenth_of(config);
-}
-
-std::size_t request_bytes_of(const relay_config& config) {
-  return std::max(2 * sixteenth_of(config) / std::max(config.client_io_threads, 1U),
-                  2 * max_message_bytes_of(config));
 }
 
 std::size_t max_message_bytes_of(const relay_config& config) {

@@ -1,8 +1,8 @@
 #include "apps/troupe/checks.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/net/port/host_and_port.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "apps/troupe/memory_budget.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
@@ -246,7 +246,7 @@ void check_values(const settings& given, problem_list& problems) {
   range("client-io-threads", 1, 64);
   range("max-remote-subscriptions", 1, most);
   problems.check({"memory-budget-bytes"}, [&] {
-    if (given.bytes("memory-budget-bytes") < min_memory_budget_bytes)
+    if (given.bytes("memory-budget-bytes") < memory_plan::min_member_budget)
       refuse("--memory-budget-bytes must be at least 64M (set to "
              + given.text("memory-budget-bytes") + ")");
   });

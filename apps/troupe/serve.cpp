@@ -1,5 +1,6 @@
 #include "apps/troupe/serve.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/client/dial/address.hpp"
 #include "actors/net/port/host_and_port.hpp"
 #include "actors/node/config/console_listeners.hpp"
@@ -14,7 +15,6 @@
 #include "apps/console/embedded_files.hpp"
 #include "apps/troupe/allocator.hpp"
 #include "apps/troupe/discovery.hpp"
-#include "apps/troupe/memory_budget.hpp"
 #include "apps/troupe/srv_discovery.hpp"
 #include "apps/troupe/thread_limit.hpp"
 #include "apps/troupe/version.hpp"
@@ -44,10 +44,6 @@ constexpr std::chrono::seconds drain_time{5};
 /// etcd serves nobody before there is a leader that has heard of this member; here, what needs none
 /// is served after this.
 constexpr std::chrono::seconds readiness_patience{7};
-
-/// The memory budget that each client I/O thread needs, unless --client-io-threads is set.
-constexpr std::uint64_t member_budget_per_io_thread = std::uint64_t{256} << 20;
-constexpr std::uint64_t relay_budget_per_io_thread = std::uint64_t{128} << 20;
 
 sigset_t end_signals() {
   sigset_t result;
@@ -153,12 +149,13 @@ std::uint64_t choose_memory_budget(const options::server_options& wanted) {
   const auto limit = cgroup::memory_limit();
   if (!limit)
     return configured;
-  const auto budget =
-    wanted.memory_budget_is_set ? configured : options::budget_within(*limit, configured);
+  const auto budget = wanted.memory_budget_is_set
+                        ? configured
+                        : memory_plan::member_budget_within(*limit, configured);
   if (budget != configured)
     log::info("lowered the default memory budget to fit the cgroup memory limit",
               {{"memory-budget-bytes", budget}, {"cgroup-memory-limit-bytes", *limit}});
-  if (budget > *limit / options::memory_per_budget)
+  if (budget > *limit / memory_plan::member_memory_per_budget)
     log::warn("the cgroup memory limit is less than four times the memory budget; the process may "
               "run out of memory under load",
               {{"memory-budget-bytes", budget}, {"cgroup-memory-limit-bytes", *limit}});
@@ -172,8 +169,8 @@ thread_config choose_threads(const options::server_options& wanted, std::uint64_
   threads.point_readers = defaults.point_readers;
   threads.password_workers = defaults.password_workers;
   if (!wanted.client_io_threads_is_set)
-    threads.edge_systems =
-      io_threads_within(budget, member_budget_per_io_thread, defaults.client_io_threads);
+    threads.edge_systems = io_threads_within(budget, memory_plan::member_budget_per_io_thread,
+                                             defaults.client_io_threads);
   return threads;
 }
 
@@ -361,7 +358,7 @@ int serve(const options::relay_options& wanted) {
   config.memory_budget_bytes = choose_memory_budget(wanted);
   if (!wanted.client_io_threads_is_set)
     config.client_io_threads =
-      io_threads_within(config.memory_budget_bytes, relay_budget_per_io_thread,
+      io_threads_within(config.memory_budget_bytes, memory_plan::relay_budget_per_io_thread,
                         thread_defaults_for(available_cpus()).client_io_threads);
   config.on_fatal = end_now;
   log::info("starting a Troupe relay", {{"troupe-version", troupe_version()},

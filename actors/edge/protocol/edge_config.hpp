@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/admission/output_budget.hpp"
 #include "actors/edge/protocol/connection_limits.hpp"
 #include "actors/edge/protocol/http_rules.hpp"
@@ -35,7 +36,7 @@ struct edge_config {
   bool closes_idle_connections = false;
   /// Bytes of unfinished requests and open streams over all connections, and as many of requests
   /// that are being executed; see `edge_shared`.
-  std::size_t max_request_bytes_held = 268'435'456;
+  std::size_t max_request_bytes_held = memory_plan::max_request_bytes_per_thread;
   /// Limits unsent responses; shared by all edges and watches of the node.
   std::shared_ptr<output_budget> output = std::make_shared<output_budget>();
   /// Descriptors of the process that clients may not use, more than the files of the storage

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/admission/byte_share.hpp"
+#include "actors/admission/memory_plan.hpp"
 #include "actors/admission/output_budget.hpp"
 #include "actors/admission/request_account.hpp"
 #include "actors/edge/protocol/client_log.hpp"
@@ -36,7 +37,7 @@ struct edge_shared {
   /// Parts of requests that are not complete, and open streams. Beyond it a connection that holds
   /// more than its fair share of them loses the request with which it grows: "too many requests".
   std::size_t requests = 0;
-  std::size_t max_requests = 268'435'456;
+  std::size_t max_requests = memory_plan::max_request_bytes_per_thread;
   /// Dispatched requests that are still in memory; beyond `max_requests`, likewise.
   request_account::total_ptr under_way = std::make_shared<std::atomic<std::size_t>>();
   /// Unsent responses of the whole node. Never null.

@@ -1,5 +1,6 @@
 #include "actors/node/data/opened_data.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/node/data/bootstrap_id_file.hpp"
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/identity.hpp"
@@ -30,11 +31,6 @@
 namespace troupe {
 
 namespace {
-
-/// Shares of the memory budget; the rest is for unsent output and watch events.
-constexpr std::uint64_t engine_share = 2;
-/// The head cache and the range cache each take so many 32nds.
-constexpr std::uint64_t key_cache_32nds = 3;
 
 std::vector<founding_member> founders(const node_config& config) {
   if (!config.initial_cluster.empty())
@@ -144,10 +140,11 @@ void read_entries(opened_data& data) {
 void open_state(opened_data& data, std::unique_ptr<storage::engine> engine,
                 const node_config& config) {
   data.engine = std::move(engine);
-  const auto cache_bytes = config.memory_budget_bytes / 32 * key_cache_32nds;
+  const auto budget = config.memory_budget_bytes;
   data.store = std::make_unique<mvcc::store>(
     *data.engine,
-    mvcc::store_options{.head_cache_bytes = cache_bytes, .range_cache_bytes = cache_bytes});
+    mvcc::store_options{.head_cache_bytes = memory_plan::head_cache.of_member(budget),
+                        .range_cache_bytes = memory_plan::range_cache.of_member(budget)});
 }
 
 /// In place of the state that is not to be used.
@@ -338,7 +335,7 @@ storage::recovered_log recover_log(storage::file_system& files, const std::strin
 
 engine_opener rocksdb_opener(const node_config& config) {
   storage::rocksdb_options preset;
-  preset.memory_bytes = config.memory_budget_bytes / engine_share;
+  preset.memory_bytes = memory_plan::engine.of_member(config.memory_budget_bytes);
   preset.skiplist_memtable = config.skiplist_memtable;
   preset.background_jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);
   return [preset](const std::string& directory, storage::engine_listener listener) {

@@ -1,5 +1,6 @@
 #include "actors/node/wiring/client_port.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/api/gateway/routes.hpp"
 #include "actors/diagnostics/metrics/family_writer.hpp"
 #include "actors/diagnostics/metrics/node_metrics.hpp"
@@ -170,8 +171,8 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
   const auto begin = [&](edge_config settings, std::vector<listener>&& listeners) {
     settings.output = actors.output;
     settings.certificates = certificates_;
-    settings.max_request_bytes_held =
-      actors.max_request_bytes_held.value_or(settings.max_request_bytes_held);
+    settings.max_request_bytes_held = memory_plan::request_bytes_per_thread(
+      actors.request_bytes, config.threads.edge_systems, settings.limits.max_message_bytes);
     auto begun = std::make_unique<edge_system>(config.threads.inline_actors);
     auto counters = std::make_shared<edge_counters>();
     const bool serves_api = settings.http.takes_calls;

@@ -15,7 +15,6 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -41,8 +40,8 @@ struct client_port_backend {
   std::function<void(const service::edge_joined&)> introduce;
   /// The port refuses gRPC connections.
   bool quarantined = false;
-  /// If set, replaces `edge_config::max_request_bytes_held`.
-  std::optional<std::size_t> max_request_bytes_held = {};
+  /// The share `memory_plan::requests`, for all I/O threads together.
+  std::size_t request_bytes = 0;
   /// Null: the v2 API is not served.
   v2_http::handler_actor v2 = {};
   /// Why it is not served, for the 404. It must need no escapes in JSON.

@@ -1,7 +1,7 @@
 #include "actors/node/wiring/core_actors.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/lease/load_leases.hpp"
-#include "actors/node/config/output_settings.hpp"
 #include "actors/node/data/bootstrap_id_file.hpp"
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/installation.hpp"
@@ -284,8 +284,8 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   auto& [time, metrics, join, seams, transfer, jwt] = around;
   core_actors core;
   launch_guard guard{core};
-  const output_shares shares{config};
-  core.output = std::make_shared<output_budget>(shares.unsent_bytes);
+  const auto budget = config.memory_budget_bytes;
+  core.output = std::make_shared<output_budget>(memory_plan::unsent_output.of_member(budget));
   metrics::meter meter{time, metrics->counters()};
   const auto& threads = config.threads;
   apply::store_keeper_host keeper{*data.store, *data.engine, time, {}};
@@ -338,7 +338,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
 
   const auto spawn_history = [&](auto behavior) -> watch::history_actor {
     auto history = std::make_shared<watch::history_core>(
-      *data.store, watch::history_limits{.cache_bytes = shares.history_cache_bytes});
+      *data.store, watch::history_limits{.cache_bytes = memory_plan::history.of_member(budget)});
     return threads.detach_history ? system.spawn<caf::detached>(behavior, history)
                                   : system.spawn(behavior, history);
   };
@@ -347,7 +347,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   core.hub_history = spawn_history(inlining_history_behavior);
   const auto hub = std::make_shared<watch::hub_host>(
     data.store->revision(), core.hub_history, meter,
-    watch::hub_limits{.waiting_bytes = shares.pending_event_bytes});
+    watch::hub_limits{.waiting_bytes = memory_plan::pending_events.of_member(budget)});
   core.hub = system.spawn(watch::hub_behavior, hub);
   core.watches = spawn_watches(system, config, data, meter, core, time);
 

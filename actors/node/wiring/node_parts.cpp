@@ -1,5 +1,6 @@
 #include "actors/node/wiring/node_parts.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/diagnostics/console/console_core.hpp"
 #include "actors/diagnostics/metrics/family_writer.hpp"
 #include "actors/diagnostics/metrics/peer_families.hpp"
@@ -252,6 +253,7 @@ void node::parts::start() {
                  .output = actors.output,
                  .introduce = [this](const auto& edge) { actors.introduce(edge); },
                  .quarantined = data.quarantine.has_value(),
+                 .request_bytes = memory_plan::requests.of_member(config.memory_budget_bytes),
                  .v2 = actors.v2,
                  .v2_refusal = "the v2 API is not enabled; start this member with --enable-v2"},
                 *metrics, time);

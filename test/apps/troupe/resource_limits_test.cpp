@@ -1,6 +1,6 @@
+#include "actors/admission/memory_plan.hpp"
 #include "actors/runtime/resources/cgroup.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
-#include "apps/troupe/memory_budget.hpp"
 
 #include <cstdlib>
 #include <fstream>
@@ -161,10 +161,22 @@ TEST(memory_budget, limits_the_default_io_threads) {
   EXPECT_EQ(io_threads_within(8192 * mib, 256 * mib, 4), 4U);
 }
 
+TEST(memory_budget, limits_requests_but_leaves_room_for_the_largest) {
+  const auto per_thread = [](std::uint64_t budget, unsigned threads, std::size_t message_bytes) {
+    return memory_plan::request_bytes_per_thread(memory_plan::requests.of_member(budget), threads,
+                                                 message_bytes);
+  };
+  EXPECT_EQ(per_thread(64 * mib, 1, 2 * mib), 32 * mib);
+  EXPECT_EQ(per_thread(512 * mib, 1, 2 * mib), 256 * mib);
+  EXPECT_EQ(per_thread(512 * mib, 2, 2 * mib), 128 * mib);
+  EXPECT_EQ(per_thread(8192 * mib, 4, 2 * mib), 256 * mib);
+  EXPECT_EQ(per_thread(64 * mib, 4, 100 * mib), 200 * mib);
+}
+
 TEST(memory_budget, is_a_quarter_of_the_limit_between_the_minimum_and_the_default) {
-  EXPECT_EQ(budget_within(8192 * mib, 512 * mib), 512 * mib);
-  EXPECT_EQ(budget_within(512 * mib, 512 * mib), 128 * mib);
-  EXPECT_EQ(budget_within(100 * mib, 512 * mib), 64 * mib);
+  EXPECT_EQ(memory_plan::member_budget_within(8192 * mib, 512 * mib), 512 * mib);
+  EXPECT_EQ(memory_plan::member_budget_within(512 * mib, 512 * mib), 128 * mib);
+  EXPECT_EQ(memory_plan::member_budget_within(100 * mib, 512 * mib), 64 * mib);
 }
 
 } // namespace
