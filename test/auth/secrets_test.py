@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 from auth_case import AuthCase, log_lines, main
-from auth_client import BAD_TOKEN, DENIED, LOGIN_FAILED, NO_USER, OK, jwt_flag, new_request, prefix
+from auth_client import BAD_TOKEN, DENIED, LOGIN_FAILED, NO_USER, jwt_flag, new_request, prefix
 from server_process import wait_until
 
 LOG_EVERYTHING = ["--log-level=debug", "--warning-apply-duration=1ns", "--warning-unary-request-duration=1ns",
@@ -45,16 +45,16 @@ class Secrets(AuthCase):
     def use_passwords(self, root, user):
         first, second = self.password(), self.password()
         root.call("Auth/UserAdd", name=user, password=first)
-        self.assertNotEqual(root.status("Auth/UserAdd", name=user, password=self.password()), OK)
-        self.assertNotEqual(root.status("Auth/UserAdd", name="long", password=self.password() * 4), OK)
+        self.assertIn("already exists", root.status("Auth/UserAdd", name=user, password=self.password()))
+        self.assertIn("exceeds 72 bytes", root.status("Auth/UserAdd", name="long", password=self.password() * 4))
         root.call("Auth/UserAdd", name=f"{user} robot", password=self.password(), options={"no_password": True})
         old = self.login(root, user, first)
         for method, name in ("Auth/UserAdd", "denied"), ("Auth/UserChangePassword", "root"):
             self.assertEqual(old.status(method, name=name, password=self.password()), DENIED)
         root.call("Auth/UserChangePassword", name=user, password=second)
-        self.assertNotEqual(root.status("Auth/UserChangePassword", name="unknown", password=self.password()), OK)
+        self.assertIn("not found", root.status("Auth/UserChangePassword", name="unknown", password=self.password()))
         for name, password in (user, first), ("unknown", self.password()), (f"{user} robot", self.password()):
-            self.assertNotEqual(root.status("Auth/Authenticate", name=name, password=password), OK)
+            self.assertIn("authentication failed", root.status("Auth/Authenticate", name=name, password=password))
         return old, self.login(root, user, second)
 
     def use_tokens(self, root, old, current):
@@ -70,13 +70,13 @@ class Secrets(AuthCase):
     def send_malformed(self, root):
         for method in "Auth/Authenticate", "Auth/UserAdd", "Auth/UserChangePassword":
             message = new_request(method, name="root", password=self.password()).SerializeToString()
-            self.assertNotEqual(root.send_bytes(method, message + b"\xff").status, OK)
+            self.assertIn("error unmarshalling", root.send_bytes(method, message + b"\xff").status)
             password = self.password()
             for rest in f'"{password}', f'"{password}" x}}', f'["{password}"]}}', f'"{password}\\q"}}', password:
                 body = '{"name":"root","password":' + rest
-                self.assertNotEqual(root.over_gateway().send_bytes(method, body.encode()).status, OK)
+                self.assertIn("INVALID_ARGUMENT", root.over_gateway().send_bytes(method, body.encode()).status)
         invalid_utf8 = b"\x0a\x04root\x12\x19" + self.password().encode() + b"\xff"
-        self.assertNotEqual(root.send_bytes("Auth/Authenticate", invalid_utf8).status, OK)
+        self.assertIn("error unmarshalling", root.send_bytes("Auth/Authenticate", invalid_utf8).status)
 
     def assert_no_secret(self, contents):
         needles = {form: secret for secret in self.secrets for form in encodings(secret)}
@@ -91,7 +91,7 @@ class Secrets(AuthCase):
         password = self.password()
         anonymous.call("Auth/UserAdd", name="root", password=password)
         anonymous.call("Auth/UserGrantRole", user="root", role="root")
-        self.assertNotEqual(anonymous.status("Auth/Authenticate", name="root", password=password), OK)
+        self.assertIn("not enabled", anonymous.status("Auth/Authenticate", name="root", password=password))
         anonymous.call("Auth/AuthEnable")
         for caller, user in (anonymous, "grpc-user"), (anonymous.over_gateway(), "gateway-user"):
             old, current = self.use_passwords(self.login(caller, "root", password), user)

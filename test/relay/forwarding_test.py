@@ -7,7 +7,7 @@ import unittest
 from relay_case import RelayCase
 
 # isort: split
-from auth_client import API, OK, new_request
+from auth_client import API, new_request
 from etcd_api import Client
 from raw_grpc import RawCall
 from server_process import wait_until
@@ -35,7 +35,7 @@ class Forwarding(RelayCase):
             ("Auth/Authenticate", {"name": "root"}),
         ]:
             expected = self.direct.status(method, **fields)
-            self.assertNotEqual(expected, OK)
+            self.assertRegex(expected, "etcdserver: |election: |RangeStream")
             self.assertEqual(self.relayed.status(method, **fields), expected)
         self.assertEqual(self.relayed.over_gateway().status("KV/Put"), self.direct.status("KV/Put"))
         self.assertEqual(self.subject.metric(r'grpc_server_handled_total(?={[^}]*"OutOfRange")'), 1)

@@ -10,7 +10,7 @@ import unittest
 from relay_case import TROUPE, RelayCase
 
 # isort: split
-from auth_client import API, BAD_TOKEN, CHEAP_HASHES, DENIED, NO_USER, OK, password_of, prefix
+from auth_client import API, BAD_TOKEN, CHEAP_HASHES, DENIED, NO_USER, password_of, prefix
 from etcd_api import Client
 from raw_grpc import RawCall, raise_descriptor_limit
 from server_process import ETCD, Server, founding
@@ -141,7 +141,7 @@ class Quick(Sharing):
         root = self.connect(self.member(*FAST)).enable_auth()
         response = root.call("Relay/KeepAlive", id=7, lease=1)
         self.assertEqual((response.id, response.message), (7, "etcdserver: user name is empty"))
-        self.assertNotEqual(root.send_bytes("Relay/KeepAlive", b"\xff").status, OK)
+        self.assertRegex(root.send_bytes("Relay/KeepAlive", b"\xff").status, "^INTERNAL grpc: ")
 
 
 class Long(Sharing):

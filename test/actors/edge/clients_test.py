@@ -8,6 +8,7 @@ import concurrent.futures
 import os
 import pathlib
 import resource
+import select
 import socket
 import struct
 import subprocess
@@ -243,13 +244,12 @@ class BadClients(WithServer):
     def test_one_byte_at_a_time_is_too_slow(self):
         with self.server.connect() as slow:
             begin = time.monotonic()
-            try:
-                for byte in b"GET /health HTTP/1.1\r\nHost: a-rather-long-name\r\n\r\n":
-                    slow.sendall(bytes([byte]))
-                    time.sleep(0.1)
-            except (BrokenPipeError, ConnectionResetError):
-                pass
-            self.assertIn(b" 408 ", slow.recv(1000) or b" 408 ")
+            slow.sendall(b"GET /health HTTP/1.1\r\n")
+            for byte in b"Host: a-name-that-takes-longer-than-the-timeout\r\n\r\n":
+                if select.select([slow], [], [], 0.1)[0]:
+                    break
+                slow.sendall(bytes([byte]))
+            self.assertIn(b" 408 ", slow.recv(1000))
             self.assertLess(time.monotonic() - begin, 4)
 
     def test_a_crowd_of_half_open_connections_does_not_block_others(self):

@@ -102,7 +102,7 @@ class Faults(Running):
         learner = self.joiner("m4", members)
         added = etcdctl([leader], "member", "add", "m4", "--learner", f"--peer-urls=http://{learner.peer_address}")
         promote = API.MemberPromoteRequest(ID=int(added.split()[1], 16))
-        self.assertFalse(self.call(leader, "Cluster/MemberPromote", promote).ok)
+        self.assertIn("in sync with leader", self.call(leader, "Cluster/MemberPromote", promote).text)
         self.start([learner])
         client, put = Client(learner.address), API.PutRequest(key=b"k").SerializeToString()
         self.addCleanup(client.close)

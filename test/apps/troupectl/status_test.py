@@ -13,7 +13,7 @@ from datetime import timedelta
 from command_case import ENVIRONMENT, TIMEOUT_SECONDS, CommandCase, main
 
 # isort: split
-from auth_client import CHEAP_HASHES, OK, Caller, password_of
+from auth_client import CHEAP_HASHES, NO_USER, OK, Caller, password_of
 from pki import Authority
 from relay_process import Relay
 from server_process import ETCD, Server, founding, wait_until
@@ -113,7 +113,7 @@ class Members(StatusCase):
         follower.kill()
         self.assertTrue(self.expect(leader, "no_quorum", "member_down", code=1)["restricted"])
         self.assertNotRegex(self.last.stdout, r"m1|m2|127\.0")
-        self.assertNotEqual(anonymous.status("Diagnostics/Load"), OK)
+        self.assertEqual(anonymous.status("Diagnostics/Load"), NO_USER)
 
 
 class Store(StatusCase):

@@ -82,7 +82,8 @@ class ServiceLog(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             grpc_put = pool.submit(self.client.call, "KV/Put", API.PutRequest(key=b"a").SerializeToString())
             http_put = pool.submit(urllib.request.urlopen, f"{leader.url}/v3/kv/put", b'{"key":"YQ=="}', 60)
-            self.assertFalse(self.client.call("KV/Range", API.RangeRequest(key=b"a").SerializeToString()).ok)
+            read = self.client.call("KV/Range", API.RangeRequest(key=b"a").SerializeToString())
+        self.assertEqual(read[:2], ("UNAVAILABLE", "etcdserver: request timed out"))
         self.assertEqual(grpc_put.result()[:2], ("DEADLINE_EXCEEDED", "context deadline exceeded"))
         with http_put.exception() as response:
             self.assertEqual((response.code, json.load(response)["code"]), (504, 4))
