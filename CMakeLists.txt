@@ -50,6 +50,7 @@ if(TROUPE_TESTS)
   enable_testing()
   include(GoogleTest)
   add_custom_target(unit_tests) # builds what the tests with the label `unit` need
+  add_custom_target(smoke_tests) # likewise for the label `smoke`
   add_custom_target(long_tests) # builds the benchmarks, and what else only long tests need
   add_subdirectory(test)
 endif()

@@ -10,12 +10,34 @@ endif()
 list(REMOVE_ITEM troupe_grpc++_CFLAGS_OTHER -DNOMINMAX)
 set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS ${troupe_grpc++_CFLAGS_OTHER})
 
+# The process tests that `test/run` runs without arguments: one for each feature. They may need only the packages of
+# packages.txt and the programs in their arguments, and neither root nor a download. None is SERIAL.
+set(TROUPE_SMOKE_TESTS
+  judge troupe_watch leases recipes gateway_live v2_http remote_subscription # the API
+  troupe_program troupe_maintenance crash fair_service # one member
+  troupe_cluster troupe_v3_discovery troupe_rejoin troupe_quarantine # clusters
+  troupe_tls_cluster auth_clients # security
+  relay_clients tcp_gateway
+  troupectl_snapshot backup_restore backup_s3_errors backup_encryption troupectl_undo # recovery
+  migration_command migration_live
+  troupectl_status troupectl_top troupectl_du troupectl_listing # diagnosis
+  help troupe_bench_with_troupe docs_sessions docs_library docs_lab)
+if(TROUPE_CONSOLE)
+  list(APPEND TROUPE_SMOKE_TESTS troupe_console_routes)
+endif()
+
 # Mirrors the source tree. Each folder registers its own tests; docs/testing.md explains the labels.
 foreach(folder support messages storage actors apps preload fuzz sim
     auth backup certificates judge v2 crash faults relay upgrade bench clients deploy migration monitoring docs package
     platforms)
   add_subdirectory(${folder})
 endforeach()
+
+get_property(registered GLOBAL PROPERTY TROUPE_REGISTERED_SMOKE_TESTS)
+list(REMOVE_ITEM TROUPE_SMOKE_TESTS ${registered})
+if(TROUPE_SMOKE_TESTS)
+  message(FATAL_ERROR "TROUPE_SMOKE_TESTS names tests that do not exist: ${TROUPE_SMOKE_TESTS}")
+endif()
 
 troupe_python_test(arrows SCRIPT arrows_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} LABELS unit)
 troupe_python_test(report_self_test SCRIPT support/report_test.py LABELS unit)

@@ -9,7 +9,7 @@ import chroot
 from build_tree import BuildTree
 
 SUITES = {
-    "debian13": "./test/run",
+    "debian13": "./test/run all",
     # CMake starts the test programs under the emulator. Without binfmt_misc, no test can start another arm64 program.
     "arm64": "deploy/setup --arm64 test/packages-unit.txt; cmake --preset arm64 -DTROUPE_TESTS=ON; "
              "cmake --build build/arm64 --target unit_tests; "

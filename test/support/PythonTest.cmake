@@ -6,12 +6,21 @@ set(TROUPE_PYTHON /usr/bin/python3)
 set(ETCD_PROGRAM ${CMAKE_CURRENT_LIST_DIR}/etcd)
 
 # troupe_python_test(NAME SCRIPT file.py [ARGUMENTS ...] [MEMBERS n] [options of troupe_test_properties])
-# The default label is `process`. MEMBERS: the server is a follower in a cluster of n (server_process.served_by).
+# The default label is `process`, or `smoke` for a test in TROUPE_SMOKE_TESTS.
+# MEMBERS: the server is a follower in a cluster of n (server_process.served_by).
 # A script that cannot run on this machine prints the reason as its last line and exits with 77.
 function(troupe_python_test name)
   cmake_parse_arguments(ARG "WAITS;SERIAL" "SCRIPT;MEMBERS;LABELS;TIMEOUT;COST" "ARGUMENTS" ${ARGN})
   add_test(NAME ${name} COMMAND ${TROUPE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGUMENTS})
-  troupe_test_properties(properties process ${ARGN})
+  set(label process)
+  if(name IN_LIST TROUPE_SMOKE_TESTS)
+    set(label smoke)
+    set_property(GLOBAL APPEND PROPERTY TROUPE_REGISTERED_SMOKE_TESTS ${name})
+    string(REGEX MATCHALL "TARGET_FILE:[^>]+" programs "${ARG_ARGUMENTS}")
+    list(TRANSFORM programs REPLACE "TARGET_FILE:" "")
+    add_dependencies(smoke_tests ${programs})
+  endif()
+  troupe_test_properties(properties ${label} ${ARGN})
   set_tests_properties(${name} PROPERTIES ${properties} SKIP_RETURN_CODE 77)
   if(ARG_MEMBERS)
     set_tests_properties(${name} PROPERTIES ENVIRONMENT MEMBERS=${ARG_MEMBERS})

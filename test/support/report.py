@@ -73,6 +73,14 @@ def results_of(test: ElementTree.Element) -> list[Result]:
     return [*cases, Result(name, "failed", f"{output}\n{reason}\nFailed after {float(test.attrib['time']):.0f} s.")]
 
 
+def results_in(path: str) -> list[Result]:
+    """Returns the results of one ctest run. A run that left no readable file is one failure."""
+    try:
+        return [result for test in ElementTree.parse(path).iter("testcase") for result in results_of(test)]
+    except (OSError, ElementTree.ParseError) as error:
+        return [Result(path, "failed", f"Cannot read ctest's results: {error}\nThe build or ctest did not finish.")]
+
+
 def excerpt(output: str, limit: int) -> list[str]:
     """Returns at most `limit` lines: the start of the first failure message and the end of the output."""
     lines = [line[:MAX_LINE_LENGTH] for line in output.splitlines() if not DECORATION.fullmatch(line)]
@@ -100,11 +108,7 @@ def failure_lines(failures: list[Result]) -> Iterator[str]:
 
 
 def main(paths: list[str]) -> int:
-    try:
-        tests = [test for path in paths for test in ElementTree.parse(path).iter("testcase")]
-    except (OSError, ElementTree.ParseError) as error:
-        sys.exit(f"cannot read ctest's results: {error}")
-    results = [result for test in tests for result in results_of(test)]
+    results = [result for path in paths for result in results_in(path)]
     if not results:
         sys.exit("no test ran")
     for result in results:

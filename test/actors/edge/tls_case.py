@@ -83,7 +83,7 @@ class TlsCase(unittest.TestCase):
 
     def run_program(self, name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
         if not shutil.which(name):
-            self.fail(f"{name} is not installed; see test/packages.txt")
+            self.fail(f"{name} is not installed; run deploy/setup test/packages.txt test/packages-all.txt")
         return subprocess.run([name, *arguments], capture_output=True, text=True, timeout=60, check=False,
                               stdin=subprocess.DEVNULL, cwd=self.server.directory)
 
