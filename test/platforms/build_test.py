@@ -35,15 +35,16 @@ def main(trees, name):
     else:
         troupe, troupectl = "./deploy/run", "build/release/apps/troupectl/troupectl"
         # apt needs this machine's network, where port 2379 may be taken.
-        tree.run("./deploy/run --version")
+        # The put below then waits for the troupectl that the second run builds beside the node.
+        tree.run(f"./deploy/run --version; rm -f {troupectl}")
 
     with chroot.Network() as network, subprocess.Popen(tree.command(f"exec {troupe}", network=network)) as server:
         def ctl(arguments):
-            return subprocess.run(tree.command(f"{troupectl} {arguments}", network=network), stdout=subprocess.PIPE,
-                                  text=True).stdout
+            script = f"{troupectl} {arguments} || sleep 2"
+            return subprocess.run(tree.command(script, network=network), stdout=subprocess.PIPE, text=True).stdout
 
         try:
-            wait_until(lambda: server.poll() is not None or ctl("put greeting hello") == "OK\n", "a put", 300)
+            wait_until(lambda: server.poll() is not None or ctl("put greeting hello") == "OK\n", "a put", 1800)
             assert ctl("get greeting") == "greeting\nhello\n"
             assert chroot.terminate(server) == 0
         finally:
