@@ -13,10 +13,11 @@ set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS 
 # The process tests that `test/run` runs without arguments: one for each feature. They may need only the packages of
 # packages.txt and the programs in their arguments, and neither root nor a download. None is SERIAL.
 set(TROUPE_SMOKE_TESTS
-  judge troupe_watch leases recipes gateway_live v2_http remote_subscription # the API
+  judge_recorded service_judge_recorded # KV and maintenance
+  troupe_watch leases recipes gateway_live v2_http remote_subscription # the other APIs
   troupe_program troupe_maintenance crash fair_service # one member
   troupe_cluster troupe_v3_discovery troupe_rejoin troupe_quarantine # clusters
-  troupe_tls_cluster auth_clients # security
+  troupe_tls_cluster auth_judge_recorded # security
   relay_clients tcp_gateway
   troupectl_snapshot backup_restore backup_s3_errors backup_encryption troupectl_undo # recovery
   migration_command migration_live

@@ -28,6 +28,13 @@ troupe_python_test(auth_judge_cluster SCRIPT auth_judge.py
 troupe_python_test(auth_judge_long SCRIPT auth_judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seed 1000 --seeds 300
   LABELS long TIMEOUT 1800)
 
+# The default seeds against the recorded responses of the etcd version that Troupe reports.
+set(recorded --right $<TARGET_FILE:troupe> --recorded)
+troupe_python_test(judge_recorded SCRIPT judge.py ARGUMENTS ${recorded} --seeds 15 --steps 400 COST 15)
+troupe_python_test(service_judge_recorded SCRIPT service_judge.py ARGUMENTS ${recorded} --seed 3 --seeds 3 --calls 150)
+troupe_python_test(auth_judge_recorded SCRIPT auth_judge.py ARGUMENTS ${recorded} --seeds 6)
+troupe_python_test(recording_self_test SCRIPT recording_test.py ARGUMENTS $<TARGET_FILE:troupe> LABELS release)
+
 foreach(judge judge service_judge auth_judge)
   troupe_python_test(${judge}_second_etcd SCRIPT second_etcd.py
     ARGUMENTS ${CMAKE_CURRENT_SOURCE_DIR}/${judge}.py --right $<TARGET_FILE:troupe> --seeds 5 LABELS release TIMEOUT 900)

@@ -6,6 +6,7 @@ Usage:
     auth_judge.py --right build/release/apps/troupe/troupe       # 20 seeds x 500 calls against etcd
     auth_judge.py --right ... --seed 17 --seeds 1                # replay
     auth_judge.py --right ... --nodes 3                          # a cluster, each seed through the next member
+    auth_judge.py --right ... --recorded --seeds 6               # against recorded responses: see recording.py
 
 Odd seeds use simple tokens and even seeds JWTs. auth_allowed.txt lists the accepted differences.
 Exit status: 0 equal, 1 differences, 2 a server failed.
@@ -23,12 +24,13 @@ from fnmatch import fnmatchcase
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
-from auth_calls import ANONYMOUS, FORGER, AuthCalls
-from auth_client import API, CHEAP_HASHES, OK, Caller, jwt_flag, new_request
+from auth_calls import ANONYMOUS, FORGER, AuthCalls, Call
+from auth_client import API, CHEAP_HASHES, OK, Caller, Reply, jwt_flag, new_request, new_response
 from compare import NOT_SENT, Comparison, Difference, read_rules, requests_in
 from google.protobuf import text_format
 from judge import FAST_START, memory_directory
 from nodes import Nodes
+from recording import HELP, NoRecording, Recording, tape_of
 from server_process import ETCD, ServerFailed
 
 RULES = read_rules(pathlib.Path(__file__).with_name("auth_allowed.txt"))
@@ -59,11 +61,20 @@ def properties(call):
 class Side:
     """One server, and the latest token that it issued to each user."""
 
-    def __init__(self, caller):
-        self._caller = caller
+    def __init__(self, caller, tape):
+        self._caller, self._tape = caller, tape
         self.tokens = {FORGER: "unknown.1"}
 
     def send(self, call):
+        def exchange():
+            status, response = self._send(call)
+            return status, None if response is None else response.SerializeToString()
+
+        request = new_request(call.method, **call.fields)
+        status, payload = self._tape.call((call.sender, call.method, request.SerializeToString()), exchange)
+        return Reply(status, None if payload is None else new_response(call.method).FromString(payload))
+
+    def _send(self, call):
         reply = self._caller.with_token(self.tokens.get(call.sender)).send(call.method, **call.fields)
         if reply.status != OK:
             return reply
@@ -83,9 +94,9 @@ class Side:
 class Seed:
     def __init__(self, seed, left, right, tally):
         self._seed, self._tally = seed, tally
-        version = left.call("Maintenance/Status").version
+        version = left.send(Call(ANONYMOUS, "Maintenance/Status", {})).response.version
         self._is_3_4 = version.startswith("3.4.")
-        self._sides = Side(left), Side(right)
+        self._sides = left, right
         self._rules = [rule for rule in RULES if version.startswith(("3.4.", "3.5.")) or rule.kind != "b"]
         self._comparison = Comparison(API, read_rules() + self._rules)
         self._comparison.in_lease_order = sorted
@@ -142,19 +153,20 @@ class Seed:
             print(f"  {each.where}: {each.left!r} against {each.right!r}", flush=True)
 
 
-def judge_seed(arguments, seed, tally):
+def judge_seed(arguments, seed, tally, recording):
     with tempfile.TemporaryDirectory(prefix="judge-", dir=arguments.directory) as directory:
         work = pathlib.Path(directory)
         flags = [CHEAP_HASHES, *([jwt_flag(work)] if seed % 2 == 0 else [])]
         nodes = arguments.nodes
         with (
-            Nodes(shlex.split(arguments.left), work / "left", 1, 0, flags + FAST_START) as left,
+            recording.server(seed, Nodes(shlex.split(arguments.left), work / "left", 1, 0, flags + FAST_START)) as left,
             Nodes(shlex.split(arguments.right), work / "right", nodes, seed % nodes,
                   flags + (FAST_START if nodes == 1 else [])) as right,
             Caller(left) as left_caller,
             Caller(right) as right_caller,
         ):
-            equal = Seed(seed, left_caller, right_caller, tally).run(arguments.steps)
+            sides = Side(left_caller, tape_of(left)), Side(right_caller, tape_of(right))
+            equal = Seed(seed, *sides, tally).run(arguments.steps)
             for side, server in ("left", left), ("right", right):
                 if not server.running:
                     raise ServerFailed(f"seed {seed}: {side} has ended\n{server.log_tail()}")
@@ -164,6 +176,7 @@ def judge_seed(arguments, seed, tally):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--left", default=shlex.quote(ETCD), help="the reference etcd (default: ETCD_BIN)")
+    parser.add_argument("--recorded", action="store_true", help=HELP)
     parser.add_argument("--right", required=True, help="the server under test")
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=20, help="the number of seeds")
@@ -174,7 +187,9 @@ def main():
     tally = collections.Counter()
     try:
         seeds = range(arguments.seed, arguments.seed + arguments.seeds)
-        differences = sum(not judge_seed(arguments, seed, tally) for seed in seeds)
+        recording = Recording("auth_judge", shlex.split(arguments.left)) if arguments.recorded else NoRecording()
+        differences = sum(not judge_seed(arguments, seed, tally, recording) for seed in seeds)
+        recording.save()
     except ServerFailed as failure:
         print(f"SERVER FAILED: {failure}")
         return 2

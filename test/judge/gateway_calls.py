@@ -69,7 +69,7 @@ class GatewayCalls:
         self._watches = watches
         self._form = JsonForm(random)
         self._comparison = GatewayComparison(pair.comparison)
-        self._gateways = [Gateway(server.address) for server in pair.servers]
+        self._gateways = [Gateway(server) for server in pair.servers]
 
     def close(self):
         for gateway in self._gateways:
@@ -288,7 +288,7 @@ class GatewayCalls:
         body = "".join(pieces)
         aliases = self._pair.aliases
         streams = [
-            HttpWatch(self._api, server.address, path, requests, body.encode(), text_from)
+            HttpWatch(self._api, server, path, requests, body.encode(), text_from)
             for server, text_from in zip(
                 self._pair.servers, (lambda text: text, aliases.text_from_right)
             )

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from google.protobuf import json_format
 
+from recording import tape_of
 from watch_stream import WatchInbox
 
 TIMEOUT_SECONDS = 20.0
@@ -29,11 +30,15 @@ class HttpAnswer(NamedTuple):
 class Gateway:
     """One connection, opened again where the server closes it."""
 
-    def __init__(self, address):
-        self._address = address
+    def __init__(self, server):
+        self._address = server.address
+        self._tape = tape_of(server)
         self._connection = None
 
-    def call(self, verb, path, headers, body):
+    def call(self, *request):
+        return HttpAnswer(*self._tape.call(request, lambda: tuple(self._call(*request))))
+
+    def _call(self, verb, path, headers, body):
         if self._connection is None:
             self._connection = http.client.HTTPConnection(self._address, timeout=TIMEOUT_SECONDS)
         try:
@@ -71,7 +76,7 @@ class HttpWatch:
     shape of GrpcWatch, but its control answers and events are JSON values.
     """
 
-    def __init__(self, api, address, path, requests, body, text_from):
+    def __init__(self, api, server, path, requests, body, text_from):
         """`text_from`: turns the ids of this server into left's."""
         self.inbox = WatchInbox()
         self.inbox.requested += requests
@@ -80,25 +85,39 @@ class HttpWatch:
         self.answer = None  # status and content type
         self._api = api
         self._text_from = text_from
+        self._tape = tape_of(server)
+        messages = self._tape.stream((path, body), lambda: self._start(server.address, path, body))
+        threading.Thread(target=self._read, args=[messages], daemon=True).start()
+
+    def _start(self, address, path, body):
         self._connection = http.client.HTTPConnection(address, timeout=3 * TIMEOUT_SECONDS)
         self._connection.connect()
         self._socket = self._connection.sock
         send(self._connection, "POST", path, [("Content-Type", "application/json")], body)
-        threading.Thread(target=self._read, daemon=True).start()
+        return self._messages()
 
-    def _read(self):
+    def _messages(self):
         try:
             response = self._connection.getresponse()
-            self.answer = f"{response.status} {response.getheader('Content-Type')}"
+            yield "head", f"{response.status} {response.getheader('Content-Type')}"
             while line := response.readline():
-                with self.changed:
-                    self._take(json.loads(self._text_from(line.decode())))
-                    self.changed.notify_all()
-            end = "end of body"
-        except json_format.ParseError as failure:
-            end = f"not a WatchResponse: {failure}"
+                yield "line", line
+            yield "end", "end of body"
         except (OSError, ValueError, AttributeError, http.client.HTTPException) as failure:
-            end = f"{type(failure).__name__}: {failure}"  # AttributeError: closed while reading
+            yield "end", f"{type(failure).__name__}: {failure}"  # AttributeError: closed while reading
+
+    def _read(self, messages):
+        try:
+            while (message := next(messages))[0] != "end":
+                with self.changed:
+                    if message[0] == "head":
+                        self.answer = message[1]
+                    else:
+                        self._take(json.loads(self._text_from(message[1].decode())))
+                    self.changed.notify_all()
+            end = message[1]
+        except (json_format.ParseError, ValueError, AttributeError) as failure:
+            end = f"not a WatchResponse: {failure}"
         with self.changed:
             self.end = end
             self.changed.notify_all()
@@ -114,6 +133,9 @@ class HttpWatch:
             return self.changed.wait_for(lambda: reached() or self.end, seconds) and reached()
 
     def close(self):
+        self._tape.call("close", self._close)
+
+    def _close(self):
         try:
             self._socket.shutdown(socket.SHUT_RDWR)
         except OSError:

@@ -7,6 +7,7 @@ Usage:
     judge.py --right ... --seed 17 --seeds 1 --steps 120   # replay up to step 120
     judge.py --left "etcd" --right "etcd --max-txn-ops 100"    # with arguments
     judge.py --right ... --nodes 3                    # a cluster, each seed through the next node
+    judge.py --right ... --recorded --seeds 15        # against recorded responses: see recording.py
 
 Every field, code, text and trailing metadata must be equal but for the rules in allowed.txt. A
 difference is printed with seed, step, request and both answers. After one the states may be
@@ -26,10 +27,11 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from compare import Comparison, is_read_only, read_rules
-from etcd_api import Client, EtcdApi
+from etcd_api import EtcdApi
 from generator import Generator
 from nodes import Nodes
-from server_process import ETCD, Server, ServerFailed
+from recording import HELP, NoRecording, Recording, TapedClient
+from server_process import ETCD, ServerFailed
 
 from google.protobuf import text_format
 
@@ -92,14 +94,14 @@ class Judge:
     """Compares two running servers."""
 
     def __init__(self, api, comparison, tally, left, right, alter=None):
-        """`left`, `right`: addresses. `alter(answer)`: changes right's answers, to test the judge
+        """`left`, `right`: servers. `alter(answer)`: changes right's answers, to test the judge
         itself.
         """
         self._api = api
         self._comparison = comparison
         self._tally = tally
-        self._left = Client(left)
-        self._right = Client(right)
+        self._left = TapedClient(left)
+        self._right = TapedClient(right)
         self._alter = alter or (lambda call, answer: answer)
         self._right_is_3_4 = self._version(self._right).startswith("3.4")
 
@@ -146,15 +148,16 @@ class Judge:
         return not found
 
 
-def judge_seed(api, comparison, tally, commands, seed, steps, directory, alter=None, nodes=1, relay=None):
+def judge_seed(api, comparison, tally, commands, seed, steps, directory, alter=None, nodes=1, relay=None,
+               recording=NoRecording()):
     """Runs one seed on two fresh servers; raises ServerFailed if one does not answer any more."""
     work = pathlib.Path(tempfile.mkdtemp(prefix="judge-", dir=directory))
     try:
         pace = FAST_START if nodes == 1 else ()  # nobody may change the leader on a busy machine
-        with Server(commands[0], work / "left", FAST_START) as left, Nodes(
+        with recording.server(seed, Nodes(commands[0], work / "left", 1, 0, FAST_START)) as left, Nodes(
             commands[1], work / "right", nodes, seed % nodes, pace, relay
         ) as right:
-            judge = Judge(api, comparison, tally, left.address, right.address, alter)
+            judge = Judge(api, comparison, tally, left, right, alter)
             judge.run(seed, steps)
             judge.close()
             for side, server in (("left", left), ("right", right)):
@@ -173,6 +176,7 @@ def parse_arguments():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--left", default=shlex.quote(ETCD), help="the reference etcd (default: ETCD_BIN)")
+    parser.add_argument("--recorded", action="store_true", help=HELP)
     parser.add_argument("--right", required=True, help="the server under test")
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=50, help="how many")
@@ -202,6 +206,7 @@ def main():
     commands = [shlex.split(arguments.left), shlex.split(arguments.right)]
     began = time.monotonic()
     try:
+        recording = Recording("judge", commands[0]) if arguments.recorded else NoRecording()
         for seed in range(arguments.seed, arguments.seed + arguments.seeds):
             judge_seed(
                 api,
@@ -213,7 +218,9 @@ def main():
                 arguments.directory,
                 nodes=arguments.nodes,
                 relay=arguments.relay,
+                recording=recording,
             )
+        recording.save()
     except ServerFailed as failure:
         print(f"SERVER FAILED: {failure}")
         return 2

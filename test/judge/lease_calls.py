@@ -232,14 +232,16 @@ def let_leases_expire(pair, random):
     if not all(pair.call(call)[1] for call in calls):
         return
     deadline = time.monotonic() + SETTLE_SECONDS
-    while any(_lives(api, client, lease) for client in pair.clients for lease in leases):
-        if time.monotonic() > deadline:
-            left, right = (
-                [lease for lease in leases if _lives(api, client, lease)] for client in pair.clients
-            )
-            pair.report(calls[0], left, right, [Difference("leases that do not end", left, right)])
-            return
-        time.sleep(0.1)
+    # One server after the other, so that the number of calls to a recorded etcd does not depend on the other side.
+    for waited in pair.clients:
+        while any(_lives(api, waited, lease) for lease in leases):
+            if time.monotonic() > deadline:
+                left, right = (
+                    [lease for lease in leases if _lives(api, client, lease)] for client in pair.clients
+                )
+                pair.report(calls[0], left, right, [Difference("leases that do not end", left, right)])
+                return
+            time.sleep(0.1)
     everything = api.RangeRequest(key=b"\0", range_end=b"\0")
     pair.call(Call("KV/Range", everything.SerializeToString(), everything))
 

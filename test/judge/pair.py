@@ -8,7 +8,7 @@ import time
 import grpc
 
 from compare import Difference
-from etcd_api import Client
+from recording import TapedClient, tape_of
 
 ID_FIELDS = ("ID", "lease")
 SETTLE_SECONDS = 20.0  # a synced etcd answers within 0.1 s; the rest is for a busy machine
@@ -66,29 +66,42 @@ class BidiCall:
         self._take = take
         self.changed = threading.Condition()
         self.end = None  # "CODE text" once the server has ended it
-        self._call = client.stream(method, iter(self._requests.get, None), metadata)
-        threading.Thread(target=self._read, daemon=True).start()
+        self._tape = tape_of(client)
+        messages = self._tape.stream((method, metadata), lambda: self._start(client, method, metadata))
+        threading.Thread(target=self._read, args=[messages], daemon=True).start()
 
-    def _read(self):
+    def _start(self, client, method, metadata):
+        self._call = client.stream(method, iter(self._requests.get, None), metadata)
+        return self._messages()
+
+    def _messages(self):
         try:
             for payload in self._call:
-                with self.changed:
-                    self._take(payload)
-                    self.changed.notify_all()
-            end = "OK"
+                yield "response", payload
+            yield "end", "OK"
         except grpc.RpcError as error:
-            end = f"{error.code().name} {error.details()}"
-        with self.changed:
-            self.end = end
-            self.changed.notify_all()
+            yield "end", f"{error.code().name} {error.details()}"
+
+    def _read(self, messages):
+        while self.end is None:
+            kind, content = next(messages)
+            with self.changed:
+                if kind == "end":
+                    self.end = content
+                else:
+                    self._take(content)
+                self.changed.notify_all()
 
     def send(self, payload):
-        self._requests.put(payload)
+        self._tape.call(payload, lambda: self._requests.put(payload))
 
     def half_close(self):
-        self._requests.put(None)
+        self.send(None)
 
     def cancel(self):
+        self._tape.call("cancel", self._cancel)
+
+    def _cancel(self):
         self._call.cancel()
         self._requests.put(None)
 
@@ -108,7 +121,7 @@ class Pair:
         self.comparison = comparison
         self.tally = tally
         self.servers = servers
-        self.clients = [Client(server.address) for server in servers]
+        self.clients = [TapedClient(server) for server in servers]
         self.aliases = Aliases()
         self.report = report
         comparison.attached_keys = self._attached_keys

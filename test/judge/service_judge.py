@@ -7,6 +7,7 @@ Usage:
     service_judge.py --right ... --seed 17 --seeds 1      # replay
     service_judge.py --right ... --kinds watch,lease      # without the gateway
     service_judge.py --right ... --nodes 3                # two clusters, each seed through the next node
+    service_judge.py --right ... --recorded --seed 3 --seeds 3 --calls 150    # see recording.py
 
 Same seed, same etcd: same calls. Events are compared per watch as one flat list; how they were
 grouped into answers matters only in sync (see watch_stream.py for the rules). Waiting is for what
@@ -34,7 +35,8 @@ from lease_calls import LeaseCalls, LeasedKv, let_leases_expire
 from maintenance_calls import MaintenanceCalls
 from nodes import Nodes
 from pair import Pair
-from server_process import ETCD, ServerFailed
+from recording import HELP, NoRecording, NotRecorded, Recording
+from server_process import ETCD, ServerFailed, wait_until
 from watch_calls import WatchCalls
 
 from google.protobuf import text_format
@@ -86,6 +88,7 @@ class Seed:
         begun = self._tally.judged
         try:
             self._watches.write(self._kv.put(b"first"))  # both have a leader now
+            wait_until(self._left_has_its_storage_version, "etcd's storage version")
             while self._tally.judged - begun < calls:
                 if not self._step() or self._found >= judge.DIFFERENCES_PER_SEED:
                     return
@@ -96,6 +99,12 @@ class Seed:
             self._watches.close()
             self._gateway.close()
             self._pair.close()
+
+    def _left_has_its_storage_version(self):
+        """A new etcd of version 3.6 or later reports an older one for a few seconds."""
+        answer = self._pair.clients[0].call("Maintenance/Status", b"")
+        status = self._pair.api.StatusResponse.FromString(answer.payload)
+        return status.version[:4] in ("3.4.", "3.5.", status.storageVersion[:4])
 
     def _step(self):
         if self._leases.must_follow:
@@ -147,18 +156,24 @@ def _shown(value):
     return judge.shorten(repr(value))
 
 
-def judge_seed(api, comparison, tally, commands, seed, calls, kinds, directory, nodes=1, relay=None):
+def judge_seed(api, comparison, tally, commands, seed, calls, kinds, directory, nodes=1, relay=None,
+               recording=NoRecording()):
     """Runs one seed on two fresh servers, or clusters; raises ServerFailed if one does not answer
     any more.
     """
     work = pathlib.Path(tempfile.mkdtemp(prefix="judge-", dir=directory))
     try:
-        with Nodes(commands[0], work / "left", nodes, seed % nodes) as left, Nodes(
+        with recording.server(seed, Nodes(commands[0], work / "left", nodes, seed % nodes)) as left, Nodes(
             commands[1], work / "right", nodes, seed % nodes, relay=relay
         ) as right:
-            Seed(api, comparison, tally, (left, right), seed, kinds).run(
-                calls, seed % EXPIRY_EVERY == 0
-            )
+            differences = tally.differences
+            try:
+                Seed(api, comparison, tally, (left, right), seed, kinds).run(
+                    calls, seed % EXPIRY_EVERY == 0
+                )
+            except NotRecorded:
+                if tally.differences == differences:  # a difference changes the calls after it
+                    raise
             for side, server in (("left", left), ("right", right)):
                 if not server.running:
                     raise ServerFailed(f"seed {seed}: {side} has ended\n{server.log_tail()}")
@@ -171,6 +186,7 @@ def parse_arguments():
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--left", default=shlex.quote(ETCD), help="the reference etcd (default: ETCD_BIN)")
+    parser.add_argument("--recorded", action="store_true", help=HELP)
     parser.add_argument("--right", required=True, help="the server under test")
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
     parser.add_argument("--seeds", type=int, default=50, help="how many")
@@ -194,6 +210,7 @@ def main():
     commands = [shlex.split(arguments.left), shlex.split(arguments.right)]
     began = time.monotonic()
     try:
+        recording = Recording("service_judge", commands[0]) if arguments.recorded else NoRecording()
         for seed in range(arguments.seed, arguments.seed + arguments.seeds):
             judge_seed(
                 api,
@@ -206,7 +223,9 @@ def main():
                 arguments.directory,
                 arguments.nodes,
                 arguments.relay,
+                recording,
             )
+        recording.save()
     except ServerFailed as failure:
         print(f"SERVER FAILED: {failure}")
         return 2
