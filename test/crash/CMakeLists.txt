@@ -5,9 +5,10 @@ if(TROUPE_SANITIZE)
   set(power_cuts)
   set(power_cuts_long)
 else()
-  troupe_python_test(crash_self_test SCRIPT crash_self_test.py ARGUMENTS --preload $<TARGET_FILE:unsynced> LABELS long)
+  troupe_python_test(crash_self_test SCRIPT crash_self_test.py ARGUMENTS --preload $<TARGET_FILE:unsynced>
+    LABELS release)
   troupe_python_test(crash_on_a_lying_disk SCRIPT crash_test.py
-    ARGUMENTS --server $<TARGET_FILE:troupe> --rounds 0 ${power_cuts} --ignore-syncs LABELS long)
+    ARGUMENTS --server $<TARGET_FILE:troupe> --rounds 0 ${power_cuts} --ignore-syncs LABELS release)
 endif()
 
 troupe_python_test(crash SCRIPT crash_test.py

@@ -9,7 +9,7 @@ if(TROUPE_SANITIZE) # whose runtime has to come before any preload library
   set(preload)
   set(power_cuts)
 endif()
-troupe_python_test(faults_self_test SCRIPT faults_self_test.py ARGUMENTS ${checker} ${power_cuts} LABELS long)
+troupe_python_test(faults_self_test SCRIPT faults_self_test.py ARGUMENTS ${checker} ${power_cuts} LABELS release)
 troupe_python_test(faults_on_etcd_long SCRIPT faults_test.py ARGUMENTS ${etcd} ${checker} --long
   LABELS long TIMEOUT 1800)
 troupe_python_test(leader_kill_short SCRIPT leader_kill

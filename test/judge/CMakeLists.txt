@@ -1,13 +1,14 @@
-troupe_python_test(judge_self_test SCRIPT judge_test.py LABELS long)
+troupe_python_test(judge_self_test SCRIPT judge_test.py LABELS release)
 troupe_python_test(judge SCRIPT judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seeds 15 --steps 400 COST 20)
 troupe_python_test(judge_more_seeds SCRIPT judge.py
   ARGUMENTS --right $<TARGET_FILE:troupe> --seed 16 --seeds 35 --steps 400 LABELS long)
 troupe_python_test(judge_long SCRIPT judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seed 1000 --seeds 500
   LABELS long TIMEOUT 1800)
 
-troupe_python_test(service_judge_self_test SCRIPT service_judge_test.py ARGUMENTS Equal Streams Rules LABELS long)
+troupe_python_test(service_judge_self_test SCRIPT service_judge_test.py ARGUMENTS Equal Streams Rules
+  LABELS release)
 troupe_python_test(service_judge_self_test_planted SCRIPT service_judge_test.py ARGUMENTS Planted
-  LABELS long TIMEOUT 300)
+  LABELS release)
 troupe_python_test(service_judge SCRIPT service_judge.py
   ARGUMENTS --right $<TARGET_FILE:troupe> --seed 3 --seeds 3 --calls 150 COST 10)
 troupe_python_test(service_judge_long SCRIPT service_judge.py
