@@ -19,17 +19,19 @@ namespace po = boost::program_options;
 void add_flags(po::options_description& description, std::span<const flag> flags) {
   auto add = description.add_options();
   for (const auto& each : flags) {
+    const std::string name{each.name};
+    const std::string value_name{each.value_name};
+    std::string help{each.help};
     // Boost rejects a description with two tabs.
-    auto help = each.help;
     std::ranges::replace(help, '\t', ' ');
-    if (each.value_name.empty())
-      add(each.name.c_str(), help.c_str());
-    else if (each.repeatable)
-      add(each.name.c_str(), po::value<std::vector<std::string>>()->value_name(each.value_name),
+    if (each.kind == flag_kind::boolean)
+      add(name.c_str(), help.c_str());
+    else if (each.kind == flag_kind::list)
+      add(name.c_str(), po::value<std::vector<std::string>>()->value_name(value_name),
           help.c_str());
     else
-      add(each.name.c_str(),
-          po::value<std::string>()->value_name(each.value_name)->default_value(each.default_value),
+      add(name.c_str(),
+          po::value<std::string>()->value_name(value_name)->default_value(std::string{each.preset}),
           help.c_str());
   }
 }
@@ -51,12 +53,26 @@ std::string without_value(const std::string& argument) {
   throw unexpected_argument{"unknown flag " + given + "; " + hint, name};
 }
 
+flag_values values_of(const std::vector<po::option>& options, std::span<const flag> known) {
+  std::vector<const flag*> pointers;
+  for (const auto& each : known)
+    pointers.push_back(&each);
+  flag_values result{std::move(pointers)};
+  for (const auto& each : known) {
+    std::vector<std::string> items;
+    for (const auto& option : options)
+      if (option.string_key == each.name)
+        items.push_back(option.value.empty() ? "true" : option.value.front());
+    if (!items.empty())
+      result.set_list(each, std::move(items));
+  }
+  return result;
+}
+
 } // namespace
 
-flag_values::flag_values(std::span<const std::string> arguments, std::span<const flag> known,
-                         const std::string& command) {
-  for (const auto& each : known)
-    defaults_[each.name] = each.default_value;
+flag_values parse_flags(std::span<const std::string> arguments, std::span<const flag> known,
+                        const std::string& command) {
   po::options_description description;
   add_flags(description, known);
   using style = po::command_line_style::style_t;
@@ -70,8 +86,7 @@ flag_values::flag_values(std::span<const std::string> arguments, std::span<const
         .run();
     po::variables_map checked;
     po::store(parsed, checked); // Rejects a repeated flag.
-    for (const auto& option : parsed.options)
-      given_[option.string_key].push_back(option.value.empty() ? "" : option.value.front());
+    return values_of(parsed.options, known);
   } catch (const po::unknown_option& error) {
     reject_flag(without_value(error.get_option_name()), known, command);
   } catch (const po::too_many_positional_options_error&) {
@@ -89,25 +104,19 @@ flag_values::flag_values(std::span<const std::string> arguments, std::span<const
   }
 }
 
-const std::string& flag_values::text(const std::string& name) const {
-  return given(name) ? given_.at(name).back() : defaults_.at(name);
-}
-
-std::vector<std::string> flag_values::texts(const std::string& name) const {
-  return given(name) ? given_.at(name) : std::vector<std::string>{};
-}
-
-std::uint64_t flag_values::number(const std::string& name, std::uint64_t least,
-                                  std::uint64_t most) const {
-  const auto result = parse_number<std::uint64_t>(text(name));
+std::uint64_t read_integer(const flag_values& values, const std::string& name, std::uint64_t least,
+                           std::uint64_t most) {
+  const auto& value = values.text(name);
+  const auto result = parse_number<std::uint64_t>(value);
   if (!result || *result < least || *result > most)
     throw usage_error{"--" + name + " must be an integer from " + std::to_string(least) + " to "
-                      + std::to_string(most) + ", not '" + text(name) + "'"};
+                      + std::to_string(most) + ", not '" + value + "'"};
   return *result;
 }
 
-std::pair<std::uint64_t, std::uint64_t> flag_values::range(const std::string& name) const {
-  const auto& value = text(name);
+std::pair<std::uint64_t, std::uint64_t> read_range(const flag_values& values,
+                                                   const std::string& name) {
+  const auto& value = values.text(name);
   const auto dash = value.find('-');
   const auto first = parse_number<std::uint64_t>(value.substr(0, dash));
   const auto last =

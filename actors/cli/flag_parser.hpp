@@ -1,9 +1,9 @@
 #pragma once
 
+#include "actors/cli/flag_values.hpp"
 #include "actors/cli/usage_error.hpp"
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -15,15 +15,27 @@
 /// Boost.Program_options: --NAME, --NAME VALUE and --NAME=VALUE. Errors are `usage_error`s.
 namespace troupe::cli {
 
-struct flag {
-  std::string name;
-  /// The value's placeholder in the help. Empty for a switch, which takes no value.
-  std::string value_name;
-  std::string help;
-  /// The value if the flag is not given. The help shows it unless it is empty.
-  std::string default_value = {};
-  bool repeatable = false;
-};
+/// A flag without a value. Read it with `flag_values::given`.
+constexpr flag switch_flag(std::string_view name, std::string_view help) {
+  return {name, flag_kind::boolean, "", help};
+}
+
+/// The help shows `preset` unless it is empty.
+constexpr flag value_flag(std::string_view name, std::string_view value_name, std::string_view help,
+                          std::string_view preset = {}) {
+  return {.name = name,
+          .kind = flag_kind::text,
+          .preset = preset,
+          .help = help,
+          .value_name = value_name};
+}
+
+/// Each occurrence adds one item to `flag_values::list`.
+constexpr flag repeatable_flag(std::string_view name, std::string_view value_name,
+                               std::string_view help) {
+  return {
+    .name = name, .kind = flag_kind::list, .preset = "", .help = help, .value_name = value_name};
+}
 
 /// An unknown flag or a positional argument.
 struct unexpected_argument : usage_error {
@@ -34,33 +46,17 @@ struct unexpected_argument : usage_error {
   std::optional<std::string> flag_name;
 };
 
-/// A parsed command line.
-class flag_values {
-public:
-  /// Errors refer to the --help of `command`.
-  flag_values(std::span<const std::string> arguments, std::span<const flag> known,
-              const std::string& command);
+/// `known` must outlive the result. Errors refer to the --help of `command`.
+flag_values parse_flags(std::span<const std::string> arguments, std::span<const flag> known,
+                        const std::string& command);
 
-  bool given(const std::string& name) const {
-    return given_.contains(name);
-  }
+/// Reads a flag's value as a decimal integer from `least` to `most`.
+std::uint64_t read_integer(const flag_values& values, const std::string& name, std::uint64_t least,
+                           std::uint64_t most);
 
-  /// The given value of a known flag, or else its default.
-  const std::string& text(const std::string& name) const;
-
-  /// All given values of a repeatable flag.
-  std::vector<std::string> texts(const std::string& name) const;
-
-  /// Reads the value as an integer from `least` to `most`.
-  std::uint64_t number(const std::string& name, std::uint64_t least, std::uint64_t most) const;
-
-  /// Reads the value as FIRST-LAST, or as one integer that is both.
-  std::pair<std::uint64_t, std::uint64_t> range(const std::string& name) const;
-
-private:
-  std::map<std::string, std::vector<std::string>> given_;
-  std::map<std::string, std::string> defaults_;
-};
+/// Reads a flag's value as FIRST-LAST, or as one integer that is both.
+std::pair<std::uint64_t, std::uint64_t> read_range(const flag_values& values,
+                                                   const std::string& name);
 
 /// Lays out `flags` under `title`, with their help wrapped in a column of at least `help_width`.
 std::string describe_flags(const std::string& title, std::span<const flag> flags,

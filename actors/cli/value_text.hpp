@@ -31,6 +31,15 @@ struct go_unsigned {
 /// underscores may separate digits.
 go_unsigned parse_go_unsigned(std::string_view text, int base);
 
+/// As in Go: 0x, 0o, 0b or a leading 0 select the base, and underscores may separate digits.
+std::optional<std::int64_t> parse_integer(std::string_view text);
+std::optional<std::uint64_t> parse_count(std::string_view text);
+
+/// A count, or a decimal number with a unit: B, or k, M, G or T with an optional B, i or iB. Units
+/// are powers of 1024 in either case. A fraction of a byte is dropped.
+std::optional<std::uint64_t> parse_bytes(std::string_view text);
+std::optional<std::int64_t> parse_signed_bytes(std::string_view text);
+
 /// As Go's strconv.ParseBool.
 std::optional<bool> parse_boolean(std::string_view text);
 

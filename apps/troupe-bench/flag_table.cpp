@@ -9,51 +9,51 @@ namespace {
 
 constexpr std::array all_flags{
   // clang-format off
-  flag{"connections", &settings::connections, 1, "N", "Number of connections, spread evenly over the endpoints."},
-  flag{"streams", &settings::streams, 1, "N", "Total number of HTTP/2 streams, spread over the connections. For unary calls, the number of calls in flight."},
-  flag{"threads", &settings::threads, 1, "N", "Number of client threads; at most --connections."},
-  flag{"total", &settings::total, 0, "N", "Number of calls. With 0, or with only --duration given, calls continue until --duration has passed."},
-  flag{"duration", &settings::duration_seconds, 0, "SECONDS", "Stop starting calls after this many seconds. 0 means no time limit."},
-  flag{"rate", &settings::rate, 0, "PER_SECOND", "Start this many calls per second (open loop) and measure latency from each call's scheduled start. With 0, a stream starts its next call when the last one completes (closed loop)."},
-  flag{"key-space", &settings::keys, 1, "N", "Number of distinct keys. Call i uses key number (--first + i) modulo N. Key order is pseudo-random."},
-  flag{"keys", &settings::keys, 0, "N", "Number of distinct keys to watch. 1 puts all watchers on one key; 0 gives each watcher its own key."},
-  flag{"first", &settings::first, 0, "N", "Number of the key that the first call uses."},
-  flag{"key-size", &settings::key_size, 1, "BYTES", "Key length in bytes, not counting --prefix."},
-  flag{"value-size", &settings::value_size, 0, "BYTES", "Value length in bytes. Values are incompressible."},
-  flag{"prefix", &settings::prefix, 0, "TEXT", "Prefix of every key."},
-  flag{"seed", &settings::seed, 0, "N", "Seed from which keys and values are generated."},
-  flag{"serializable", &settings::serializable, 0, "", "Use serializable reads, which a member serves locally, instead of linearizable reads."},
-  flag{"keys-per-range", &settings::keys_per_range, 1, "N", "Keys to read per call. Above 1, each call is a range read with this limit, within --prefix."},
-  flag{"from-prefix", &settings::from_prefix, 0, "", "Make every call a range read of the first --keys-per-range keys of --prefix."},
-  flag{"verify", &settings::verify, 0, "N", "Check that the first N responses contain the values that 'put' writes with the same key and value flags."},
-  flag{"watchers", &settings::watchers, 1, "N", "Number of watchers to create."},
-  flag{"pipeline", &settings::pipeline, 1, "N", "Number of watch create requests in flight on each stream."},
-  flag{"on-key", &settings::on_key, 0, "N", "Number of watchers on the key that is written; the others watch unrelated keys. 0 means all watchers."},
-  flag{"puts", &settings::puts, 1, "N", "Number of puts. Each starts after the previous event has reached every watcher of the key. Not used with --steady."},
-  flag{"steady", &settings::steady, 0, "", "Write the key continuously for --duration, at --rate or in a closed loop, instead of making --puts single puts."},
-  flag{"stall", &settings::stall, 0, "N", "Number of streams that watch the key but stop reading, to simulate slow clients. Requires --steady."},
-  flag{"hold", &settings::hold_seconds, 0, "SECONDS", "Keep the watchers open for this many seconds before the final measurement."},
-  flag{"leases", &settings::leases, 1, "N", "Number of leases to grant."},
-  flag{"ttl", &settings::ttl_seconds, 1, "SECONDS", "Time to live of each lease in seconds."},
-  flag{"together", &settings::together, 0, "", "Shorten the TTL of later grants so that all leases expire within the same second."},
-  flag{"attach", &settings::attach, 0, "", "Attach a key to each lease and detect expiry by watching for its deletion, instead of polling the lease list."},
-  flag{"renewal-rate", &settings::renewal_rate, 0, "PER_SECOND", "Lease renewals per second."},
-  flag{"page-rate", &settings::page_rate, 0, "PER_SECOND", "List pages per second. A page has up to --keys-per-range keys."},
-  flag{"nodes", &settings::nodes, 1, "N", "Number of Kubernetes nodes. Each has a node lease and 30 pods of --value-size bytes. The call rates grow with this number."},
-  flag{"items", &settings::total, 1, "N", "Number of items to pass through the queue. Each takes three calls."},
-  flag{"backlog", &settings::keys, 1, "N", "Number of items that wait in the queue."},
-  flag{"calls-to", &settings::calls_to, 0, "FILE", "Write one line per call to FILE: its scheduled start (CLOCK_MONOTONIC) and its latency, both in nanoseconds."},
-  flag{"endpoints", &settings::endpoint_list, 0, "HOST:PORT[,...]", "Comma-separated client addresses of the members, as host:port or as http, https, unix or unixs URLs. Any TLS flag turns TLS on for host:port and unix."},
-  flag{"cacert", &settings::ca_file, 0, "FILE", "Path to the CA certificates that verify the server's TLS certificate. The default is the system's CAs."},
-  flag{"cert", &settings::certificate_file, 0, "FILE", "Path to the TLS client certificate."},
-  flag{"key", &settings::key_file, 0, "FILE", "Path to the private key for --cert."},
-  flag{"insecure-skip-tls-verify", &settings::skip_verify, 0, "", "Do not verify the server's TLS certificate."},
-  flag{"user", &settings::user, 0, "NAME[:PASSWORD]", "Log in as this user, and again whenever the token expires."},
-  flag{"password", &settings::password, 0, "TEXT", "Password for --user, if that does not include one."},
-  flag{"server-pid", &settings::server_pid, 0, "PID", "Also report the CPU time and resident memory of this local process. 0 disables the report."},
-  flag{"handshake", &settings::handshake, 0, "", "Print 'begin' before the measured phase and 'end' after it, and each time wait for a line on standard input, so that a script can sample the servers."},
-  flag{"timeout", &settings::timeout_seconds, 0, "SECONDS", "Fail if no response arrives for this many seconds, or if an event is this late."},
-  flag{"output", &settings::output, 0, "text|json", "Output format: a text report, or one line of JSON."},
+  bench_flag{"connections", &settings::connections, 1, "N", "Number of connections, spread evenly over the endpoints."},
+  bench_flag{"streams", &settings::streams, 1, "N", "Total number of HTTP/2 streams, spread over the connections. For unary calls, the number of calls in flight."},
+  bench_flag{"threads", &settings::threads, 1, "N", "Number of client threads; at most --connections."},
+  bench_flag{"total", &settings::total, 0, "N", "Number of calls. With 0, or with only --duration given, calls continue until --duration has passed."},
+  bench_flag{"duration", &settings::duration_seconds, 0, "SECONDS", "Stop starting calls after this many seconds. 0 means no time limit."},
+  bench_flag{"rate", &settings::rate, 0, "PER_SECOND", "Start this many calls per second (open loop) and measure latency from each call's scheduled start. With 0, a stream starts its next call when the last one completes (closed loop)."},
+  bench_flag{"key-space", &settings::keys, 1, "N", "Number of distinct keys. Call i uses key number (--first + i) modulo N. Key order is pseudo-random."},
+  bench_flag{"keys", &settings::keys, 0, "N", "Number of distinct keys to watch. 1 puts all watchers on one key; 0 gives each watcher its own key."},
+  bench_flag{"first", &settings::first, 0, "N", "Number of the key that the first call uses."},
+  bench_flag{"key-size", &settings::key_size, 1, "BYTES", "Key length in bytes, not counting --prefix."},
+  bench_flag{"value-size", &settings::value_size, 0, "BYTES", "Value length in bytes. Values are incompressible."},
+  bench_flag{"prefix", &settings::prefix, 0, "TEXT", "Prefix of every key."},
+  bench_flag{"seed", &settings::seed, 0, "N", "Seed from which keys and values are generated."},
+  bench_flag{"serializable", &settings::serializable, 0, "", "Use serializable reads, which a member serves locally, instead of linearizable reads."},
+  bench_flag{"keys-per-range", &settings::keys_per_range, 1, "N", "Keys to read per call. Above 1, each call is a range read with this limit, within --prefix."},
+  bench_flag{"from-prefix", &settings::from_prefix, 0, "", "Make every call a range read of the first --keys-per-range keys of --prefix."},
+  bench_flag{"verify", &settings::verify, 0, "N", "Check that the first N responses contain the values that 'put' writes with the same key and value flags."},
+  bench_flag{"watchers", &settings::watchers, 1, "N", "Number of watchers to create."},
+  bench_flag{"pipeline", &settings::pipeline, 1, "N", "Number of watch create requests in flight on each stream."},
+  bench_flag{"on-key", &settings::on_key, 0, "N", "Number of watchers on the key that is written; the others watch unrelated keys. 0 means all watchers."},
+  bench_flag{"puts", &settings::puts, 1, "N", "Number of puts. Each starts after the previous event has reached every watcher of the key. Not used with --steady."},
+  bench_flag{"steady", &settings::steady, 0, "", "Write the key continuously for --duration, at --rate or in a closed loop, instead of making --puts single puts."},
+  bench_flag{"stall", &settings::stall, 0, "N", "Number of streams that watch the key but stop reading, to simulate slow clients. Requires --steady."},
+  bench_flag{"hold", &settings::hold_seconds, 0, "SECONDS", "Keep the watchers open for this many seconds before the final measurement."},
+  bench_flag{"leases", &settings::leases, 1, "N", "Number of leases to grant."},
+  bench_flag{"ttl", &settings::ttl_seconds, 1, "SECONDS", "Time to live of each lease in seconds."},
+  bench_flag{"together", &settings::together, 0, "", "Shorten the TTL of later grants so that all leases expire within the same second."},
+  bench_flag{"attach", &settings::attach, 0, "", "Attach a key to each lease and detect expiry by watching for its deletion, instead of polling the lease list."},
+  bench_flag{"renewal-rate", &settings::renewal_rate, 0, "PER_SECOND", "Lease renewals per second."},
+  bench_flag{"page-rate", &settings::page_rate, 0, "PER_SECOND", "List pages per second. A page has up to --keys-per-range keys."},
+  bench_flag{"nodes", &settings::nodes, 1, "N", "Number of Kubernetes nodes. Each has a node lease and 30 pods of --value-size bytes. The call rates grow with this number."},
+  bench_flag{"items", &settings::total, 1, "N", "Number of items to pass through the queue. Each takes three calls."},
+  bench_flag{"backlog", &settings::keys, 1, "N", "Number of items that wait in the queue."},
+  bench_flag{"calls-to", &settings::calls_to, 0, "FILE", "Write one line per call to FILE: its scheduled start (CLOCK_MONOTONIC) and its latency, both in nanoseconds."},
+  bench_flag{"endpoints", &settings::endpoint_list, 0, "HOST:PORT[,...]", "Comma-separated client addresses of the members, as host:port or as http, https, unix or unixs URLs. Any TLS flag turns TLS on for host:port and unix."},
+  bench_flag{"cacert", &settings::ca_file, 0, "FILE", "Path to the CA certificates that verify the server's TLS certificate. The default is the system's CAs."},
+  bench_flag{"cert", &settings::certificate_file, 0, "FILE", "Path to the TLS client certificate."},
+  bench_flag{"key", &settings::key_file, 0, "FILE", "Path to the private key for --cert."},
+  bench_flag{"insecure-skip-tls-verify", &settings::skip_verify, 0, "", "Do not verify the server's TLS certificate."},
+  bench_flag{"user", &settings::user, 0, "NAME[:PASSWORD]", "Log in as this user, and again whenever the token expires."},
+  bench_flag{"password", &settings::password, 0, "TEXT", "Password for --user, if that does not include one."},
+  bench_flag{"server-pid", &settings::server_pid, 0, "PID", "Also report the CPU time and resident memory of this local process. 0 disables the report."},
+  bench_flag{"handshake", &settings::handshake, 0, "", "Print 'begin' before the measured phase and 'end' after it, and each time wait for a line on standard input, so that a script can sample the servers."},
+  bench_flag{"timeout", &settings::timeout_seconds, 0, "SECONDS", "Fail if no response arrives for this many seconds, or if an event is this late."},
+  bench_flag{"output", &settings::output, 0, "text|json", "Output format: a text report, or one line of JSON."},
   // clang-format on
 };
 
@@ -182,10 +182,6 @@ constexpr std::array all_commands{
 
 } // namespace
 
-std::span<const flag> flags() {
-  return all_flags;
-}
-
 std::span<const command_entry> commands() {
   return all_commands;
 }
@@ -194,9 +190,9 @@ std::span<const preset> common_flags() {
   return common;
 }
 
-const flag* find_flag(std::string_view name) {
+const bench_flag* find_flag(std::string_view name) {
   const auto* found = std::find_if(all_flags.begin(), all_flags.end(),
-                                   [&](const flag& each) { return each.name == name; });
+                                   [&](const bench_flag& each) { return each.name == name; });
   return found == all_flags.end() ? nullptr : found;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/cli/flag_parser.hpp"
 #include "apps/troupe-bench/settings.hpp"
 
 #include <string_view>
@@ -11,14 +12,17 @@ namespace troupe::bench {
 using flag_field = std::variant<std::uint64_t settings::*, double settings::*,
                                 std::string settings::*, bool settings::*>;
 
-struct flag {
-  std::string_view name;
+/// A flag and the field that takes its value. Each command has its own default for it.
+struct bench_flag : cli::flag {
+  constexpr bench_flag(std::string_view name, flag_field field, std::uint64_t least,
+                       std::string_view value_name, std::string_view help)
+      : flag{value_name.empty() ? cli::switch_flag(name, help)
+                                : cli::value_flag(name, value_name, help)},
+        field{field}, least{least} {}
+
   flag_field field;
-  /// Whole numbers only: the least allowed.
+  /// The minimum of an integer.
   std::uint64_t least;
-  /// What a whole or decimal number, or a text, is called in the help.
-  std::string_view argument;
-  std::string_view help;
 };
 
 /// A flag that a command has, with the value it has when not given.
@@ -36,12 +40,11 @@ struct command_entry {
   std::string_view examples;
 };
 
-std::span<const flag> flags();
 std::span<const command_entry> commands();
 std::span<const preset> common_flags();
 
 /// Null if there is none.
-const flag* find_flag(std::string_view name);
+const bench_flag* find_flag(std::string_view name);
 const command_entry* find_command(std::string_view name);
 
 } // namespace troupe::bench

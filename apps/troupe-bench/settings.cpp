@@ -21,12 +21,9 @@ std::vector<preset> presets_of(const command_entry& entry) {
 
 std::vector<cli::flag> flags_with(std::span<const preset> presets) {
   std::vector<cli::flag> result;
-  for (const auto& [name, value] : presets) {
-    const auto& which = *find_flag(name);
-    result.push_back({std::string{name}, std::string{which.argument}, std::string{which.help},
-                      std::string{value}});
-  }
-  result.push_back({"help", "", "Print this help and exit."});
+  for (const auto& [name, value] : presets)
+    result.emplace_back(*find_flag(name)).preset = value;
+  result.push_back(cli::switch_flag("help", "Print this help and exit."));
   return result;
 }
 
@@ -75,10 +72,10 @@ const command_entry& command_of(const std::string& name) {
   cli::reject_command("troupe-bench", name, names);
 }
 
-cli::flag_values parse(std::span<const std::string> arguments, const command_entry& entry) {
-  const std::string name{entry.name};
+cli::flag_values parse(std::span<const std::string> arguments, std::span<const cli::flag> known,
+                       const std::string& name) {
   try {
-    return {arguments, flags_with(presets_of(entry)), "troupe-bench " + name};
+    return cli::parse_flags(arguments, known, "troupe-bench " + name);
   } catch (const cli::unexpected_argument& error) {
     if (!error.flag_name)
       refuse("unexpected argument: " + name + " takes only flags, which start with '--'");
@@ -103,7 +100,7 @@ bool read_number(const std::string& text, Number& to) {
 /// Puts the text of a flag where it belongs.
 struct assign {
   settings& to;
-  const flag& which;
+  const bench_flag& which;
   const std::string& text;
   bool given;
 
@@ -219,7 +216,8 @@ settings read_settings(std::span<const std::string> arguments) {
     return result;
   }
   const auto& entry = command_of(arguments[0]);
-  const auto values = parse(arguments.subspan(1), entry);
+  const auto known = flags_with(presets_of(entry));
+  const auto values = parse(arguments.subspan(1), known, arguments[0]);
   if (values.given("help")) {
     result.help_text = help_of(entry);
     return result;
@@ -227,8 +225,7 @@ settings read_settings(std::span<const std::string> arguments) {
   result.wanted = entry.which;
   for (const auto& each : presets_of(entry)) {
     const auto& which = *find_flag(each.name);
-    const std::string name{each.name};
-    std::visit(assign{result, which, values.text(name), values.given(name)}, which.field);
+    std::visit(assign{result, which, values.text(each.name), values.given(each.name)}, which.field);
   }
   result.endpoints = read_endpoints(result.endpoint_list, result.tls().any());
   read_user(result);

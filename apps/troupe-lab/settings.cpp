@@ -25,38 +25,48 @@ std::string kind_list() {
   return all;
 }
 
-std::vector<cli::flag> run_flags() {
-  auto faults =
+std::span<const cli::flag> run_flags() {
+  static const auto faults =
     "Kinds of faults to inject: 'all', 'none', or a comma-separated list of: " + kind_list() + ".";
-  return {
-    {"nodes", "N", "Number of members in the cluster, from 1 to 9.", "3"},
-    {"seeds", "FIRST-LAST",
-     "Range of random seeds, or a single seed. Each seed is one reproducible run.", "1-100"},
-    {"jobs", "N", "Number of runs in parallel. 0 means one per CPU.", "0"},
-    {"seconds", "N",
-     "Simulated seconds during which faults are injected, at least 3. The cluster must then "
-     "recover.",
-     "10"},
-    {"faults", "KIND[,...]", faults, "all"},
-    {"overload", "",
-     "Instead of faults, offer up to ten times the capacity to members with limited CPU time and "
-     "bandwidth. A quorum must keep serving, and throughput must return afterwards."},
-    {"script", "FILE",
-     "Inject the faults listed in FILE instead of random ones. A failed run prints its faults in "
-     "this format."},
-    {"bug", "NAME", "Plant a bug for the checkers to find. 'troupe-lab bugs' lists the names.",
-     "none"},
-    {"leader-lease-reads", "", "Simulate members started with troupe --leader-lease-reads."},
-    {"shrink", "", "Reduce the faults of the first failed run to a smaller set that still fails."},
-    {"keep-going", "", "Continue with the remaining seeds after a failed run."},
-    {"trace", "FILE", "Write every message and step of a run to FILE, one per line."},
-    {"history", "FILE", "Write the client requests and responses of a run to FILE, as JSON lines."},
-    {"timeline", "FILE",
-     "Draw a run. FILE.svg shows the events before the violation, or else around the first fault "
-     "or election. FILE.html is a page that steps through the whole run. May be repeated.",
-     "", true},
-    {"help", "", "Print this help and exit."},
+  static const cli::flag flags[] = {
+    cli::value_flag("nodes", "N", "Number of members in the cluster, from 1 to 9.", "3"),
+    cli::value_flag("seeds", "FIRST-LAST",
+                    "Range of random seeds, or a single seed. Each seed is one reproducible run.",
+                    "1-100"),
+    cli::value_flag("jobs", "N", "Number of runs in parallel. 0 means one per CPU.", "0"),
+    cli::value_flag(
+      "seconds", "N",
+      "Simulated seconds during which faults are injected, at least 3. The cluster must then "
+      "recover.",
+      "10"),
+    cli::value_flag("faults", "KIND[,...]", faults, "all"),
+    cli::switch_flag(
+      "overload",
+      "Instead of faults, offer up to ten times the capacity to members with limited CPU time and "
+      "bandwidth. A quorum must keep serving, and throughput must return afterwards."),
+    cli::value_flag(
+      "script", "FILE",
+      "Inject the faults listed in FILE instead of random ones. A failed run prints its faults in "
+      "this format."),
+    cli::value_flag("bug", "NAME",
+                    "Plant a bug for the checkers to find. 'troupe-lab bugs' lists the names.",
+                    "none"),
+    cli::switch_flag("leader-lease-reads",
+                     "Simulate members started with troupe --leader-lease-reads."),
+    cli::switch_flag(
+      "shrink", "Reduce the faults of the first failed run to a smaller set that still fails."),
+    cli::switch_flag("keep-going", "Continue with the remaining seeds after a failed run."),
+    cli::value_flag("trace", "FILE",
+                    "Write every message and step of a run to FILE, one per line."),
+    cli::value_flag("history", "FILE",
+                    "Write the client requests and responses of a run to FILE, as JSON lines."),
+    cli::repeatable_flag(
+      "timeline", "FILE",
+      "Draw a run. FILE.svg shows the events before the violation, or else around the first fault "
+      "or election. FILE.html is a page that steps through the whole run. May be repeated."),
+    cli::switch_flag("help", "Print this help and exit."),
   };
+  return flags;
 }
 
 constexpr const char* introduction =
@@ -122,12 +132,12 @@ sim::fault_script read_script(const std::string& path) {
 }
 
 void read_run(const cli::flag_values& values, settings& to) {
-  to.nodes = static_cast<unsigned>(values.number("nodes", 1, 9));
-  std::tie(to.first_seed, to.last_seed) = values.range("seeds");
-  to.jobs = static_cast<unsigned>(values.number("jobs", 0, 256));
+  to.nodes = static_cast<unsigned>(cli::read_integer(values, "nodes", 1, 9));
+  std::tie(to.first_seed, to.last_seed) = cli::read_range(values, "seeds");
+  to.jobs = static_cast<unsigned>(cli::read_integer(values, "jobs", 0, 256));
   if (to.jobs == 0)
     to.jobs = std::max(std::thread::hardware_concurrency(), 1U);
-  to.span = std::chrono::seconds{values.number("seconds", 3, 100'000)};
+  to.span = std::chrono::seconds{cli::read_integer(values, "seconds", 3, 100'000)};
   try {
     to.kinds = read_kinds(values.text("faults"));
     if (!values.text("script").empty())
@@ -145,7 +155,7 @@ void read_run(const cli::flag_values& values, settings& to) {
   to.keep_going = values.given("keep-going");
   to.trace = values.text("trace");
   to.history = values.text("history");
-  to.timelines = values.texts("timeline");
+  to.timelines = values.list("timeline");
   for (const auto& path : to.timelines)
     if (!sim::timeline_format_of(path))
       refuse("--timeline must end in .svg or .html, not '" + path + "'");
@@ -168,7 +178,7 @@ settings read_settings(std::span<const std::string> arguments) {
     result.wanted = command::bugs;
     return result;
   }
-  const cli::flag_values values{arguments.subspan(1), run_flags(), "troupe-lab run"};
+  const auto values = cli::parse_flags(arguments.subspan(1), run_flags(), "troupe-lab run");
   if (values.given("help")) {
     result.help_text = help_text();
     return result;

@@ -127,7 +127,8 @@ void check_durations(const settings& given, problem_list& problems) {
 } // namespace
 
 void check_nothing_missing(const settings& given, problem_list& problems) {
-  for (const auto* which : std::views::values(given.flags()))
+  const auto flags = given.flags();
+  for (const auto* which : std::views::values(flags))
     if (which->treated == treatment::refused && given.differs(*which))
       problems.check({which->name}, [&] {
         refuse("--" + std::string{which->name} + ": " + std::string{which->missing});

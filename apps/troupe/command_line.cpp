@@ -7,7 +7,7 @@ namespace troupe::options {
 namespace {
 
 /// Such a flag is "true" on its own, and takes a value only behind '='.
-bool is_switch(const flag& which) {
+bool is_switch(const server_flag& which) {
   return which.kind == flag_kind::boolean || which.kind == flag_kind::ignored;
 }
 
@@ -46,9 +46,10 @@ void add_argument(const cli::go_argument& argument, const cli::go_argument* stra
   }
   const bool appends =
     flags.appends_lists ? known->kind == flag_kind::list : name == "feature-gates";
-  if (appends && line.given.is_set(name))
-    text.insert(0, line.given.text(name) + ",");
-  line.given.set(*known, text);
+  if (appends)
+    line.given.append(*known, text);
+  else
+    line.given.set(*known, text);
 }
 
 std::vector<cli::go_argument> split_arguments(std::span<const std::string> arguments,

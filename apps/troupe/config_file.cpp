@@ -150,7 +150,7 @@ std::string integer_text(const std::string& text) {
 }
 
 /// Returns a scalar in the syntax of the flag.
-std::string flag_text(const flag& which, const yaml_node& value) {
+std::string flag_text(const server_flag& which, const yaml_node& value) {
   auto text = value.is_block ? boost::algorithm::trim_copy(value.text) : value.text;
   switch (which.kind) {
   case flag_kind::boolean:
@@ -181,7 +181,7 @@ std::string flag_text(const flag& which, const yaml_node& value) {
 
 /// These settings identify a member or a cluster. If an unset variable in a template selected
 /// their defaults, the member would found another cluster.
-bool keeps_empty_text(const flag& which) {
+bool keeps_empty_text(const server_flag& which) {
   return which.name == "name" || which.name == "initial-cluster"
          || which.name == "initial-cluster-token";
 }
@@ -280,7 +280,7 @@ private:
     const yaml_node* key;
     const yaml_node* value;
     /// The TLS flag of this name, for a key at the top level.
-    const flag* same_name = nullptr;
+    const server_flag* same_name = nullptr;
   };
 
   /// Returns the entries of a mapping, with those that a merge key (`<<`) brings in its place.
@@ -340,7 +340,7 @@ private:
     const auto word = normalized_key(name);
     auto text =
       (holds_value ? "expected a colon and a space after " : "unknown key ") + excerpt(name);
-    const flag* meant = nullptr;
+    const server_flag* meant = nullptr;
     constexpr std::size_t longest = 100;
     if (!section.empty() && find_flag(word) != nullptr && !keys_of(section).contains(word)) {
       meant = find_flag(word);
@@ -367,7 +367,7 @@ private:
       problems_.mark_invalid(meant->name);
   }
 
-  void read_value(const flag& which, const yaml_node& key, const yaml_node& value) {
+  void read_value(const server_flag& which, const yaml_node& key, const yaml_node& value) {
     problems_.locate(which, key.line);
     given.unset(which);
     if (value.type == node_kind::null)

@@ -18,7 +18,7 @@ constexpr std::string_view no_v2_discovery =
   "the v2 discovery protocol is not supported; use --discovery-token with --discovery-endpoints, "
   "--discovery-srv, or --initial-cluster";
 
-constexpr flag old_flags[] = {
+constexpr server_flag old_flags[] = {
   {"discovery", text, "", refused, "URL of the v2 discovery service.", no_v2_discovery},
   {"discovery-proxy", text, "", old, "HTTP proxy for the v2 discovery service. Ignored."},
   {"discovery-fallback", text, "exit", old, "Action when v2 discovery fails. Ignored."},
@@ -123,11 +123,11 @@ constexpr flag old_flags[] = {
 
 } // namespace
 
-std::span<const flag> deprecated_flags() {
+std::span<const server_flag> deprecated_flags() {
   return old_flags;
 }
 
-bool is_ignored_leftover(const flag& which, std::optional<std::string_view> value) {
+bool is_ignored_leftover(const server_flag& which, std::optional<std::string_view> value) {
   constexpr std::array removed{"debug",
                                "enable-v2",
                                "experimental-backend-bbolt-freelist-type",

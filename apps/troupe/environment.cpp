@@ -35,7 +35,8 @@ std::string find_variable(const environment& variables, std::string_view flag_na
   return result;
 }
 
-void refuse_shadowed(const environment& variables, const flag& which, const settings& given) {
+void refuse_shadowed(const environment& variables, const server_flag& which,
+                     const settings& given) {
   if (given.is_set(which.name))
     for (auto prefix : given.known().variable_prefixes)
       if (auto name = variable_name(prefix, which.name); variables.contains(name))
@@ -46,11 +47,10 @@ void refuse_shadowed(const environment& variables, const flag& which, const sett
 
 std::vector<std::string> unknown_variables(const environment& variables, const flag_set& flags) {
   environment known;
-  for (const auto& section : flags.sections)
-    for (const auto& one : section.flags)
-      for (auto prefix : flags.variable_prefixes)
-        if (!is_action(one))
-          known.emplace(variable_name(prefix, one.name), "");
+  for (const auto* one : flags.all)
+    for (auto prefix : flags.variable_prefixes)
+      if (!is_action(*one))
+        known.emplace(variable_name(prefix, one->name), "");
   std::vector<std::string> result;
   for (const auto& [name, value] : variables)
     for (auto prefix : flags.variable_prefixes)
@@ -79,7 +79,7 @@ std::string variable_of(const environment& variables, std::string_view flag_name
 std::vector<std::string> add_environment(const environment& variables, settings& given,
                                          problem_list& problems) {
   auto unknown = unknown_variables(variables, given.known());
-  const auto add = [&](const flag& which) {
+  const auto add = [&](const server_flag& which) {
     refuse_shadowed(variables, which, given);
     const auto name = find_variable(variables, which.name, given.known());
     if (name.empty())
@@ -94,10 +94,9 @@ std::vector<std::string> add_environment(const environment& variables, settings&
       given.set(which, text);
     }
   };
-  for (const auto& section : given.known().sections)
-    for (const auto& one : section.flags)
-      if (!is_action(one))
-        problems.check({}, [&] { add(one); });
+  for (const auto* one : given.known().all)
+    if (!is_action(*one))
+      problems.check({}, [&] { add(*one); });
   return unknown;
 }
 

@@ -3,15 +3,26 @@
 #include "actors/runtime/text/nearest.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::options {
 
-const flag* flag_set::find(std::string_view name) const {
+flag_set::flag_set(std::span<const flag_section> sections,
+                   std::vector<std::string_view> variable_prefixes, bool appends_lists)
+    : sections{sections}, variable_prefixes{std::move(variable_prefixes)},
+      appends_lists{appends_lists} {
   for (const auto& section : sections)
-    if (const auto found = std::ranges::find(section.flags, name, &flag::name);
-        found != section.flags.end())
-      return &*found;
-  return nullptr;
+    for (const auto& one : section.flags)
+      all.push_back(&one);
+}
+
+const server_flag* flag_set::find(std::string_view name) const {
+  const auto found = std::ranges::find(all, name, &cli::flag::name);
+  return found == all.end() ? nullptr : *found;
+}
+
+const server_flag* find_flag(std::string_view name) {
+  return server_flags().find(name);
 }
 
 const flag_set& server_flags() {

@@ -2,8 +2,6 @@
 
 #include "apps/troupe/deprecated_flags.hpp"
 
-#include <unordered_map>
-
 namespace troupe::options {
 
 namespace {
@@ -12,7 +10,7 @@ using flag_kind::boolean, flag_kind::integer, flag_kind::count, flag_kind::durat
   flag_kind::bytes, flag_kind::text, flag_kind::list, flag_kind::urls;
 using treatment::honoured, treatment::no_effect, treatment::refused;
 
-constexpr flag member[] = {
+constexpr server_flag member[] = {
   {"name", text, "default", honoured,
    "Human-readable name of this member. --initial-cluster refers to the member by this name."},
   {"data-dir", text, "${name}.troupe", honoured,
@@ -80,7 +78,7 @@ constexpr flag member[] = {
    "other gates have no effect."},
 };
 
-constexpr flag clustering[] = {
+constexpr server_flag clustering[] = {
   {"initial-advertise-peer-urls", urls, "http://localhost:2380", honoured,
    "Comma-separated URLs at which the other members reach this member."},
   {"initial-cluster", list, "${name}=${initial-advertise-peer-urls}", honoured,
@@ -135,7 +133,7 @@ constexpr flag clustering[] = {
   {"discovery-password", text, "", honoured, "Password for --discovery-user."},
 };
 
-constexpr flag security[] = {
+constexpr server_flag security[] = {
   {"cert-file", text, "", honoured,
    "Path to the TLS certificate for https and unixs client and metrics URLs."},
   {"key-file", text, "", honoured, "Path to the private key for --cert-file."},
@@ -201,7 +199,7 @@ constexpr flag security[] = {
    "name."},
 };
 
-constexpr flag auth[] = {
+constexpr server_flag auth[] = {
   {"auth-token", text, "simple", honoured,
    "Type of authentication token: 'simple', or 'jwt' with options, as in "
    "jwt,sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m."},
@@ -211,7 +209,7 @@ constexpr flag auth[] = {
    "Cost factor of new bcrypt password hashes, from 4 to 31. Any other value means 10."},
 };
 
-constexpr flag monitoring[] = {
+constexpr server_flag monitoring[] = {
   {"enable-pprof", boolean, "false", no_effect, "Serve Go runtime profiles under /debug/pprof/."},
   {"metrics", text, "basic", honoured,
    "Level of detail of /metrics: 'basic', or 'extensive' to add gRPC latency histograms."},
@@ -220,7 +218,7 @@ constexpr flag monitoring[] = {
    "port serves those too."},
 };
 
-constexpr flag logging[] = {
+constexpr server_flag logging[] = {
   {"logger", text, "zap", honoured,
    "Logger type. The only value is 'zap': structured log lines with etcd's field names."},
   {"log-level", text, "info", honoured,
@@ -244,7 +242,7 @@ constexpr flag logging[] = {
    "Log a warning when a unary request takes longer than this from request to response."},
 };
 
-constexpr flag tracing[] = {
+constexpr server_flag tracing[] = {
   {"enable-distributed-tracing", boolean, "false", no_effect, "Send OpenTelemetry traces."},
   {"distributed-tracing-address", text, "localhost:4317", no_effect,
    "Address of the OpenTelemetry trace collector."},
@@ -256,7 +254,7 @@ constexpr flag tracing[] = {
    "Number of OpenTelemetry spans sampled per million."},
 };
 
-constexpr flag features[] = {
+constexpr server_flag features[] = {
   {"watch-progress-notify-interval", duration, "10m", honoured,
    "Time between progress notifications to idle watches that request them. At least 100ms."},
   {"corrupt-check-time", duration, "0s", honoured,
@@ -272,7 +270,7 @@ constexpr flag features[] = {
    "Defragment at startup if that would free at least this many megabytes."},
 };
 
-constexpr flag unsafe[] = {
+constexpr server_flag unsafe[] = {
   {"force-new-cluster", boolean, "false", honoured,
    "Start a one-member cluster from this member's data, dropping all other members. Never restart "
    "those members with their old data."},
@@ -280,7 +278,7 @@ constexpr flag unsafe[] = {
    "Acknowledge writes without fsync. Troupe always syncs."},
 };
 
-constexpr flag own[] = {
+constexpr server_flag own[] = {
   {"auto-rejoin", boolean, "false", honoured,
    "If this member's data is lost, corrupt or outdated, replace it in the cluster under a new ID. "
    "Set it on every member. A new cluster then forms only once all initial members have started."},
@@ -345,18 +343,6 @@ std::span<const flag_section> flag_sections() {
     {flag_group::old, "Deprecated etcd flags", deprecated_flags()},
   };
   return sections;
-}
-
-const flag* find_flag(std::string_view name) {
-  static const auto by_name = [] {
-    std::unordered_map<std::string_view, const flag*> result;
-    for (const auto& section : flag_sections())
-      for (const auto& one : section.flags)
-        result.emplace(one.name, &one);
-    return result;
-  }();
-  auto found = by_name.find(name);
-  return found == by_name.end() ? nullptr : found->second;
 }
 
 } // namespace troupe::options

@@ -63,7 +63,7 @@ std::string paragraph(const std::string& text) {
   return result + line + "\n";
 }
 
-std::string remark(const flag& which) {
+std::string remark(const server_flag& which) {
   switch (which.treated) {
   case treatment::no_effect:
     return " (accepted, no effect)";
@@ -76,7 +76,7 @@ std::string remark(const flag& which) {
   }
 }
 
-std::string describe(const flag& which) {
+std::string describe(const server_flag& which) {
   auto result = "  --" + std::string{which.name};
   if (which.kind != flag_kind::ignored && !is_action(which))
     result += " '" + std::string{which.preset} + "'";

@@ -16,7 +16,7 @@ problem_list problem_list::for_file() {
   return result;
 }
 
-void problem_list::locate(const flag& which, std::size_t line) {
+void problem_list::locate(const server_flag& which, std::size_t line) {
   lines_[which.name] = line;
   if (!which.successor.empty())
     lines_.emplace(which.successor, line);

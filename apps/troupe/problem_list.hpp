@@ -29,7 +29,7 @@ public:
   static problem_list for_check();
 
   /// Records that `which` is set: at `line` of the file, or else with 0.
-  void locate(const flag& which, std::size_t line);
+  void locate(const server_flag& which, std::size_t line);
 
   /// Adds an error. `line` is 0 if it concerns the whole file.
   void add(std::size_t line, const std::string& text);

@@ -13,9 +13,9 @@ using enum flag_kind;
 using treatment::honoured, treatment::no_effect, treatment::refused;
 
 /// Returns `own`, followed by the flags of `other` that have these names.
-std::vector<flag> with_flags_of(const flag_set& other,
-                                std::initializer_list<std::string_view> names,
-                                std::vector<flag> own = {}) {
+std::vector<server_flag> with_flags_of(const flag_set& other,
+                                       std::initializer_list<std::string_view> names,
+                                       std::vector<server_flag> own = {}) {
   for (const auto name : names) {
     const auto* found = other.find(name);
     ensure(found != nullptr, "a borrowed flag exists");
@@ -24,7 +24,7 @@ std::vector<flag> with_flags_of(const flag_set& other,
   return own;
 }
 
-constexpr flag upstream_flags[] = {
+constexpr server_flag upstream_flags[] = {
   {"endpoints", list, "", honoured,
    "Comma-separated client URLs of one cluster, or of relays in front of it. Required."},
   {"endpoints-auto-sync-interval", duration, "0s", honoured,
@@ -55,7 +55,7 @@ constexpr flag upstream_flags[] = {
    "Time to wait for the response to such a ping before closing the connection."},
 };
 
-constexpr flag relay_limit_flags[] = {
+constexpr server_flag relay_limit_flags[] = {
   {"memory-budget-bytes", bytes, "256M", honoured,
    "Memory for recent events, unsent output and forwarded calls, at least 16M. The default is "
    "lowered to half of a cgroup memory limit."},
@@ -65,7 +65,7 @@ constexpr flag relay_limit_flags[] = {
    "The cluster's --max-request-bytes. The relay accepts messages that are up to 512 KiB larger."},
 };
 
-std::vector<flag> relay_listener_flags() {
+std::vector<server_flag> relay_listener_flags() {
   return with_flags_of(
     server_flags(),
     {"listen-metrics-urls", "listen-subscription-urls", "max-remote-subscriptions",
@@ -80,7 +80,7 @@ std::vector<flag> relay_listener_flags() {
       "clients which sync their endpoints stay on relays. If empty, responses are not changed."}});
 }
 
-std::vector<flag> relay_tls_flags() {
+std::vector<server_flag> relay_tls_flags() {
   return with_flags_of(
     server_flags(), {"client-crl-file", "client-cert-allowed-cn", "client-cert-allowed-hostname"},
     {{"cert-file", text, "", honoured, "Path to the certificate for the relay's TLS listeners."},
@@ -100,7 +100,7 @@ std::vector<flag> relay_tls_flags() {
 
 constexpr std::string_view no_registration = "a relay does not register itself in the cluster";
 
-constexpr flag proxy_own_flags[] = {
+constexpr server_flag proxy_own_flags[] = {
   {"endpoints", list, "127.0.0.1:2379", honoured,
    "Comma-separated client endpoints of one cluster, or of relays in front of it."},
   {"discovery-srv", text, "", honoured, "DNS domain whose SRV records list the endpoints."},

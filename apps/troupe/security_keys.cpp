@@ -6,7 +6,7 @@
 
 namespace troupe::options {
 
-bool is_protective(const flag& which) {
+bool is_protective(const server_flag& which) {
   return which.treated == treatment::honoured && which.name != "self-signed-cert-validity"
          && (sounds_protective(which.name) || which.name == "cors");
 }
@@ -26,7 +26,7 @@ std::string normalized_key(std::string key) {
   return key.substr(key.starts_with(prefix) ? prefix.size() : 0);
 }
 
-const flag* protective_flag_of(std::string_view section, std::string_view key) {
+const server_flag* protective_flag_of(std::string_view section, std::string_view key) {
   constexpr std::string_view peer = "peer-";
   const bool in_client = section == "client-transport-security";
   const bool in_peer = section == "peer-transport-security";

@@ -9,7 +9,7 @@
 namespace troupe::options {
 
 /// Returns whether ignoring this flag could leave the member less protected than intended.
-bool is_protective(const flag& which);
+bool is_protective(const server_flag& which);
 
 /// Returns whether an unknown key has a word such as "tls" or "cert".
 bool sounds_protective(std::string_view key);
@@ -18,6 +18,6 @@ bool sounds_protective(std::string_view key);
 std::string normalized_key(std::string key);
 
 /// Returns the protective flag that a normalized key clearly means in `section`, or null.
-const flag* protective_flag_of(std::string_view section, std::string_view key);
+const server_flag* protective_flag_of(std::string_view section, std::string_view key);
 
 } // namespace troupe::options

@@ -209,7 +209,7 @@ settings with_successors(const settings& given) {
   return result;
 }
 
-bool has_no_effect(const flag& which) {
+bool has_no_effect(const server_flag& which) {
   if (which.treated != treatment::old)
     return which.treated == treatment::no_effect || which.treated == treatment::ignored;
   return which.successor.empty() ? !feature_gates::is_set_by(which.name)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/cli/flag_values.hpp"
 #include "apps/troupe/flag_set.hpp"
 #include "apps/troupe/value.hpp"
 
@@ -29,57 +30,45 @@ public:
   bool is_transient = false;
 };
 
-/// What was set, by whatever way, as checked text; all else has its preset.
-class settings {
+/// The validated values of a `flag_set`, from the command line, the environment or a file.
+class settings : private cli::flag_values {
 public:
-  settings() = default;
+  settings() : settings{server_flags()} {}
 
   /// `known` must outlive the settings.
-  explicit settings(const flag_set& known) : known_(&known) {}
+  explicit settings(const flag_set& known);
 
   const flag_set& known() const {
-    return *known_;
+    return *set_;
   }
 
-  /// The last one counts. As in etcd, an empty list of URLs selects the default.
+  /// As in etcd, an empty list of URLs selects the default.
   /// @pre problem_with(which, text) is empty.
-  void set(const flag& which, std::string text);
+  void set(const server_flag& which, std::string text);
 
-  /// Sets a list whose items may contain commas.
-  void set_list(const flag& which, std::vector<std::string> items);
+  using flag_values::append, flag_values::set_list, flag_values::unset;
 
-  void unset(const flag& which);
-
-  bool is_set(std::string_view name) const;
+  bool is_set(std::string_view name) const {
+    return given(name);
+  }
 
   /// True if it is set to something that differs in meaning from the preset.
-  bool differs(const flag& which) const;
+  bool differs(const server_flag& which) const;
 
-  /// @pre the flag exists; the typed ones also: it has this kind.
-  std::string text(std::string_view name) const;
-  bool boolean(std::string_view name) const;
-  std::int64_t integer(std::string_view name) const;
-  std::uint64_t count(std::string_view name) const;
-  std::uint64_t bytes(std::string_view name) const;
-  std::int64_t signed_bytes(std::string_view name) const;
-  std::chrono::nanoseconds duration(std::string_view name) const;
-  std::vector<std::string> list(std::string_view name) const;
+  using flag_values::boolean, flag_values::bytes, flag_values::count, flag_values::duration,
+    flag_values::integer, flag_values::list, flag_values::signed_bytes, flag_values::text;
+
   std::vector<url> urls(std::string_view name) const;
 
-  /// The flags that were set, by name.
-  const std::map<std::string, const flag*, std::less<>>& flags() const {
-    return flags_;
-  }
+  /// Returns the flags that are set, by name.
+  std::map<std::string, const server_flag*> flags() const;
 
 private:
-  const flag_set* known_ = &server_flags();
-  std::map<std::string, const flag*, std::less<>> flags_;
-  std::map<std::string, std::string, std::less<>> texts_;
-  std::map<std::string, std::vector<std::string>, std::less<>> lists_;
+  const flag_set* set_;
 };
 
 /// Why `text` is no value of `which`; empty if it is one. An empty text is a value where the preset
 /// is empty, and for URLs.
-std::string problem_with(const flag& which, std::string_view text);
+std::string problem_with(const server_flag& which, std::string_view text);
 
 } // namespace troupe::options

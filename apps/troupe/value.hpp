@@ -14,22 +14,11 @@
 /// Texts of flags as values, by the rules of Go's flag package. Nothing here throws.
 namespace troupe::options {
 
-using cli::parse_boolean;
-using cli::split_list;
-
-/// As in Go: 0x, 0o, 0b or a leading 0 select the base, and underscores may separate digits.
-std::optional<std::int64_t> parse_integer(std::string_view text);
-std::optional<std::uint64_t> parse_count(std::string_view text);
+using cli::parse_boolean, cli::parse_bytes, cli::parse_count, cli::parse_integer,
+  cli::parse_signed_bytes, cli::split_list, troupe::parse_duration;
 
 /// Base 10 only.
 std::optional<std::int64_t> parse_decimal(std::string_view text);
-
-using troupe::parse_duration;
-
-/// A count, or a decimal number with a unit: B, or k, M, G or T with an optional B, i or iB. Units
-/// are powers of 1024 in either case. A fraction of a byte is dropped.
-std::optional<std::uint64_t> parse_bytes(std::string_view text);
-std::optional<std::int64_t> parse_signed_bytes(std::string_view text);
 
 /// An address in etcd's form.
 struct url {

@@ -29,7 +29,7 @@ void context::read_settings() {
     environment.emplace_back(*one);
   apply_environment(flags_, environment, err);
   if (ours)
-    flags_.set(*flags_.find("write-out"), flags_.text("output"), "output");
+    flags_.set(*flags_.find("write-out"), flags_.text("output"));
   if (flags_.boolean("debug"))
     print_settings(flags_, err);
   auto connection = connection_of(flags_);

@@ -55,66 +55,9 @@ std::string problem_of(flag_kind kind, std::string_view text) {
     return go::parse_uint(text, 0).problem;
   case flag_kind::duration:
     return duration_problem(text);
-  case flag_kind::text:
-  case flag_kind::list:
+  default:
     return {};
   }
-  return {};
-}
-
-flag_values::flag_values(std::vector<const flag*> known) : known_(std::move(known)) {
-  for (const auto* one : known_)
-    text_.emplace(one->name, one->preset);
-}
-
-const flag* flag_values::find(std::string_view name) const {
-  for (const auto* one : known_)
-    if (one->name == name)
-      return one;
-  return nullptr;
-}
-
-const flag* flag_values::find(char letter) const {
-  for (const auto* one : known_)
-    if (one->letter == letter)
-      return one;
-  return nullptr;
-}
-
-void flag_values::set(const flag& which, std::string_view text, std::string_view spelled) {
-  if (auto problem = problem_of(which.kind, text); !problem.empty())
-    throw flag_error("invalid argument " + go::quote(text) + " for " + go::quote(spelled)
-                     + " flag: " + problem);
-  auto& value = text_.at(which.name);
-  if (which.kind == flag_kind::list && given_.contains(which.name))
-    value += "," + std::string{text};
-  else
-    value = text;
-  given_.insert(which.name);
-}
-
-bool flag_values::boolean(std::string_view name) const {
-  return cli::parse_boolean(text_.at(name)).value();
-}
-
-std::int64_t flag_values::integer(std::string_view name) const {
-  return go::parse_int(text_.at(name), 0).value;
-}
-
-std::uint64_t flag_values::count(std::string_view name) const {
-  return go::parse_uint(text_.at(name), 0).value;
-}
-
-std::chrono::nanoseconds flag_values::duration(std::string_view name) const {
-  return parse_duration(text_.at(name)).value();
-}
-
-const std::string& flag_values::text(std::string_view name) const {
-  return text_.at(name);
-}
-
-std::vector<std::string> flag_values::list(std::string_view name) const {
-  return cli::split_list(text_.at(name));
 }
 
 namespace {
@@ -180,8 +123,15 @@ parsed_arguments parse_arguments(std::span<const std::string> arguments,
     else
       read_short(argument, result.flags, assignments);
   }
-  for (const auto& [which, value] : assignments)
-    result.flags.set(*which, value, full_name(*which));
+  for (const auto& [which, value] : assignments) {
+    if (auto problem = problem_of(which->kind, value); !problem.empty())
+      throw flag_error("invalid argument " + go::quote(value) + " for "
+                       + go::quote(full_name(*which)) + " flag: " + problem);
+    if (which->kind == flag_kind::list)
+      result.flags.append(*which, value);
+    else
+      result.flags.set(*which, value);
+  }
   return result;
 }
 

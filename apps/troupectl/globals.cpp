@@ -81,7 +81,7 @@ void apply_variable(flag_values& flags, std::string_view name, std::string_view 
                                        + "\" is shadowed by corresponding command-line flag "
                                          "(either unset environment variable or disable flag)");
   if (problem_of(known->kind, value).empty())
-    flags.set(*known, value, known->name);
+    flags.set(*known, std::string{value});
 }
 
 std::string refuse_empty(const flag_values& flags, std::string_view name) {

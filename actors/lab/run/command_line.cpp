@@ -36,46 +36,49 @@ struct flag_groups {
 flag_groups flags_of(const definition& experiment) {
   flag_groups flags;
   flags.simulation = {
-    {"seeds", "FIRST-LAST", "Seeds to run, one run each. Default: 1-1000."},
-    {"seed", "N", "Run only this seed."},
-    {"jobs", "N", "Number of runs in parallel. Default: one per CPU."},
-    {"faults", "KIND,...|none", "Draw faults of these kinds only."},
-    {"script", "TEXT", "Inject these faults instead of random ones."},
-    {"script-file", "FILE", "Read the text of --script from FILE."},
-    {"no-shrink", "", "Report a failed run with all of its faults."},
-    {"trace", "FILE", "Write every event of the failed or else the last run to FILE."},
-    {"timeline", "FILE",
-     "Draw that run as an image (FILE.svg) or an interactive page (FILE.html). Repeatable.", "",
-     true},
+    cli::value_flag("seeds", "FIRST-LAST", "Seeds to run, one run each. Default: 1-1000."),
+    cli::value_flag("seed", "N", "Run only this seed."),
+    cli::value_flag("jobs", "N", "Number of runs in parallel. Default: one per CPU."),
+    cli::value_flag("faults", "KIND,...|none", "Draw faults of these kinds only."),
+    cli::value_flag("script", "TEXT", "Inject these faults instead of random ones."),
+    cli::value_flag("script-file", "FILE", "Read the text of --script from FILE."),
+    cli::switch_flag("no-shrink", "Report a failed run with all of its faults."),
+    cli::value_flag("trace", "FILE",
+                    "Write every event of the failed or else the last run to FILE."),
+    cli::repeatable_flag(
+      "timeline", "FILE",
+      "Draw that run as an image (FILE.svg) or an interactive page (FILE.html). Repeatable."),
   };
   // Programs could use these names before they were built in, so their switches take precedence.
   for (const cli::flag& limit :
-       {cli::flag{"time", "DURATION",
-                  "Run seeds for this long, such as 60s or 5m, or until --seeds ends."},
-        cli::flag{"step-timeout", "DURATION",
-                  "Report a handler that takes longer as a hang. 0: never. Default: 10s."}})
-    if (!experiment.switches.contains(limit.name))
+       {cli::value_flag("time", "DURATION",
+                        "Run seeds for this long, such as 60s or 5m, or until --seeds ends."),
+        cli::value_flag("step-timeout", "DURATION",
+                        "Report a handler that takes longer as a hang. 0: never. Default: 10s.")})
+    if (!experiment.switches.contains(std::string{limit.name}))
       flags.simulation.push_back(limit);
-  const auto peers = fmt::format("Addresses of all nodes in id order. Default: 127.0.0.1, with "
-                                 "ports from {}.",
-                                 first_default_port);
+  static const auto peers =
+    fmt::format("Addresses of all nodes in id order. Default: 127.0.0.1, with "
+                "ports from {}.",
+                first_default_port);
   flags.process = {
-    {"serve", "NODE",
-     "Run this node (name or id) as a real process. Its port has no authentication or "
-     "encryption: use a trusted network."},
-    {"peers", "HOST:PORT,...", peers},
-    {"data-dir", "DIR", "The node's disk. Default: EXPERIMENT-NODE.lab."},
-    {"endpoints", "HOST:PORT,...",
-     "Client addresses of the Troupe cluster, if the experiment has one."},
+    cli::value_flag(
+      "serve", "NODE",
+      "Run this node (name or id) as a real process. Its port has no authentication or "
+      "encryption: use a trusted network."),
+    cli::value_flag("peers", "HOST:PORT,...", peers),
+    cli::value_flag("data-dir", "DIR", "The node's disk. Default: EXPERIMENT-NODE.lab."),
+    cli::value_flag("endpoints", "HOST:PORT,...",
+                    "Client addresses of the Troupe cluster, if the experiment has one."),
   };
   flags.all = flags.simulation;
   flags.all.insert(flags.all.end(), flags.process.begin(), flags.process.end());
-  flags.all.push_back({"help", "", ""});
+  flags.all.push_back(cli::switch_flag("help", ""));
   for (const auto& [name, help] : experiment.switches) {
     if (std::ranges::count(flags.all, name, &cli::flag::name) != 0)
       throw usage_error{"the switch '" + name
                         + "' clashes with a built-in flag; give add_switch another name"};
-    flags.switches.push_back({name, "", help});
+    flags.switches.push_back(cli::switch_flag(name, help));
   }
   flags.all.insert(flags.all.end(), flags.switches.begin(), flags.switches.end());
   return flags;
@@ -171,7 +174,7 @@ void reject_flags(const flag_values& values, std::span<const cli::flag> group,
                   const std::string& reason) {
   for (const auto& flag : group)
     if (values.given(flag.name))
-      throw usage_error{"--" + flag.name + " " + reason};
+      throw usage_error{"--" + std::string{flag.name} + " " + reason};
 }
 
 void reject_both(const flag_values& values, const std::string& one, const std::string& other) {
@@ -223,12 +226,12 @@ run_options read_run_options(const definition& experiment, const flag_values& va
   if (values.given("step-timeout") && !result.switches.contains("step-timeout"))
     result.step_timeout = flag_duration(values, "step-timeout", duration{0});
   if (values.given("seeds"))
-    std::tie(result.first_seed, result.last_seed) = values.range("seeds");
+    std::tie(result.first_seed, result.last_seed) = cli::read_range(values, "seeds");
   if (values.given("seed"))
     result.first_seed = result.last_seed =
-      values.number("seed", 0, std::numeric_limits<std::uint64_t>::max());
+      cli::read_integer(values, "seed", 0, std::numeric_limits<std::uint64_t>::max());
   if (values.given("jobs"))
-    result.jobs = static_cast<unsigned>(values.number("jobs", 0, 256));
+    result.jobs = static_cast<unsigned>(cli::read_integer(values, "jobs", 0, 256));
   if (flag_text(values, "faults") == "none")
     result.faults.emplace();
   else if (values.given("faults"))
@@ -237,7 +240,7 @@ run_options read_run_options(const definition& experiment, const flag_values& va
     result.script = flag_text(values, "script");
   if (values.given("script-file"))
     result.script = read_script_file(flag_text(values, "script-file"));
-  result.timelines = values.texts("timeline");
+  result.timelines = values.list("timeline");
   return result;
 }
 
@@ -274,7 +277,7 @@ int run_command(const definition& experiment, const std::string& program,
   const auto flags = flags_of(experiment);
   if (arguments == std::vector<std::string>{"-h"})
     arguments = {"--help"};
-  const flag_values values{arguments, flags.all, command};
+  const auto values = cli::parse_flags(arguments, flags.all, command);
   if (values.given("help")) {
     print_help(std::cout, experiment, flags, command);
     return 0;
