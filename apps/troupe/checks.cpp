@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
-#include <limits>
 #include <map>
 #include <ranges>
 #include <set>
@@ -56,13 +55,6 @@ void check_http_urls(const settings& given) {
           + http.to_string());
 }
 
-std::vector<std::string> texts(const std::vector<url>& urls) {
-  std::vector<std::string> result;
-  for (const auto& one : urls)
-    result.push_back(one.to_string());
-  return result;
-}
-
 std::string joined(const std::vector<std::string>& urls) {
   std::string result;
   for (const auto& one : urls)
@@ -81,7 +73,7 @@ void check_advertised(const settings& given, std::string_view flag_name, std::st
   auto urls = given.urls(flag_name);
   for (const auto& one : urls)
     if (one.host.empty())
-      refuse("--" + std::string{flag_name} + " " + in_quotes(joined(texts(urls))) + " must be "
+      refuse("--" + std::string{flag_name} + " " + in_quotes(joined(url_texts(urls))) + " must be "
              + std::string{form} + " (unexpected empty host (" + one.to_string() + "))");
 }
 
@@ -95,15 +87,6 @@ void check_one_of(const settings& given, std::string_view flag_name,
     choices += (choices.empty() ? "" : " or ") + in_quotes(one);
   refuse(std::string{complaint} + " " + in_quotes(text) + "; --" + std::string{flag_name}
          + " must be " + choices);
-}
-
-void check_range(const settings& given, std::string_view flag_name, std::uint64_t least,
-                 std::uint64_t most) {
-  auto value = find_flag(flag_name)->kind == flag_kind::bytes ? given.bytes(flag_name)
-                                                              : given.count(flag_name);
-  if (value < least || value > most)
-    refuse("--" + std::string{flag_name} + " must be between " + std::to_string(least) + " and "
-           + std::to_string(most) + " (set to " + std::to_string(value) + ")");
 }
 
 void check_retention(const settings& given) {
@@ -172,7 +155,7 @@ void check_timing(const settings& given) {
 std::vector<founding_member> founding_cluster(const settings& given) {
   std::map<std::string, std::vector<std::string>> urls_of;
   if (!given.is_set("initial-cluster"))
-    urls_of[given.text("name")] = texts(given.urls("initial-advertise-peer-urls"));
+    urls_of[given.text("name")] = url_texts(given.urls("initial-advertise-peer-urls"));
   else
     for (const auto& part : given.list("initial-cluster")) {
       auto equals = part.find('=');
@@ -198,7 +181,7 @@ void check_cluster(const settings& given) {
 
 void check_founding(const settings& given) {
   auto name = given.text("name");
-  auto advertised = texts(given.urls("initial-advertise-peer-urls"));
+  auto advertised = url_texts(given.urls("initial-advertise-peer-urls"));
   std::set<std::string> seen;
   const founding_member* self = nullptr;
   auto members = founding_cluster(given);
@@ -222,13 +205,23 @@ void check_founding(const settings& given) {
            + " but --initial-advertise-peer-urls is " + joined(advertised));
 }
 
+void check_ranges(const settings& given, problem_list& problems) {
+  for (const auto* which : given.known().all)
+    if (is_unsigned(which->kind))
+      problems.check({which->name}, [&] {
+        const auto value = given.bytes(which->name);
+        const auto& valid = which->field;
+        if (value < valid.least || value > valid.most)
+          refuse("--" + std::string{which->name} + " must be between " + std::to_string(valid.least)
+                 + " and " + std::to_string(valid.most) + " (set to " + std::to_string(value)
+                 + ")");
+      });
+}
+
 void check_values(const settings& given, problem_list& problems) {
   const auto one_of = [&](std::string_view flag_name, const std::vector<std::string_view>& allowed,
                           std::string_view complaint) {
     problems.check({flag_name}, [&] { check_one_of(given, flag_name, allowed, complaint); });
-  };
-  const auto range = [&](std::string_view flag_name, std::uint64_t least, std::uint64_t most) {
-    problems.check({flag_name}, [&] { check_range(given, flag_name, least, most); });
   };
   problems.check({"cors"}, [&] { check_origins(given); });
   one_of("logger", {"zap"}, "unknown logger option");
@@ -240,12 +233,7 @@ void check_values(const settings& given, problem_list& problems) {
       refuse("--console=on needs --enable-grpc-gateway");
   });
   one_of("auto-compaction-mode", {"periodic", "revision"}, "unknown auto-compaction-mode");
-  constexpr std::uint64_t most = std::numeric_limits<std::uint32_t>::max();
-  range("max-request-bytes", 1, std::uint64_t{128} << 20);
-  range("max-response-bytes", 1024, std::numeric_limits<std::int32_t>::max());
-  range("max-concurrent-streams", 0, most);
-  range("client-io-threads", 1, 64);
-  range("max-remote-subscriptions", 1, most);
+  check_ranges(given, problems);
   problems.check({"memory-budget-bytes"}, [&] {
     if (given.bytes("memory-budget-bytes") < memory_plan::min_member_budget)
       refuse("--memory-budget-bytes must be at least 64M (set to "

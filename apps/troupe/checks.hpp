@@ -29,6 +29,9 @@ void check_cluster(const settings& given);
 /// that it advertises, and no URL appears twice. As in etcd, only for a new member.
 void check_founding(const settings& given);
 
+/// Checks each count and size against the range in its row.
+void check_ranges(const settings& given, problem_list& problems);
+
 /// Names of modes; ranges of numbers.
 void check_values(const settings& given, problem_list& problems);
 

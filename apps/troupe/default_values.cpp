@@ -18,7 +18,10 @@ settings with_defaults(settings given) {
   // As in etcd, the default value follows the member's name.
   unset_if("initial-cluster", given.text("initial-cluster") == "default=http://localhost:2380"
                                 && given.text("name") != "default");
-  unset_if("max-concurrent-streams", given.count("max-concurrent-streams") == 0);
+  for (const auto* name : {"auth-token-ttl", "max-concurrent-streams"})
+    unset_if(name, given.count(name) == 0);
+  unset_if("warning-unary-request-duration",
+           given.duration("warning-unary-request-duration") == zero);
   for (const auto* name : {"corrupt-check-time", "watch-progress-notify-interval"})
     unset_if(name, given.duration(name) <= zero);
   unset_if("auto-compaction-retention",

@@ -1,6 +1,8 @@
 #include "apps/troupe/flag_table.hpp"
 
+#include "actors/node/node_config.hpp"
 #include "apps/troupe/deprecated_flags.hpp"
+#include "apps/troupe/flag_field.hpp"
 
 namespace troupe::options {
 
@@ -11,20 +13,20 @@ using flag_kind::boolean, flag_kind::integer, flag_kind::count, flag_kind::durat
 using treatment::honoured, treatment::no_effect, treatment::refused;
 
 constexpr server_flag member[] = {
-  {"name", text, "default", honoured,
+  {"name", text, field<&node_config::name>,
    "Human-readable name of this member. --initial-cluster refers to the member by this name."},
   {"data-dir", text, "${name}.troupe", honoured,
    "Path to the data directory. It is created if it does not exist."},
-  {"wal-dir", text, "", honoured,
+  {"wal-dir", text, field<&node_config::wal_dir>,
    "Path to a separate directory for the Raft log, chosen when the data directory is created. If "
    "empty, log/ in the data directory."},
   {"snapshot-count", count, "10000", no_effect,
    "Number of applied entries between Raft snapshots."},
   {"snapshot-catchup-entries", count, "5000", no_effect,
    "Number of Raft entries kept for slow followers after a snapshot."},
-  {"heartbeat-interval", count, "100", honoured,
+  {"heartbeat-interval", count, field<&node_config::heartbeat_interval_ms>,
    "Time in milliseconds between the leader's heartbeats."},
-  {"election-timeout", count, "1000", honoured,
+  {"election-timeout", count, field<&node_config::election_timeout_ms>,
    "Time in milliseconds that a follower waits for a heartbeat before it starts an election. At "
    "least 5 times --heartbeat-interval, at most 50000."},
   {"initial-election-tick-advance", boolean, "true", no_effect,
@@ -50,25 +52,27 @@ constexpr server_flag member[] = {
    "Maximum time before a storage batch is committed."},
   {"backend-batch-limit", integer, "0", no_effect,
    "Maximum number of operations in a storage batch."},
-  {"max-txn-ops", count, "128", honoured,
+  {"max-txn-ops", count, field<&node_config::max_txn_ops>,
    "Maximum number of compares in a transaction, and of operations in each of its branches."},
-  {"max-request-bytes", bytes, "1572864", honoured,
+  {"max-request-bytes", bytes, field<&node_config::max_request_bytes>.within(1, 128 << 20),
    "Maximum size of a write request in bytes, up to 134217728 (128 MiB)."},
-  {"max-concurrent-streams", count, "4294967295", honoured,
+  {"max-concurrent-streams", count, field<&node_config::max_concurrent_streams>,
    "Maximum number of concurrent HTTP/2 streams on one client connection. 0 selects the default."},
-  {"grpc-keepalive-min-time", duration, "5s", honoured,
+  {"grpc-keepalive-min-time", duration,
+   field<&node_config::keepalive, &keepalive_config::min_client_interval>,
    "Minimum time between a client's keepalive pings. A client that pings more often is "
    "disconnected."},
-  {"grpc-keepalive-interval", duration, "2h", honoured,
+  {"grpc-keepalive-interval", duration, field<&node_config::keepalive, &keepalive_config::interval>,
    "Idle time after which the server pings a client connection. 0 disables pings."},
-  {"grpc-keepalive-timeout", duration, "20s", honoured,
+  {"grpc-keepalive-timeout", duration, field<&node_config::keepalive, &keepalive_config::timeout>,
    "Time to wait for the response to a keepalive ping before closing the client connection. 0 "
    "disables pings."},
   {"socket-reuse-port", boolean, "false", no_effect, "Set SO_REUSEPORT on listeners."},
   {"socket-reuse-address", boolean, "false", no_effect, "Set SO_REUSEADDR on listeners."},
-  {"enable-grpc-gateway", boolean, "true", honoured,
+  {"enable-grpc-gateway", boolean, field<&node_config::json_gateway>,
    "Serve the v3 API as JSON over HTTP, under /v3/ on the client port."},
-  {"enable-v2", boolean, "false", honoured, "Serve etcd's v2 API under /v2/ on the client port."},
+  {"enable-v2", boolean, field<&node_config::enable_v2>,
+   "Serve etcd's v2 API under /v2/ on the client port."},
   {"raft-read-timeout", duration, "5s", no_effect, "Read timeout on peer connections."},
   {"raft-write-timeout", duration, "5s", no_effect, "Write timeout on peer connections."},
   {"feature-gates", list, "", honoured,
@@ -79,7 +83,7 @@ constexpr server_flag member[] = {
 };
 
 constexpr server_flag clustering[] = {
-  {"initial-advertise-peer-urls", urls, "http://localhost:2380", honoured,
+  {"initial-advertise-peer-urls", urls, field<&node_config::advertise_peer_urls>,
    "Comma-separated URLs at which the other members reach this member."},
   {"initial-cluster", list, "${name}=${initial-advertise-peer-urls}", honoured,
    "Members of the initial cluster, as comma-separated name=peer-url pairs. Used only on the first "
@@ -87,14 +91,14 @@ constexpr server_flag clustering[] = {
   {"initial-cluster-state", text, "new", honoured,
    "On the first start, 'new' bootstraps a cluster and 'existing' joins a running cluster after "
    "'member add'."},
-  {"initial-cluster-token", text, "etcd-cluster", honoured,
+  {"initial-cluster-token", text, field<&node_config::cluster_token>,
    "Token from which the cluster and member IDs are derived at bootstrap. Use a different token "
    "for each cluster."},
-  {"advertise-client-urls", urls, "http://localhost:2379", honoured,
+  {"advertise-client-urls", urls, field<&node_config::advertise_client_urls>,
    "Comma-separated URLs at which clients reach this member. The member list shows them."},
-  {"strict-reconfig-check", boolean, "true", honoured,
+  {"strict-reconfig-check", boolean, field<&node_config::strict_reconfig_check>,
    "Reject membership changes that would cause a loss of quorum."},
-  {"pre-vote", boolean, "true", honoured,
+  {"pre-vote", boolean, field<&node_config::pre_vote>,
    "Enable Raft Pre-Vote, so that a partitioned member cannot force an election when it rejoins."},
   {"auto-compaction-mode", text, "periodic", honoured,
    "Unit of --auto-compaction-retention: 'periodic' for a time, 'revision' for a number of "
@@ -102,7 +106,7 @@ constexpr server_flag clustering[] = {
   {"auto-compaction-retention", text, "0", honoured,
    "History that automatic compaction keeps. In periodic mode, a number of hours or a duration "
    "such as 5m; in revision mode, a number of revisions. 0 disables automatic compaction."},
-  {"max-learners", integer, "1", honoured,
+  {"max-learners", integer, field<&node_config::max_learners>,
    "Maximum number of learners (non-voting members) in the cluster."},
   {"discovery-srv", text, "", honoured, "DNS domain whose SRV records list the initial members."},
   {"discovery-srv-name", text, "", honoured,
@@ -190,22 +194,22 @@ constexpr server_flag security[] = {
    "Minimum TLS version on both ports: TLS1.2 or TLS1.3."},
   {"tls-max-version", text, "", honoured,
    "Maximum TLS version on both ports: TLS1.2 or TLS1.3. If empty, TLS1.3."},
-  {"cors", list, "*", honoured,
+  {"cors", list, field<&node_config::cors>,
    "Comma-separated origins allowed to make cross-origin (CORS) requests, each as "
    "http://host:port. '*' allows any origin, except where a client certificate is required."},
-  {"host-whitelist", list, "*", honoured,
+  {"host-whitelist", list, field<&node_config::host_whitelist>,
    "Comma-separated host names accepted in the Host header of plaintext HTTP requests. '*' accepts "
    "any "
    "name."},
 };
 
 constexpr server_flag auth[] = {
-  {"auth-token", text, "simple", honoured,
+  {"auth-token", text, field<&node_config::auth_token>,
    "Type of authentication token: 'simple', or 'jwt' with options, as in "
    "jwt,sign-method=ES256,priv-key=FILE,pub-key=FILE,ttl=10m."},
-  {"auth-token-ttl", count, "300", honoured,
+  {"auth-token-ttl", count, field<&node_config::auth_token_ttl>,
    "Time in seconds after which an unused simple authentication token expires. 0 means 300."},
-  {"bcrypt-cost", count, "10", honoured,
+  {"bcrypt-cost", count, field<&node_config::bcrypt_cost>,
    "Cost factor of new bcrypt password hashes, from 4 to 31. Any other value means 10."},
 };
 
@@ -236,9 +240,9 @@ constexpr server_flag logging[] = {
    "Settings for --enable-log-rotation, as JSON: the size of a file in MiB, the days and the "
    "number of rotated files to keep (0 keeps all), whether their names have local time, and "
    "whether to compress them with gzip."},
-  {"warning-apply-duration", duration, "100ms", honoured,
+  {"warning-apply-duration", duration, field<&node_config::warning_apply_duration>,
    "Log a warning when applying a request takes longer than this."},
-  {"warning-unary-request-duration", duration, "300ms", honoured,
+  {"warning-unary-request-duration", duration, field<&node_config::warning_unary_request_duration>,
    "Log a warning when a unary request takes longer than this from request to response."},
 };
 
@@ -255,9 +259,9 @@ constexpr server_flag tracing[] = {
 };
 
 constexpr server_flag features[] = {
-  {"watch-progress-notify-interval", duration, "10m", honoured,
+  {"watch-progress-notify-interval", duration, field<&node_config::watch_progress_notify_interval>,
    "Time between progress notifications to idle watches that request them. At least 100ms."},
-  {"corrupt-check-time", duration, "0s", honoured,
+  {"corrupt-check-time", duration, field<&node_config::check_state_interval>,
    "Time between background checks of all stored keys for corruption. 0 disables these checks."},
   {"compact-hash-check-time", duration, "1m", no_effect,
    "Time between comparisons of the members' hashes. Troupe compares them continuously."},
@@ -271,7 +275,7 @@ constexpr server_flag features[] = {
 };
 
 constexpr server_flag unsafe[] = {
-  {"force-new-cluster", boolean, "false", honoured,
+  {"force-new-cluster", boolean, field<&node_config::force_new_cluster>,
    "Start a one-member cluster from this member's data, dropping all other members. Never restart "
    "those members with their old data."},
   {"unsafe-no-fsync", boolean, "false", no_effect,
@@ -279,30 +283,32 @@ constexpr server_flag unsafe[] = {
 };
 
 constexpr server_flag own[] = {
-  {"auto-rejoin", boolean, "false", honoured,
+  {"auto-rejoin", boolean, field<&node_config::auto_rejoin>,
    "If this member's data is lost, corrupt or outdated, replace it in the cluster under a new ID. "
    "Set it on every member. A new cluster then forms only once all initial members have started."},
-  {"leader-lease-reads", boolean, "false", honoured,
+  {"leader-lease-reads", boolean, field<&node_config::leader_lease_reads>,
    "Let the leader serve linearizable reads under a lease, without a ReadIndex round trip. Set it "
    "on every member. Reads can be stale if a member's clock runs more than 10% fast or slow."},
-  {"memory-budget-bytes", bytes, "512M", honoured,
+  {"memory-budget-bytes", bytes, field<&node_config::memory_budget_bytes>,
    "Memory for caches, write buffers and unsent responses, at least 64M. If the flag is not set, "
    "the default is lowered to a quarter of the cgroup memory limit where that is less."},
-  {"max-response-bytes", bytes, "2147483647", honoured,
+  {"max-response-bytes", bytes, field<&node_config::max_response_bytes>.within(1024, INT32_MAX),
    "Maximum size of one response, from 1k to 2147483647."},
-  {"max-txn-read-keys", count, "5000000", honoured,
+  {"max-txn-read-keys", count, field<&node_config::max_txn_read_keys>,
    "Maximum number of keys that the compares and ranges of one transaction may read. 0 means no "
    "limit."},
-  {"max-txn-read-bytes", bytes, "4G", honoured,
+  {"max-txn-read-bytes", bytes, field<&node_config::max_txn_read_bytes>,
    "Maximum number of bytes that the compares and ranges of one transaction may read. 0 means no "
    "limit."},
-  {"client-io-threads", count, "1", honoured,
+  {"client-io-threads", count,
+   field<&node_config::threads, &thread_config::edge_systems>.within(1, 64),
    "Number of I/O threads for the client port, from 1 to 64. If the flag is not set, the default "
-   "is raised on 8 or more available CPUs, as far as the memory budget allows."},
-  {"inline-actors", boolean, "true", honoured,
+   "is raised on 8 or more available CPUs, as far as the memory budget allows.",
+   "1"},
+  {"inline-actors", boolean, field<&node_config::threads, &thread_config::inline_actors>,
    "Run an idle actor on the thread that sent it a message, which saves thread wake-ups. If false, "
    "all such actors run on the scheduler."},
-  {"skiplist-memtable", boolean, "false", honoured,
+  {"skiplist-memtable", boolean, field<&node_config::skiplist_memtable>,
    "Use RocksDB's own memtable, a skip list, instead of Troupe's B+-tree. The files are the same."},
   {"snapshot-format", text, "troupe", honoured,
    "Format of the backups that the Snapshot call sends: troupe, or etcd for jobs that use etcd's "
@@ -313,7 +319,7 @@ constexpr server_flag own[] = {
   {"listen-subscription-urls", urls, "", honoured,
    "Comma-separated loopback URLs at which local C++ programs subscribe to changes as remote CAF "
    "actors. If empty, the subscription port is disabled."},
-  {"max-remote-subscriptions", count, "10000", honoured,
+  {"max-remote-subscriptions", count, field<&node_config::max_remote_subscriptions>.at_least(1),
    "Maximum number of subscriptions on the subscription port."},
   {"config-file", text, "", honoured,
    "Path to a YAML configuration file whose keys are flag names. All other flags and environment "
@@ -327,6 +333,14 @@ constexpr server_flag own[] = {
 };
 
 } // namespace
+
+flag_section::flag_section(flag_group group, std::string_view title,
+                           std::span<const server_flag> rows)
+    : group{group}, title{title}, flags{rows.begin(), rows.end()} {
+  for (auto& one : flags)
+    if (one.preset.empty() && one.field.preset != nullptr)
+      one.preset = one.field.preset(one.kind);
+}
 
 std::span<const flag_section> flag_sections() {
   static const flag_section sections[] = {

@@ -1,8 +1,10 @@
 #include "apps/troupe/relay_flags.hpp"
 
+#include "apps/troupe/flag_field.hpp"
 #include "messages/ensure.hpp"
 
 #include <initializer_list>
+#include <troupe/relay.hpp>
 #include <vector>
 
 namespace troupe::options {
@@ -24,16 +26,23 @@ std::vector<server_flag> with_flags_of(const flag_set& other,
   return own;
 }
 
+/// Returns a flag of the server, bound to a field of the relay instead.
+server_flag as_in_server(std::string_view name, const flag_field& of_relay = {}) {
+  auto result = with_flags_of(server_flags(), {name}).front();
+  result.field.store = of_relay.store;
+  return result;
+}
+
 constexpr server_flag upstream_flags[] = {
-  {"endpoints", list, "", honoured,
+  {"endpoints", list, field<&relay_config::endpoints>,
    "Comma-separated client URLs of one cluster, or of relays in front of it. Required."},
-  {"endpoints-auto-sync-interval", duration, "0s", honoured,
+  {"endpoints-auto-sync-interval", duration, field<&relay_config::endpoints_auto_sync_interval>,
    "Time between reads of the member list, whose voters are then used besides --endpoints. 0 "
    "disables this."},
-  {"prefixes", list, "", honoured,
+  {"prefixes", list, field<&relay_config::prefixes>,
    "Comma-separated key prefixes. The relay holds one upstream watch for each, and serves only "
    "watches within them. If empty, all keys."},
-  {"user", text, "", honoured,
+  {"user", text, field<&relay_config::user>,
    "User of the upstream watches, who must be able to read the prefixes. Calls of clients never "
    "run as this user."},
   {"password", text, "", honoured,
@@ -41,43 +50,57 @@ constexpr server_flag upstream_flags[] = {
    "or --password-file."},
   {"password-file", text, "", honoured,
    "Path to a file whose first line is the password of --user."},
-  {"cacert", text, "", honoured,
+  {"cacert", text, field<&relay_config::upstream_tls, &upstream_tls_config::ca>,
    "Path to the CA certificates that verify the endpoints. If empty, the system's."},
-  {"cert", text, "", honoured,
+  {"cert", text, field<&relay_config::upstream_tls, &upstream_tls_config::certificate>,
    "Path to the certificate that the relay presents to the endpoints. Calls of clients never run "
    "as its common name."},
-  {"key", text, "", honoured, "Path to the private key for --cert."},
-  {"insecure-skip-tls-verify", boolean, "false", honoured,
+  {"key", text, field<&relay_config::upstream_tls, &upstream_tls_config::key>,
+   "Path to the private key for --cert."},
+  {"insecure-skip-tls-verify", boolean,
+   field<&relay_config::upstream_tls, &upstream_tls_config::skip_verify>,
    "Do not verify the certificates of the endpoints. For tests only."},
-  {"dial-keepalive-time", duration, "10s", honoured,
+  {"dial-keepalive-time", duration, field<&relay_config::upstream_keepalive_time>,
    "Time between keepalive pings to the endpoints. A value below 10s means 10s."},
-  {"dial-keepalive-timeout", duration, "6s", honoured,
+  {"dial-keepalive-timeout", duration, field<&relay_config::upstream_keepalive_timeout>,
    "Time to wait for the response to such a ping before closing the connection."},
 };
 
 constexpr server_flag relay_limit_flags[] = {
-  {"memory-budget-bytes", bytes, "256M", honoured,
+  {"memory-budget-bytes", bytes, field<&relay_config::memory_budget_bytes>,
    "Memory for recent events, unsent output and forwarded calls, at least 16M. The default is "
    "lowered to half of a cgroup memory limit."},
-  {"max-catch-ups", count, "8", honoured,
+  {"max-catch-ups", count, field<&relay_config::max_catch_ups>.at_least(1),
    "Maximum number of upstream watches that read revisions older than the recent events."},
-  {"max-request-bytes", bytes, "1572864", honoured,
+  {"max-request-bytes", bytes, field<&relay_config::max_request_bytes>,
    "The cluster's --max-request-bytes. The relay accepts messages that are up to 512 KiB larger."},
 };
 
 std::vector<server_flag> relay_listener_flags() {
-  return with_flags_of(
-    server_flags(),
-    {"listen-metrics-urls", "listen-subscription-urls", "max-remote-subscriptions",
-     "client-io-threads", "max-concurrent-streams", "grpc-keepalive-min-time",
-     "grpc-keepalive-interval", "grpc-keepalive-timeout", "watch-progress-notify-interval",
-     "enable-grpc-gateway", "cors", "host-whitelist"},
-    {{"listen-client-urls", urls, "http://localhost:23790", honoured,
-      "Comma-separated URLs to listen on for gRPC and HTTP clients. The host must be an IP address "
-      "or localhost. The scheme is http, https, unix or unixs."},
-     {"advertise-client-urls", list, "", honoured,
-      "Comma-separated URLs that replace the members' client URLs in MemberList responses, so that "
-      "clients which sync their endpoints stay on relays. If empty, responses are not changed."}});
+  return {
+    {"listen-client-urls", urls, "http://localhost:23790", honoured,
+     "Comma-separated URLs to listen on for gRPC and HTTP clients. The host must be an IP address "
+     "or localhost. The scheme is http, https, unix or unixs."},
+    {"advertise-client-urls", list, field<&relay_config::advertise_client_urls>,
+     "Comma-separated URLs that replace the members' client URLs in MemberList responses, so that "
+     "clients which sync their endpoints stay on relays. If empty, responses are not changed."},
+    as_in_server("listen-metrics-urls"),
+    as_in_server("listen-subscription-urls"),
+    as_in_server("max-remote-subscriptions", field<&relay_config::max_remote_subscriptions>),
+    as_in_server("client-io-threads", field<&relay_config::client_io_threads>),
+    as_in_server("max-concurrent-streams", field<&relay_config::max_concurrent_streams>),
+    as_in_server("grpc-keepalive-min-time",
+                 field<&relay_config::keepalive, &keepalive_config::min_client_interval>),
+    as_in_server("grpc-keepalive-interval",
+                 field<&relay_config::keepalive, &keepalive_config::interval>),
+    as_in_server("grpc-keepalive-timeout",
+                 field<&relay_config::keepalive, &keepalive_config::timeout>),
+    as_in_server("watch-progress-notify-interval",
+                 field<&relay_config::watch_progress_notify_interval>),
+    as_in_server("enable-grpc-gateway", field<&relay_config::json_gateway>),
+    as_in_server("cors"),
+    as_in_server("host-whitelist", field<&relay_config::host_whitelist>),
+  };
 }
 
 std::vector<server_flag> relay_tls_flags() {
@@ -144,14 +167,12 @@ constexpr server_flag proxy_own_flags[] = {
 } // namespace
 
 const flag_set& relay_flags() {
-  static const auto listeners = relay_listener_flags();
-  static const auto tls = relay_tls_flags();
   static const auto logging =
     with_flags_of(server_flags(), {"log-level", "log-format", "log-outputs", "enable-log-rotation",
                                    "log-rotation-config-json", "version", "help"});
   static const flag_section sections[] = {{flag_group::clustering, "Upstream", upstream_flags},
-                                          {flag_group::member, "Listeners", listeners},
-                                          {flag_group::security, "Listener TLS", tls},
+                                          {flag_group::member, "Listeners", relay_listener_flags()},
+                                          {flag_group::security, "Listener TLS", relay_tls_flags()},
                                           {flag_group::troupe, "Limits", relay_limit_flags},
                                           {flag_group::logging, "Logging and help", logging}};
   static const flag_set flags{sections, {"TROUPE_RELAY_"}, true};

@@ -1,10 +1,11 @@
 #include "apps/troupe/relay_options.hpp"
 
+#include "apps/troupe/checks.hpp"
+#include "apps/troupe/flag_field.hpp"
 #include "apps/troupe/relay_flags.hpp"
 
 #include <algorithm>
 #include <fstream>
-#include <limits>
 #include <string_view>
 #include <utility>
 
@@ -34,6 +35,11 @@ command_line read_flags(const flag_set& flags, std::span<const std::string> argu
   return line;
 }
 
+bool has_server_meaning(std::string_view name) {
+  return find_flag(name) != nullptr && name != "memory-budget-bytes"
+         && name != "advertise-client-urls";
+}
+
 /// Checks the listener, TLS and logging flags by the server's rules.
 server_options check_as_server(const settings& given) {
   // The server's error would suggest --auto-tls.
@@ -42,11 +48,9 @@ server_options check_as_server(const settings& given) {
   settings server;
   server.set(*find_flag("name"), "relay");
   server.set(*find_flag("listen-client-urls"), given.text("listen-client-urls"));
-  for (const auto& [name, which] : given.flags()) {
-    const auto* same = find_flag(name);
-    if (same != nullptr && name != "memory-budget-bytes" && name != "advertise-client-urls")
-      server.set(*same, given.text(name));
-  }
+  for (const auto& [name, which] : given.flags())
+    if (has_server_meaning(name))
+      server.set(*find_flag(name), given.text(name));
   return check(server);
 }
 
@@ -80,17 +84,17 @@ std::string password_of(const settings& given) {
   return password;
 }
 
-std::uint32_t positive_count(const settings& given, const std::string& name) {
-  constexpr auto most = std::numeric_limits<std::uint32_t>::max();
-  const auto value = given.count(name);
-  if (value < 1 || value > most)
-    throw option_error(1, "--" + name + " must be between 1 and " + std::to_string(most)
-                            + " (set to " + given.text(name) + ")");
-  return static_cast<std::uint32_t>(value);
+/// Sets the bound fields. A flag that the server has too takes the value that the server would use.
+void add_fields(settings given, const settings& of_server, relay_config& relay) {
+  for (const auto* which : given.known().all)
+    if (has_server_meaning(which->name))
+      given.set(*which, of_server.text(which->name));
+  problem_list throws_at_once;
+  check_ranges(given, throws_at_once);
+  store_fields(given, relay);
 }
 
 void add_upstream(const settings& given, relay_config& relay) {
-  relay.endpoints = given.list("endpoints");
   if (relay.endpoints.empty())
     throw option_error(1, "--endpoints is required: the client URLs of the cluster");
   // The error for a malformed endpoint would write the password to the log.
@@ -98,16 +102,7 @@ void add_upstream(const settings& given, relay_config& relay) {
     if (endpoint.find('@') != endpoint.npos && !endpoint.starts_with("unix"))
       throw option_error(1, "--endpoints must not contain a user or password; use --user and "
                             "--password-file");
-  relay.endpoints_auto_sync_interval = given.duration("endpoints-auto-sync-interval");
-  relay.prefixes = given.list("prefixes");
-  relay.user = given.text("user");
   relay.password = password_of(given);
-  relay.upstream_tls = {.ca = given.text("cacert"),
-                        .certificate = given.text("cert"),
-                        .key = given.text("key"),
-                        .skip_verify = given.boolean("insecure-skip-tls-verify")};
-  relay.upstream_keepalive_time = given.duration("dial-keepalive-time");
-  relay.upstream_keepalive_timeout = given.duration("dial-keepalive-timeout");
   if (relay.upstream_keepalive_timeout.count() < 0)
     throw option_error(1, "--dial-keepalive-timeout must not be negative");
   // As in etcd, 0 selects the default.
@@ -128,16 +123,8 @@ void add_listeners(const node_config& node, relay_config& relay) {
   relay.listen_client = node.listen_client;
   relay.listen_metrics = node.listen_metrics;
   relay.listen_subscription = node.listen_subscription;
-  relay.max_remote_subscriptions = node.max_remote_subscriptions;
   relay.client_tls = node.client_tls;
-  relay.max_request_bytes = node.max_request_bytes;
-  relay.max_concurrent_streams = node.max_concurrent_streams;
-  relay.keepalive = node.keepalive;
-  relay.watch_progress_notify_interval = node.watch_progress_notify_interval;
-  relay.json_gateway = node.json_gateway;
   relay.cors = node.cors;
-  relay.host_whitelist = node.host_whitelist;
-  relay.client_io_threads = node.threads.edge_systems;
 }
 
 /// `given` has the flags of `relay_flags`.
@@ -147,12 +134,10 @@ void add_settings(const settings& given, relay_options& result) {
   result.log_rotation = server.log_rotation;
   result.notices.insert(result.notices.end(), server.notices.begin(), server.notices.end());
   auto& relay = result.relay;
+  add_fields(given, server.values, relay);
   add_upstream(given, relay);
   add_listeners(server.node, relay);
   require_tls_for_trusted_ca(given, relay);
-  relay.advertise_client_urls = given.list("advertise-client-urls");
-  relay.max_catch_ups = positive_count(given, "max-catch-ups");
-  relay.memory_budget_bytes = given.bytes("memory-budget-bytes");
   result.client_io_threads_is_set = given.is_set("client-io-threads");
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");
   if (relay.memory_budget_bytes < relay_config::min_memory_budget_bytes)

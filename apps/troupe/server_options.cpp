@@ -6,6 +6,7 @@
 #include "apps/troupe/config_file.hpp"
 #include "apps/troupe/default_values.hpp"
 #include "apps/troupe/feature_gates.hpp"
+#include "apps/troupe/flag_field.hpp"
 #include "apps/troupe/log_options.hpp"
 #include "apps/troupe/tolerated_values.hpp"
 #include "apps/troupe/transport_security.hpp"
@@ -28,13 +29,6 @@ std::vector<listen_address> addresses(const std::vector<url>& urls) {
     else
       result.push_back(
         {one.host == "localhost" ? "127.0.0.1" : one.host, one.port, one.uses_tls()});
-  return result;
-}
-
-std::vector<std::string> texts(const std::vector<url>& urls) {
-  std::vector<std::string> result;
-  for (const auto& one : urls)
-    result.push_back(one.to_string());
   return result;
 }
 
@@ -69,7 +63,7 @@ void add_feature_gates(const settings& given, node_config& node, std::vector<not
   node.prioritize_revocations = gates.is_on("PriorityRequest");
   if (!gates.is_on("SetMemberLocalAddr"))
     return;
-  const auto urls = texts(given.urls("initial-advertise-peer-urls"));
+  const auto urls = url_texts(given.urls("initial-advertise-peer-urls"));
   node.peer_local_address = peer::local_address_of(urls);
   if (node.peer_local_address.empty())
     notices.push_back(
@@ -101,25 +95,6 @@ bool has_member(const std::filesystem::path& data_dir) {
          || is_present(data_dir / "member/snap/db");
 }
 
-/// As in etcd, a cost that bcrypt does not have selects the default.
-std::uint32_t bcrypt_cost_of(const settings& given, std::vector<notice>& notices) {
-  const auto cost = given.count("bcrypt-cost");
-  if (cost >= 4 && cost <= 31)
-    return static_cast<std::uint32_t>(cost);
-  const auto preset = node_config{}.bcrypt_cost;
-  notices.push_back({log::level::warn,
-                     "use default bcrypt cost instead of the invalid given cost",
-                     {{"default-cost", preset}, {"given-cost", cost}}});
-  return preset;
-}
-
-void add_auth(const settings& given, node_config& node, std::vector<notice>& notices) {
-  node.auth_token = given.text("auth-token");
-  if (const auto seconds = given.count("auth-token-ttl"); seconds > 0)
-    node.auth_token_ttl = std::chrono::seconds{static_cast<std::int64_t>(seconds)};
-  node.bcrypt_cost = bcrypt_cost_of(given, notices);
-}
-
 void add_tls(const settings& given, problem_list& problems, node_config& node,
              std::vector<notice>& notices) {
   problems.check({"cert-file", "key-file", "auto-tls", "client-cert-file", "client-key-file",
@@ -143,6 +118,7 @@ node_config places_of(const settings& given) {
   node.name = given.text("name");
   node.data_dir = data_dir_of(given);
   node.wal_dir = given.text("wal-dir");
+  node.auth_token = given.text("auth-token");
   node.listen_client = addresses(given.urls("listen-client-urls"));
   node.listen_client_http = addresses(given.urls("listen-client-http-urls"));
   node.listen_metrics = addresses(given.urls("listen-metrics-urls"));
@@ -153,50 +129,16 @@ node_config places_of(const settings& given) {
 
 /// @pre all checks have passed.
 void add_checked(const settings& given, node_config& node) {
-  node.max_remote_subscriptions =
-    static_cast<std::uint32_t>(given.count("max-remote-subscriptions"));
-  node.advertise_client_urls = texts(given.urls("advertise-client-urls"));
-  node.advertise_peer_urls = texts(given.urls("initial-advertise-peer-urls"));
-  node.cluster_token = given.text("initial-cluster-token");
+  store_fields(given, node);
   if (!uses_discovery(given))
     node.initial_cluster = founding_cluster(given);
   node.join_existing = given.text("initial-cluster-state") == "existing";
-  node.force_new_cluster = given.boolean("force-new-cluster");
-  node.heartbeat_interval_ms = static_cast<std::uint32_t>(given.count("heartbeat-interval"));
-  node.election_timeout_ms = static_cast<std::uint32_t>(given.count("election-timeout"));
-  node.pre_vote = given.boolean("pre-vote");
-  node.max_learners = static_cast<std::uint32_t>(given.count("max-learners"));
-  node.strict_reconfig_check = given.boolean("strict-reconfig-check");
   node.quota_bytes = quota_of(given);
-  node.max_txn_ops = static_cast<std::uint32_t>(given.count("max-txn-ops"));
-  node.max_request_bytes = static_cast<std::uint32_t>(given.bytes("max-request-bytes"));
-  node.max_response_bytes = static_cast<std::uint32_t>(given.bytes("max-response-bytes"));
-  node.max_txn_read_keys = given.count("max-txn-read-keys");
-  node.max_txn_read_bytes = given.bytes("max-txn-read-bytes");
-  node.warning_apply_duration = given.duration("warning-apply-duration");
-  // As in etcd, 0 selects the default.
-  if (const auto slow = given.duration("warning-unary-request-duration"); slow.count() > 0)
-    node.warning_unary_request_duration = slow;
-  node.max_concurrent_streams = static_cast<std::uint32_t>(given.count("max-concurrent-streams"));
-  node.keepalive = {.min_client_interval = given.duration("grpc-keepalive-min-time"),
-                    .interval = given.duration("grpc-keepalive-interval"),
-                    .timeout = given.duration("grpc-keepalive-timeout")};
-  node.watch_progress_notify_interval = given.duration("watch-progress-notify-interval");
   node.auto_compaction = compaction_of(given);
-  node.check_state_interval =
-    std::chrono::ceil<std::chrono::seconds>(given.duration("corrupt-check-time"));
-  node.json_gateway = given.boolean("enable-grpc-gateway");
-  node.enable_v2 = given.boolean("enable-v2");
   node.console = console_mode_of(given);
-  node.cors = split_list(boost::algorithm::to_lower_copy(given.text("cors")));
-  node.host_whitelist = given.list("host-whitelist");
+  for (auto& origin : node.cors)
+    boost::algorithm::to_lower(origin);
   node.extensive_metrics = given.text("metrics") == "extensive";
-  node.auto_rejoin = given.boolean("auto-rejoin");
-  node.leader_lease_reads = given.boolean("leader-lease-reads");
-  node.memory_budget_bytes = given.bytes("memory-budget-bytes");
-  node.threads.edge_systems = static_cast<unsigned>(given.count("client-io-threads"));
-  node.threads.inline_actors = given.boolean("inline-actors");
-  node.skiplist_memtable = given.boolean("skiplist-memtable");
   node.etcd_snapshots = given.text("snapshot-format") == "etcd";
 }
 
@@ -299,13 +241,13 @@ server_options evaluate(const settings& as_given, problem_list problems) {
   problems.check({"feature-gates"}, [&] { add_feature_gates(given, result.node, notices); });
   problems.check({"log-level"}, [&] { result.log = log_of(given); });
   add_tls(given, problems, result.node, notices);
-  add_auth(given, result.node, notices);
   result.log_rotation = log_rotation_of(given, notices);
   result.discovery = discovery_of(given);
   result.problems = problems.texts();
   if (!result.problems.empty())
     return result;
   add_checked(given, result.node);
+  result.values = given;
   result.client_io_threads_is_set = given.is_set("client-io-threads");
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");
   for (const auto& [name, urls] : result.node.initial_cluster)

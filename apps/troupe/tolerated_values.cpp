@@ -31,6 +31,17 @@ void replace_retention(settings& given, std::vector<notice>& notices) {
     replace_value(given, name, std::to_string(span->count()), notices);
 }
 
+/// As in etcd, a cost that bcrypt does not have selects the default.
+void replace_bcrypt_cost(settings& given, std::vector<notice>& notices) {
+  const auto cost = given.count("bcrypt-cost");
+  if (cost >= 4 && cost <= 31)
+    return;
+  given.unset(*find_flag("bcrypt-cost"));
+  notices.push_back({log::level::warn,
+                     "use default bcrypt cost instead of the invalid given cost",
+                     {{"default-cost", given.count("bcrypt-cost")}, {"given-cost", cost}}});
+}
+
 } // namespace
 
 void replace_unusable_values(settings& given, std::vector<notice>& notices) {
@@ -46,13 +57,14 @@ void replace_unusable_values(settings& given, std::vector<notice>& notices) {
     replace_value(given, "max-learners", "0", notices);
   for (const auto* name : {"max-txn-ops", "max-learners", "auth-token-ttl"})
     limit(name, std::numeric_limits<std::uint32_t>::max());
-  limit("max-request-bytes", std::uint64_t{128} << 20);
+  limit("max-request-bytes", find_flag("max-request-bytes")->field.most);
   limit("self-signed-cert-validity", 1000);
   for (const auto* name : {"warning-apply-duration", "warning-unary-request-duration"})
     default_if(name, given.duration(name).count() < 0);
   default_if("metrics", given.text("metrics") != "basic" && given.text("metrics") != "extensive");
   default_if("logger", given.text("logger") == "capnslog");
   replace_retention(given, notices);
+  replace_bcrypt_cost(given, notices);
 }
 
 void drop_unused_bootstrap_flags(settings& given, std::vector<notice>& notices) {

@@ -48,6 +48,14 @@ std::string url::to_string() const {
   return scheme + "://" + troupe::to_string(host_and_port{host, port});
 }
 
+std::vector<std::string> url_texts(const std::vector<url>& urls) {
+  std::vector<std::string> result;
+  result.reserve(urls.size());
+  for (const auto& one : urls)
+    result.push_back(one.to_string());
+  return result;
+}
+
 url_list parse_urls(std::string_view text) {
   url_list result;
   auto parts = split_list(text);

@@ -41,6 +41,8 @@ struct url {
   friend auto operator<=>(const url&, const url&) = default;
 };
 
+std::vector<std::string> url_texts(const std::vector<url>& urls);
+
 /// `problem` is in etcd's words where etcd has them.
 struct url_list {
   std::vector<url> urls; // sorted by text, no two equal
