@@ -94,7 +94,8 @@ private:
   print_options printing_;
 };
 
-/// One line of the table in command_table.cpp.
+/// A row of the command table. Parsing, help, completion and exit codes are derived from it. A
+/// group is the first word of its commands' paths, and its flags are theirs too.
 struct command {
   std::string_view path;  // "get", "lease grant"
   std::string_view usage; // behind the path: "[options] <key> [range_end]"
@@ -110,10 +111,7 @@ struct command {
   int failure = 0;                   // the code of every failure, where 1 says something else
 };
 
-/// Those beyond etcdctl.
-std::span<const command> added_commands();
-
-/// Groups stand before their commands; those beyond etcdctl come last.
+/// The commands of all folders. A group comes before its commands.
 std::span<const command> commands(std::string_view program = {});
 
 /// The flags that every command of the program with this name takes.

@@ -1,8 +1,8 @@
 // `troupectl backup prune`.
 
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/backup/backup_clock.hpp"
 #include "apps/troupectl/backup/backup_expiry.hpp"
+#include "apps/troupectl/backup/commands.hpp"
 #include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 
@@ -11,6 +11,8 @@
 #include <ostream>
 
 namespace troupe::ctl {
+
+namespace {
 
 const std::vector<flag> backup_prune_flags{
   {"dry-run", flag_kind::boolean, "false", "Print what has expired, and remove nothing"},
@@ -49,6 +51,20 @@ int backup_prune(context& it) {
   it.out << fmt::format("Removed {} and {} of changes\n", count_text(removed.bases, "base"),
                         count_text(removed.segments, "file"));
   return exit_success;
+}
+
+} // namespace
+
+command backup_prune_command() {
+  return {
+    "backup prune",
+    "--from <location> --keep <duration> [options]",
+    "Removes the expired files of a backup",
+    backup_prune,
+    backup_prune_flags,
+    "backup prune --from=/var/backups/troupe --keep=2d --dry-run",
+    "'backup run' does this by itself. The newest base and its changes are always kept. Needs no\n"
+    "cluster, private key or free space, and is safe while the backup runs."};
 }
 
 } // namespace troupe::ctl

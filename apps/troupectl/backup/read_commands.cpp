@@ -1,6 +1,6 @@
 // `troupectl backup list`, `verify` and `restore`.
 
-#include "apps/troupectl/added.hpp"
+#include "apps/troupectl/backup/commands.hpp"
 #include "apps/troupectl/backup/restore_records.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
@@ -15,6 +15,29 @@
 #include <set>
 
 namespace troupe::ctl {
+
+const std::string& backup_location(const context& it, const std::string& flag_name) {
+  // The error does not quote the argument, which may be a URL with a password.
+  if (!it.arguments.empty() || it.flags().text(flag_name).empty())
+    throw command_failed(exit_bad_arguments,
+                         fmt::format("expected --{0}=DIRECTORY or --{0}=s3://BUCKET/PREFIX, and no "
+                                     "arguments; quote a value that contains spaces",
+                                     flag_name));
+  return it.flags().text(flag_name);
+}
+
+std::chrono::milliseconds period_flag(const context& it, std::string_view name) {
+  const auto& text = it.flags().text(name);
+  const auto period = parse_period(text);
+  if (!period || period->count() == 0)
+    throw command_failed(
+      exit_bad_arguments,
+      fmt::format("--{} must be a positive duration such as 30s, 6h or 7d, not {}", name,
+                  go::quote(text)));
+  return *period;
+}
+
+namespace {
 
 const std::vector<flag> backup_read_flags{
   {"from", flag_kind::text, "", "Location of the backup: a directory or s3://BUCKET/PREFIX"},
@@ -48,29 +71,6 @@ std::span<const flag> backup_restore_flags() {
   }();
   return all;
 }
-
-const std::string& backup_location(const context& it, const std::string& flag_name) {
-  // The error does not quote the argument, which may be a URL with a password.
-  if (!it.arguments.empty() || it.flags().text(flag_name).empty())
-    throw command_failed(exit_bad_arguments,
-                         fmt::format("expected --{0}=DIRECTORY or --{0}=s3://BUCKET/PREFIX, and no "
-                                     "arguments; quote a value that contains spaces",
-                                     flag_name));
-  return it.flags().text(flag_name);
-}
-
-std::chrono::milliseconds period_flag(const context& it, std::string_view name) {
-  const auto& text = it.flags().text(name);
-  const auto period = parse_period(text);
-  if (!period || period->count() == 0)
-    throw command_failed(
-      exit_bad_arguments,
-      fmt::format("--{} must be a positive duration such as 30s, 6h or 7d, not {}", name,
-                  go::quote(text)));
-  return *period;
-}
-
-namespace {
 
 /// Runs `work` on the backup of --from, until a signal arrives.
 int with_backup(context& it, const std::function<void(backup_restorer&, restore_progress&)>& work) {
@@ -309,8 +309,6 @@ void restore_member(context& it, backup_restorer& from, const moment_query& quer
   warn_of_single_member(it, order, made);
 }
 
-} // namespace
-
 int backup_list(context& it) {
   const bool json = it.json_lines();
   return with_backup(it,
@@ -331,6 +329,45 @@ int backup_restore(context& it) try {
     it, [&](backup_restorer& from, restore_progress&) { restore_member(it, from, query, order); });
 } catch (...) {
   rethrow_restore_error();
+}
+
+} // namespace
+
+command backup_list_command() {
+  return {"backup list",
+          "--from <location>",
+          "Lists the restorable spans of a backup, and their pauses",
+          backup_list,
+          backup_read_flags,
+          "backup list --from=/var/backups/troupe\n"
+          "backup list --from=s3://backups/prod -o json",
+          "Reads only a few files; 'backup verify' reads all."};
+}
+
+command backup_verify_command() {
+  return {
+    "backup verify",
+    "--from <location>",
+    "Checks a backup by restoring it to a temporary directory",
+    backup_verify,
+    backup_verify_flags,
+    "backup verify --from=/var/backups/troupe",
+    "Restores each base with its changes in $TMPDIR, or /var/tmp, and compares the keys with the\n"
+    "hashes that were recorded from the cluster."};
+}
+
+command backup_restore_command() {
+  return {
+    "backup restore",
+    "--from <location> [options]",
+    "Makes a data directory from any revision or time in a backup",
+    backup_restore,
+    backup_restore_flags(),
+    "backup restore --from=/var/backups/troupe --data-dir=/var/lib/troupe\n"
+    "backup restore --from=/var/backups/troupe --revision=1200 --data-dir=/var/lib/troupe\n"
+    "backup restore --from=s3://backups/prod --time=14:05 --kubernetes --data-dir=/var/lib/troupe",
+    "The directory belongs to a member of a new cluster, as after 'snapshot restore'. Restore\n"
+    "every member to the same moment: the first restore prints the flags for the others."};
 }
 
 } // namespace troupe::ctl

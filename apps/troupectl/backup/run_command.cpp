@@ -2,10 +2,10 @@
 
 #include "actors/diagnostics/metrics/family_writer.hpp"
 #include "actors/net/port/host_and_port.hpp"
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/backup/backup_recorder.hpp"
+#include "apps/troupectl/backup/commands.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/target/s3_target.hpp"
@@ -14,6 +14,8 @@
 #include <prometheus/exposer.h>
 
 namespace troupe::ctl {
+
+namespace {
 
 const std::vector<flag> backup_run_flags{
   {"accept-cluster", flag_kind::text, "",
@@ -25,8 +27,6 @@ const std::vector<flag> backup_run_flags{
   {"listen-metrics", flag_kind::text, "", "Address for /metrics over HTTP, as [HOST]:PORT"},
   {"to", flag_kind::text, "", "Location of the backup: a directory or s3://BUCKET/PREFIX"},
 };
-
-namespace {
 
 /// Computes the ages at each scrape, so they also grow while the recorder is blocked.
 class recorder_metrics final : public prometheus::Collectable {
@@ -85,8 +85,6 @@ std::unique_ptr<prometheus::Exposer> listen_for_scrapes(const std::string& text)
   }
 }
 
-} // namespace
-
 int backup_run(context& it) {
   const auto settings = recorder_settings_of(it);
   scratch_directory();
@@ -114,6 +112,22 @@ int backup_run(context& it) {
     throw command_failed(
       exit_error, "stopped before the last writes were stored; the next run resumes with them");
   return exit_success;
+}
+
+} // namespace
+
+command backup_run_command() {
+  return {
+    "backup run",
+    "--to <location> [options]",
+    "Stores a base, and then the changes of every second",
+    backup_run,
+    backup_run_flags,
+    "backup run --to=/var/backups/troupe\n"
+    "backup run --to=s3://backups/prod --keep=30d --listen-metrics=127.0.0.1:2382",
+    "Runs until it is interrupted, and resumes an existing backup. With authentication, it needs\n"
+    "the root role. S3 is configured by the AWS_* variables. A base passes through $TMPDIR, or\n"
+    "/var/tmp. From etcd, users and roles are stored only with each base, and v2 keys never."};
 }
 
 } // namespace troupe::ctl

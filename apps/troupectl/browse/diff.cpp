@@ -1,4 +1,4 @@
-#include "apps/troupectl/added.hpp"
+#include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
@@ -9,12 +9,12 @@
 
 namespace troupe::ctl {
 
+namespace {
+
 const std::vector<flag> diff_flags{
   {"prefix", flag_kind::text, "", "Compare only keys with this prefix"},
   {"keys-only", flag_kind::boolean, "false", "Print keys without their values"},
 };
-
-namespace {
 
 constexpr int exit_different = 1; // trouble has another code, in the table of commands
 
@@ -117,8 +117,6 @@ std::int64_t print_differences(context& it, std::int64_t first, std::int64_t sec
   });
 }
 
-} // namespace
-
 int diff(context& it) {
   if (it.arguments.empty() || it.arguments.size() > 2)
     throw command_failed(
@@ -127,6 +125,26 @@ int diff(context& it) {
   auto first = revision_of(it.arguments[0]);
   auto second = it.arguments.size() > 1 ? revision_of(it.arguments[1]) : 0;
   return print_differences(it, first, second) == 0 ? exit_success : exit_different;
+}
+
+} // namespace
+
+command diff_command() {
+  return {
+    "diff",
+    "[options] <revision> [revision]",
+    "Prints the keys that differ between two revisions",
+    diff,
+    diff_flags,
+    "diff 100 200\n"
+    "diff 100 --prefix=/services/\n"
+    "diff 100 200 --keys-only -o json",
+    "'+' marks an added key, '-' a deleted key, and '~' a changed value or lease. The second\n"
+    "revision defaults to the latest. The exit status is 0 if no key differs, 1 if any key\n"
+    "differs, and 2 on an error.",
+    "",
+    true,
+    2};
 }
 
 } // namespace troupe::ctl

@@ -1,4 +1,4 @@
-#include "apps/troupectl/added.hpp"
+#include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/json_line.hpp"
 #include "apps/troupectl/progress.hpp"
@@ -8,11 +8,11 @@
 
 namespace troupe::ctl {
 
+namespace {
+
 const std::vector<flag> export_flags{
   {"rev", flag_kind::integer, "0", "Export the keys as of this revision; 0 means the latest"},
 };
-
-namespace {
 
 /// How long leases were granted for, as the server says; 0 for those that are gone.
 class granted_ttls {
@@ -37,8 +37,6 @@ private:
   client& from_;
   std::map<std::int64_t, std::int64_t> known_;
 };
-
-} // namespace
 
 int export_keys(context& it) {
   if (it.arguments.size() > 1)
@@ -71,6 +69,23 @@ int export_keys(context& it) {
   it.err << "exported " << count << (count == 1 ? " key" : " keys") << " as of revision "
          << pages.revision() << '\n';
   return exit_success;
+}
+
+} // namespace
+
+command export_command() {
+  return {
+    "export",
+    "[options] [prefix]",
+    "Writes keys to standard output as JSON lines",
+    export_keys,
+    export_flags,
+    "export > all.jsonl\n"
+    "export /services/ --rev=1000 > services.jsonl",
+    "Writes the keys of one revision in key order. Text is written as strings, and binary data "
+    "as\n"
+    "{\"base64\":\"...\"}; --base64 encodes everything. A key with a lease includes the lease's\n"
+    "granted TTL."};
 }
 
 } // namespace troupe::ctl

@@ -1,5 +1,5 @@
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/blocking_watch.hpp"
+#include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
@@ -173,13 +173,26 @@ private:
   bool done_ = false;
 };
 
-} // namespace
-
 int history(context& it) {
   if (it.arguments.size() != 1)
     throw command_failed(exit_bad_arguments, "history needs one argument: the key");
   key_history(it, it.arguments[0]).print();
   return exit_success;
+}
+
+} // namespace
+
+command history_command() {
+  return {
+    "history",
+    "<key>",
+    "Prints every retained version of a key",
+    history,
+    {},
+    "history greeting\n"
+    "history greeting -o json",
+    "Prints the oldest version first and includes deletions. The first version may be older than\n"
+    "the compacted revision, because compaction keeps the value that was current then."};
 }
 
 } // namespace troupe::ctl

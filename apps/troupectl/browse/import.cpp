@@ -1,4 +1,4 @@
-#include "apps/troupectl/added.hpp"
+#include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
@@ -17,6 +17,8 @@
 
 namespace troupe::ctl {
 
+namespace {
+
 const std::vector<flag> import_flags{
   {"from-line", flag_kind::integer, "1", "Start at this line of the input, to resume an import"},
   {"with-leases", flag_kind::boolean, "false",
@@ -24,8 +26,6 @@ const std::vector<flag> import_flags{
   {"max-txn-ops", flag_kind::integer, "128",
    "Maximum number of puts per transaction; at most the server's --max-txn-ops"},
 };
-
-namespace {
 
 constexpr std::size_t max_batch_bytes = 1 << 20; // a server takes 1.5 MiB by default
 
@@ -203,8 +203,6 @@ std::string importer::report() const {
          + " were imported; resume with --from-line " + std::to_string(done + 1);
 }
 
-} // namespace
-
 int import_keys(context& it) {
   if (it.arguments.size() > 1)
     throw command_failed(exit_bad_arguments, "import takes one file at most: import [FILE]");
@@ -235,6 +233,29 @@ int import_keys(context& it) {
   });
   importing.run();
   return exit_success;
+}
+
+} // namespace
+
+command import_command() {
+  return {
+    "import",
+    "[options] [file]",
+    "Puts the keys from the output of 'export'",
+    import_keys,
+    import_flags,
+    "import all.jsonl\n"
+    "import --with-leases < all.jsonl\n"
+    "import all.jsonl --from-line=5001\n"
+    "import --base64 etcdctl-records.jsonl",
+    "Reads standard input if no file is given. Each line is a JSON object with a \"key\", and "
+    "may\n"
+    "have a \"value\" and a \"lease\" with its \"ttl\". A field that 'export' does not write is "
+    "an\n"
+    "error. A file is checked whole before the first put; a pipe is imported up to the bad line.\n"
+    "A failed import prints the line to resume from; importing a line twice is harmless.\n"
+    "Leases are ignored without --with-leases.\n"
+    "--base64 reads the output of: etcdctl get --prefix '' -w json | jq -c '.kvs[]'"};
 }
 
 } // namespace troupe::ctl

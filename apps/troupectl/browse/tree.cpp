@@ -1,4 +1,4 @@
-#include "apps/troupectl/added.hpp"
+#include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/browse/list_pages.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_json.hpp"
@@ -12,6 +12,8 @@
 #include <ostream>
 
 namespace troupe::ctl {
+
+namespace {
 
 constexpr flag no_sizes_flag{
   "no-sizes", flag_kind::boolean, "false",
@@ -30,8 +32,6 @@ const std::vector<flag> tree_flags{
   no_sizes_flag,
   {"rev", flag_kind::integer, "0", "Read at this revision; 0 means the latest"},
 };
-
-namespace {
 
 /// One line per entry, those below drawn as branches.
 class tree_text {
@@ -140,14 +140,41 @@ std::size_t at_least(context& it, std::string_view name, std::int64_t least) {
   return static_cast<std::size_t>(value);
 }
 
-} // namespace
-
 int ls(context& it) {
   return show_tree(it, {.depth = 1});
 }
 
 int tree(context& it) {
   return show_tree(it, {.depth = at_least(it, "depth", 1), .width = at_least(it, "width", 0)});
+}
+
+} // namespace
+
+command ls_command() {
+  return {
+    "ls",
+    "[options] [prefix]",
+    "Lists the keys and prefixes one level below a prefix, with counts and sizes",
+    ls,
+    ls_flags,
+    "ls\n"
+    "ls /services/\n"
+    "ls /services/ --no-sizes\n"
+    "ls /services/ -o json",
+    "Keys are split at '/'. A name that ends in '/' stands for all keys below it; pass it as the\n"
+    "prefix to list them. Sizes are the total bytes of keys and values."};
+}
+
+command tree_command() {
+  return {"tree",
+          "[options] [prefix]",
+          "Prints the keys below a prefix as a tree, with counts and sizes",
+          tree,
+          tree_flags,
+          "tree\n"
+          "tree /services/ --depth=2\n"
+          "tree /services/ --width=0 -o json",
+          "Keys are split at '/'. Keys beyond --depth or --width are counted but not listed."};
 }
 
 } // namespace troupe::ctl

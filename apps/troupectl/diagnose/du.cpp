@@ -1,5 +1,5 @@
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
+#include "apps/troupectl/diagnose/commands.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
@@ -14,12 +14,12 @@
 
 namespace troupe::ctl {
 
+namespace {
+
 const std::vector<flag> du_flags{
   {"depth", flag_kind::integer, "16", "Number of levels below the prefix to show, from 1 to 16"},
   {"limit", flag_kind::integer, "20", "Number of folders and keys to show, from 1 to 10000"},
 };
-
-namespace {
 
 std::uint32_t du_flag(const context& it, std::string_view name, std::int64_t max) {
   const auto value = it.flags().integer(name);
@@ -131,8 +131,6 @@ void print_space_advice(context& it, const troupepb::UsageResponse& usage) {
          << (it.flags().given("command-timeout") ? "\n" : " --command-timeout=1h\n");
 }
 
-} // namespace
-
 int du(context& it) {
   it.refuse_surplus(1, "du takes one prefix at most");
   troupepb::UsageRequest request;
@@ -155,6 +153,23 @@ int du(context& it) {
   if (request.prefix().empty())
     print_space_advice(it, usage);
   return exit_success;
+}
+
+} // namespace
+
+command du_command() {
+  return {
+    "du",
+    "[options] [prefix]",
+    "Shows the folders and keys that take the most space",
+    du,
+    du_flags,
+    "du\n"
+    "du /registry/ --depth=1\n"
+    "du --limit=100 -o json",
+    "Sizes are uncompressed bytes of keys and values. History is the overwritten and deleted\n"
+    "versions that a compaction would remove. A folder includes the entries below it. Only keys\n"
+    "that the user may read are counted. There is no timeout unless --command-timeout is set."};
 }
 
 } // namespace troupe::ctl

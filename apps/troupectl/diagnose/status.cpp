@@ -1,5 +1,5 @@
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
+#include "apps/troupectl/diagnose/commands.hpp"
 #include "apps/troupectl/diagnose/status_sources.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/safe_text.hpp"
@@ -114,8 +114,6 @@ std::string cluster_json(const troupepb::ClusterStatus& cluster) {
   return text;
 }
 
-} // namespace
-
 int cluster_status(context& it) {
   it.refuse_surplus(0, "status takes no argument");
   const bool json = it.json_lines();
@@ -129,6 +127,23 @@ int cluster_status(context& it) {
       print_finding(it, finding, fix_arguments(it, cluster));
   }
   return cluster.degraded() ? exit_error : exit_success;
+}
+
+} // namespace
+
+command status_command() {
+  return {
+    "status",
+    "",
+    "Shows the health of the whole cluster, and how to fix what is wrong",
+    cluster_status,
+    {},
+    "status\n"
+    "status -w json",
+    "One endpoint is enough, and no quorum is needed. The exit status is 1 if the cluster is\n"
+    "degraded or does not respond, and 0 if it is healthy or has only warnings. Of etcd, it "
+    "shows\n"
+    "what the members' client URLs and metrics provide."};
 }
 
 } // namespace troupe::ctl

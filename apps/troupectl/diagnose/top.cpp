@@ -1,5 +1,5 @@
 #include "actors/runtime/load/load_report.hpp"
-#include "apps/troupectl/added.hpp"
+#include "apps/troupectl/diagnose/commands.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
@@ -21,6 +21,8 @@
 
 namespace troupe::ctl {
 
+namespace {
+
 const std::vector<flag> top_flags{
   {"interval", flag_kind::duration, "2s", "Time between updates"},
   {"limit", flag_kind::integer, "5",
@@ -30,8 +32,6 @@ const std::vector<flag> top_flags{
    "Sort by calls, bytes, scanned or events, or by the largest share of any of them", 0,
    "share calls bytes scanned events"},
 };
-
-namespace {
 
 /// Returns the index in `load_figures` that --sort names; nothing for the server's order.
 std::optional<std::size_t> top_sort_measure(const std::string& name) {
@@ -131,8 +131,6 @@ void print_cluster_load(context& it, const troupepb::ClusterLoad& cluster, bool 
   print_slowest_requests(it, load, rows);
 }
 
-} // namespace
-
 int show_top(context& it) {
   it.refuse_surplus(0, "top takes no arguments");
   const auto measure = top_sort_measure(it.flags().text("sort"));
@@ -164,6 +162,22 @@ int show_top(context& it) {
       it.err << "Failed to update, retrying: " << it.for_err(it.with_cause(error)) << '\n';
     }
   }
+}
+
+} // namespace
+
+command top_command() {
+  return {
+    "top",
+    "[options]",
+    "Shows the last minute's load by client, user and key prefix",
+    show_top,
+    top_flags,
+    "top\n"
+    "top --once --sort=scanned --limit=10\n"
+    "top --once -o json",
+    "Covers all members, and updates until it is interrupted. With authentication, it needs the\n"
+    "root role. JSON has one report per line, and ignores --limit."};
 }
 
 } // namespace troupe::ctl

@@ -2,8 +2,14 @@
 
 #include "apps/troupectl/command.hpp"
 
-/// The functions and flags behind command_table.cpp, by file.
 namespace troupe::ctl {
+
+/// etcdctl's commands, and the few that Troupe adds to their groups.
+std::vector<command> etcdctl_commands();
+
+std::vector<command> etcdutl_commands();
+
+// The functions and flags of those commands, by file.
 
 // kv.cpp; the flags of put, get and del are in kv_requests.hpp
 int put(context&);
@@ -40,6 +46,7 @@ int member_remove(context&);
 int member_update(context&);
 int member_list(context&);
 int member_promote(context&);
+int member_replace(context&);
 extern const std::vector<flag> member_add_flags;
 extern const std::vector<flag> member_update_flags;
 extern const std::vector<flag> member_list_flags;

@@ -1,5 +1,4 @@
 #include "apps/troupe/value.hpp"
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
 #include "apps/troupectl/etcdctl/ids.hpp"

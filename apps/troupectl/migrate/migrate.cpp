@@ -1,7 +1,7 @@
 #include "actors/node/data/log_directory.hpp"
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/migrate/commands.hpp"
 #include "apps/troupectl/migrate/live_migration.hpp"
 #include "apps/troupectl/migrate/running_source.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
@@ -18,6 +18,25 @@
 namespace troupe::ctl {
 
 namespace {
+
+std::vector<flag> migrate_flags() {
+  auto flags = snapshot_restore_flags;
+  std::erase_if(flags, [](const flag& one) {
+    return one.name == "skip-hash-check" || one.name == "initial-memory-map-size";
+  });
+  flags.push_back({"etcd-wal-dir", flag_kind::text, "",
+                   "Path to the stopped etcd member's WAL, if it ran with --wal-dir"});
+  flags.push_back({"live", flag_kind::boolean, "false",
+                   "Import while etcd accepts writes, then fence it and finish"});
+  flags.push_back({"yes", flag_kind::boolean, "false", "With --live, fence etcd without asking"});
+  flags.push_back({"fence-timeout", flag_kind::duration, "10s",
+                   "With --live, lift the fence if the members are not verified within this time"});
+  flags.push_back({"save-snapshot", flag_kind::text, "",
+                   "Keep the running cluster's verified snapshot in this file, to restore the "
+                   "other members from"});
+  std::ranges::sort(flags, {}, &flag::name);
+  return flags;
+}
 
 /// Repeats those of the flags `names` that the command line has.
 std::string repeated_flags(const context& it, std::initializer_list<std::string_view> names) {
@@ -285,8 +304,6 @@ int migrate_serving_cluster(context& it, restore_order order) {
   return exit_success;
 }
 
-} // namespace
-
 int migrate(context& it) try {
   check_migrate_arguments(it);
   check_live_arguments(it);
@@ -305,6 +322,35 @@ int migrate(context& it) try {
   throw command_failed(exit_interrupted, "interrupted; nothing was migrated");
 } catch (...) {
   rethrow_restore_error();
+}
+
+} // namespace
+
+std::vector<command> migrate_commands() {
+  static const auto flags = migrate_flags();
+  return {
+    {"migrate", "[options] [etcd-data-dir]",
+     "Makes a Troupe data directory from a running etcd cluster or a stopped member", migrate,
+     flags,
+     "migrate --live --endpoints=10.0.0.1:2379 --data-dir=/var/lib/troupe\n"
+     "migrate --endpoints=10.0.0.1:2379 --data-dir=/var/lib/troupe\n"
+     "migrate /var/lib/etcd --data-dir=/var/lib/troupe\n"
+     "migrate /var/lib/etcd --data-dir=/var/lib/troupe --name=m1 "
+     "--initial-cluster=m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 "
+     "--initial-advertise-peer-urls=http://10.0.0.1:2380",
+     "Imports the keys with their revisions and history, the leases, users and roles of etcd 3.4\n"
+     "to 3.7, but not v2 data. etcd's keys are never modified, and a failure leaves nothing "
+     "behind.\n"
+     "Without an argument, the source is the cluster at --endpoints. Stop its writers first: the\n"
+     "command fails if keys, leases, users or roles change before it ends. With authentication,\n"
+     "it needs the root role. Only a --command-timeout that is set limits the long calls.\n"
+     "With an argument, the source is the data directory of a member that was stopped cleanly.\n"
+     "For a cluster, run the command for each member with the same --initial-cluster. Members\n"
+     "get the same cluster ID only if they were made from the same state.\n"
+     "With --live, writers keep running. The command follows etcd and, once confirmed, fences it\n"
+     "with a CORRUPT alarm and finishes the directory. Run it for all members at the same time,\n"
+     "with the same --endpoints. Names and peer URLs default to those of etcd's members."},
+  };
 }
 
 } // namespace troupe::ctl

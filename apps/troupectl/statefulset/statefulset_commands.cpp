@@ -1,10 +1,10 @@
 // `troupectl statefulset`: the controller and the pod hooks of the Helm chart. See docs/helm.md.
 
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/statefulset/commands.hpp"
 #include "apps/troupectl/statefulset/member_set.hpp"
 #include "apps/troupectl/transfer/metrics_page.hpp"
 
@@ -257,8 +257,6 @@ private:
   std::chrono::steady_clock::time_point last_ready_ = std::chrono::steady_clock::now();
 };
 
-} // namespace
-
 const std::vector<flag> statefulset_control_flags{
   poll_interval_flag,
   {"peer-urls", flag_kind::list, "", "Peer URL of each pod that may be a member, from pod 0 on"},
@@ -300,6 +298,27 @@ int statefulset_before_stop(context& it) {
   auto [objects, ordinal] = open_own_pod(it);
   stop_gate gate{it, std::move(objects), ordinal};
   return poll_until_done(it, [&] { return gate.check(); }) ? exit_success : exit_interrupted;
+}
+
+} // namespace
+
+std::vector<command> statefulset_commands() {
+  return {
+    {"statefulset", "<subcommand>", "Commands that the pods of the Helm chart run"},
+    {"statefulset control", "--peer-urls <URLs> [options] <name>",
+     "Keeps the membership equal to the replica count of a StatefulSet", statefulset_control,
+     statefulset_control_flags,
+     "statefulset control troupe --peer-urls=http://a:2380,http://b:2380,http://c:2380",
+     "Adds one learner at a time and promotes it, and removes the members of surplus pods. The\n"
+     "first three pods always stay members. Records the members in the ConfigMap NAME-bootstrap."},
+    {"statefulset before-start", "[options] <pod>", "Waits until a pod has been added as a member",
+     statefulset_before_start, statefulset_before_start_flags, "statefulset before-start troupe-3"},
+    {"statefulset before-stop", "[options] <pod>",
+     "Waits until the cluster keeps its quorum without a pod", statefulset_before_stop,
+     statefulset_before_stop_flags, "statefulset before-stop troupe-2",
+     "A pod beyond the replica count waits until its member is removed. No pod waits if the\n"
+     "StatefulSet is deleted or scaled to 0."},
+  };
 }
 
 } // namespace troupe::ctl

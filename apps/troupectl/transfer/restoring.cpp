@@ -4,7 +4,6 @@
 #include "actors/node/launch_error.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/command_line.hpp"
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/storage_error.hpp"
@@ -43,25 +42,6 @@ const std::vector<flag> snapshot_restore_flags{
   {"wal-dir", flag_kind::text, "",
    "Path to a separate directory for the Raft log (default: log/ in the data directory)"},
 };
-
-const std::vector<flag> migrate_flags = [] {
-  auto flags = snapshot_restore_flags;
-  std::erase_if(flags, [](const flag& one) {
-    return one.name == "skip-hash-check" || one.name == "initial-memory-map-size";
-  });
-  flags.push_back({"etcd-wal-dir", flag_kind::text, "",
-                   "Path to the stopped etcd member's WAL, if it ran with --wal-dir"});
-  flags.push_back({"live", flag_kind::boolean, "false",
-                   "Import while etcd accepts writes, then fence it and finish"});
-  flags.push_back({"yes", flag_kind::boolean, "false", "With --live, fence etcd without asking"});
-  flags.push_back({"fence-timeout", flag_kind::duration, "10s",
-                   "With --live, lift the fence if the members are not verified within this time"});
-  flags.push_back({"save-snapshot", flag_kind::text, "",
-                   "Keep the running cluster's verified snapshot in this file, to restore the "
-                   "other members from"});
-  std::ranges::sort(flags, {}, &flag::name);
-  return flags;
-}();
 
 namespace {
 

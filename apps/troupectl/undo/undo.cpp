@@ -1,5 +1,4 @@
 #include "actors/grpc/status_table.hpp"
-#include "apps/troupectl/added.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/backup/timeline_consent.hpp"
@@ -11,6 +10,7 @@
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/progress.hpp"
 #include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/undo/commands.hpp"
 #include "apps/troupectl/undo/history_match.hpp"
 #include "apps/troupectl/undo/undo_plan.hpp"
 #include "apps/troupectl/undo/undo_writer.hpp"
@@ -21,6 +21,8 @@
 #include <set>
 
 namespace troupe::ctl {
+
+namespace {
 
 const std::vector<flag> undo_flags{
   {"prefix", flag_kind::boolean, "false", "Undo all keys that start with one of the arguments"},
@@ -45,8 +47,6 @@ const std::vector<flag> undo_flags{
   {"max-txn-ops", flag_kind::integer, "128",
    "Maximum number of keys per transaction; at most the server's --max-txn-ops"},
 };
-
-namespace {
 
 void check_undo_arguments(const context& it) {
   const auto require = [](bool valid, const std::string& problem) {
@@ -403,8 +403,6 @@ private:
   bool attaches_leases_ = false;
 };
 
-} // namespace
-
 int undo(context& it) {
   check_undo_arguments(it);
   if (it.flags().given("from")) {
@@ -417,6 +415,22 @@ int undo(context& it) {
     throw command_failed(exit_io,
                          error.what() + std::string{"; TMPDIR sets where plans are stored"});
   }
+}
+
+} // namespace
+
+std::vector<command> undo_commands() {
+  return {
+    {"undo", "[options] <key or prefixes>",
+     "Returns keys to their state at an earlier revision or time", undo, undo_flags,
+     "undo greeting --to-revision=100\n"
+     "undo /services/ --prefix --to-revision=100 --dry-run\n"
+     "undo /services/ /config/ --prefix --from=/var/backups/troupe --to-time='10m ago'",
+     "Previews the changes, asks for confirmation, and prints the command that reverts them.\n"
+     "Newer keys are deleted. Locks and the keys of ended leases are skipped. So is a key that\n"
+     "changes after the preview, and the exit status is then 1. An undo that needs several\n"
+     "transactions is not atomic; it saves its plan in $TMPDIR or /var/tmp for --resume."},
+  };
 }
 
 } // namespace troupe::ctl

@@ -303,6 +303,12 @@ outcome call_nobody(const std::string& program, std::vector<std::string> argumen
   return call(program, arguments, input, on_terminal);
 }
 
+std::vector<command> added_commands() {
+  std::vector<command> result;
+  std::ranges::copy_if(commands(), std::back_inserter(result), &command::added);
+  return result;
+}
+
 TEST(Added, IsUnknownToEtcdctl) {
   for (const auto& one : added_commands()) {
     auto path = std::string{one.path};
