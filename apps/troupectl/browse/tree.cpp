@@ -5,6 +5,7 @@
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/key_tree.hpp"
 #include "apps/troupectl/progress.hpp"
+#include "apps/troupectl/size_text.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -51,7 +52,7 @@ private:
   void line(const key_sums& sums, const std::string& name) {
     it_.out << std::setw(10) << sums.keys;
     if (sizes_)
-      it_.out << ' ' << std::setw(10) << go::human_bytes(sums.bytes);
+      it_.out << ' ' << std::setw(10) << size_text(sums.bytes);
     it_.out << "  " << name << '\n';
   }
 
@@ -126,9 +127,8 @@ int show_tree(context& it, tree_shape shape) {
   tree.finish();
   shown.hide();
   if (!json)
-    it.out << tree.total().keys << " keys, "
-           << (sizes ? go::human_bytes(tree.total().bytes) + ", " : "") << "as of revision "
-           << pages.revision() << '\n';
+    it.out << tree.total().keys << " keys, " << (sizes ? size_text(tree.total().bytes) + ", " : "")
+           << "as of revision " << pages.revision() << '\n';
   return exit_success;
 }
 

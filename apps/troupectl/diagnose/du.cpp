@@ -4,6 +4,7 @@
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/progress.hpp"
+#include "apps/troupectl/size_text.hpp"
 #include "apps/troupectl/transfer/range_pages.hpp"
 #include "storage/requests/usage_query.hpp"
 
@@ -67,7 +68,7 @@ troupepb::UsageResponse usage_from_ranges(context& it, const troupepb::UsageRequ
 }
 
 std::string du_size(std::int64_t bytes) {
-  return go::human_bytes(static_cast<std::uint64_t>(bytes));
+  return size_text(static_cast<std::uint64_t>(bytes));
 }
 
 void print_usage_table(context& it, const troupepb::UsageResponse& usage, bool has_history) {

@@ -3,6 +3,7 @@
 #include "apps/troupectl/diagnose/status_sources.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/size_text.hpp"
 
 #include <algorithm>
 #include <array>
@@ -22,9 +23,9 @@ using member_row = std::array<std::string, 8>;
 
 std::string size_against_quota(const troupepb::MemberStatus& member) {
   const auto quota = static_cast<std::uint64_t>(member.quota_bytes());
-  return go::human_bytes(member.db_bytes())
+  return size_text(member.db_bytes())
          + (member.quota_bytes() > 0
-              ? fmt::format(" of {} ({}%)", go::human_bytes(quota), 100 * member.db_bytes() / quota)
+              ? fmt::format(" of {} ({}%)", size_text(quota), 100 * member.db_bytes() / quota)
               : "");
 }
 

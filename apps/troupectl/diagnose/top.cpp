@@ -4,6 +4,7 @@
 #include "apps/troupectl/go_json.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/size_text.hpp"
 #include "messages/proto/diagnostics.pb.h"
 
 #include <algorithm>
@@ -83,7 +84,7 @@ void print_load_summary(std::ostream& out, const troupepb::ClusterLoad& cluster)
   out << fmt::format("Last {} s on {}{}\n{} calls, {}, {} keys scanned, {} watch events\n",
                      load.period_ms() / 1000, joined(cluster.members()),
                      load.sampled() ? ", estimated from a sample" : "", total.calls(),
-                     go::human_bytes(total.bytes()), total.keys_scanned(), total.watch_events());
+                     size_text(total.bytes()), total.keys_scanned(), total.watch_events());
   if (!cluster.missing().empty())
     out << "Not included (down or an older release): " << joined(cluster.missing()) << '\n';
 }
@@ -95,7 +96,7 @@ void print_load_table(std::ostream& out, std::string_view title, const metrics::
   out << '\n' << fmt::format(layout, "CALLS", "BYTES", "KEYS SCANNED", "WATCH EVENTS", title);
   for (int i = 0; i < table.size() && i < rows; ++i) {
     const auto& entry = table[i];
-    out << fmt::format(layout, entry.calls(), go::human_bytes(entry.bytes()), entry.keys_scanned(),
+    out << fmt::format(layout, entry.calls(), size_text(entry.bytes()), entry.keys_scanned(),
                        entry.watch_events(), label(entry.name()));
   }
 }
@@ -106,7 +107,7 @@ void print_slowest_requests(context& it, const troupepb::LoadReport& load, std::
     const auto& call = load.slowest(i);
     it.out << fmt::format("{:>7.1f} ms {:>9} {:>3} s  {}{} from {}{} on {}\n",
                           static_cast<double>(call.duration_us()) / 1000,
-                          go::human_bytes(call.response_bytes()), call.age_ms() / 1000,
+                          size_text(call.response_bytes()), call.age_ms() / 1000,
                           safe_line(call.method()),
                           call.key().empty() ? "" : ' ' + it.shown(call.key()),
                           call.user().empty() ? "" : safe_line(call.user()) + '@',

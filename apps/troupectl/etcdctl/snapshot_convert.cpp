@@ -4,6 +4,7 @@
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/size_text.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/etcd/export_snapshot.hpp"
 
@@ -48,8 +49,7 @@ void print_converted(context& it, const etcd::export_report& report, const std::
          << count_text(content.leases, "lease") << ", " << count_text(content.users, "user")
          << " and " << count_text(content.roles, "role") << "; authentication is "
          << (content.auth_enabled ? "enabled" : "disabled") << '\n'
-         << "Snapshot saved at " << it.for_out(path) << " (" << go::human_bytes(report.bytes)
-         << ")\n"
+         << "Snapshot saved at " << it.for_out(path) << " (" << size_text(report.bytes) << ")\n"
          << "HashKV at revision " << report.source.revision << ": " << report.kv_hash << '\n'
          << "Next, restore it on each etcd member, with that member's name and URLs (etcd 3.4: "
             "use etcdctl):\n"

@@ -92,12 +92,12 @@ void print_import(context& it, const etcd::import_report& report) {
 }
 
 void restore_progress::update(std::string_view step, std::uint64_t done, std::uint64_t total) {
-  constexpr std::uint64_t kb = 1000;
+  constexpr std::uint64_t kib = 1024;
   check_canceled();
   if (!line_ || step != step_)
-    line_.emplace(it_, "kB " + std::string{step});
+    line_.emplace(it_, "KiB " + std::string{step});
   step_ = step;
-  line_->update(static_cast<std::int64_t>(done / kb), static_cast<std::int64_t>(total / kb));
+  line_->update(static_cast<std::int64_t>(done / kib), static_cast<std::int64_t>(total / kib));
 }
 
 etcd::progress_callback restore_progress::for_etcd_file() {

@@ -53,20 +53,20 @@ private:
 
 std::string download_snapshot(context& it, stream& parts, const snapshot_sink& write,
                               bool troupe_format) {
-  constexpr std::uint64_t kb = 1000;
+  constexpr std::uint64_t kib = 1024;
   troupepb::BaseRequest request;
   request.set_troupe_format(troupe_format);
   parts.write(request);
   parts.end_writing();
   digest_check check;
   std::string version;
-  progress shown(it, "kB downloaded");
+  progress shown(it, "KiB downloaded");
   for (pb::SnapshotResponse part; parts.read(part);) {
     write(part.blob());
     check.add(part.blob());
     version = part.version();
-    shown.update(static_cast<std::int64_t>(check.bytes() / kb),
-                 static_cast<std::int64_t>((check.bytes() + part.remaining_bytes()) / kb));
+    shown.update(static_cast<std::int64_t>(check.bytes() / kib),
+                 static_cast<std::int64_t>((check.bytes() + part.remaining_bytes()) / kib));
   }
   parts.finish();
   check.finish();

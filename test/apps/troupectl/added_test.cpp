@@ -6,6 +6,7 @@
 #include "apps/troupectl/progress.hpp"
 #include "apps/troupectl/put_batch.hpp"
 #include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/size_text.hpp"
 #include "apps/troupectl/transfer/range_difference.hpp"
 
 #include <gmock/gmock.h>
@@ -339,6 +340,16 @@ TEST(Added, IsToldByHelp) {
     EXPECT_THAT(help.out, HasSubstr("  " + std::string{one.path})) << one.path;
   EXPECT_THAT(help.out, HasSubstr("-o, --output"));
   EXPECT_THAT(call("troupectl", {"del", "--help"}).out, HasSubstr("--dry-run"));
+}
+
+TEST(Added, WritesSizesInTheUnitsOfTheConsole) {
+  EXPECT_EQ(size_text(0), "0 B");
+  EXPECT_EQ(size_text(1023), "1023 B");
+  EXPECT_EQ(size_text(1024), "1 KiB");
+  EXPECT_EQ(size_text(102'399), "100 KiB");
+  EXPECT_EQ(size_text(4'000'000), "3.81 MiB");
+  EXPECT_EQ(size_text(2ULL << 30), "2 GiB");
+  EXPECT_EQ(size_text(1ULL << 50), "1024 TiB");
 }
 
 TEST(Added, SaysWhatWouldBeRight) {

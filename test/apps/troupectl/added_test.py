@@ -128,7 +128,7 @@ class Added(unittest.TestCase):
         for number in range(4):
             self.put(f"b{number}", b"v" * 1_000_000)
         got = self.client("ls", "--max-recv-bytes=1500000")
-        self.assertIn("204 keys, 4.0 MB", got)
+        self.assertIn("204 keys, 3.82 MiB", got)
 
     def test_json_shows_text_as_text(self):
         self.put("text", "é <x>".encode())

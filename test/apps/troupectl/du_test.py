@@ -56,15 +56,15 @@ class Commands(CommandCase):
 
     def test_names_the_key_that_fills_the_quota_and_its_commands_free_the_space(self):
         server, caller, output = self.fill_quota(lambda _: b"/registry/leases/kube-system/runaway")
-        self.assertRegex(output, r"/registry/\n +1 +400 kB +\S+ MB +\d  /registry/leases/kube-system/runaway\n")
-        self.assertRegex(output, r"1\d\d% of its quota of 2.0 MB")
+        self.assertRegex(output, r"/registry/\n +1 +391 KiB +\S+ MiB +\d  /registry/leases/kube-system/runaway\n")
+        self.assertRegex(output, r"1\d\d% of its quota of 1.91 MiB")
         for line in output.splitlines()[-2:]:
             self.ctl(*shlex.split(line)[1:], endpoints=server.address)
         wait_until(lambda: caller.status("KV/Put", key=b"k") == OK, "the end of the alarm")
 
     def test_advises_no_compaction_if_live_keys_fill_the_quota(self):
         _, _, output = self.fill_quota(lambda number: b"/uploads/%d" % number)
-        self.assertRegex(output, r"MB +0 B +0  /uploads/\n")
+        self.assertRegex(output, r"MiB +0 B +0  /uploads/\n")
         self.assertIn("Little of it is history", output)
 
     def test_a_restricted_user_sees_only_readable_keys(self):

@@ -69,7 +69,7 @@ class Members(StatusCase):
         first, second, third = members = self.cluster(3, "--console=off")
         self.assertEqual(self.expect(second)["failures_tolerated"], 1)
         screen = self.run_ctl(second, "status").stdout
-        self.assertRegex(screen, rf"\n{members.leader().name} +\w+ +leader +ok +\d+ +[\d.]+ ms .* of 2.1 GB \(0%\)")
+        self.assertRegex(screen, rf"\n{members.leader().name} +\w+ +leader +ok +\d+ +[\d.]+ ms .* of 2 GiB \(0%\)")
         third.kill()
         self.assertEqual(self.expect(second, "member_down", code=1)["failures_tolerated"], 0)
         self.assertRegex(self.run_ctl(second, "status").stdout,
