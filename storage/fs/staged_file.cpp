@@ -1,10 +1,9 @@
 #include "storage/fs/staged_file.hpp"
 
-#include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/publish_file.hpp"
 #include "storage/storage_error.hpp"
 
 #include <cerrno>
-#include <cstdio>
 #include <fcntl.h>
 #include <filesystem>
 #include <sys/file.h>
@@ -23,15 +22,6 @@ namespace {
 }
 
 } // namespace
-
-int rename_without_replacing(const std::string& from, const std::string& to) {
-  if (::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_NOREPLACE) == 0)
-    return 0;
-  // NFS does not support the flag.
-  if ((errno == EINVAL || errno == ENOSYS) && ::link(from.c_str(), to.c_str()) == 0)
-    return 0;
-  return errno;
-}
 
 void fail_file(const std::string& action, const std::string& path, int error) {
   throw storage::storage_error{
@@ -96,15 +86,8 @@ void staged_file::release() {
 }
 
 void staged_file::commit() {
-  if (::fsync(file_) < 0)
-    fail_file("sync", staging_path_, errno);
-  const int error = rename_without_replacing(staging_path_, path_);
-  if (error == EEXIST)
+  if (!publish_file({.descriptor = file_, .from = staging_path_, .to = path_, .fail = fail_file}))
     refuse_existing(path_);
-  if (error != 0)
-    fail_file("create", path_, error);
-  const auto parent = std::filesystem::path{path_}.parent_path();
-  storage::posix_file_system{}.sync_directory(parent.empty() ? "." : parent.string());
 }
 
 } // namespace troupe::etcd

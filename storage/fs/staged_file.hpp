@@ -51,9 +51,6 @@ private:
   int file_ = -1;
 };
 
-/// Returns 0 or an errno, which is EEXIST if `to` exists. On NFS, `from` remains as a second link.
-int rename_without_replacing(const std::string& from, const std::string& to);
-
 /// @throws storage_error `disk_full` or `io_error`: "cannot ACTION PATH: " and the text of `error`.
 [[noreturn]] void fail_file(const std::string& action, const std::string& path, int error);
 

@@ -1,5 +1,6 @@
 #include "storage/fs/temporary_file.hpp"
 
+#include "storage/fs/publish_file.hpp"
 #include "storage/fs/write_all.hpp"
 
 #include <cerrno>
@@ -70,15 +71,12 @@ void temporary_file::write(std::string_view bytes) {
 }
 
 void temporary_file::commit(const std::filesystem::path& target) {
-  if (::fsync(descriptor_) < 0 || ::rename(path_.c_str(), target.c_str()) < 0)
-    throw_file_error(label_);
+  const auto fail = [&](const std::string&, const std::string&, int error) {
+    throw std::system_error{error, std::generic_category(), label_};
+  };
+  publish_file(
+    {.descriptor = descriptor_, .from = path_, .to = target, .replace = true, .fail = fail});
   ::close(std::exchange(descriptor_, -1));
-  const auto parent = target.parent_path().string();
-  const int directory =
-    ::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0 || ::fsync(directory) < 0)
-    throw_file_error(parent, directory);
-  ::close(directory);
 }
 
 } // namespace troupe

@@ -1,6 +1,6 @@
 #include "apps/troupectl/target/directory_target.hpp"
 
-#include "storage/fs/staged_file.hpp"
+#include "storage/fs/publish_file.hpp"
 #include "storage/fs/write_all.hpp"
 
 #include <algorithm>
@@ -21,8 +21,8 @@ namespace fs = std::filesystem;
 
 const std::string partial_prefix = ".troupe-partial-";
 
-[[noreturn]] void fail_path(const char* action, const fs::path& path, int error = errno) {
-  throw target_error(std::string{"cannot "} + action + " " + path.string() + ": "
+[[noreturn]] void fail_path(std::string_view action, const fs::path& path, int error = errno) {
+  throw target_error("cannot " + std::string{action} + " " + path.string() + ": "
                      + std::generic_category().message(error));
 }
 
@@ -41,19 +41,14 @@ struct open_file {
   const int descriptor;
 };
 
-void sync_parent(const fs::path& path) {
-  const open_file parent{path.parent_path()};
-  if (parent.descriptor < 0 || ::fsync(parent.descriptor) < 0)
-    fail_path("sync the directory of", path);
-}
-
 void make_directories(const fs::path& path) {
   if (::access(path.c_str(), F_OK) == 0 || path == path.parent_path())
     return;
   make_directories(path.parent_path());
   if (::mkdir(path.c_str(), 0700) < 0 && errno != EEXIST)
     fail_path("create", path);
-  sync_parent(path);
+  if (const int error = sync_parent_directory(path))
+    fail_path("sync the directory of", path, error);
 }
 
 /// Includes hidden files. A missing directory is empty.
@@ -124,24 +119,17 @@ public:
   }
 
   bool commit() override {
-    prepare_rename();
-    const int error = etcd::rename_without_replacing(partial_, path_.string());
-    if (error != 0 && error != EEXIST)
-      fail_path("create", path_, error);
-    sync_parent(path_);
-    return error == 0;
+    return publish(false);
   }
 
-  void commit_replacing() {
-    prepare_rename();
-    if (::rename(partial_.c_str(), path_.c_str()) < 0)
-      fail_path("replace", path_);
-    sync_parent(path_);
+  bool publish(bool replace) {
+    return publish_file(
+      {file_.descriptor, partial_, path_, replace, fail_path, [this] { prepare_rename(); }});
   }
 
 private:
   void prepare_rename() {
-    if (::fsync(file_.descriptor) < 0 || ::access(partial_.c_str(), F_OK) < 0)
+    if (::access(partial_.c_str(), F_OK) < 0)
       fail_path("write", path_);
     make_directories(path_.parent_path());
     if (!owner_)
@@ -182,7 +170,7 @@ public:
     make_root();
     directory_writer writer{root_, name};
     writer.write(bytes);
-    writer.commit_replacing();
+    writer.publish(true);
   }
 
   std::optional<std::string> read(const std::string& name, std::uint64_t offset,
