@@ -117,10 +117,10 @@ std::string hkdf(std::string_view key, std::string_view salt, std::string_view i
 
 std::string hmac(std::string_view key, std::string_view message) {
   std::string mac(SHA256_DIGEST_LENGTH, '\0');
-  require(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), input(message),
-               message.size(), output(mac), nullptr)
-            != nullptr,
-          "HMAC");
+  if (HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), input(message), message.size(),
+           output(mac), nullptr)
+      == nullptr)
+    throw command_failed(exit_error, "OpenSSL failed to run HMAC-SHA256; is it in FIPS mode?");
   return mac;
 }
 

@@ -3,11 +3,11 @@
 #include "apps/troupectl/encryption/age_header.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/secret_file.hpp"
 
 #include <algorithm>
 #include <cerrno>
 #include <fmt/format.h>
-#include <fstream>
 #include <functional>
 #include <sstream>
 #include <system_error>
@@ -18,7 +18,6 @@ namespace {
 
 /// Keeps a header well below `age::max_header_bytes`.
 constexpr std::size_t max_recipients = 1000;
-constexpr std::size_t max_key_file_bytes = 1 << 20;
 
 [[noreturn]] void refuse_keys(const flag& which, const std::string& problem) {
   throw command_failed(exit_bad_arguments, fmt::format("--{}: {}", which.name, problem));
@@ -39,14 +38,14 @@ std::vector<std::string> key_arguments(const flag_values& flags, const flag& whi
 
 /// Returns the text in ASCII with \n, also if an editor or PowerShell saved it otherwise.
 std::string read_key_file(const flag& which, const std::string& path) {
-  std::ifstream file{path, std::ios::binary};
-  std::string text(max_key_file_bytes, '\0');
-  if (file.read(text.data(), std::ssize(text)))
+  std::string text;
+  try {
+    text = read_secret_file(path);
+  } catch (const std::range_error&) {
     refuse_keys(which, go::quote(path) + " is too large for a key file");
-  if (!file.eof())
-    refuse_keys(which, fmt::format("cannot read {}: {}", go::quote(path),
-                                   std::generic_category().message(errno)));
-  text.resize(static_cast<std::size_t>(file.gcount()));
+  } catch (const std::system_error& error) {
+    refuse_keys(which, fmt::format("cannot read {}: {}", go::quote(path), error.code().message()));
+  }
   if (age::is_age_file(text) || text.starts_with(age::armor_line))
     refuse_keys(which, fmt::format("{} is encrypted; use --{}=<(age --decrypt FILE)",
                                    go::quote(path), which.name));

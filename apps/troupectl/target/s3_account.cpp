@@ -2,34 +2,16 @@
 
 #include "actors/runtime/log/log.hpp"
 #include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/secret_file.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_credentials_file.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/trim.hpp>
-#include <cerrno>
-#include <fstream>
 #include <google/protobuf/util/time_util.h>
-#include <system_error>
 #include <utility>
 
 namespace troupe::ctl {
-
-namespace {
-
-std::string read_secret_file(const std::string& path) {
-  constexpr std::size_t max_bytes = 1 << 20;
-  std::ifstream file{path, std::ios::binary};
-  std::string text;
-  for (char c = 0; file.get(c); text += c)
-    if (text.size() == max_bytes)
-      throw std::runtime_error{"it is larger than 1 MiB"};
-  if (!file.eof())
-    throw std::runtime_error{std::generic_category().message(errno)};
-  return text;
-}
-
-} // namespace
 
 s3_account& s3_account::of(const s3_identity& identity) {
   static std::mutex mutex;

@@ -2,12 +2,12 @@
 
 #include "actors/net/port/url_parts.hpp"
 #include "actors/runtime/text/base64.hpp"
+#include "apps/troupectl/encryption/age_primitives.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 
 #include <array>
 #include <fmt/format.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <span>
 
 namespace troupe::ctl {
@@ -19,16 +19,6 @@ std::string digest_of(const EVP_MD* algorithm, std::string_view bytes) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned size = 0;
   EVP_Digest(bytes.data(), bytes.size(), digest.data(), &size, algorithm, nullptr);
-  return {digest.begin(), digest.begin() + size};
-}
-
-std::string hmac_sha256(const std::string& key, const std::string& text) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  if (HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
-           reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data(), &size)
-      == nullptr)
-    throw target_error("OpenSSL cannot sign S3 requests");
   return {digest.begin(), digest.begin() + size};
 }
 
@@ -74,10 +64,10 @@ void sign_s3_request(s3_http_request& request, const s3_credentials& credentials
   const auto scope = fmt::format("{}/{}/s3/aws4_request", day, region);
   auto key = "AWS4" + credentials.secret_key;
   for (const auto& step : std::array<std::string, 4>{day, region, "s3", "aws4_request"})
-    key = hmac_sha256(key, step);
+    key = age::hmac(key, step);
   const auto signature =
-    hmac_sha256(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", stamp.data(), scope,
-                                 hex_digits_of(digest_of(EVP_sha256(), canonical))));
+    age::hmac(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", stamp.data(), scope,
+                               hex_digits_of(digest_of(EVP_sha256(), canonical))));
   headers["authorization"] =
     fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
                 credentials.access_key, scope, names, hex_digits_of(signature));
