@@ -1,10 +1,13 @@
 #include "actors/api/service/service_core.hpp"
 
-#include "messages/peer.hpp"
-#include "messages/rpc_table.hpp"
+#include "actors/api/service/maintenance_calls.hpp"
+#include "actors/auth/audit_log.hpp"
+#include "messages/ensure.hpp"
+#include "messages/proto/diagnostics.pb.h"
+#include "storage/requests/request_parser.hpp"
 
 #include <algorithm>
-#include <iterator>
+#include <source_location>
 #include <utility>
 
 namespace troupe::service {
@@ -40,18 +43,32 @@ std::vector<call_event>& sink_of(rpc_method method, service_output& out) {
   }
 }
 
+rpc_guard guard_of(rpc_method method, bool reads) {
+  return method == rpc_method::maintenance_alarm && !reads ? rpc_guard::root
+                                                           : rule_of(method).guard;
+}
+
+/// Reads whose one answer takes long.
+bool is_hash(rpc_method method) {
+  return method == rpc_method::maintenance_hash || method == rpc_method::maintenance_hash_kv;
+}
+
+bool is_cancellable(rpc_method method) {
+  return rule_of(method).duration == rpc_duration::cancellable;
+}
+
 } // namespace
 
 service_core::service_core(service_limits limits, catch_up replay)
-    : limits_(std::move(limits)), replay_(replay), reads_(replay.applied(), replay.done()),
-      writes_(limits_.write_latency_target, limits_.write_window_bytes), chance_(~limits_.seed),
-      early_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
-      held_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
-      role_checks_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
-      level_waits_(limits_.max_parked_writes, limits_.max_waiting_bytes), callers_(limits_.tokens),
-      auth_checks_(limits_.max_waiting_reads, limits_.max_waiting_bytes),
-      passwords_(limits_.password_workers),
-      requests_(limits_.max_txn_ops, limits_.min_lease_seconds, limits_.seed) {}
+    : member_(std::make_unique<member_view>(std::move(limits), replay)),
+      reads_(replay.applied(), replay.done()), writes_(*member_),
+      early_(member_->limits.max_waiting_reads, member_->limits.max_waiting_bytes),
+      held_(member_->limits.max_waiting_reads, member_->limits.max_waiting_bytes),
+      role_checks_(member_->limits.max_waiting_reads, member_->limits.max_waiting_bytes),
+      level_waits_(member_->limits.max_parked_writes, member_->limits.max_waiting_bytes),
+      auth_checks_(member_->limits.max_waiting_reads, member_->limits.max_waiting_bytes),
+      auth_calls_(*member_), requests_(member_->limits.max_txn_ops,
+                                       member_->limits.min_lease_seconds, member_->limits.seed) {}
 
 void service_core::on(const call_batch& batch, time_point now, service_output& out) {
   note_leaderless(now);
@@ -63,17 +80,18 @@ void service_core::on(const call_batch& batch, time_point now, service_output& o
 
 void service_core::on(const call_event& event, time_point now, service_output& out) {
   const bool begins = begins_call(event);
-  if (!limits_.out_of_service.empty() && event.method != rpc_method::diagnostics_status) {
+  if (!member_->limits.out_of_service.empty() && event.method != rpc_method::diagnostics_status) {
     if (begins)
-      out.answers.push_back(refuse_with(event.call, errc::unhealthy, limits_.out_of_service));
+      out.answers.push_back(
+        refuse_with(event.call, errc::unhealthy, member_->limits.out_of_service));
     return;
   }
   if (rule_of(event.method).path == rpc_path::health) {
     grpc_health_.on(event, out.answers);
     return;
   }
-  if (begins ? is_below_level(event) : level_waits_.contains(event.call)) {
-    if (!level_waits_.add(event, now + limits_.leader_wait))
+  if (begins ? member_->is_below_level(event) : level_waits_.contains(event.call)) {
+    if (!level_waits_.add(event, now + member_->limits.leader_wait))
       refuse_below_level(event.call, out);
     return;
   }
@@ -81,7 +99,7 @@ void service_core::on(const call_event& event, time_point now, service_output& o
     check_role(event, begins, now, out);
     return;
   }
-  if (begins ? lacks_leader(event) : held_.contains(event.call)) {
+  if (begins ? member_->lacks_leader(event) : held_.contains(event.call)) {
     hold(event, now, out);
     return;
   }
@@ -91,11 +109,13 @@ void service_core::on(const call_event& event, time_point now, service_output& o
 void service_core::dispatch(const call_event& event, bool confirmed, time_point now,
                             service_output& out) {
   const bool begins = begins_call(event);
-  if (const auto refusal = begins ? check_health(event) : errc::none; refusal != errc::none) {
+  if (const auto refusal = begins ? member_->check_health(event) : errc::none;
+      refusal != errc::none) {
     out.answers.push_back(refuse_with(event.call, refusal));
     return;
   }
-  if (begins ? !confirmed && needs_current_state(event) : auth_checks_.contains(event.call)) {
+  if (begins ? !confirmed && member_->needs_current_state(event)
+             : auth_checks_.contains(event.call)) {
     if (!(begins ? await_current_state(event, now) : auth_checks_.add(event, time_point::max())))
       out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
     return;
@@ -106,7 +126,7 @@ void service_core::dispatch(const call_event& event, bool confirmed, time_point 
   }
   switch (event.kind) {
   case call_event::what::request:
-    start({event, callers_.identify(event.metadata, now), confirmed}, now, out);
+    start({event, member_->callers.identify(event.metadata, now), confirmed}, now, out);
     break;
   case call_event::what::open:
     out.answers.push_back(refuse_with(event.call, errc::unimplemented));
@@ -127,21 +147,22 @@ void service_core::dispatch(const call_event& event, bool confirmed, time_point 
 // them.
 void service_core::delegate(const call_event& event, bool confirmed, time_point now,
                             service_output& out) {
-  if (!replay_.done()) {
-    if (!early_.add(event, is_patient(event) ? time_point::max() : now + limits_.request_timeout))
+  if (!member_->replay.done()) {
+    if (!early_.add(event,
+                    is_patient(event) ? time_point::max() : now + member_->limits.request_timeout))
       out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
     return;
   }
-  auto sender = callers_.identify(event.metadata, now);
+  auto sender = member_->callers.identify(event.metadata, now);
   if (begins_call(event)
       && !admit({event, sender, confirmed},
-                check_guard(rule_of(event.method).guard, caller_of(sender)), now, out))
+                member_->check_guard(rule_of(event.method).guard, caller_of(sender)), now, out))
     return;
   sink_of(event.method, out).emplace_back(event).sender = std::move(sender);
 }
 
 void service_core::hold(const call_event& event, time_point now, service_output& out) {
-  const auto deadline = *leaderless_since_ + limits_.leader_wait;
+  const auto deadline = *leaderless_since_ + member_->limits.leader_wait;
   // The next tick refuses calls that are already held.
   const bool too_late = now >= deadline && !held_.contains(event.call);
   if (too_late || !held_.add(event, deadline))
@@ -158,56 +179,52 @@ void service_core::refuse_held(const call_event& event, service_output& out) con
 
 void service_core::check_role(const call_event& event, bool begins, time_point now,
                               service_output& out) {
-  const bool can_ask =
-    health_.serving && raft_.leader != member_id{} && reads_.waiting() < limits_.max_waiting_reads;
+  const bool can_ask = member_->health.serving && member_->has_leader()
+                       && reads_.waiting() < member_->limits.max_waiting_reads;
   if ((begins && !can_ask) || !role_checks_.add(event, time_point::max()))
     out.answers.push_back(refuse_with(event.call, errc::not_supported_for_learner));
   else if (begins)
     reads_.add_linearizable({.call = {event.call, event.method, {}, event.deadline},
-                             .patience = now + limits_.leader_wait,
+                             .patience = now + member_->limits.leader_wait,
                              .checks_role = true});
 }
 
 void service_core::fail_read(call_id call, errc reason, service_output& out) {
   if (const auto events = auth_checks_.take(call); !events.empty()) {
-    if (!needs_current_state(events.front()))
+    if (!member_->needs_current_state(events.front()))
       resume(events, out);
-    else if (!health_.serving || is_patient(events.front())) // "no leader" ends clientv3's watches
+    else if (!member_->health.serving
+             || is_patient(events.front())) // "no leader" ends clientv3's watches
       out.answers.push_back(refuse_with(call, errc::not_serving));
     else
-      out.answers.push_back(
-        refuse_with(call, raft_.leader == member_id{} ? errc::no_leader : reason));
+      out.answers.push_back(refuse_with(call, !member_->has_leader() ? errc::no_leader : reason));
     return;
   }
   const bool checks_role = !role_checks_.take(call).empty();
   out.answers.push_back(refuse_with(call, checks_role ? errc::not_supported_for_learner : reason));
 }
 
-bool service_core::is_below_level(const call_event& call) const {
-  const auto required = limits_.required_levels.find(call.method);
-  return required != limits_.required_levels.end() && required->second > features_.level;
-}
-
 void service_core::refuse_below_level(call_id call, service_output& out) const {
-  out.answers.push_back(refuse_with(
-    call, errc::unhealthy,
-    "etcdserver: the request needs a cluster feature level above " + std::to_string(features_.level)
-      + (features_.waiting_for == member_id{}
-           ? ", which the leader has not enabled yet"
-           : ", which waits for member " + hex(features_.waiting_for)
-               + ": upgrade it, start it or remove it")));
+  out.answers.push_back(
+    refuse_with(call, errc::unhealthy,
+                "etcdserver: the request needs a cluster feature level above "
+                  + std::to_string(member_->features.level)
+                  + (member_->features.waiting_for == member_id{}
+                       ? ", which the leader has not enabled yet"
+                       : ", which waits for member " + hex(member_->features.waiting_for)
+                           + ": upgrade it, start it or remove it")));
 }
 
 void service_core::note_leaderless(time_point now) {
-  now_ = now;
-  if (raft_.leader != member_id{})
+  member_->now = now;
+  if (member_->has_leader())
     leaderless_since_.reset();
   else if (!leaderless_since_)
     leaderless_since_ = now;
 }
 
 void service_core::on(const read_index_reply& reply, time_point now, service_output& out) {
-  now_ = now;
+  member_->now = now;
   auto failed = reads_.on(reply);
   for (auto& read : failed) {
     // Nobody leads just now: the reads wait for the next leader as long as their time allows.
@@ -225,28 +242,27 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
 }
 
 void service_core::on(const applied& done, service_output& out) {
-  replay_.on_applied(done.upto);
-  alarms_ = done.alarms;
-  writes_.on_answered(done, now_);
-  admit_writes(out);
-  if (replay_.done()) {
+  member_->replay.on_applied(done.upto);
+  member_->alarms = done.alarms;
+  writes_.on(done, out);
+  if (member_->replay.done()) {
     for (const auto& event : early_.take())
-      dispatch(event, false, now_, out);
+      dispatch(event, false, member_->now, out);
   }
-  reads_.on_applied(replay_.applied(), replay_.done());
+  reads_.on_applied(member_->replay.applied(), member_->replay.done());
   release(out);
 }
 
 void service_core::on(const raft_status& status, time_point now, service_output& out) {
   bool known = status.leader != member_id{};
-  bool news = known && status.leader != raft_.leader;
-  raft_ = status;
+  bool news = known && status.leader != member_->raft.leader;
+  member_->raft = status;
   had_leader_ = had_leader_ || known;
   note_leaderless(now);
   if (news)
-    if (auto command = own_.for_new_leader())
-      submit(std::move(*command), out);
-  admit_writes(out);
+    if (auto command = member_->own.for_new_leader())
+      writes_.submit(std::move(*command), out);
+  writes_.admit_writes(out);
   moves_.on(status, out.answers);
   if (known && held_.size() != 0) {
     const auto events = held_.take();
@@ -255,44 +271,40 @@ void service_core::on(const raft_status& status, time_point now, service_output&
 }
 
 void service_core::on(const transfer_reply& reply, service_output& out) {
-  moves_.on(reply, raft_, out.answers);
+  moves_.on(reply, member_->raft, out.answers);
 }
 
 void service_core::on_tick(time_point now, service_output& out) {
   note_leaderless(now);
-  out.retried_round = reads_.abandon_round(now, limits_.round_retry);
+  out.retried_round = reads_.abandon_round(now, member_->limits.round_retry);
   for (auto& [call, reason] : reads_.expire(now)) {
     fail_read(call, reason, out);
     out.reads_without_index += reason == errc::timeout ? 1 : 0;
   }
-  if (std::exchange(tried_level_, features_.level) != features_.level)
+  if (std::exchange(tried_level_, member_->features.level) != member_->features.level)
     for (const auto& event : level_waits_.take())
       on(event, now, out);
   for (const auto& event : level_waits_.expire(now))
     refuse_below_level(event.call, out);
-  for (const auto& call : passwords_.expire(now))
-    out.answers.push_back(refuse_with(call, errc::too_many_requests));
-  callers_.on_tick(now);
+  auth_calls_.expire(now, out);
+  member_->callers.on_tick(now);
   for (const auto& event : held_.expire(now))
     refuse_held(event, out);
   for (const auto& event : early_.expire(now))
     out.answers.push_back(
-      refuse_with(event.call, raft_.leader == member_id{} ? errc::no_leader : errc::timeout));
-  expire_writes(now, out);
+      refuse_with(event.call, !member_->has_leader() ? errc::no_leader : errc::timeout));
+  writes_.expire_writes(now, out);
   moves_.expire(now, out.answers);
-  if (raft_.leader != member_id{})
-    if (auto command = own_.on_tick(now))
-      submit(std::move(*command), out);
+  if (member_->has_leader())
+    if (auto command = member_->own.on_tick(now))
+      writes_.submit(std::move(*command), out);
   out.to_confirm = reads_.next_round(now);
   release(out);
 }
 
 void service_core::on(const members_applied& news) {
-  started_.clear();
-  for (const auto& [id, published] : news.published)
-    started_.push_back(id);
-  own_.on(news);
-  members_ = news;
+  member_->own.on(news);
+  member_->members = news;
 }
 
 void service_core::release(service_output& out) {
@@ -303,39 +315,238 @@ void service_core::release(service_output& out) {
       passed_read_index_ = true;
       resume(auth_checks_.take(read.call.call), out);
     } else if (!read.checks_role) {
-      if (!auth_->enabled || admit_released(read.call, out))
+      if (!member_->auth_state->enabled || admit_released(read.call, out))
         (read.point ? out.points : out.lists).push_back(std::move(read.call));
-    } else if (own_.is_learner()) {
+    } else if (member_->own.is_learner()) {
       fail_read(read.call.call, errc::not_supported_for_learner, out);
     } else {
       resumed = true;
       for (const auto& event : role_checks_.take(read.call.call))
-        on(event, now_, out);
+        on(event, member_->now, out);
     }
   }
   if (!resumed)
     return;
   if (!out.to_confirm)
-    out.to_confirm = reads_.next_round(now_);
+    out.to_confirm = reads_.next_round(member_->now);
   // The resumed calls may be serializable reads, which are ready at once.
   release(out);
 }
 
-// The caller asks for a leader, and this member knows none.
-bool service_core::lacks_leader(const call_event& call) const {
-  const auto& rule = rule_of(call.method);
-  return raft_.leader == member_id{} && call.metadata && call.metadata->require_leader
-         && rule.leader != rpc_leader::leaderless;
-}
-
 bool service_core::is_beyond_a_learner(const call_event& call) {
-  if (!own_.is_learner() || call.call.edge == limits_.probe_edge)
+  if (!member_->own.is_learner() || call.call.edge == member_->limits.probe_edge)
     return false;
   const auto members = rule_of(call.method).members;
   if (members != rpc_members::any_if_serializable)
     return members == rpc_members::voters;
   const auto request = requests_.judge(call);
   return request.error == errc::malformed_message || !request.serializable;
+}
+
+// Proposed writes stay with the applier: their outcome is unknown.
+void service_core::on(const member_health& health, service_output& out) {
+  member_->health = health;
+  member_->health.writable = health.writable && health.serving;
+  grpc_health_.set_serving(member_->health.writable, out.answers);
+  constexpr auto all = time_point::max();
+  if (!member_->health.writable) {
+    writes_.refuse_waiting(out);
+    auth_calls_.refuse_waiting(out);
+  }
+  if (member_->health.serving)
+    return;
+  for (const auto& event : early_.expire(all))
+    out.answers.push_back(refuse_with(event.call, errc::not_serving));
+  for (const auto& read : reads_.expire(all))
+    fail_read(read.call, errc::not_serving, out);
+  release(out);
+}
+
+void service_core::on(const auth_update& update, time_point now) {
+  member_->auth_state = update.state;
+  // A login that is applied while this member catches up after a start may be long past.
+  if (member_->replay.done() && (member_->own.is_announced() || passed_read_index_))
+    for (const auto& token : update.tokens)
+      member_->callers.add(token, now);
+}
+
+caller service_core::identify(const std::string& token, time_point now) {
+  return caller_of(member_->callers.identify(
+    std::make_shared<const call_metadata>(call_metadata{.token = token}), now));
+}
+
+bool service_core::await_current_state(const call_event& call, time_point now) {
+  const bool required = member_->needs_current_state(call);
+  if (!member_->health.serving || (!required && !member_->has_leader())
+      || reads_.waiting() >= member_->limits.max_waiting_reads
+      || !auth_checks_.add(call, time_point::max()))
+    return false;
+  reads_.add_linearizable(
+    {.call = {call.call, call.method, {}, call.deadline},
+     .patience = now + (required ? member_->limits.request_timeout : member_->limits.leader_wait),
+     .checks_auth = true});
+  return true;
+}
+
+void service_core::resume(const std::vector<call_event>& events, service_output& out) {
+  for (const auto& event : events)
+    dispatch(event, true, member_->now, out);
+}
+
+bool service_core::admit(const admission& attempt, errc verdict, time_point now,
+                         service_output& out) {
+  const auto& [call, sender, confirmed] = attempt;
+  if (member_->auth_state->enabled && call.metadata && call.metadata->from_gateway
+      && !call.metadata->common_name.empty())
+    verdict = errc::gateway_common_name;
+  // This member may not have applied the login or the grant yet, or even AuthEnable.
+  const bool unknown_token =
+    sender && sender->proven_by == caller::proof::invalid_token
+    && (member_->auth_state->enabled
+        || auth::index_of_simple_token(call.metadata->token) > member_->replay.applied().value);
+  const bool newer_token = sender && sender->token_revision > member_->auth_state->revision;
+  if (!confirmed && (verdict != errc::none || unknown_token || newer_token)
+      && await_current_state(call, now))
+    return false;
+  if (verdict == errc::none)
+    return true;
+  if (member_->health.serving)
+    auth::audit_denial(shape_of(call.method).name, audited_caller(call, sender), verdict);
+  // A member that is up to date may know the token or the grant.
+  out.answers.push_back(
+    refuse_with(call.call, member_->health.serving ? verdict : errc::not_serving));
+  return false;
+}
+
+bool service_core::admit_released(const read_call& read, service_output& out) const {
+  const auto verdict = member_->check_guard(rule_of(read.method).guard, caller_of(read.sender));
+  if (verdict == errc::none)
+    return true;
+  auth::audit_denial(shape_of(read.method).name, caller_of(read.sender), verdict);
+  out.answers.push_back(refuse_with(read.call, verdict));
+  return false;
+}
+
+// A write goes on, and so does a read that waits for its reader: that has a deadline.
+void service_core::cancel(const call_event& event, service_output& out) {
+  if (is_cancellable(event.method) && !reads_.forget(event.call))
+    out.stream_events.push_back({.call = event.call, .cancelled = true});
+  if (rule_of(event.method).path == rpc_path::auth)
+    auth_calls_.cancel(event.call);
+}
+
+void service_core::start(const admission& attempt, time_point now, service_output& out) {
+  const auto& call = attempt.call;
+  const auto& rule = rule_of(call.method);
+  if (rule.path == rpc_path::diagnostics)
+    return start_diagnostics(attempt, now, out);
+  const bool judged =
+    rule.path == rpc_path::proposal || rule.path == rpc_path::either || rule.path == rpc_path::read;
+  if (!judged
+      && !admit(attempt, member_->check_guard(rule.guard, caller_of(attempt.sender)), now, out))
+    return;
+  switch (rule.path) {
+  case rpc_path::proposal:
+  case rpc_path::either:
+  case rpc_path::read:
+    start_judged(attempt, now, out);
+    break;
+  case rpc_path::auth:
+    auth_calls_.start(call, attempt.sender, writes_, now, out);
+    break;
+  case rpc_path::watch_check:
+    out.answers.push_back(auth_calls_.check_watch(call, attempt.sender));
+    break;
+  case rpc_path::membership:
+    writes_.change_members(call, now, out);
+    break;
+  case rpc_path::transfer:
+    start_transfer(*member_, moves_, call, now, out);
+    break;
+  case rpc_path::local_read:
+    start_status(*member_, call, now, out);
+    break;
+  case rpc_path::defragment:
+    start_defragment(call, out);
+    break;
+  case rpc_path::watch:
+  case rpc_path::lease:
+  case rpc_path::recipe:
+  case rpc_path::diagnostics:
+  case rpc_path::health:
+  case rpc_path::edge:
+    fail_invariant("the RPC is one that the service handles itself",
+                   std::source_location::current());
+  }
+}
+
+// As in etcd, an invalid request is reported before a missing permission.
+void service_core::start_judged(const admission& attempt, time_point now, service_output& out) {
+  const auto& call = attempt.call;
+  auto request = requests_.judge(call);
+  if (request.error == errc::none) {
+    const auto& sender = caller_of(attempt.sender);
+    const auto guard = guard_of(call.method, request.reads);
+    auto verdict = member_->check_guard(guard, sender);
+    if (verdict == errc::none && member_->auth_state->enabled && !request.reads)
+      verdict = requests_.check_keys(call.method, *member_->auth_state, sender);
+    if (!admit(attempt, verdict, now, out))
+      return;
+    request.error = request.reads ? start_read(attempt, request, now)
+                                  : writes_.propose(call, attempt.sender, guard, request, now, out);
+  }
+  if (request.error != errc::none)
+    out.answers.push_back(refuse_with(call.call, request.error, std::move(request.detail)));
+}
+
+errc service_core::start_read(const admission& attempt, const judged_request& request,
+                              time_point now) {
+  const auto& call = attempt.call;
+  if (!member_->health.serving && !(request.serializable && member_->replay.done()))
+    return errc::not_serving;
+  // Lists leave room for gets, which include health checks.
+  const auto usable = [&](std::size_t limit) {
+    return request.point ? limit : limit - (limit / 8);
+  };
+  if (reads_.waiting() >= usable(member_->limits.max_waiting_reads)
+      || reads_.waiting_bytes() + call.body.size() > usable(member_->limits.max_waiting_bytes))
+    return errc::too_many_requests;
+  // A running read is bounded only by its client's deadline, and so is a waiting hash.
+  gated_read read{{call.call, call.method, call.body, call.deadline, attempt.sender, call.metadata},
+                  request.point};
+  read.call.has_client_deadline = call.deadline != time_point::max();
+  read.cancellable = is_cancellable(call.method);
+  if (!is_hash(call.method)) {
+    read.patience = now + member_->limits.request_timeout;
+    // A client without a deadline may have disconnected while the read was queued.
+    if (call.deadline == time_point::max())
+      read.call.deadline = now + member_->limits.longest_wait_for_reader;
+  }
+  if (request.serializable)
+    reads_.add_serializable(std::move(read));
+  else
+    reads_.add_linearizable(std::move(read));
+  return errc::none;
+}
+
+// A login needs a quorum, and the status is needed most when there is none.
+void service_core::start_diagnostics(const admission& attempt, time_point now,
+                                     service_output& out) {
+  using enum diagnostics_call::access;
+  const auto& call = attempt.call;
+  troupepb::ClusterStatusRequest empty;
+  if (auto [error, detail] = parse(empty, call.body.view()); error != errc::none)
+    return out.answers.push_back(refuse_with(call.call, error, std::move(detail)));
+  const auto verdict = member_->check_guard(rule_of(call.method).guard, caller_of(attempt.sender));
+  const bool is_stale =
+    !member_->replay.done() || !member_->limits.out_of_service.empty() || member_->is_joining();
+  const bool can_log_in = member_->has_leader() && member_->health.writable;
+  const bool is_status = call.method == rpc_method::diagnostics_status;
+  if (is_status && (is_stale || (verdict != errc::none && !can_log_in)))
+    out.diagnostics.push_back(
+      {call.call, call.method, is_stale ? unverified : restricted, member_->members});
+  else if (admit(attempt, verdict, now, out))
+    out.diagnostics.push_back({call.call, call.method, full, member_->members});
 }
 
 } // namespace troupe::service
