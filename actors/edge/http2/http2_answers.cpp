@@ -75,7 +75,7 @@ bool http2_session::push(http2_stream& s, rpc_answer& answer, output_charge&& ch
     s.unsent.push_bundle(std::move(answer.message), std::move(charge));
   else
     s.unsent.push(std::move(answer.message), std::move(answer.tail), std::move(charge));
-  unsent_bytes_ += s.unsent.bytes() - before;
+  responses_.on_queued(s.unsent.bytes() - before);
   return true;
 }
 
@@ -95,7 +95,7 @@ void http2_session::end(http2_stream& s, grpc_refusal status, std::string_view h
   s.message_due = time_point::max();
   partial_.remove(s.assembler.buffered());
   s.assembler.reset(limits_.max_message_bytes);
-  release_reservation(s);
+  windows_.release_reservation(s);
   respond(s, http_status);
 }
 
@@ -179,7 +179,7 @@ bool http2_session::append_piece(http2_stream& s, const std::uint8_t* header, st
   s.unsent.move_to(*to_, length);
   if (!s.http && (header[frame_flags_at] & NGHTTP2_FLAG_END_STREAM) != 0)
     append_ok_trailer(*to_, data_at);
-  unsent_bytes_ -= length;
+  responses_.on_sent(length);
   s.last_progress = now_;
   report_writable(s);
   return true;
@@ -203,7 +203,7 @@ void http2_session::on_goaway_sent(const nghttp2_goaway& frame) {
   if (frame.opaque_data_len > 0)
     cause.append(": ").append(reinterpret_cast<const char*>(frame.opaque_data),
                               frame.opaque_data_len);
-  if (frame.error_code == NGHTTP2_ENHANCE_YOUR_CALM && ping_strikes_ > 0)
+  if (frame.error_code == NGHTTP2_ENHANCE_YOUR_CALM && pings_.has_strikes())
     cause += "; the client's keepalive time must be at least --grpc-keepalive-min-time";
   shared_.warnings.push_back({client_warning::what::closed_connection, remote_, std::move(cause)});
 }
@@ -213,7 +213,7 @@ void http2_session::on_frame_sent(const nghttp2_frame& frame) {
     on_goaway_sent(frame.goaway);
   if (frame.hd.type != NGHTTP2_HEADERS && frame.hd.type != NGHTTP2_DATA)
     return;
-  sent_since_ping_ = true;
+  pings_.on_response_frame();
   if (auto* s = carried_http_ ? stream(frame.hd.stream_id) : nullptr; s != nullptr && s->http)
     return on_http_frame_sent(*s, frame);
   // The answer is complete but the client still sends: it may stop (RFC 9113, 8.1).
@@ -227,6 +227,54 @@ void http2_session::on_frame_not_sent(const nghttp2_frame& frame) {
   if (frame.hd.type == NGHTTP2_HEADERS && stream(frame.hd.stream_id) != nullptr)
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, frame.hd.stream_id,
                               NGHTTP2_INTERNAL_ERROR);
+}
+
+// The second execution also lies within the call, so the read stays linearizable.
+void http2_session::postpone_read(http2_stream& s, const rpc_answer& answer) {
+  if (!answer.ends)
+    emit(s, call_event::what::cancel);
+  shared_.postponed_reads.push_back(
+    {origin_.connection, s.id, answer.message.size(), responses_.recipient_of(s)});
+}
+
+bool http2_session::retry_read(const postponed_read& read, heard& out) {
+  auto* s = stream(read.stream);
+  if (s == nullptr || s->ended || broken_)
+    return true;
+  if (!responses_.reserve(*s, read))
+    return false;
+  out.calls.push_back(event_of(*s, call_event::what::request, s->request));
+  return true;
+}
+
+void http2_session::list_output(std::vector<output_holder>& to) const {
+  for (const auto* s : streams_) {
+    if (s->unsent.empty() && s->reservation.bytes() == 0)
+      continue;
+    output_holder holder{.connection = origin_.connection,
+                         .stream = s->id,
+                         .is_watch = s->http ? s->http->is_streamed
+                                             : s->shape->method == rpc_method::watch_watch,
+                         .last_progress = s->unsent.empty() ? time_point::max() : s->last_progress,
+                         .client = responses_.recipient_of(*s)};
+    const auto add = [&](const output_charge& charge) {
+      holder.oversized = holder.oversized || charge.is_oversized();
+      holder.bytes += charge.is_oversized() ? 0 : charge.bytes();
+    };
+    add(s->reservation);
+    s->unsent.for_each_charge(add);
+    to.push_back(holder);
+  }
+}
+
+void http2_session::evict(std::int32_t id, time_point now, heard& out) {
+  auto* s = stream(id);
+  if (s == nullptr)
+    return;
+  now_ = now;
+  out_ = &out;
+  give_up(*s, std::string{eviction_cause});
+  out_ = nullptr;
 }
 
 } // namespace troupe

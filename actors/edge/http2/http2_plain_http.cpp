@@ -101,7 +101,7 @@ unsigned http2_session::read_http_header(http2_stream& s) {
 void http2_session::on_http_data(http2_stream& s, std::string_view bytes) {
   auto& http = *s.http;
   if (s.discarding)
-    return give_window(s, bytes.size());
+    return windows_.give_window(s, bytes.size());
   http.received_bytes += bytes.size();
   if (http.content_length && http.received_bytes > *http.content_length)
     return refuse_http(s, 400);
@@ -120,7 +120,7 @@ void http2_session::on_http_data(http2_stream& s, std::string_view bytes) {
   partial_.add(bytes.size());
   if (over_budget())
     return refuse_http(s, 503);
-  give_window(s, bytes.size());
+  windows_.give_window(s, bytes.size());
 }
 
 void http2_session::on_http_half_close(http2_stream& s) {
@@ -129,7 +129,7 @@ void http2_session::on_http_half_close(http2_stream& s) {
     return refuse_http(s, 400);
   s.discarding = true;
   s.message_due = time_point::max();
-  release_reservation(s);
+  windows_.release_reservation(s);
   if (http.is_streamed)
     dispatch_body(s, true);
   else if (shared_.http.is_gateway_path(http.request.path))
@@ -143,7 +143,7 @@ void http2_session::dispatch_http(http2_stream& s) {
   const auto bytes = http.body.size() + s.header_bytes;
   // Health probes and metrics are also served under overload.
   if (shared_.http.is_gateway_path(http.request.path)
-      && (holds_too_many_answers() || shared_.refuses_request(under_way_, bytes)))
+      && (responses_.is_over_budget(streams_) || shared_.refuses_request(under_way_, bytes)))
     return refuse_http(s, 503);
   s.dispatched = true;
   if (draining_ == draining::final_notice)
@@ -196,7 +196,7 @@ void http2_session::answer(http_response response, time_point now, std::int64_t 
   // Requests that were admitted together can have more response than the budget has room for.
   const auto& budget = *shared_.output;
   if (!response.body_goes_on && response.body_size() >= output_budget::min_shared_bytes
-      && unsent_bytes_ > budget.limit()
+      && responses_.unsent_bytes() > budget.limit()
       && (budget.used() > budget.limit() || budget.overflow() > 0)) {
     shared_.warnings.push_back({client_warning::what::rejected_call, remote_,
                                 "too many unsent responses; see --memory-budget-bytes"});
@@ -220,7 +220,7 @@ void http2_session::answer(http_body_part part, time_point now, heard& out) {
     respond(*s);
     s->unread = 0;
     s->message_due = time_point::max();
-    give_window(*s, 0);
+    windows_.give_window(*s, 0);
     s->owes_writable = true;
     if (s->unsent.empty())
       report_writable(*s);
@@ -264,7 +264,7 @@ void http2_session::push_http(http2_stream& s, std::string bytes,
     s.last_progress = now_;
     due_in(limits_.stall_timeout);
   }
-  unsent_bytes_ += size;
+  responses_.on_queued(size);
   auto charge = shared_.output->charge(size + output_budget::reference_bytes);
   charge.attribute_to(client_at(remote_));
   if (generator)
@@ -291,7 +291,7 @@ void http2_session::end_http(http2_stream& s) {
   partial_.remove(std::exchange(s.header_bytes, 0) + std::exchange(s.http->body, {}).size());
   // Assigning an empty request would keep the capacity of its strings.
   const auto freed = std::exchange(s.http->request, {});
-  release_reservation(s);
+  windows_.release_reservation(s);
 }
 
 void http2_session::close_http(const http2_stream& s) {

@@ -100,7 +100,7 @@ void http2_session::on_call_header(http2_stream& s) {
     end(s, std::move(refused->status), refused->http_status);
     return;
   }
-  if (holds_too_many_answers())
+  if (responses_.is_over_budget(streams_))
     return refuse_as_too_many(s, "too many unsent responses; see --memory-budget-bytes");
   if (over_budget())
     return refuse_as_too_many(s, too_many_partial_requests);
@@ -147,14 +147,14 @@ void http2_session::on_data(http2_stream& s, std::string_view bytes) {
       due(s.message_due);
     }
   }
-  give_window(s, size);
+  windows_.give_window(s, size);
 }
 
 void http2_session::on_message(http2_stream& s) {
   auto body = s.assembler.take();
   partial_.remove(body.size());
   s.message_due = time_point::max();
-  release_reservation(s);
+  windows_.release_reservation(s);
   if (s.shape->client_stream) {
     s.unread += std::max(body.size() + grpc_prefix_size, least_message_cost);
     // More than the window lets through: it came packed.
@@ -229,6 +229,24 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
   default:
     return;
   }
+}
+
+void http2_session::charge(http2_stream& s, std::size_t bytes) {
+  s.charged += bytes;
+  partial_.add(bytes);
+}
+
+// What answers the client's frames: a few for each stream that it may open. nghttp2 bounds only
+// some kinds.
+std::size_t http2_session::max_waiting_frames() const {
+  return 1'000
+         + std::size_t{4}
+             * std::min(limits_.max_concurrent_streams, connection_limits::most_concurrent_streams);
+}
+
+bool http2_session::over_budget() const {
+  return partial_.bytes() > limits_.max_partial_bytes
+         || edge_shared::refuses(shared_.requests, shared_.max_requests, partial_.bytes());
 }
 
 } // namespace troupe

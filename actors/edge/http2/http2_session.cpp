@@ -26,14 +26,7 @@ std::string_view why_no_grpc(const edge_shared& shared, const transport_info& tr
   return {};
 }
 
-} // namespace
-
-http2_session::http2_session(const connection_limits& limits, edge_shared& shared, call_id origin,
-                             std::string remote, transport_info transport, time_point now)
-    : limits_(limits), shared_(shared), origin_(origin), remote_(std::move(remote)),
-      transport_(std::move(transport)), now_(now), partial_(shared.requests),
-      under_way_(shared.under_way), no_grpc_cause_(why_no_grpc(shared, transport_)),
-      idle_since_(now), header_due_(later(now, limits.header_timeout)), last_heard_(now) {
+nghttp2_session* create_server_session(http2_arena& arena, http2_session* owner) {
   nghttp2_option* option = nullptr;
   ensure(nghttp2_option_new(&option) == 0, "nghttp2 can allocate memory");
   nghttp2_option_set_no_auto_window_update(option, 1);
@@ -43,14 +36,28 @@ http2_session::http2_session(const connection_limits& limits, edge_shared& share
   // `on_reset` limits them instead: nghttp2 would queue its GOAWAY without notice.
   nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
 #ifdef __SANITIZE_ADDRESS__
-  arena_.seal(); // The sanitizer cannot see overflows inside the arena.
+  arena.seal(); // The sanitizer cannot see overflows inside the arena.
 #endif
-  auto allocator = arena_.allocator();
+  auto allocator = arena.allocator();
+  nghttp2_session* session = nullptr;
   auto created =
-    nghttp2_session_server_new3(&session_, http2_callbacks::table(), this, option, &allocator);
-  arena_.seal();
+    nghttp2_session_server_new3(&session, http2_callbacks::table(), owner, option, &allocator);
+  arena.seal();
   nghttp2_option_del(option);
   ensure(created == 0, "nghttp2 can allocate memory");
+  return session;
+}
+
+} // namespace
+
+http2_session::http2_session(const connection_limits& limits, edge_shared& shared, call_id origin,
+                             std::string remote, transport_info transport, time_point now)
+    : limits_(limits), shared_(shared), origin_(origin), remote_(std::move(remote)),
+      transport_(std::move(transport)), session_(create_server_session(arena_, this)),
+      windows_(limits, session_), responses_(limits, shared, remote_), now_(now),
+      partial_(shared.requests), under_way_(shared.under_way),
+      no_grpc_cause_(why_no_grpc(shared, transport_)), idle_since_(now),
+      header_due_(later(now, limits.header_timeout)), last_heard_(now) {
   std::array<nghttp2_settings_entry, 3> settings{{
     {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
      std::min(limits.max_concurrent_streams, connection_limits::most_concurrent_streams)},
@@ -115,7 +122,8 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
     return;
   now_ = now;
   out_ = &out;
-  auto charge = answer.has_message ? charge_for(*s, answer) : std::optional{output_charge{}};
+  auto charge =
+    answer.has_message ? responses_.charge_for(*s, answer) : std::optional{output_charge{}};
   if (!charge) {
     postpone_read(*s, answer);
     out_ = nullptr;
@@ -146,8 +154,8 @@ void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
   // The later parts of a range are counted under the key of its request.
   if (s->ended || method != rpc_method::kv_range_stream)
     s->request = {};
-  if (s->withheld > 0 && may_send(*s))
-    give_window(*s, 0);
+  if (s->withheld > 0)
+    windows_.give_window(*s, 0);
   out_ = nullptr;
 }
 
@@ -237,11 +245,10 @@ void http2_session::close_stream(http2_stream& s) {
     forget_header();
   if (s.http)
     close_http(s);
-  unsent_bytes_ -= s.unsent.bytes();
-  set_read_bytes(s, 0);
+  responses_.release(s);
   partial_.remove(s.assembler.buffered() + s.charged);
   s.assembler.reset(limits_.max_message_bytes); // a spare stream must not keep the buffer
-  release_reservation(s);
+  windows_.release_reservation(s);
   streams_[s.position] = streams_.back();
   streams_[s.position]->position = s.position;
   streams_.pop_back();

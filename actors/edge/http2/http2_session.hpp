@@ -4,6 +4,9 @@
 #include "actors/edge/http2/http2_arena.hpp"
 #include "actors/edge/http2/http2_stream.hpp"
 #include "actors/edge/http2/leaky_bucket.hpp"
+#include "actors/edge/http2/ping_limiter.hpp"
+#include "actors/edge/http2/receive_windows.hpp"
+#include "actors/edge/http2/response_account.hpp"
 #include "actors/edge/protocol/call_header.hpp"
 #include "actors/edge/protocol/connection_limits.hpp"
 #include "actors/edge/protocol/edge_shared.hpp"
@@ -92,7 +95,7 @@ public:
 
   /// Bytes of unfinished messages, of open streams and of unsent answers.
   std::size_t buffered_bytes() const {
-    return unsent_bytes_ + partial_.bytes();
+    return responses_.unsent_bytes() + partial_.bytes();
   }
 
 private:
@@ -162,21 +165,12 @@ private:
   }
   void reject_grpc_client();
 
-  /// Returns nothing for a read that has to be postponed.
-  std::optional<output_charge> charge_for(http2_stream& s, const rpc_answer& answer);
-  output_priority read_priority(std::uint64_t client, std::size_t bytes) const;
-  void set_read_bytes(http2_stream& s, std::size_t bytes);
   void postpone_read(http2_stream& s, const rpc_answer& answer);
 
   void charge(http2_stream& s, std::size_t bytes);
   bool over_budget() const;
-  bool holds_too_many_answers() const;
   std::size_t max_waiting_frames() const;
   void refuse_as_too_many(http2_stream& s, std::string_view cause);
-  void give_window(http2_stream& s, std::size_t bytes);
-  bool may_send(http2_stream& s);
-  std::size_t announced_bytes(const http2_stream& s) const;
-  void release_reservation(http2_stream& s);
 
   ssize_t next_piece(http2_stream& s, std::size_t length, std::uint32_t& flags);
   void report_writable(http2_stream& s);
@@ -203,7 +197,9 @@ private:
   std::string remote_;
   transport_info transport_;
   http2_arena arena_;
-  nghttp2_session* session_ = nullptr;
+  nghttp2_session* session_;
+  receive_windows windows_;
+  response_account responses_;
   goaway_filter goaway_filter_;
 
   /// Set while one of the public functions runs.
@@ -215,14 +211,8 @@ private:
 
   std::vector<http2_stream*> streams_;
   std::vector<std::unique_ptr<http2_stream>> spare_;
-  std::size_t unsent_bytes_ = 0;
-  /// Size of the read responses of open streams, unsent or reserved.
-  std::size_t read_bytes_ = 0;
   byte_share partial_;
   request_account under_way_;
-  std::size_t reserved_ = 0;
-  /// Streams whose message does not fit `max_assembly_bytes` yet.
-  std::set<std::int32_t> waiting_for_assembly_;
 
   /// Page requests that wait for one of the `max_page_requests` slots, oldest first.
   std::set<std::int32_t> queued_pages_;
@@ -257,11 +247,7 @@ private:
   bool table_resized_ = false;
   time_point last_heard_;
   time_point ping_answer_due_ = time_point::max();
-  time_point last_client_ping_;
-  bool client_pinged_ = false;
-  bool sent_since_ping_ = false;
-  unsigned ping_strikes_ = 0;
-  leaky_bucket pings_;
+  ping_limiter pings_;
   leaky_bucket resets_;
   enum class draining : std::uint8_t { no, announced, final_notice } draining_ = draining::no;
   bool closing_ = false;

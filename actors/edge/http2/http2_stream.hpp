@@ -74,7 +74,7 @@ struct http2_stream_fields {
   bool only_read = false;
   /// Room for the response to a repeated read.
   output_charge reservation;
-  /// This stream's part of `http2_session::read_bytes_`.
+  /// This stream's part of `response_account::read_bytes_`.
   std::size_t read_bytes = 0;
   /// `unsent` was discarded; only RST_STREAM may follow.
   bool dropped = false;

@@ -11,14 +11,6 @@ namespace troupe {
 
 namespace {
 
-// A client may break the ping rule so often before it is sent away, as in grpc-go.
-constexpr unsigned max_ping_strikes = 2;
-constexpr auto ping_interval_without_calls = std::chrono::hours{2};
-
-// Where that rule does not apply, more pings than these are a flood. No keepalive timer gets there.
-constexpr std::uint64_t ping_burst = 1'000;
-constexpr std::uint64_t pings_per_second = 1'000;
-
 // A client resets a call at its own deadline. One that has not done so this much later still waits.
 constexpr std::chrono::seconds write_deadline_grace{1};
 
@@ -59,25 +51,11 @@ void http2_session::check(time_point now, heard& out) {
 
 void http2_session::on_ping() {
   // etcd serves these connections with Go's HTTP/2 server, which has no rule for keepalive pings.
-  if (is_http_only() || (transport_.tls && transport_.serves_http)) {
-    // gRPC clients also ping once per round trip while they receive data, to size their windows.
-    if (!std::exchange(sent_since_ping_, false)
-        && pings_.overflows(now_, ping_burst, pings_per_second) && !closing_)
-      close_now(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
-    return;
-  }
-  auto first = !client_pinged_;
-  auto since = now_ - last_client_ping_;
-  client_pinged_ = true;
-  last_client_ping_ = now_;
-  if (sent_since_ping_) {
-    sent_since_ping_ = false;
-    ping_strikes_ = 0;
-    return;
-  }
-  auto least = streams_.empty() ? std::chrono::nanoseconds{ping_interval_without_calls}
-                                : limits_.keepalive_min_time;
-  if (!first && since < least && ++ping_strikes_ > max_ping_strikes)
+  const bool is_abuse =
+    is_http_only() || (transport_.tls && transport_.serves_http)
+      ? pings_.is_flood(now_) && !closing_
+      : pings_.breaks_grpc_rule(now_, !streams_.empty(), limits_.keepalive_min_time);
+  if (is_abuse)
     close_now(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
 }
 
@@ -148,9 +126,8 @@ void http2_session::give_up(http2_stream& s, std::string cause) {
   nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, s.id, NGHTTP2_INTERNAL_ERROR);
   // The socket may be blocked too, so the memory cannot wait for the reset to be sent.
   s.dropped = true;
-  unsent_bytes_ -= s.unsent.bytes();
+  responses_.release(s);
   s.unsent.clear();
-  set_read_bytes(s, 0);
 }
 
 bool http2_session::is_http_only() const {

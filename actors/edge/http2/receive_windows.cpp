@@ -1,6 +1,4 @@
-// The part of http2_session that limits what a client may send.
-
-#include "actors/edge/http2/http2_session.hpp"
+#include "actors/edge/http2/receive_windows.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -22,26 +20,8 @@ void grow_window(nghttp2_session* session, std::int32_t id, std::size_t bytes) {
 
 } // namespace
 
-void http2_session::charge(http2_stream& s, std::size_t bytes) {
-  s.charged += bytes;
-  partial_.add(bytes);
-}
-
-// What answers the client's frames: a few for each stream that it may open. nghttp2 bounds only
-// some kinds.
-std::size_t http2_session::max_waiting_frames() const {
-  return 1'000
-         + std::size_t{4}
-             * std::min(limits_.max_concurrent_streams, connection_limits::most_concurrent_streams);
-}
-
-bool http2_session::over_budget() const {
-  return partial_.bytes() > limits_.max_partial_bytes
-         || edge_shared::refuses(shared_.requests, shared_.max_requests, partial_.bytes());
-}
-
 // An HTTP body of unknown length counts as the largest allowed once it needs more window.
-std::size_t http2_session::announced_bytes(const http2_stream& s) const {
+std::size_t receive_windows::announced_bytes(const http2_stream& s) const {
   if (!s.http)
     return s.assembler.announced();
   if (s.http->is_streamed)
@@ -50,7 +30,7 @@ std::size_t http2_session::announced_bytes(const http2_stream& s) const {
   return s.http->content_length.value_or(needs_window ? limits_.max_http_body_bytes : 0);
 }
 
-bool http2_session::may_send(http2_stream& s) {
+bool receive_windows::may_send(http2_stream& s) {
   if (s.discarding)
     return true;
   if (s.unread > limits_.max_unread_bytes)
@@ -75,21 +55,21 @@ bool http2_session::may_send(http2_stream& s) {
   return true;
 }
 
-void http2_session::give_window(http2_stream& s, std::size_t bytes) {
+void receive_windows::give_window(http2_stream& s, std::size_t bytes) {
   s.withheld += bytes;
   if (!may_send(s))
     return;
   nghttp2_session_consume_stream(session_, s.id, std::exchange(s.withheld, 0));
 }
 
-void http2_session::release_reservation(http2_stream& s) {
+void receive_windows::release_reservation(http2_stream& s) {
   reserved_ -= std::exchange(s.reserved, 0);
   waiting_for_assembly_.erase(s.id);
   // Oldest first, up to the first stream that still has to wait.
   while (!waiting_for_assembly_.empty()) {
     const auto id = *waiting_for_assembly_.begin();
     waiting_for_assembly_.erase(id);
-    give_window(*stream(id), 0);
+    give_window(*static_cast<http2_stream*>(nghttp2_session_get_stream_user_data(session_, id)), 0);
     if (waiting_for_assembly_.contains(id))
       break;
   }

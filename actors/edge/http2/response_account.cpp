@@ -1,7 +1,6 @@
-// The part of http2_session that keeps unsent responses within the output budget.
+#include "actors/edge/http2/response_account.hpp"
 
 #include "actors/admission/fairness/flow_id.hpp"
-#include "actors/edge/http2/http2_session.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -21,10 +20,6 @@ bool is_repeatable(const http2_stream& s, const rpc_answer& answer) {
          && (answer.only_read || method == rpc_method::kv_range_stream);
 }
 
-std::uint64_t recipient_of(const http2_stream& s, std::string_view remote) {
-  return s.metadata ? client_of(*s.metadata) : client_at(remote);
-}
-
 bool holds_overflow(const http2_stream* s) {
   bool result = false;
   s->unsent.for_each_charge([&](const output_charge& x) { result = result || x.is_overflow(); });
@@ -33,7 +28,8 @@ bool holds_overflow(const http2_stream* s) {
 
 } // namespace
 
-std::optional<output_charge> http2_session::charge_for(http2_stream& s, const rpc_answer& answer) {
+std::optional<output_charge> response_account::charge_for(http2_stream& s,
+                                                          const rpc_answer& answer) {
   auto& budget = *shared_.output;
   const auto buffer = (answer.tail.empty() ? answer.message : answer.tail).view();
   // A stream can queue very many short messages, and their queue entries outweigh them.
@@ -47,7 +43,7 @@ std::optional<output_charge> http2_session::charge_for(http2_stream& s, const rp
   set_read_bytes(s, 0);
   if (size < min_postponed_bytes)
     return budget.charge(size);
-  const auto client = recipient_of(s, remote_);
+  const auto client = recipient_of(s);
   const bool repeatable = is_repeatable(s, answer);
   auto result = !repeatable || is_reserved ? std::optional{budget.charge(size)}
                                            : budget.try_charge(size, read_priority(client, size));
@@ -58,7 +54,7 @@ std::optional<output_charge> http2_session::charge_for(http2_stream& s, const rp
   return result;
 }
 
-output_priority http2_session::read_priority(std::uint64_t client, std::size_t bytes) const {
+output_priority response_account::read_priority(std::uint64_t client, std::size_t bytes) const {
   const auto& budget = *shared_.output;
   const bool backlogged = read_bytes_ > budget.limit() / 16;
   if (bytes > limits_.low_water_bytes)
@@ -70,68 +66,35 @@ output_priority http2_session::read_priority(std::uint64_t client, std::size_t b
                                  : output_priority::small_read;
 }
 
-void http2_session::set_read_bytes(http2_stream& s, std::size_t bytes) {
+void response_account::set_read_bytes(http2_stream& s, std::size_t bytes) {
   read_bytes_ += bytes - std::exchange(s.read_bytes, bytes);
 }
 
-// The second execution also lies within the call, so the read stays linearizable.
-void http2_session::postpone_read(http2_stream& s, const rpc_answer& answer) {
-  if (!answer.ends)
-    emit(s, call_event::what::cancel);
-  shared_.postponed_reads.push_back(
-    {origin_.connection, s.id, answer.message.size(), recipient_of(s, remote_)});
-}
-
-bool http2_session::retry_read(const postponed_read& read, heard& out) {
-  auto* s = stream(read.stream);
-  if (s == nullptr || s->ended || broken_)
-    return true;
+bool response_account::reserve(http2_stream& s, const postponed_read& read) {
   auto reservation = shared_.output->try_charge_client(read.client, read.bytes,
                                                        read_priority(read.client, read.bytes));
   if (!reservation)
     return false;
-  s->reservation = std::move(*reservation);
-  set_read_bytes(*s, read.bytes);
-  out.calls.push_back(event_of(*s, call_event::what::request, s->request));
+  s.reservation = std::move(*reservation);
+  set_read_bytes(s, read.bytes);
   return true;
 }
 
-void http2_session::list_output(std::vector<output_holder>& to) const {
-  for (const auto* s : streams_) {
-    if (s->unsent.empty() && s->reservation.bytes() == 0)
-      continue;
-    output_holder holder{.connection = origin_.connection,
-                         .stream = s->id,
-                         .is_watch = s->http ? s->http->is_streamed
-                                             : s->shape->method == rpc_method::watch_watch,
-                         .last_progress = s->unsent.empty() ? time_point::max() : s->last_progress,
-                         .client = recipient_of(*s, remote_)};
-    const auto add = [&](const output_charge& charge) {
-      holder.oversized = holder.oversized || charge.is_oversized();
-      holder.bytes += charge.is_oversized() ? 0 : charge.bytes();
-    };
-    add(s->reservation);
-    s->unsent.for_each_charge(add);
-    to.push_back(holder);
-  }
+void response_account::release(http2_stream& s) {
+  unsent_bytes_ -= s.unsent.bytes();
+  set_read_bytes(s, 0);
 }
 
-void http2_session::evict(std::int32_t id, time_point now, heard& out) {
-  auto* s = stream(id);
-  if (s == nullptr)
-    return;
-  now_ = now;
-  out_ = &out;
-  give_up(*s, std::string{eviction_cause});
-  out_ = nullptr;
+std::uint64_t response_account::recipient_of(const http2_stream& s) const {
+  return s.metadata ? client_of(*s.metadata) : client_at(remote_);
 }
 
-bool http2_session::holds_too_many_answers() const {
+bool response_account::is_over_budget(std::span<http2_stream* const> streams) const {
   const auto& budget = *shared_.output;
   return edge_shared::refuses(budget.used(), budget.limit(), unsent_bytes_)
          || budget.is_overflow_full()
          || (budget.overflow() > 0 && unsent_bytes_ > budget.limit()
-             && std::ranges::any_of(streams_, holds_overflow));
+             && std::ranges::any_of(streams, holds_overflow));
 }
 
 } // namespace troupe
