@@ -185,7 +185,7 @@ void http1_session::start_websocket(const http_response& response, std::int64_t 
   keep_alive_ = true;
   chunked_ = false;
   append_header(response, unix_seconds);
-  websocket_.emplace(limits_.max_http_body_bytes);
+  websocket_.emplace(limits_);
   receiving_ = true;
   streams_ = true;
 }
@@ -193,21 +193,14 @@ void http1_session::start_websocket(const http_response& response, std::int64_t 
 void http1_session::read_messages(time_point now, heard& out) {
   if (!websocket_ || closing_)
     return;
-  auto [lines, ping, close] = websocket_->read(input_);
+  auto [lines, close, is_partial] = websocket_->read(input_, now);
   partial_.set(input_.size() + websocket_->buffered_bytes());
-  const bool is_partial = !input_.empty() || websocket_->is_in_message();
   // Lease renewals pass, as over gRPC.
   constexpr std::size_t always_accepted_bytes = 64;
   if ((is_partial && edge_shared::refuses(shared_.requests, shared_.max_requests, partial_.bytes()))
       || (lines.size() > always_accepted_bytes
           && shared_.refuses_request(under_way_, lines.size())))
     return close_websocket({websocket_status::try_again_later, "too many requests"}, out);
-  if (ping)
-    pong_ = websocket_pong_frame(*ping);
-  if (!lines.empty() || !is_partial)
-    message_due_ = time_point::max();
-  if (is_partial)
-    message_due_ = std::min(message_due_, now + limits_.body_timeout);
   if (!lines.empty()) {
     unread_ += lines.size();
     emit(http_event::what::body, out);
@@ -287,8 +280,8 @@ void http1_session::let_go(heard& out) {
   receiving_ = false;
   closing_ = true;
   input_ = {};
-  pong_.clear();
-  message_due_ = time_point::max();
+  if (websocket_)
+    websocket_->stop();
   partial_.set(0);
 }
 
@@ -339,8 +332,9 @@ void http1_session::answer(http_body_part part, heard& out) {
 void http1_session::complete_answer() {
   waiting_ = false;
   answering_ = true;
-  due_ = message_due_ = time_point::max();
-  pong_.clear();
+  due_ = time_point::max();
+  if (websocket_)
+    websocket_->stop();
   // What an unfinished request still brings is not worth reading.
   closing_ = !keep_alive_ || draining_ || receiving_;
   receiving_ = false;
@@ -423,7 +417,8 @@ void http1_session::append_response_start(std::string&& text) {
 
 void http1_session::write(std::vector<char>& to, std::size_t budget, time_point now, heard& out) {
   read_messages(now, out); // those that came with the handshake
-  output_.append(std::exchange(pong_, {}));
+  if (websocket_)
+    output_.append(websocket_->take_pong());
   auto room = budget > to.size() ? budget - to.size() : 0;
   output_.move_to(to, std::min(room, output_.bytes()));
   charge_output();
@@ -452,7 +447,7 @@ void http1_session::go_on(time_point now, heard& out) {
 void http1_session::check(time_point now, heard& out) {
   if (is_to_end())
     return end_stream(errc::stopped, out);
-  if (now < std::min(due_, message_due_))
+  if (now < deadline())
     return;
   due_ = time_point::max();
   if (input_ended_ && is_open_ended()) {

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/edge/http1/byte_queue.hpp"
-#include "actors/edge/http1/websocket_frames.hpp"
+#include "actors/edge/http1/websocket_input.hpp"
 #include "actors/edge/protocol/connection_limits.hpp"
 #include "actors/edge/protocol/edge_shared.hpp"
 #include "actors/edge/protocol/eviction.hpp"
@@ -69,7 +69,7 @@ public:
   void write(std::vector<char>& to, std::size_t budget, time_point now, heard& out);
 
   bool wants_write() const {
-    return !output_.empty() || answering_ || !pong_.empty();
+    return !output_.empty() || answering_ || (websocket_ && websocket_->has_pong());
   }
 
   /// The transport is gone.
@@ -78,7 +78,7 @@ public:
   void check(time_point now, heard& out);
 
   time_point next_check() const {
-    return is_to_end() ? time_point::min() : std::min(due_, message_due_);
+    return is_to_end() ? time_point::min() : deadline();
   }
 
   /// The next answer closes the connection; an idle one is finished at once, and one whose request
@@ -129,6 +129,10 @@ private:
   /// A request that may go on for ever, while the node ends.
   bool is_to_end() const {
     return draining_ && waiting_ && (streams_ || waits_for_others_);
+  }
+
+  time_point deadline() const {
+    return websocket_ ? std::min(due_, websocket_->message_due()) : due_;
   }
 
   void start_websocket(const http_response& response, std::int64_t unix_seconds);
@@ -193,11 +197,7 @@ private:
   bool draining_ = false;
   bool closing_ = false;
   time_point due_;
-  std::optional<websocket_reader> websocket_;
-  /// The frame that answers the last ping, until the socket takes more.
-  std::string pong_;
-  /// When the WebSocket message that has begun must be complete.
-  time_point message_due_ = time_point::max();
+  std::optional<websocket_input> websocket_;
 };
 
 } // namespace troupe
