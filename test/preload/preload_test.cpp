@@ -1,6 +1,8 @@
 /// libunsynced.so under programs that know what they wrote. Each test runs one scenario of
 /// scenarios.cpp in a process of its own with the library loaded, cuts its power and looks at what
 /// is left.
+#include "storage/fs/temporary_directory.hpp"
+
 #include <csignal>
 #include <fcntl.h>
 #include <filesystem>
@@ -34,13 +36,7 @@ std::optional<std::string> content_of(const fs::path& path) {
 class preload : public testing::Test {
 protected:
   preload() {
-    std::string pattern = fs::temp_directory_path() / "unsynced-XXXXXX";
-    work_ = mkdtemp(pattern.data());
     fs::create_directory(root());
-  }
-
-  ~preload() override {
-    fs::remove_all(work_);
   }
 
   fs::path root() const {
@@ -83,7 +79,8 @@ protected:
   }
 
 private:
-  fs::path work_;
+  temporary_directory temporary_{fs::temp_directory_path(), "unsynced-"};
+  fs::path work_ = temporary_.path();
 };
 
 const environment all_lost{{"UNSYNCED_KEEP", "0"}};

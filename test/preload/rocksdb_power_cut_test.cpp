@@ -1,5 +1,7 @@
 /// RocksDB, used as the state machine uses it, survives power cuts made by libunsynced.so; and a
 /// library that ignores syncs shows that this test can fail.
+#include "storage/fs/temporary_directory.hpp"
+
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -81,13 +83,7 @@ private:
 class rocksdb_power_cut : public testing::Test {
 protected:
   rocksdb_power_cut() {
-    std::string pattern = fs::temp_directory_path() / "unsynced-rocksdb-XXXXXX";
-    work_ = mkdtemp(pattern.data());
     fs::create_directory(work_ / "db");
-  }
-
-  ~rocksdb_power_cut() override {
-    fs::remove_all(work_);
   }
 
   fs::path directory() const {
@@ -95,7 +91,8 @@ protected:
   }
 
 private:
-  fs::path work_;
+  temporary_directory temporary_{fs::temp_directory_path(), "unsynced-rocksdb-"};
+  fs::path work_ = temporary_.path();
 };
 
 /// In ordered mode: RocksDB 7.8 does not open a MANIFEST whose last, un-synced record is torn by a

@@ -57,18 +57,6 @@ std::filesystem::path memory_machine::path(const std::string& directory) const {
   return directory;
 }
 
-rocksdb_machine::rocksdb_machine(bool skiplist_memtable) : skiplist_memtable_(skiplist_memtable) {
-  auto name = (std::filesystem::temp_directory_path() / "troupe_engine_XXXXXX").string();
-  if (!::mkdtemp(name.data()))
-    throw std::system_error{errno, std::generic_category(), "mkdtemp"};
-  root_ = name;
-}
-
-rocksdb_machine::~rocksdb_machine() {
-  std::error_code ignored;
-  std::filesystem::remove_all(root_, ignored);
-}
-
 std::unique_ptr<engine> rocksdb_machine::open(const std::string& directory) {
   rocksdb_options options;
   options.memory_bytes = 16 << 20;

@@ -2,6 +2,7 @@
 
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <filesystem>
 #include <memory>
@@ -36,8 +37,8 @@ private:
 
 class rocksdb_machine final : public engine_machine {
 public:
-  explicit rocksdb_machine(bool skiplist_memtable = false);
-  ~rocksdb_machine() override;
+  explicit rocksdb_machine(bool skiplist_memtable = false)
+      : skiplist_memtable_(skiplist_memtable) {}
 
   std::unique_ptr<engine> open(const std::string& directory) override;
 
@@ -47,7 +48,8 @@ public:
 
 private:
   bool skiplist_memtable_;
-  std::filesystem::path root_;
+  temporary_directory temporary_{std::filesystem::temp_directory_path(), "troupe_engine_"};
+  std::filesystem::path root_ = temporary_.path();
 };
 
 enum class engine_kind { memory, rocksdb, rocksdb_skiplist };

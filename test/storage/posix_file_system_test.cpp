@@ -1,6 +1,7 @@
 #include "storage/fs/block_buffer.hpp"
 #include "storage/fs/crc32c.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/temporary_directory.hpp"
 #include "storage/raft_log/raft_log.hpp"
 #include "storage/storage_error.hpp"
 #include "test/storage/raft_log_fixture.hpp"
@@ -24,17 +25,8 @@ using ::testing::HasSubstr;
 
 class PosixFileSystem : public ::testing::Test {
 protected:
-  PosixFileSystem() {
-    auto pattern = (std::filesystem::temp_directory_path() / "troupe-files-XXXXXX").string();
-    root_ = ::mkdtemp(pattern.data());
-  }
-
-  ~PosixFileSystem() override {
-    std::filesystem::remove_all(root_);
-  }
-
   static mode_t mode_of(const std::string& path) {
-    struct stat status {};
+    struct stat status{};
     EXPECT_EQ(::stat(path.c_str(), &status), 0);
     return status.st_mode & 07777;
   }
@@ -49,7 +41,8 @@ protected:
     return std::as_bytes(std::span{text});
   }
 
-  std::string root_;
+  temporary_directory temporary_{std::filesystem::temp_directory_path(), "troupe-files-"};
+  std::string root_ = temporary_.path();
   posix_file_system files_;
 };
 

@@ -1,4 +1,5 @@
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/temporary_directory.hpp"
 #include "storage/raft_log/raft_log.hpp"
 
 #include <benchmark/benchmark.h>
@@ -96,11 +97,9 @@ void append_batches(benchmark::State& state, file_system& files, const std::stri
 }
 
 void append_synced(benchmark::State& state) {
-  auto pattern = (std::filesystem::temp_directory_path() / "troupe-bench-XXXXXX").string();
-  std::string directory = ::mkdtemp(pattern.data());
+  const temporary_directory directory{std::filesystem::temp_directory_path(), "troupe-bench-"};
   posix_file_system files;
-  append_batches(state, files, directory + "/log");
-  std::filesystem::remove_all(directory);
+  append_batches(state, files, directory.path() + "/log");
 }
 
 void append_in_memory(benchmark::State& state) {

@@ -4,6 +4,7 @@
 #include "storage/engine/memory_state_files.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/temporary_directory.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
@@ -20,15 +21,6 @@ namespace fs = std::filesystem;
 
 class state_files_test : public testing::Test {
 protected:
-  state_files_test() {
-    std::string pattern = (fs::temp_directory_path() / "state_files_XXXXXX").string();
-    root_ = ::mkdtemp(pattern.data());
-  }
-
-  ~state_files_test() override {
-    fs::remove_all(root_);
-  }
-
   std::string path(const std::string& name) const {
     return root_ + "/" + name;
   }
@@ -73,9 +65,10 @@ protected:
     return files;
   }
 
+  temporary_directory temporary_{fs::temp_directory_path(), "state_files_"};
+  std::string root_ = temporary_.path();
   posix_file_system disk_;
   directory_state_files states_{disk_};
-  std::string root_;
 };
 
 TEST_F(state_files_test, a_store_takes_the_place_of_another) {

@@ -1,6 +1,7 @@
 // Replacing a store that is a symlink, or on another file system, and keeping the replaced one.
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/temporary_directory.hpp"
 #include "storage/storage_error.hpp"
 
 #include <cstdlib>
@@ -80,27 +81,19 @@ file_map files_in(const fs::path& directory) {
   return result;
 }
 
-fs::path temporary_directory(const fs::path& parent) {
-  auto pattern = (parent / "troupe-install-XXXXXX").string();
-  return ::mkdtemp(pattern.data());
-}
-
 /// A data directory whose state/ links to a volume in `volume_parent`.
 struct linked_state {
   explicit linked_state(const fs::path& volume_parent)
-      : volume(temporary_directory(volume_parent)) {
+      : own_volume(volume_parent, "troupe-install-") {
     write_files(volume, old_store);
     fs::create_directory(volume / "lost+found");
     fs::create_directory_symlink(volume, state);
   }
 
-  ~linked_state() {
-    fs::remove_all(root);
-    fs::remove_all(volume);
-  }
-
-  fs::path root = temporary_directory(fs::temp_directory_path());
-  fs::path volume;
+  temporary_directory own_root{fs::temp_directory_path(), "troupe-install-"};
+  temporary_directory own_volume;
+  fs::path root = own_root.path();
+  fs::path volume = own_volume.path();
   std::string state = (root / "state").string();
   std::string incoming = (root / incoming_name).string();
 };

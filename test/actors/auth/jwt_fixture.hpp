@@ -4,6 +4,7 @@
 #include "actors/auth/jwt_key.hpp"
 #include "actors/net/tls/openssl_ptr.hpp"
 #include "messages/ensure.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <cstdlib>
 #include <filesystem>
@@ -34,19 +35,8 @@ inline std::string signed_token(const jwt_key& key, const std::string& header,
 /// A temporary directory of key files.
 class key_directory {
 public:
-  key_directory() : root_{(std::filesystem::temp_directory_path() / "troupe-jwt-XXXXXX").string()} {
-    ensure(mkdtemp(root_.data()) != nullptr, "the temporary directory is created");
-  }
-
-  key_directory(const key_directory&) = delete;
-  key_directory& operator=(const key_directory&) = delete;
-
-  ~key_directory() {
-    std::filesystem::remove_all(root_);
-  }
-
   std::string path(std::string_view name) const {
-    return root_ + '/' + std::string{name};
+    return root_.path() + '/' + std::string{name};
   }
 
   /// Returns the path of the new file.
@@ -81,7 +71,7 @@ public:
   }
 
 private:
-  std::string root_;
+  temporary_directory root_{std::filesystem::temp_directory_path(), "troupe-jwt-"};
 };
 
 } // namespace troupe::auth::test_keys

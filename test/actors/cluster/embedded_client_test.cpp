@@ -1,6 +1,7 @@
 /// `node::connect` on real nodes.
 
 #include "actors/node/data/quarantine.hpp"
+#include "storage/fs/temporary_directory.hpp"
 #include "test/actors/cluster/cluster_fixture.hpp"
 
 #include <atomic>
@@ -15,8 +16,6 @@ namespace pb = clients::pb;
 
 struct embedded_client : testing::Test {
   embedded_client() {
-    auto pattern = (std::filesystem::temp_directory_path() / "troupe-embedded-XXXXXX").string();
-    directory = mkdtemp(pattern.data());
     config.data_dir = directory / "data";
     config.listen_client = config.listen_peer = {{"127.0.0.1", 0}};
     config.files = disk;
@@ -26,7 +25,6 @@ struct embedded_client : testing::Test {
 
   ~embedded_client() override {
     member.reset();
-    std::filesystem::remove_all(directory);
   }
 
   void launch() {
@@ -49,7 +47,8 @@ struct embedded_client : testing::Test {
     return result;
   }
 
-  std::filesystem::path directory;
+  temporary_directory temporary{std::filesystem::temp_directory_path(), "troupe-embedded-"};
+  std::filesystem::path directory = temporary.path();
   std::shared_ptr<faulty_file_system> disk = std::make_shared<faulty_file_system>();
   node_config config;
   std::unique_ptr<node> member;

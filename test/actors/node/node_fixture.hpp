@@ -2,6 +2,7 @@
 
 #include "actors/node/node.hpp"
 #include "messages/proto/rpc.grpc.pb.h"
+#include "storage/fs/temporary_directory.hpp"
 #include "test/support/faulty_file_system.hpp"
 
 #include <chrono>
@@ -20,15 +21,6 @@ using namespace std::chrono_literals;
 /// Whole nodes in this process, on the real disk and real sockets, seen through the gRPC C++
 /// client.
 struct node_test : testing::Test {
-  node_test() {
-    auto pattern = (std::filesystem::temp_directory_path() / "troupe-node-XXXXXX").string();
-    directory = mkdtemp(pattern.data());
-  }
-
-  ~node_test() override {
-    std::filesystem::remove_all(directory);
-  }
-
   node_config config_of(const std::string& name) const {
     node_config config;
     config.name = name;
@@ -39,7 +31,8 @@ struct node_test : testing::Test {
     return config;
   }
 
-  std::filesystem::path directory;
+  temporary_directory temporary{std::filesystem::temp_directory_path(), "troupe-node-"};
+  std::filesystem::path directory = temporary.path();
 };
 
 inline std::shared_ptr<grpc::Channel> channel_to(const node& server) {

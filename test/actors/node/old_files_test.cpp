@@ -2,6 +2,7 @@
 #include "actors/node/data/member_directory.hpp"
 #include "actors/node/data/old_files.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/temporary_directory.hpp"
 #include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
@@ -59,21 +60,9 @@ struct interrupted_disk : storage::file_system {
 
 /// A data directory whose `state/` is a symlink, to another file system where there is one.
 struct old_files_test : testing::Test {
-  static std::filesystem::path make_temporary(std::string pattern) {
-    return ::mkdtemp(pattern.data());
-  }
-
-  ~old_files_test() override {
-    clear();
-  }
-
-  void clear() const {
+  void fill() {
     std::filesystem::remove_all(root);
     std::filesystem::remove_all(volume);
-  }
-
-  void fill() {
-    clear();
     data_directory{disk, root}.found({{1}, {2}});
     std::filesystem::create_directories(root / "log");
     std::filesystem::create_directories(volume / "incoming");
@@ -96,9 +85,11 @@ struct old_files_test : testing::Test {
 
   const std::vector<std::filesystem::path> names{"log/0000000000000001.log", "state/CURRENT",
                                                  "state/incoming/1.sst", "log/copy.bak"};
-  const std::filesystem::path root = make_temporary(testing::TempDir() + "troupe-XXXXXX");
-  const std::filesystem::path volume = make_temporary(
-    (::access("/dev/shm", W_OK) == 0 ? "/dev/shm/" : testing::TempDir()) + "troupe-XXXXXX");
+  const temporary_directory own_root{testing::TempDir(), "troupe-"};
+  const temporary_directory own_volume{
+    ::access("/dev/shm", W_OK) == 0 ? "/dev/shm/" : testing::TempDir(), "troupe-"};
+  const std::filesystem::path root = own_root.path();
+  const std::filesystem::path volume = own_volume.path();
   const data_identity next{{1}, {3}, true};
   interrupted_disk disk;
 };

@@ -4,6 +4,7 @@
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/temporary_directory.hpp"
 #include "storage/mvcc/store.hpp"
 #include "storage/raft_log/raft_log.hpp"
 #include "storage/storage_error.hpp"
@@ -29,17 +30,9 @@ const founding_member two{"m2", {"http://10.0.0.2:2380", "http://10.0.1.2:2380"}
 
 struct restored_directory_test : testing::Test {
   restored_directory_test() {
-    auto name = (fs::temp_directory_path() / "troupe_restore_XXXXXX").string();
-    if (!::mkdtemp(name.data()))
-      throw std::system_error{errno, std::generic_category(), "mkdtemp"};
-    root = name;
     for (int i = 0; i < 50; ++i)
       put("key" + std::to_string(i % 7), std::string(static_cast<std::size_t>(i * 40), 'v'));
     save("backup");
-  }
-
-  ~restored_directory_test() override {
-    fs::remove_all(root);
   }
 
   void put(const std::string& key, const std::string& value) {
@@ -75,7 +68,8 @@ struct restored_directory_test : testing::Test {
     return data_directory{files, (root / directory).string()}.identity();
   }
 
-  fs::path root;
+  temporary_directory temporary{fs::temp_directory_path(), "troupe_restore_"};
+  fs::path root = temporary.path();
   storage::posix_file_system files;
   storage::memory_disk disk;
   storage::memory_engine engine{disk, "state"};

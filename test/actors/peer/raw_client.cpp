@@ -22,17 +22,6 @@ sockaddr_in on_loopback(std::uint16_t port) {
 
 } // namespace
 
-temp_directory::temp_directory() {
-  auto name = (std::filesystem::temp_directory_path() / "troupe-peer-XXXXXX").string();
-  if (!mkdtemp(name.data()))
-    throw std::runtime_error{"no temporary directory"};
-  path = name;
-}
-
-temp_directory::~temp_directory() {
-  std::filesystem::remove_all(path);
-}
-
 unique_socket connect_to(std::uint16_t port) {
   unique_socket result{socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
   auto address = on_loopback(port);

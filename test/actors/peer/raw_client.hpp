@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/net/socket.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -12,12 +13,9 @@
 namespace troupe::peer {
 
 /// Gone with its test.
-class temp_directory {
-public:
-  temp_directory();
-  ~temp_directory();
-
-  std::filesystem::path path;
+struct temp_directory {
+  temporary_directory owner{std::filesystem::temp_directory_path(), "troupe-peer-"};
+  std::filesystem::path path = owner.path();
 };
 
 /// A connection to a port of the loopback; none if it was refused.

@@ -2,6 +2,7 @@
 #include "actors/client/transport/grpc_channel.hpp"
 #include "actors/net/port/tcp_socket.hpp"
 #include "actors/node/node.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <cstdlib>
 #include <future>
@@ -38,15 +39,6 @@ Value await_value(std::promise<Value>& promise) {
 }
 
 struct embedded_relay : testing::Test {
-  embedded_relay() {
-    auto pattern = (std::filesystem::temp_directory_path() / "troupe-relay-XXXXXX").string();
-    directory = mkdtemp(pattern.data());
-  }
-
-  ~embedded_relay() override {
-    std::filesystem::remove_all(directory);
-  }
-
   /// Each name is another cluster.
   std::unique_ptr<node> launch_member(const std::string& name, std::uint16_t port = 0) const {
     node_config config;
@@ -85,7 +77,8 @@ struct embedded_relay : testing::Test {
     return status;
   }
 
-  std::filesystem::path directory;
+  temporary_directory temporary{std::filesystem::temp_directory_path(), "troupe-relay-"};
+  std::filesystem::path directory = temporary.path();
   const watch::watch_interest below_a{mvcc::key_range::of("a/", "a0")};
 };
 

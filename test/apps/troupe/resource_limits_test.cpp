@@ -1,6 +1,7 @@
 #include "actors/admission/memory_plan.hpp"
 #include "actors/runtime/resources/cgroup.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <cstdlib>
 #include <fstream>
@@ -18,21 +19,13 @@ constexpr std::uint64_t mib = 1 << 20;
 
 /// Fake /proc and /sys files in a temporary directory.
 struct cgroup_test : testing::Test {
-  cgroup_test() {
-    auto pattern = (fs::temp_directory_path() / "troupe-cgroup-XXXXXX").string();
-    root = ::mkdtemp(pattern.data());
-  }
-
-  ~cgroup_test() override {
-    fs::remove_all(root);
-  }
-
   void write(const std::string& path, const std::string& content) const {
     fs::create_directories((root / path).parent_path());
     std::ofstream{root / path} << content << '\n';
   }
 
-  fs::path root;
+  temporary_directory temporary{fs::temp_directory_path(), "troupe-cgroup-"};
+  fs::path root = temporary.path();
 };
 
 TEST_F(cgroup_test, no_limit_without_files_or_with_unreadable_content) {

@@ -1,3 +1,4 @@
+#include "storage/fs/temporary_directory.hpp"
 #include "test/apps/troupe/options_fixture.hpp"
 
 #include <algorithm>
@@ -176,14 +177,13 @@ TEST(server_options, subscriptions_stay_on_this_machine) {
 
 // It may have moved since, or got another name.
 TEST(server_options, what_founds_a_cluster_does_not_concern_a_member_that_is_there) {
-  auto data_dir = (std::filesystem::temp_directory_path() / "troupe-options-XXXXXX").string();
-  ASSERT_NE(::mkdtemp(data_dir.data()), nullptr);
+  const temporary_directory temporary{std::filesystem::temp_directory_path(), "troupe-options-"};
+  const auto& data_dir = temporary.path();
   const std::vector<std::string> flags{"--data-dir=" + data_dir, "--name=n1",
                                        "--initial-cluster=old=http://10.0.0.1:2380"};
   EXPECT_THAT(refusal(flags), HasSubstr("couldn't find local name"));
   std::ofstream{data_dir + "/identity"} << "x";
   EXPECT_EQ(accept(flags).node.name, "n1");
-  std::filesystem::remove_all(data_dir);
 }
 
 TEST(server_options, what_is_missing_is_refused_unless_it_is_turned_off) {

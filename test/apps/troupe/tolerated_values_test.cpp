@@ -1,5 +1,6 @@
 // Flags and variables with which etcd starts, although they are out of range or unused.
 
+#include "storage/fs/temporary_directory.hpp"
 #include "test/apps/troupe/options_fixture.hpp"
 
 #include <cstdlib>
@@ -53,8 +54,8 @@ TEST(tolerated_values, variable_of_a_removed_flag_may_hold_anything) {
 }
 
 TEST(tolerated_values, restart_ignores_invalid_bootstrap_flags) {
-  auto directory = (std::filesystem::temp_directory_path() / "troupe-restart-XXXXXX").string();
-  ASSERT_NE(::mkdtemp(directory.data()), nullptr);
+  const temporary_directory temporary{std::filesystem::temp_directory_path(), "troupe-restart-"};
+  const auto& directory = temporary.path();
   std::ofstream{directory + "/identity"} << "x";
   for (const auto* unused : {"--initial-cluster=default=127.0.0.1:2380", "--initial-cluster=a",
                              "--discovery=https://discovery.example/1", "--name="}) {
@@ -62,7 +63,6 @@ TEST(tolerated_values, restart_ignores_invalid_bootstrap_flags) {
     EXPECT_EQ(accept({"--name=n", "--data-dir=" + directory, unused}).notices.size(), 1U) << unused;
   }
   EXPECT_EQ(read({"--data-dir=" + directory, "--auto-rejoin", "--initial-cluster=a"}).exit_code, 1);
-  std::filesystem::remove_all(directory);
 }
 
 TEST(tolerated_values, lists_every_flag_without_effect) {

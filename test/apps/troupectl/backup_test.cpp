@@ -4,6 +4,7 @@
 #include "apps/troupectl/migrate/markers.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/backup/sha256.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <cstdlib>
 #include <fstream>
@@ -51,10 +52,6 @@ TEST(backup_spans, gap_or_damaged_end_never_selects_an_older_span) {
 
 class backup_directory : public testing::Test {
 protected:
-  ~backup_directory() override {
-    std::filesystem::remove_all(path);
-  }
-
   std::string unpacked(const std::string& bytes) {
     std::filesystem::remove(path + "/file");
     std::ofstream{path + "/file"} << bytes;
@@ -77,8 +74,9 @@ protected:
     return find_moment(files, read_catalog(files).spans.at(0), {.time_ms = time_ms}).revision;
   }
 
-  std::string path = testing::TempDir() + "backup-XXXXXX";
-  backup_files files{::mkdtemp(path.data()), {}};
+  temporary_directory temporary{testing::TempDir(), "backup-"};
+  std::string path = temporary.path();
+  backup_files files{path, {}};
 };
 
 TEST_F(backup_directory, detects_every_truncation_and_flipped_bit_and_a_renamed_file) {

@@ -1,5 +1,6 @@
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_settings.hpp"
+#include "storage/fs/temporary_directory.hpp"
 
 #include <cstdlib>
 #include <filesystem>
@@ -14,15 +15,10 @@ namespace {
 class backup_target_test : public testing::Test {
 protected:
   void SetUp() override {
-    ASSERT_NE(::mkdtemp(home.data()), nullptr);
     root = home + "/backup";
     const char* bucket = std::getenv("TROUPE_TEST_BUCKET");
     ASSERT_TRUE(bucket == nullptr || std::getenv("AWS_ENDPOINT_URL_S3") != nullptr);
     target = open_target(bucket == nullptr ? root.string() : bucket + home.substr(home.rfind('/')));
-  }
-
-  void TearDown() override {
-    std::filesystem::remove_all(home);
   }
 
   bool create(const std::string& name, std::string_view bytes) const {
@@ -33,7 +29,8 @@ protected:
 
   using entries = std::vector<target_entry>;
 
-  std::string home = testing::TempDir() + "target-XXXXXX";
+  temporary_directory temporary{testing::TempDir(), "target-"};
+  std::string home = temporary.path();
   std::filesystem::path root;
   std::unique_ptr<backup_target> target;
 };

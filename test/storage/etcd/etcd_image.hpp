@@ -5,6 +5,7 @@
 #include "storage/etcd/bbolt_format.hpp"
 #include "storage/etcd/database.hpp"
 #include "storage/etcd/schema.hpp"
+#include "storage/fs/temporary_directory.hpp"
 #include "storage/storage_error.hpp"
 
 #include <cstdlib>
@@ -237,21 +238,6 @@ struct wal_image {
 /// A temporary directory.
 class scratch {
 public:
-  scratch() {
-    auto name = (std::filesystem::temp_directory_path() / "troupe_etcd_XXXXXX").string();
-    if (::mkdtemp(name.data()) == nullptr)
-      throw std::system_error{errno, std::generic_category(), "mkdtemp"};
-    root_ = name;
-  }
-
-  ~scratch() {
-    std::error_code ignored;
-    std::filesystem::remove_all(root_, ignored);
-  }
-
-  scratch(const scratch&) = delete;
-  scratch& operator=(const scratch&) = delete;
-
   std::string path(const std::string& name = "") const {
     return (root_ / name).string();
   }
@@ -265,7 +251,8 @@ public:
   }
 
 private:
-  std::filesystem::path root_;
+  temporary_directory temporary_{std::filesystem::temp_directory_path(), "troupe_etcd_"};
+  std::filesystem::path root_ = temporary_.path();
 };
 
 /// The message of the storage_error that `action` throws; empty if it succeeds.

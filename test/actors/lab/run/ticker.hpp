@@ -1,5 +1,7 @@
 #pragma once
 
+#include "storage/fs/temporary_directory.hpp"
+
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -53,20 +55,12 @@ inline std::string contents_of(const std::string& path) {
 /// Gives each test an empty directory.
 class with_files : public ::testing::Test {
 protected:
-  void SetUp() override {
-    ASSERT_NE(mkdtemp(directory_.data()), nullptr);
-  }
-
-  void TearDown() override {
-    std::filesystem::remove_all(directory_);
-  }
-
   std::string path(const std::string& name) const {
-    return directory_ + "/" + name;
+    return directory_.path() + "/" + name;
   }
 
 private:
-  std::string directory_ = ::testing::TempDir() + "lab_run_XXXXXX";
+  temporary_directory directory_{::testing::TempDir(), "lab_run_"};
 };
 
 } // namespace troupe::lab::run_test
