@@ -27,8 +27,12 @@ public:
   /// Returns the ranges of the set that share a key with `range`, ascending and not clipped.
   std::span<const mvcc::key_range> overlapping(const mvcc::key_range& range) const;
 
-private:
   /// Ascending, with a gap between any two.
+  const std::vector<mvcc::key_range>& ranges() const {
+    return ranges_;
+  }
+
+private:
   std::vector<mvcc::key_range> ranges_;
 };
 

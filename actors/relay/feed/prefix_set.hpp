@@ -1,7 +1,8 @@
 #pragma once
 
-#include "storage/mvcc/key_range.hpp"
+#include "storage/auth/range_set.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <string>
@@ -10,26 +11,25 @@
 namespace troupe::relays {
 
 /// The key ranges that a relay watches upstream. Duplicate, nested and adjacent prefixes are
-/// merged, so every range that the relay serves lies within one upstream watch. Immutable.
-class prefix_set {
+/// merged, so every range that the relay serves lies within one upstream watch. Never empty.
+class prefix_set : public auth::range_set {
 public:
   /// No prefix, or an empty one, means all keys.
-  explicit prefix_set(std::vector<std::string> prefixes);
+  explicit prefix_set(const std::vector<std::string>& prefixes) : range_set(to_ranges(prefixes)) {}
 
   /// Returns the position in `ranges()` of the range that contains all of `keys`, if there is one.
-  std::optional<std::size_t> index_of(const mvcc::key_range& keys) const;
-
-  bool covers(const mvcc::key_range& keys) const {
-    return index_of(keys).has_value();
-  }
-
-  /// Not empty, sorted and disjoint.
-  const std::vector<mvcc::key_range>& ranges() const {
-    return ranges_;
+  std::optional<std::size_t> index_of(const mvcc::key_range& keys) const {
+    if (!covers(keys))
+      return std::nullopt;
+    return static_cast<std::size_t>(find(keys.begin) - ranges().data());
   }
 
 private:
-  std::vector<mvcc::key_range> ranges_;
+  static std::vector<mvcc::key_range> to_ranges(const std::vector<std::string>& prefixes) {
+    std::vector<mvcc::key_range> result(std::max<std::size_t>(prefixes.size(), 1));
+    std::ranges::transform(prefixes, result.begin(), &mvcc::key_range::with_prefix);
+    return result;
+  }
 };
 
 } // namespace troupe::relays
