@@ -1,9 +1,9 @@
 #include "actors/api/v2/cluster_pages.hpp"
 
 #include "actors/api/v2/responses.hpp"
-#include "actors/api/v2/rfc3339.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/text/json_string.hpp"
+#include "actors/runtime/text/rfc3339.hpp"
 #include "messages/peer.hpp"
 #include "messages/proto/rpc.pb.h"
 
@@ -155,10 +155,10 @@ http_response cluster_pages::self_stats(std::int64_t unix_ns) const {
     200, fmt::format(R"({{"name":{},"id":"{}","state":"{}","startTime":"{}",)"
                      R"("leaderInfo":{{"leader":"{}","uptime":"{}","startTime":"{}"}}}})",
                      json_string(self_.name), hex(self_.id),
-                     leader_ == self_.id ? "StateLeader" : "StateFollower", rfc3339(started_ns_),
-                     leader_ == member_id{} ? "" : hex(leader_),
+                     leader_ == self_.id ? "StateLeader" : "StateFollower",
+                     rfc3339_nano(started_ns_), leader_ == member_id{} ? "" : hex(leader_),
                      log::show(std::chrono::nanoseconds{unix_ns - leader_since_ns_}),
-                     rfc3339(leader_since_ns_)));
+                     rfc3339_nano(leader_since_ns_)));
 }
 
 http_response cluster_pages::leader_stats() const {

@@ -1,7 +1,7 @@
 #include "actors/api/v2/responses.hpp"
 
-#include "actors/api/v2/rfc3339.hpp"
 #include "actors/runtime/text/json_string.hpp"
+#include "actors/runtime/text/rfc3339.hpp"
 
 #include <algorithm>
 #include <array>
@@ -59,7 +59,7 @@ void append_node(std::string& to, const v2::Node& node, std::int64_t unix_ns) {
   if (node.dir())
     begin_field(to, "dir") += "true";
   if (node.expiration() != 0)
-    append_json_string(begin_field(to, "expiration"), rfc3339(node.expiration()));
+    append_json_string(begin_field(to, "expiration"), rfc3339_nano(node.expiration()));
   if (node.expiration() > unix_ns)
     begin_field(to, "ttl") +=
       std::to_string((node.expiration() - unix_ns - 1) / std::nano::den + 1);

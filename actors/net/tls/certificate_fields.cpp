@@ -102,14 +102,6 @@ std::int64_t expiry_of(const X509& certificate) {
   return ASN1_TIME_to_tm(X509_get0_notAfter(&certificate), &end) == 1 ? timegm(&end) : 0;
 }
 
-std::string rfc3339(std::int64_t unix_seconds) {
-  const std::time_t seconds = unix_seconds;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  char text[32];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &parts)};
-}
-
 std::string_view bytes_of(const ASN1_STRING* value) {
   if (value == nullptr)
     return {};

@@ -40,8 +40,6 @@ std::string describe(const certificate_names& names);
 /// The end of the validity period, in seconds since the Unix epoch.
 std::int64_t expiry_of(const X509& certificate);
 
-std::string rfc3339(std::int64_t unix_seconds);
-
 /// Empty for null.
 std::string_view bytes_of(const ASN1_STRING* value);
 

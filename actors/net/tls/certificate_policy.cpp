@@ -6,6 +6,7 @@
 #include "actors/net/tls/name_constraints.hpp"
 #include "actors/net/tls/path_search.hpp"
 #include "actors/net/tls/tls_error.hpp"
+#include "actors/runtime/text/rfc3339.hpp"
 
 #include <algorithm>
 #include <cstdint>

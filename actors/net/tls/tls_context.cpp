@@ -4,6 +4,7 @@
 #include "actors/net/tls/certificate_policy.hpp"
 #include "actors/net/tls/ssl_setup.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/text/rfc3339.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,5 +1,5 @@
 #include "actors/api/v2/responses.hpp"
-#include "actors/api/v2/rfc3339.hpp"
+#include "actors/runtime/text/rfc3339.hpp"
 
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
@@ -16,8 +16,8 @@ http_response response_to(const std::string& result_text, bool omits_nodes = fal
 }
 
 TEST(v2_json, writes_times_without_trailing_zeros) {
-  EXPECT_EQ(rfc3339(1'800'000'000'000'000'000), "2027-01-15T08:00:00Z");
-  EXPECT_EQ(rfc3339(1'800'000'010'012'300'000), "2027-01-15T08:00:10.0123Z");
+  EXPECT_EQ(rfc3339_nano(1'800'000'000'000'000'000), "2027-01-15T08:00:00Z");
+  EXPECT_EQ(rfc3339_nano(1'800'000'010'012'300'000), "2027-01-15T08:00:10.0123Z");
 }
 
 TEST(v2_responses, lists_a_directory_and_rounds_ttls_up) {
