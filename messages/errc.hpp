@@ -113,6 +113,12 @@ enum class errc : std::uint8_t {
   not_serving,
 };
 
+/// Whether a call that failed with `code` may succeed after a new login.
+constexpr bool needs_login(errc code) {
+  return code == errc::user_empty || code == errc::invalid_auth_token
+         || code == errc::auth_old_revision;
+}
+
 /// The name of the code in lower case with blanks, for logs.
 std::string to_string(errc code);
 

@@ -20,12 +20,6 @@ bool is_keys_route(route kind) {
   return kind == route::get || kind == route::write || kind == route::wait;
 }
 
-/// Whether a call may succeed after a new login.
-bool needs_login(errc error) {
-  return error == errc::user_empty || error == errc::invalid_auth_token
-         || error == errc::auth_old_revision;
-}
-
 bool is_unauthorized(errc error) {
   return auth::is_denial(error) || error == errc::auth_failed || error == errc::no_password_user;
 }

@@ -107,8 +107,7 @@ void access_core::on_checked(check_id id, errc result, time_point now, access_ou
   if (auto* owner = check.owner) {
     (check.used == lane::recheck ? owner->recheck : owner->first).in_flight.reset();
     const auto text = owner->text;
-    const bool rejected = result == errc::user_empty || result == errc::invalid_auth_token
-                          || result == errc::auth_old_revision;
+    const bool rejected = needs_login(result);
     if (rejected && (check.by_ticket || owner->ticket.empty())) {
       reject_token(*owner, result, out);
     } else if (rejected) {
