@@ -2,10 +2,11 @@
 
 #include "actors/edge/protocol/http_message.hpp"
 #include "actors/grpc/url_text.hpp"
+#include "actors/runtime/text/go_boolean.hpp"
+#include "actors/runtime/text/lower_case.hpp"
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <limits>
 #include <optional>
@@ -52,15 +53,11 @@ public:
 
   /// Returns false if the parameter is absent or invalid. `quote` surrounds its name in the error.
   bool flag(std::string_view name, const std::string& quote = "\"") {
-    constexpr auto yes = std::to_array<std::string_view>({"1", "t", "T", "true", "TRUE", "True"});
-    constexpr auto no = std::to_array<std::string_view>({"0", "f", "F", "false", "FALSE", "False"});
     const auto& value = text(name);
-    if (!value || std::ranges::find(no, *value) != no.end())
-      return false;
-    if (std::ranges::find(yes, *value) != yes.end())
-      return true;
-    fail(error_code::invalid_field, "invalid value for " + quote + std::string{name} + quote);
-    return false;
+    const auto parsed = value ? parse_boolean(*value) : std::optional{false};
+    if (!parsed)
+      fail(error_code::invalid_field, "invalid value for " + quote + std::string{name} + quote);
+    return parsed.value_or(false);
   }
 
   void fail(error_code code, std::string cause) {
@@ -164,10 +161,8 @@ std::variant<keys_form, key_error> parse_keys_form(const http_request& request,
 
 std::string media_type_of(const http_request& request) {
   const auto value = header_value(request, "content-type");
-  std::string type{value.substr(0, value.find(';'))};
+  auto type = lower_case(value.substr(0, value.find(';')));
   type.resize(type.find_last_not_of(" \t") + 1);
-  std::ranges::transform(type, type.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   return type;
 }
 

@@ -4,12 +4,12 @@
 #include "actors/grpc/url_text.hpp"
 #include "actors/net/port/host_and_port.hpp"
 #include "actors/runtime/text/base64.hpp"
+#include "actors/runtime/text/lower_case.hpp"
 
 #include <algorithm>
 #include <arpa/inet.h>
 #include <array>
 #include <bitset>
-#include <cctype>
 #include <cstdlib>
 #include <sstream>
 #include <stdexcept>
@@ -17,13 +17,6 @@
 namespace troupe::dial {
 
 namespace {
-
-std::string in_lower_case(std::string_view text) {
-  std::string result{text};
-  for (auto& c : result)
-    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return result;
-}
 
 /// Returns the bits of an IP address, with IPv4 mapped to IPv6.
 std::optional<std::bitset<128>> address_bits(const std::string& host) {
@@ -73,7 +66,7 @@ std::string port_or_default(const address& of) {
 
 http_proxy parse_proxy_url(std::string_view url) {
   const auto scheme_end = url.find("://");
-  const auto scheme = scheme_end == url.npos ? "http" : in_lower_case(url.substr(0, scheme_end));
+  const auto scheme = scheme_end == url.npos ? "http" : lower_case(url.substr(0, scheme_end));
   url.remove_prefix(scheme_end == url.npos ? 0 : scheme_end + 3);
   const auto at = url.rfind('@');
   auto credentials = decode_path(url.substr(0, at == url.npos ? 0 : at));
@@ -91,7 +84,7 @@ http_proxy parse_proxy_url(std::string_view url) {
 }
 
 std::string proxy_variable(const char* name) {
-  for (const char* value : {std::getenv(name), std::getenv(in_lower_case(name).c_str())})
+  for (const char* value : {std::getenv(name), std::getenv(lower_case(name).c_str())})
     if (value != nullptr && *value != '\0')
       return value;
   return {};
@@ -101,10 +94,10 @@ std::string proxy_variable(const char* name) {
 
 std::optional<http_proxy> select_proxy(const address& to, std::string_view proxy_url,
                                        std::string_view no_proxy) {
-  const auto host = in_lower_case(to.host);
+  const auto host = lower_case(to.host);
   if (proxy_url.empty() || !to.unix_path.empty() || host == "localhost" || is_loopback(host))
     return std::nullopt;
-  auto list = in_lower_case(no_proxy);
+  auto list = lower_case(no_proxy);
   std::ranges::replace(list, ',', ' ');
   std::istringstream rules{list};
   for (std::string rule; rules >> rule;)
