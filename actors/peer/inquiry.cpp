@@ -4,6 +4,7 @@
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/peer/peer_system.hpp"
 #include "actors/peer/wire.hpp"
+#include "actors/runtime/caf_logger.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "messages/type_ids.hpp"
 
@@ -13,7 +14,6 @@
 #include <caf/after.hpp>
 #include <caf/io/middleman.hpp>
 #include <caf/io/scribe.hpp>
-#include <caf/logger.hpp>
 #include <caf/scoped_actor.hpp>
 #include <caf/typed_actor.hpp>
 #include <poll.h>
@@ -116,8 +116,7 @@ inquiry_result inquiry::ask(const rejoin_request_v1& request, bool detect_etcd) 
     peer_system_config config;
     caf::actor_system system{config};
     describe(system, std::move(*opened), timeout_, request, result);
-    // The system's destructor waits until no thread logs for it.
-    caf::logger::set_current_actor_system(nullptr);
+    release_caf_logger();
   }
   if (result.description)
     return result;

@@ -2,11 +2,11 @@
 
 #include "actors/peer/peer_pages.hpp"
 #include "actors/peer/replacement.hpp"
+#include "actors/runtime/caf_logger.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <caf/exit_reason.hpp>
-#include <caf/logger.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/send.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -111,7 +111,7 @@ bool mend_ways_back(manager_pointer self) {
     if (!state.links.contains(peer) && !state.ways_back.contains(peer)) {
       state.ways_back[peer] = self->spawn(way_back, session, self->address());
       // This may be a thread of the core system, which would block the shutdown of this system.
-      caf::logger::set_current_actor_system(nullptr);
+      release_caf_logger();
       opened = true;
     }
   return closed > 0 || opened;

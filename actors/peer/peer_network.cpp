@@ -7,12 +7,12 @@
 #include "actors/peer/peer_scribe.hpp"
 #include "actors/peer/peer_session.hpp"
 #include "actors/peer/peer_system.hpp"
+#include "actors/runtime/caf_logger.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>
 #include <caf/actor_system.hpp>
 #include <caf/io/middleman.hpp>
-#include <caf/logger.hpp>
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
 #include <mutex>
@@ -166,9 +166,8 @@ peer_link_actor peer_network::parts::start_link(const peer_manager_actor& judge,
   host->broker = outbound;
   host->multiplexer = &multiplexer();
   auto link = system->spawn(link_behavior, std::shared_ptr<const link_host>{std::move(host)});
-  // A thread that spawns logs for that system from then on, and the system's end waits until no
-  // thread does. This one may be a worker of whoever woke the manager, with a longer life.
-  caf::logger::set_current_actor_system(nullptr);
+  // This thread may be a worker of the system that woke the manager.
+  release_caf_logger();
   return link;
 }
 

@@ -3,11 +3,11 @@
 #include "actors/relay/feed/prefix_set.hpp"
 #include "actors/relay/relay_parts.hpp"
 #include "actors/relay/relay_settings.hpp"
+#include "actors/runtime/caf_logger.hpp"
 #include "actors/runtime/callbacks/lifecycle_callbacks.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/descriptor_limit.hpp"
 
-#include <caf/logger.hpp>
 #include <future>
 #include <mutex>
 #include <stdexcept>
@@ -19,12 +19,6 @@
 namespace troupe {
 
 namespace {
-
-/// A thread that has spawned an actor holds the logger of its system, and the system's destructor
-/// waits for all such threads.
-void release_actor_logger() {
-  caf::logger::set_current_actor_system(nullptr);
-}
 
 std::string url_of(const listen_address& address) {
   if (!address.unix_path.empty())
@@ -66,7 +60,7 @@ struct relay::parts {
     if (const std::scoped_lock lock{mutex}; !std::exchange(stopped, true)) {
       if (running)
         running->drain(drain);
-      release_actor_logger();
+      release_caf_logger();
       run_on_loop([this] { running.reset(); });
       loop->stop();
     }
@@ -125,7 +119,7 @@ bool relay::await_ready(std::chrono::milliseconds timeout) const {
     if (!parts_->running)
       return false;
     const bool ready = parts_->running->is_healthy();
-    release_actor_logger();
+    release_caf_logger();
     const auto waited = std::chrono::steady_clock::now() - start;
     if (ready || std::chrono::floor<std::chrono::milliseconds>(waited) >= timeout)
       return ready;

@@ -2,6 +2,7 @@
 
 #include "actors/client/dial/dialing.hpp"
 #include "actors/net/connector.hpp"
+#include "actors/runtime/caf_logger.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 #include "actors/scheduler/port_system_config.hpp"
@@ -9,7 +10,6 @@
 #include <algorithm>
 #include <caf/actor_system.hpp>
 #include <caf/io/typed_broker.hpp>
-#include <caf/logger.hpp>
 #include <caf/send.hpp>
 #include <mutex>
 #include <sys/socket.h>
@@ -235,12 +235,6 @@ struct client_io_config : port_system_config {
   }
 };
 
-/// A thread that has spawned an actor holds the logger of its system, and the system's destructor
-/// waits for all such threads.
-void release_io_logger() {
-  caf::logger::set_current_actor_system(nullptr);
-}
-
 } // namespace
 
 std::shared_ptr<caf::actor_system> client_io_system() {
@@ -256,7 +250,7 @@ std::shared_ptr<caf::actor_system> client_io_system() {
   if (running == nullptr) {
     current = running = std::make_shared<parts>();
     running->system.middleman().backend().post([] { name_this_thread("troupe-grpc"); });
-    release_io_logger();
+    release_caf_logger();
   }
   return {running, &running->system};
 }
@@ -265,7 +259,7 @@ grpc_broker spawn_grpc_broker(caf::actor_system& system, grpc_broker_config conf
   caf::actor_config actor{&system.middleman().backend()};
   auto broker =
     system.spawn_class<grpc_broker_actor, caf::no_spawn_options>(actor, std::move(config));
-  release_io_logger();
+  release_caf_logger();
   return broker;
 }
 

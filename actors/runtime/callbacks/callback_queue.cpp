@@ -1,11 +1,11 @@
 #include "actors/runtime/callbacks/callback_queue.hpp"
 
+#include "actors/runtime/caf_logger.hpp"
 #include "actors/runtime/callback_scope.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 
-#include <caf/logger.hpp>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -107,9 +107,8 @@ private:
       const bool is_idle = ready_.empty();
       lock.unlock();
       queue.reset();
-      // A callback that spawned an actor left this thread with the logger of that actor's system,
-      // whose destructor would wait for it forever.
-      caf::logger::set_current_actor_system(nullptr);
+      // The callback may have spawned an actor.
+      release_caf_logger();
       if (is_idle)
         std::this_thread::sleep_for(linger_time);
       lock.lock();

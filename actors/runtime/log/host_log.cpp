@@ -1,10 +1,10 @@
+#include "actors/runtime/caf_logger.hpp"
 #include "actors/runtime/callback_scope.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/log_sink.hpp"
 #include "actors/runtime/log/protobuf_log.hpp"
 #include "actors/runtime/text/json_string.hpp"
 
-#include <caf/logger.hpp>
 #include <condition_variable>
 #include <cstdio>
 #include <memory>
@@ -104,7 +104,7 @@ bool call_host(const log::line& line) {
   const bool succeeded = try_call(*callback, record);
   callback.reset();
   // As after a task of a `callback_queue`.
-  caf::logger::set_current_actor_system(nullptr);
+  release_caf_logger();
   lock.lock();
   host.is_running = false;
   host.runs_replaced = false;
