@@ -9,9 +9,12 @@ and no two tests see each other. Root is not needed where users may make namespa
 import os
 import subprocess
 import sys
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from ci import SKIPPED, skip  # noqa: F401
 
 INSIDE = "TROUPE_TEST_INSIDE_NAMESPACES"
-SKIPPED = 77  # ctest: SKIP_RETURN_CODE
 
 
 def _unshare():
@@ -27,13 +30,6 @@ def _why_not():
     except FileNotFoundError as missing:
         return str(missing)
     return run.stderr.strip() if run.returncode else None
-
-
-def skip(why):
-    """Ends a test that cannot run on this machine: a failure under CI, else a skip."""
-    in_ci = os.environ.get("CI", "") not in ("", "0", "false")
-    print(f"{'FAILED' if in_ci else 'SKIPPED'}: {why}")
-    sys.exit(1 if in_ci else SKIPPED)
 
 
 def enter():

@@ -10,7 +10,8 @@ import unittest
 import uuid
 from pathlib import Path
 
-import tools
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+import ci
 
 ROOT = Path(__file__).resolve().parents[2]
 BAD_NAME = "inline int BadName = 0;\n"
@@ -137,7 +138,7 @@ class LintRunner(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not tools.in_ci() and not all(map(shutil.which, ["clang-format-19", "clang-tidy-22"])):
+    if not ci.in_ci() and not all(map(shutil.which, ["clang-format-19", "clang-tidy-22"])):
         print("skipped: needs clang-format-19 and clang-tidy-22")
         sys.exit(77)
     unittest.main()

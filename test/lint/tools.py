@@ -20,10 +20,6 @@ class MissingTool(SetupError):
     """A program is not installed. Some systems do not have the pinned version of clang."""
 
 
-def in_ci() -> bool:
-    return os.environ.get("CI", "") not in ("", "0", "false")
-
-
 def cache_directory() -> Path:
     directory = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "troupe/lint"
     directory.mkdir(parents=True, exist_ok=True)

@@ -2,8 +2,8 @@
 
 import os
 import shutil
-import sys
 
+from ci import skip
 from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 
@@ -25,9 +25,7 @@ def program(name, package):
     if path := shutil.which(name):
         return path
     # Ubuntu has Chromium only as a snap.
-    in_ci = os.environ.get("CI", "") not in ("", "0", "false")
-    print(f"{'FAILED' if in_ci else 'skipped'}: {name} not found; install the Debian package {package}")
-    sys.exit(1 if in_ci else 77)
+    skip(f"{name} not found; install the Debian package {package}")
 
 
 def start_browser(profile):
