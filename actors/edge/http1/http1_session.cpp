@@ -5,27 +5,16 @@
 #include "actors/edge/protocol/error_json.hpp"
 #include "actors/edge/protocol/http_message.hpp"
 #include "actors/edge/protocol/websocket_upgrade.hpp"
+#include "actors/runtime/text/lower_case.hpp"
 
 #include <algorithm>
 #include <boost/beast/core/string.hpp>
-#include <cctype>
 #include <cstdio>
 #include <utility>
 
 namespace troupe {
 
 namespace http = boost::beast::http;
-
-namespace {
-
-std::string to_lower(boost::beast::string_view name) {
-  std::string result{name};
-  std::transform(result.begin(), result.end(), result.begin(),
-                 [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return result;
-}
-
-} // namespace
 
 http1_session::http1_session(const connection_limits& limits, edge_shared& shared, call_id origin,
                              std::string remote, std::string common_name, time_point now)
@@ -144,7 +133,9 @@ void http1_session::hand_on(heard& out) {
     if (field.name() == http::field::host)
       request.host = std::string{field.value()};
     else
-      request.headers.emplace_back(to_lower(field.name_string()), std::string{field.value()});
+      request.headers.emplace_back(
+        lower_case({field.name_string().data(), field.name_string().size()}),
+        std::string{field.value()});
   }
   if (!target.host.empty())
     request.host = target.host;
