@@ -14,7 +14,7 @@ import unittest
 
 import judge
 from compare import Comparison, Rule, read_rules, request_properties
-from etcd_api import EtcdApi
+from etcd_api import Answer, Client, EtcdApi
 from generator import Call, Generator
 
 ETCD = [judge.ETCD]
@@ -117,7 +117,7 @@ class Planted(unittest.TestCase):
         def alter(call, answer):
             return answer
 
-        real = judge.Client.call
+        real = Client.call
 
         def losing(client, method, payload, timeout=20.0):
             answer = real(client, method, payload, timeout)
@@ -134,11 +134,11 @@ class Planted(unittest.TestCase):
             real_init(self, *arguments, **named)
             losing.victim = self._right
 
-        judge.Client.call, judge.Judge.__init__ = losing, init
+        Client.call, judge.Judge.__init__ = losing, init
         try:
             self.assert_found(alter=alter)
         finally:
-            judge.Client.call, judge.Judge.__init__ = real, real_init
+            Client.call, judge.Judge.__init__ = real, real_init
 
     def test_changed_answers(self):
         def flip_more(message):
@@ -221,7 +221,7 @@ class Rules(unittest.TestCase):
         request.success.add().request_put.key = b"b"
         call = Call("KV/Txn", request.SerializeToString(), request)
         self.assertEqual(request_properties(call), {"unknown-sort-order"})
-        done = judge.Client.call.__globals__["Answer"]("OK", "", b"", ())
+        done = Answer("OK", "", b"", ())
         refused = done._replace(code="INVALID_ARGUMENT", text="etcdserver: invalid sort option")
         self.assertEqual(len(comparison.differences(call, done, refused)), 1)
 
