@@ -97,10 +97,9 @@ bool is_section(std::string_view path) {
 std::map<std::string_view, std::string_view> keys_of(std::string_view section) {
   std::map<std::string_view, std::string_view> result;
   if (section.empty())
-    for (const auto& group : flag_sections())
-      for (const auto& one : group.flags)
-        if (one.name != "config-file" && !is_action(one))
-          result[one.name] = one.name;
+    for (const auto* one : server_flags().all)
+      if (one->name != "config-file" && !is_action(*one))
+        result[one->name] = one->name;
   for (const auto& one : section_keys) {
     const auto last = one.section.substr(one.section.rfind('.') + 1);
     if (one.section == section)

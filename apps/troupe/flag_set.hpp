@@ -27,6 +27,9 @@ struct flag_set {
 
 const flag_set& server_flags();
 
+/// Returns null if the server has no flag of this name.
+const server_flag* find_flag(std::string_view name);
+
 /// Returns the `nearest` name of a flag, without the flags of earlier releases.
 std::string_view nearest_flag(std::string_view name, const flag_set& known = server_flags());
 

@@ -334,9 +334,9 @@ constexpr server_flag own[] = {
 
 } // namespace
 
-flag_section::flag_section(flag_group group, std::string_view title,
-                           std::span<const server_flag> rows)
-    : group{group}, title{title}, flags{rows.begin(), rows.end()} {
+flag_section::flag_section(std::string_view title, std::span<const server_flag> rows,
+                           bool is_deprecated)
+    : title{title}, flags{rows.begin(), rows.end()}, is_deprecated{is_deprecated} {
   for (auto& one : flags)
     if (one.preset.empty() && one.field.preset != nullptr)
       one.preset = one.field.preset(one.kind);
@@ -344,17 +344,17 @@ flag_section::flag_section(flag_group group, std::string_view title,
 
 std::span<const flag_section> flag_sections() {
   static const flag_section sections[] = {
-    {flag_group::member, "Member", member},
-    {flag_group::clustering, "Clustering", clustering},
-    {flag_group::security, "Security", security},
-    {flag_group::auth, "Auth", auth},
-    {flag_group::monitoring, "Profiling and Monitoring", monitoring},
-    {flag_group::logging, "Logging", logging},
-    {flag_group::tracing, "Distributed tracing", tracing},
-    {flag_group::features, "Features", features},
-    {flag_group::unsafe, "Unsafe feature", unsafe},
-    {flag_group::troupe, "Troupe", own},
-    {flag_group::old, "Deprecated etcd flags", deprecated_flags()},
+    {"Member", member},
+    {"Clustering", clustering},
+    {"Security", security},
+    {"Auth", auth},
+    {"Profiling and Monitoring", monitoring},
+    {"Logging", logging},
+    {"Distributed tracing", tracing},
+    {"Features", features},
+    {"Unsafe feature", unsafe},
+    {"Troupe", own},
+    {"Deprecated etcd flags", deprecated_flags(), true},
   };
   return sections;
 }

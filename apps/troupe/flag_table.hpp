@@ -33,21 +33,6 @@ enum class treatment : std::uint8_t {
   ignored,
 };
 
-/// The headings of the help text, in its order.
-enum class flag_group : std::uint8_t {
-  member,
-  clustering,
-  security,
-  auth,
-  monitoring,
-  logging,
-  tracing,
-  features,
-  unsafe,
-  troupe,
-  old,
-};
-
 class settings;
 struct server_flag;
 
@@ -99,17 +84,16 @@ inline bool is_action(const server_flag& which) {
 
 struct flag_section {
   /// Copies `rows`, and fills in the defaults of their fields.
-  flag_section(flag_group group, std::string_view title, std::span<const server_flag> rows);
+  flag_section(std::string_view title, std::span<const server_flag> rows,
+               bool is_deprecated = false);
 
-  flag_group group;
   std::string_view title;
   std::vector<server_flag> flags;
+  /// Its flags are not suggested for a misspelt name.
+  bool is_deprecated;
 };
 
 /// Every flag of etcd 3.4 to 3.7 and our own, by group, in the order of the help text.
 std::span<const flag_section> flag_sections();
-
-/// Null if no flag has this name.
-const server_flag* find_flag(std::string_view name);
 
 } // namespace troupe::options

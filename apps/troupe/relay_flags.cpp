@@ -170,11 +170,11 @@ const flag_set& relay_flags() {
   static const auto logging =
     with_flags_of(server_flags(), {"log-level", "log-format", "log-outputs", "enable-log-rotation",
                                    "log-rotation-config-json", "version", "help"});
-  static const flag_section sections[] = {{flag_group::clustering, "Upstream", upstream_flags},
-                                          {flag_group::member, "Listeners", relay_listener_flags()},
-                                          {flag_group::security, "Listener TLS", relay_tls_flags()},
-                                          {flag_group::troupe, "Limits", relay_limit_flags},
-                                          {flag_group::logging, "Logging and help", logging}};
+  static const flag_section sections[] = {{"Upstream", upstream_flags},
+                                          {"Listeners", relay_listener_flags()},
+                                          {"Listener TLS", relay_tls_flags()},
+                                          {"Limits", relay_limit_flags},
+                                          {"Logging and help", logging}};
   static const flag_set flags{sections, {"TROUPE_RELAY_"}, true};
   return flags;
 }
@@ -191,8 +191,8 @@ const flag_set& grpc_proxy_flags() {
     relay_flags(), {"prefixes", "user", "password", "password-file", "memory-budget-bytes",
                     "max-catch-ups", "log-level", "log-format", "log-outputs",
                     "enable-log-rotation", "log-rotation-config-json", "version", "help"});
-  static const flag_section sections[] = {{flag_group::member, "Flags of etcd", of_etcd},
-                                          {flag_group::troupe, "Flags of troupe relay", of_relay}};
+  static const flag_section sections[] = {{"Flags of etcd", of_etcd},
+                                          {"Flags of troupe relay", of_relay}};
   static const flag_set flags{sections, {"TROUPE_RELAY_"}, true};
   return flags;
 }
@@ -209,7 +209,7 @@ const flag_set& gateway_flags() {
       "Accept SRV records of endpoints without TLS, and verify no certificates."},
      {"trusted-ca-file", text, "", honoured,
       "Path to the CA certificates that verify the endpoints of --discovery-srv at the start."}});
-  static const flag_section sections[] = {{flag_group::member, "Flags", all}};
+  static const flag_section sections[] = {{"Flags", all}};
   static const flag_set flags{sections, {}, true};
   return flags;
 }

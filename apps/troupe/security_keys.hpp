@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupe/flag_table.hpp"
+#include "apps/troupe/flag_set.hpp"
 
 #include <string>
 #include <string_view>

@@ -15,7 +15,7 @@ const flag_set& bound_flags() {
     {"ping", flag_kind::duration, field<&node_config::keepalive, &keepalive_config::interval>, ""},
     {"scan", flag_kind::duration, field<&node_config::check_state_interval>, ""},
     {"version", flag_kind::boolean, "false", treatment::honoured, ""}};
-  static const flag_section sections[] = {{flag_group::member, "", rows}};
+  static const flag_section sections[] = {{"", rows}};
   static const flag_set flags{sections, {}};
   return flags;
 }
