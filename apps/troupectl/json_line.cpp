@@ -1,6 +1,7 @@
 #include "apps/troupectl/json_line.hpp"
 
 #include "actors/runtime/text/base64.hpp"
+#include "actors/runtime/text/lower_case.hpp"
 #include "actors/runtime/text/nearest.hpp"
 #include "actors/runtime/text/utf8.hpp"
 #include "apps/troupectl/go_text.hpp"
@@ -98,10 +99,7 @@ void refuse_unknown_fields(const json& record) {
       continue;
     constexpr std::size_t max_shown_bytes = 64;
     const auto name = field.key().substr(0, max_shown_bytes);
-    auto lower_case = name;
-    std::ranges::transform(name, lower_case.begin(),
-                           [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-    const auto meant = options::nearest(lower_case, fields);
+    const auto meant = options::nearest(lower_case(name), fields);
     throw bad_line("unknown field " + go::quote(name)
                    + (meant.empty() ? R"(; expected "key", "value", "lease" or "ttl")"
                                     : "; did you mean " + go::quote(meant) + "?"));

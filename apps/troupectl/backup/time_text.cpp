@@ -1,10 +1,10 @@
 #include "apps/troupectl/backup/time_text.hpp"
 
 #include "actors/runtime/text/go_duration.hpp"
+#include "actors/runtime/text/lower_case.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 
-#include <boost/algorithm/string/case_conv.hpp>
 #include <ctime>
 #include <fmt/format.h>
 #include <set>
@@ -23,10 +23,6 @@ std::string take_any_of(std::string_view& text, std::string_view characters) {
   std::string taken{text.substr(0, text.find_first_not_of(characters))};
   text.remove_prefix(taken.size());
   return taken;
-}
-
-std::string lowered(const std::string& text) {
-  return boost::algorithm::to_lower_copy(text);
 }
 
 /// Returns `text` with one space for each run of white space and none at its ends. No-break spaces
@@ -54,7 +50,7 @@ std::int64_t unit_ms(const std::string& name) {
     {" w wk wks week weeks ", 604'800'000},
     {" y yr yrs year years ", 365 * 86'400'000LL}};
   for (const auto& [names, ms] : units)
-    if (name != "M" && names.find(fmt::format(" {} ", lowered(name))) != std::string_view::npos)
+    if (name != "M" && names.find(fmt::format(" {} ", lower_case(name))) != std::string_view::npos)
       return ms;
   return 0;
 }
@@ -176,7 +172,7 @@ struct typed_time {
   /// Other zones are unknown, because their abbreviations are ambiguous.
   bool is_local_zone_at(std::int64_t time_s) const {
     const auto local = local_fields(time_s * 1000);
-    return zone_name == lowered(local.tm_zone)
+    return zone_name == lower_case(local.tm_zone)
            && utc_offset_s.value_or(local.tm_gmtoff) == local.tm_gmtoff;
   }
 
@@ -227,7 +223,7 @@ std::int64_t parse_time(const std::string& text, std::int64_t now_ms) {
     return command_failed(exit_bad_arguments, fmt::format("the time {} {}", go::quote(text), why));
   };
   const auto spaced = with_plain_spaces(text);
-  const auto lower = lowered(spaced);
+  const auto lower = lower_case(spaced);
   if (lower.ends_with(" ago"))
     if (const auto period = parse_period(spaced.substr(0, spaced.size() - 4)))
       return now_ms - period->count();

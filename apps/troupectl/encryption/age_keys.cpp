@@ -1,10 +1,10 @@
 #include "apps/troupectl/encryption/age_keys.hpp"
 
+#include "actors/runtime/text/lower_case.hpp"
 #include "apps/troupectl/encryption/age_primitives.hpp"
 
 #include <algorithm>
 #include <array>
-#include <boost/algorithm/string/case_conv.hpp>
 #include <cstdint>
 #include <stdexcept>
 
@@ -77,18 +77,14 @@ std::string decode_key(std::string_view prefix, std::string_view text) {
   return key;
 }
 
-std::string in_lower_case(std::string_view text) {
-  return boost::algorithm::to_lower_copy(std::string{text});
-}
-
 } // namespace
 
 bool mentions_private_key(std::string_view text) {
-  return in_lower_case(text).find(std::string{identity_prefix} + '1') != std::string::npos;
+  return lower_case(text).find(std::string{identity_prefix} + '1') != std::string::npos;
 }
 
 recipient parse_recipient(std::string_view text) {
-  const auto lower = in_lower_case(text);
+  const auto lower = lower_case(text);
   if (mentions_private_key(text))
     throw std::invalid_argument("this is a private key; 'age-keygen -y' prints its public key");
   if (!lower.starts_with("age1"))
@@ -105,7 +101,7 @@ recipient parse_recipient(std::string_view text) {
 }
 
 identity parse_identity(std::string_view text) {
-  const auto lower = in_lower_case(text);
+  const auto lower = lower_case(text);
   if (lower.starts_with("age1"))
     throw std::invalid_argument("this is a public key; use the file that age-keygen wrote");
   if (!lower.starts_with(std::string{identity_prefix} + '1'))
