@@ -76,13 +76,20 @@ inline constexpr std::uint64_t relay_budget_per_io_thread = std::uint64_t{128} <
 /// The smallest budget of the program `troupe` as a member.
 inline constexpr std::uint64_t min_member_budget = std::uint64_t{64} << 20;
 
-/// A member needs this multiple of its budget: one for the shares, one for `requests`, and two for
-/// the copies of writes on their way to the store, the program and the allocator.
-inline constexpr std::uint64_t member_memory_per_budget = 4;
+/// A member needs three times its budget plus 256 MiB. The multiple covers the shares, `requests`,
+/// and the copies of writes on their way to the store. The fixed part covers the program, the tail
+/// of the Raft log, messages to peers and memory that the allocator has not returned.
+inline constexpr std::uint64_t member_memory_per_budget = 3;
+inline constexpr std::uint64_t member_fixed_memory = std::uint64_t{256} << 20;
+
+/// Returns the largest budget with which a member fits into `limit`; it may be below the minimum.
+constexpr std::uint64_t max_member_budget(std::uint64_t limit) {
+  return (limit - std::min(limit, member_fixed_memory)) / member_memory_per_budget;
+}
 
 /// Returns `preferred`, lowered so that a member fits into `limit`, but at least the minimum.
 constexpr std::uint64_t member_budget_within(std::uint64_t limit, std::uint64_t preferred) {
-  return std::max(std::min(limit / member_memory_per_budget, preferred), min_member_budget);
+  return std::max(std::min(max_member_budget(limit), preferred), min_member_budget);
 }
 
 } // namespace troupe::memory_plan

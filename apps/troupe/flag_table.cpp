@@ -291,7 +291,7 @@ constexpr server_flag own[] = {
    "on every member. Reads can be stale if a member's clock runs more than 10% fast or slow."},
   {"memory-budget-bytes", bytes, field<&node_config::memory_budget_bytes>,
    "Memory for caches, write buffers and unsent responses, at least 64M. If the flag is not set, "
-   "the default is lowered to a quarter of the cgroup memory limit where that is less."},
+   "the default is lowered until three times the budget plus 256 MiB fits the cgroup limit."},
   {"max-response-bytes", bytes, field<&node_config::max_response_bytes>.within(1024, INT32_MAX),
    "Maximum size of one response, from 1k to 2147483647."},
   {"max-txn-read-keys", count, field<&node_config::max_txn_read_keys>,

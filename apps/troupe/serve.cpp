@@ -155,9 +155,9 @@ std::uint64_t choose_memory_budget(const options::server_options& wanted) {
   if (budget != configured)
     log::info("lowered the default memory budget to fit the cgroup memory limit",
               {{"memory-budget-bytes", budget}, {"cgroup-memory-limit-bytes", *limit}});
-  if (budget > *limit / memory_plan::member_memory_per_budget)
-    log::warn("the cgroup memory limit is less than four times the memory budget; the process may "
-              "run out of memory under load",
+  if (budget > memory_plan::max_member_budget(*limit))
+    log::warn("the cgroup memory limit is less than three times the memory budget plus 256 MiB; "
+              "the process may run out of memory under load",
               {{"memory-budget-bytes", budget}, {"cgroup-memory-limit-bytes", *limit}});
   return budget;
 }

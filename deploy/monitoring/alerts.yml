@@ -93,10 +93,10 @@ groups:
 
   - name: troupe-memory
     rules:
-      # docs/sizing.md recommends a limit of twice the budget plus 200 MiB. The `unless` leaves out relays.
+      # docs/sizing.md recommends a limit of three times the budget plus 256 MiB. The `unless` leaves out relays.
       - alert: TroupeMemberMemoryHigh
         expr: >-
-          process_resident_memory_bytes > 0.9 * (2 * troupe_memory_budget_bytes + 200 * 1024 * 1024)
+          process_resident_memory_bytes > 0.9 * (3 * troupe_memory_budget_bytes + 256 * 1024 * 1024)
           unless troupe_relay_upstream_connected
         for: 10m
         labels:

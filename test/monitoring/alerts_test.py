@@ -96,10 +96,10 @@ CASES = {
         {"troupe_rocksdb_write_stall_seconds_total": "0x17 60x2"},
     ],
     "TroupeMemberMemoryHigh": [
-        Firing({RESIDENT: 650 * MIB, **BUDGET}, "650Mi"),
-        {RESIDENT: 630 * MIB, **BUDGET},
-        {RESIDENT: 650 * MIB, **BUDGET, **RELAY},
-        {RESIDENT: 650 * MIB},  # another program
+        Firing({RESIDENT: 930 * MIB, **BUDGET}, "930Mi"),
+        {RESIDENT: 910 * MIB, **BUDGET},
+        {RESIDENT: 930 * MIB, **BUDGET, **RELAY},
+        {RESIDENT: 930 * MIB},  # another program
     ],
     "TroupeRelayMemoryHigh": [
         Firing({RESIDENT: 500 * MIB, WATCHERS: 10, **BUDGET, **RELAY}, "500Mi"),

@@ -358,6 +358,9 @@ class Server:
         pages = pathlib.Path(f"/proc/{self.pid}/statm").read_text().split()[1]
         return int(pages) * resource.getpagesize()
 
+    def peak_resident_bytes(self):
+        return int(pathlib.Path(f"/proc/{self.pid}/status").read_text().split("VmHWM:")[1].split()[0]) << 10
+
     def written_bytes(self):
         """Bytes it caused to be sent to the disk (page granularity, as the kernel counts)."""
         return self._io("write_bytes")

@@ -21,7 +21,7 @@ storage:
 flags:
   auto-compaction-retention: 1h
 
-# Of each member. The server's memory budget is a quarter of the limit, up to 512 MiB.
+# Of each member. The server lowers its memory budget until three times the budget plus 256 MiB fits the limit.
 resources:
   requests: {cpu: 250m, memory: 1Gi}
   limits: {memory: 1Gi}

@@ -88,7 +88,7 @@ spec:
             httpGet: {path: /readyz, port: metrics}
             periodSeconds: 2
             timeoutSeconds: 5
-          # The server's memory budget is a quarter of the limit, up to 512 MiB.
+          # The server lowers its memory budget until three times the budget plus 256 MiB fits the limit.
           resources:
             requests: {cpu: 250m, memory: 1Gi}
             limits: {memory: 1Gi}

@@ -54,4 +54,9 @@ if(NOT TROUPE_SANITIZE)
   troupe_python_test(troupe_write_stall SCRIPT write_stall_test.py
     ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:unsynced> WAITS COST 45)
 endif()
+# A sanitizer's shadow memory counts as resident.
+if(NOT TROUPE_SANITIZE)
+  troupe_python_test(troupe_memory SCRIPT memory_test.py ARGUMENTS $<TARGET_FILE:troupe> Sample COST 15)
+  troupe_python_test(troupe_memory_long SCRIPT memory_test.py ARGUMENTS $<TARGET_FILE:troupe> Full LABELS long TIMEOUT 1800)
+endif()
 troupe_python_test(troupe_field_faults SCRIPT field_faults_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 15)

@@ -128,7 +128,7 @@ class Running(unittest.TestCase):
         fake = self.directory / "cgroup"
         (fake / "memory").mkdir(parents=True)
         for name in ("memory.max", "memory/memory.limit_in_bytes"):
-            (fake / name).write_text(f"{400 << 20}\n")
+            (fake / name).write_text(f"{556 << 20}\n")
         # The fake files are visible only in the server's own mount namespace.
         isolated = ["unshare", "-Urm", "sh", "-c", 'mount --rbind "$0" /sys/fs/cgroup && exec "$@"', str(fake)]
         if subprocess.run([*isolated, "true"], check=False).returncode != 0:

@@ -166,9 +166,10 @@ TEST(memory_budget, limits_requests_but_leaves_room_for_the_largest) {
   EXPECT_EQ(per_thread(64 * mib, 4, 100 * mib), 200 * mib);
 }
 
-TEST(memory_budget, is_a_quarter_of_the_limit_between_the_minimum_and_the_default) {
+TEST(memory_budget, fits_the_limit_between_the_minimum_and_the_default) {
   EXPECT_EQ(memory_plan::member_budget_within(8192 * mib, 512 * mib), 512 * mib);
-  EXPECT_EQ(memory_plan::member_budget_within(512 * mib, 512 * mib), 128 * mib);
+  EXPECT_EQ(memory_plan::member_budget_within(1024 * mib, 512 * mib), 256 * mib);
+  EXPECT_EQ(memory_plan::member_budget_within(640 * mib, 512 * mib), 128 * mib);
   EXPECT_EQ(memory_plan::member_budget_within(100 * mib, 512 * mib), 64 * mib);
 }
 
