@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/read/read_core.hpp"
+#include "actors/read/backup_streams.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_event_based_actor.hpp>

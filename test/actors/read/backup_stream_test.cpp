@@ -87,7 +87,7 @@ TEST_F(backup_stream_test, parts_are_a_backup_and_its_digest) {
   for (const auto& part : parts) {
     EXPECT_EQ(part.version(), "3.6.0");
     EXPECT_FALSE(part.has_header());
-    EXPECT_LT(part.blob().size(), read_core::stream_part_bytes + (std::size_t{300} << 10));
+    EXPECT_LT(part.blob().size(), stream_part_bytes + (std::size_t{300} << 10));
     file += part.blob();
   }
   EXPECT_EQ(parts.back().blob().size(), 32u) << "the digest is a message of its own";
@@ -135,7 +135,7 @@ TEST_F(backup_stream_test, client_that_takes_nothing_is_given_up) {
   fill(30, 100'000);
   start({.stream = 1});
   start({.stream = 2});
-  now += read_core::backup_patience - 1ns;
+  now += backup_streams::stall_timeout - 1ns;
   EXPECT_TRUE(core.on_tick(now).empty());
   more({.stream = 2});
   now += 1ns;
@@ -149,7 +149,7 @@ TEST_F(backup_stream_test, client_that_takes_nothing_is_given_up) {
 
 TEST_F(backup_stream_test, more_backups_than_there_may_be_are_refused) {
   fill(30, 100'000);
-  for (std::int32_t i = 0; i < static_cast<std::int32_t>(read_core::max_backups); ++i)
+  for (std::int32_t i = 0; i < static_cast<std::int32_t>(backup_streams::max_backups); ++i)
     EXPECT_EQ(start({.stream = i + 1}).at(0).error, errc::none);
   EXPECT_EQ(start({.stream = 99}).at(0).error, errc::too_many_requests);
   more({.stream = 1}, true);

@@ -222,7 +222,7 @@ TEST_F(memory_read_test, leaves_scans_and_failures_to_a_reader) {
 
 TEST_F(memory_read_test, leaves_large_values_to_a_reader) {
   for (const auto* key : keys)
-    put(key, std::string(read_core::max_cached_read_bytes + 1, 'v'));
+    put(key, std::string(range_reader::max_cached_read_bytes + 1, 'v'));
   EXPECT_EQ(hits(""), 0);
 }
 

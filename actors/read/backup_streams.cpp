@@ -1,6 +1,5 @@
-// The part of read_core that streams backups for Maintenance.Snapshot.
+#include "actors/read/backup_streams.hpp"
 
-#include "actors/read/read_core.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "messages/proto/changes.pb.h"
 #include "messages/version.hpp"
@@ -25,16 +24,17 @@ bool wants_troupe_format(const read_call& call) {
 
 } // namespace
 
-rpc_answer read_core::start_backup(const read_call& call, const clock& time) {
+std::optional<rpc_answer> backup_streams::start(const read_context& context, const read_call& call,
+                                                const clock& time) {
   if (backups_.size() >= max_backups)
     return refuse_with(call.call, errc::too_many_requests);
-  auto sizes = engine_.sizes();
-  auto pinned = store_.pin();
-  if (const auto denial = shared_auth_->get()->check_root(caller_of(call.sender));
+  auto sizes = context.engine.sizes();
+  auto pinned = context.store.pin();
+  if (const auto denial = context.shared_auth->get()->check_root(caller_of(call.sender));
       denial != errc::none)
-    return deny(call, denial);
-  backup::backup_writer writer{std::move(pinned),
-                               {identity_.cluster, identity_.member, time.unix_seconds()}};
+    return deny_read(call, denial);
+  backup::backup_writer writer{
+    std::move(pinned), {context.identity.cluster, context.identity.member, time.unix_seconds()}};
   log::info("sending database snapshot to client",
             {{"revision", writer.about().revision}, {"estimated-bytes", sizes.in_use()}});
   const auto now = time.now();
@@ -42,43 +42,45 @@ rpc_answer read_core::start_backup(const read_call& call, const clock& time) {
     const auto source = std::make_shared<backup::backup_writer>(std::move(writer));
     backups_.emplace(call.call, open_backup{std::nullopt, now, now, 0, source});
     convert_(call.call, {source});
-    left_ = true;
-    return {};
+    return std::nullopt;
   }
   backup_stream stream{std::move(writer), sizes.live + sizes.unflushed, stream_part_bytes,
                        std::string{etcd_cluster_version}};
   open_backup backup{std::move(stream), now, now};
-  auto first = next_part(call.call, backup);
+  auto first = next_part(context, call.call, backup);
   if (!first.ends)
     backups_.emplace(call.call, std::move(backup));
   return first;
 }
 
-std::vector<rpc_answer> read_core::on_converted(call_id call, const converted_snapshot& result,
-                                                time_point now) {
+std::vector<rpc_answer> backup_streams::on_converted(const read_context& context, call_id call,
+                                                     const converted_snapshot& result,
+                                                     time_point now) {
   const auto backup = backups_.find(call);
   if (backup == backups_.end())
     return {};
   if (!result.failure) {
     backup->second.stream.emplace(result.file, stream_part_bytes,
                                   std::string{etcd_cluster_version});
-    return go_on(backup, false, now);
+    return on(context, {.call = call}, now);
   }
   backups_.erase(backup);
   if (result.store_is_damaged)
-    return {refuse_damaged_backup(call, *result.failure)};
+    return {refuse_damaged(context, call, *result.failure)};
   return {refuse_conversion(call, *result.failure)};
 }
 
-rpc_answer read_core::refuse_damaged_backup(call_id call, const storage::storage_error& failure) {
+rpc_answer backup_streams::refuse_damaged(const read_context& context, call_id call,
+                                          const storage::storage_error& failure) {
   log::error("data corruption detected while sending database snapshot to client",
              {{"error", failure.what()}});
-  meter_->maintenance.damage_found.add();
-  backup_found_damage_ = true;
+  context.meter->maintenance.damage_found.add();
+  found_damage_ = true;
   return refuse_with(call, errc::corrupt);
 }
 
-rpc_answer read_core::next_part(call_id call, open_backup& backup) {
+rpc_answer backup_streams::next_part(const read_context& context, call_id call,
+                                     open_backup& backup) {
   etcdserverpb::SnapshotResponse response;
   try {
     backup.stream->next(response);
@@ -87,49 +89,47 @@ rpc_answer read_core::next_part(call_id call, open_backup& backup) {
       return refuse_conversion(call, failure);
     if (failure.code() != errc::data_damaged)
       throw;
-    return refuse_damaged_backup(call, failure);
+    return refuse_damaged(context, call, failure);
   }
   backup.sent_bytes += response.blob().size();
   auto part = reply_with(call, blob{response.SerializeAsString()});
   part.ends = backup.stream->done();
   if (part.ends) {
     const auto took = backup.last_taken - backup.begun;
-    meter_->maintenance.backup_duration.observe(took);
+    context.meter->maintenance.backup_duration.observe(took);
     log::info("successfully sent database snapshot to client",
               {{"total-bytes", backup.sent_bytes}, {"took", took}});
   }
   return part;
 }
 
-std::vector<rpc_answer> read_core::go_on(open_backups::iterator backup, bool cancelled,
-                                         time_point now) {
+std::vector<rpc_answer> backup_streams::on(const read_context& context,
+                                           const read_stream_event& event, time_point now) {
+  const auto backup = backups_.find(event.call);
   std::vector<rpc_answer> answers;
-  if (!cancelled && !backup->second.stream)
+  if (!event.cancelled && !backup->second.stream)
     return answers;
-  if (!cancelled) {
+  if (!event.cancelled) {
     backup->second.last_taken = now;
-    answers.push_back(next_part(backup->first, backup->second));
+    answers.push_back(next_part(context, backup->first, backup->second));
   } else {
     log::warn("failed to send database snapshot to client",
               {{"error", "the client canceled the request"}});
   }
-  if (cancelled || answers.back().ends)
+  if (event.cancelled || answers.back().ends)
     backups_.erase(backup);
   return answers;
 }
 
-std::vector<rpc_answer> read_core::on_tick(time_point now) {
-  spare_buffers_.clear();
-  auto given_up = end_overdue_streams(now);
+void backup_streams::end_stalled(time_point now, std::vector<rpc_answer>& answers) {
   std::erase_if(backups_, [&](const auto& open) {
-    if (!open.second.stream || now - open.second.last_taken < backup_patience)
+    if (!open.second.stream || now - open.second.last_taken < stall_timeout)
       return false;
     log::warn("failed to send database snapshot to client",
               {{"error", "the client stopped reading"}});
-    given_up.push_back(refuse_with(open.first, errc::timeout));
+    answers.push_back(refuse_with(open.first, errc::timeout));
     return true;
   });
-  return given_up;
 }
 
 } // namespace troupe::read
