@@ -86,7 +86,8 @@ lease::lease_manager_actor spawn_leases(caf::actor_system& system, const node_co
                                         std::shared_ptr<const clock> time) {
   auto leases = lease::load_leases(*data.store, lease_config_of(config, data));
   leases.count_in(meter);
-  lease::manager_peers peers{core.member, core.readers.back(), core.applier, core.readers.front()};
+  lease::manager_peers peers{core.member, core.readers.lists, core.applier,
+                             core.readers.points.front()};
   if (seams.around_leases)
     seams.around_leases(core, peers);
   const auto host = std::make_shared<lease::lease_manager_host>(
@@ -128,11 +129,34 @@ read::read_core read_core_of(const node_config& config, const opened_data& data,
   return core;
 }
 
-read::reader_actor spawn_reader(caf::actor_system& system, bool detached, const node_config& config,
-                                const opened_data& data, const metrics::meter& meter,
-                                const core_actors& actors, std::shared_ptr<const clock> time) {
-  return spawn_host(system, detached, read::reader_behavior,
-                    read::reader_host{read_core_of(config, data, meter, actors), std::move(time)});
+/// Sets `core.readers`.
+void spawn_readers(caf::actor_system& system, const node_config& config, const opened_data& data,
+                   const metrics::meter& meter, const std::shared_ptr<const clock>& time,
+                   core_actors& core) {
+  const auto spawn = [&](bool detached) -> read::reader_actor {
+    return spawn_host(system, detached, read::reader_behavior,
+                      read::reader_host{read_core_of(config, data, meter, core), time});
+  };
+  const auto& threads = config.threads;
+  auto& pools = core.readers;
+  for (unsigned i = 0; i < std::max(threads.point_readers, 1U); ++i)
+    pools.points.push_back(spawn(threads.point_readers > 0));
+  if (threads.point_readers > 0) {
+    // These mostly wait for the disk, so their number does not depend on the CPUs.
+    constexpr int cold_readers = 8;
+    read::leave_cold_reads cold;
+    for (int i = 0; i < cold_readers; ++i)
+      cold.to.emplace_back(pools.cold_points.emplace_back(spawn(true)));
+    for (const auto& reader : pools.points)
+      caf::anon_send(reader, cold);
+  }
+  for (auto* reader : {&pools.long_lists, &pools.lists}) {
+    *reader = spawn(threads.detach_list_readers);
+    caf::anon_send(*reader, read::slice_limits{});
+  }
+  if (config.etcd_snapshots)
+    caf::anon_send(pools.lists, read::use_etcd_snapshots{data.directory});
+  caf::anon_send(pools.lists, read::leave_long_reads{pools.long_lists});
 }
 
 snapshot::sender_actor spawn_sender(caf::actor_system& system, const node_config& config,
@@ -205,7 +229,7 @@ compare::comparer_actor spawn_comparer(caf::actor_system& system, const node_con
                       .give_up = std::move(give_up),
                       .wants_state = behind,
                       .scan_ticks = static_cast<unsigned>(config.check_state_interval / slow_tick),
-                      .reader = core.readers.back(),
+                      .reader = core.readers.lists,
                       .meter = std::move(meter)});
 }
 
@@ -251,7 +275,7 @@ std::vector<vital_actor> vital_actors(const core_actors& core) {
   result.push_back(vital("watch hub history", core.hub_history, true));
   result.push_back(vital("watch hub", core.hub));
   result.push_back(vital("watches", core.watches));
-  for (const auto& reader : core.readers)
+  for (const auto& reader : core.readers.all())
     result.push_back(vital("reader", reader, true));
   for (const auto& worker : core.password_workers)
     result.push_back(vital("password worker", worker));
@@ -294,31 +318,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     spawn_host(system, threads.detach_applier, apply::store_keeper_behavior, std::move(keeper));
   spawn_apply(system, config, data, meter, transfer, time, core);
   meter->maintenance.quarantined.set(data.quarantine ? 1 : 0);
-
-  // The last reader takes the lists, and leaves the long ones to the one before it; the others take
-  // the points.
-  for (unsigned i = 0; i < std::max(threads.point_readers, 1U); ++i)
-    core.readers.push_back(
-      spawn_reader(system, threads.point_readers > 0, config, data, meter, core, time));
-  const auto point_readers = core.readers;
-  if (threads.point_readers > 0) {
-    // These mostly wait for the disk, so their number does not depend on the CPUs.
-    constexpr int cold_readers = 8;
-    read::leave_cold_reads cold;
-    for (int i = 0; i < cold_readers; ++i)
-      cold.to.emplace_back(
-        core.readers.emplace_back(spawn_reader(system, true, config, data, meter, core, time)));
-    for (const auto& reader : point_readers)
-      caf::anon_send(reader, cold);
-  }
-  for (int i = 0; i < 2; ++i) {
-    core.readers.push_back(
-      spawn_reader(system, threads.detach_list_readers, config, data, meter, core, time));
-    caf::anon_send(core.readers.back(), read::slice_limits{});
-  }
-  if (config.etcd_snapshots)
-    caf::anon_send(core.readers.back(), read::use_etcd_snapshots{data.directory});
-  caf::anon_send(core.readers.back(), read::leave_long_reads{*(core.readers.end() - 2)});
+  spawn_readers(system, config, data, meter, time, core);
 
   auto member = member_config_of(config, data);
   member.core.unapplied_bytes = seams.unapplied_bytes.value_or(member.core.unapplied_bytes);
@@ -362,15 +362,16 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
         ? system.spawn<caf::detached>(auth::password_worker_behavior, passwords, time)
         : system.spawn(auth::password_worker_behavior, passwords, time));
 
-  service::service_peers peers{.member = core.member,
-                               .applier = core.applier,
-                               .point_readers = {point_readers.begin(), point_readers.end()},
-                               .list_reader = core.readers.back(),
-                               .watches = core.watches,
-                               .leases = core.leases,
-                               .recipes = core.recipes,
-                               .keeper = core.keeper,
-                               .password_workers = core.password_workers};
+  service::service_peers peers{
+    .member = core.member,
+    .applier = core.applier,
+    .point_readers = {core.readers.points.begin(), core.readers.points.end()},
+    .list_reader = core.readers.lists,
+    .watches = core.watches,
+    .leases = core.leases,
+    .recipes = core.recipes,
+    .keeper = core.keeper,
+    .password_workers = core.password_workers};
   peers.read_from_memory =
     std::bind_front(&read::read_core::answer_from_memory,
                     std::make_shared<read::read_core>(read_core_of(config, data, meter, core)));
@@ -450,14 +451,14 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     caf::anon_send(core.applier, apply::compared_by{core.comparer});
     caf::anon_send(core.applier, apply::follow_applied{.listener = core.comparer, .seldom = true});
     caf::anon_send(core.applier, apply::follow_members{core.comparer});
-    for (const auto& reader : core.readers)
+    for (const auto& reader : core.readers.all())
       caf::anon_send(reader, read::tell_damage{core.comparer});
   }
   caf::anon_send(core.member, std::move(known));
   core.ticks = {
     {{core.member}, raft_tick(config)},
     {{core.service, core.applier, core.leases, core.watches}, request_tick},
-    {{core.pages, core.keeper, core.recipes, core.readers.back(), *(core.readers.end() - 2)},
+    {{core.pages, core.keeper, core.recipes, core.readers.lists, core.readers.long_lists},
      slow_tick}};
   if (core.comparer)
     core.ticks.back().sinks.push_back(core.comparer);
@@ -473,6 +474,15 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   return core;
 }
 
+std::vector<read::reader_actor> reader_pools::all() const {
+  auto result = points;
+  result.insert(result.end(), cold_points.begin(), cold_points.end());
+  for (const auto& reader : {long_lists, lists})
+    if (reader)
+      result.push_back(reader);
+  return result;
+}
+
 void core_actors::introduce(const service::edge_joined& edge) const {
   caf::anon_send(service, edge);
   caf::anon_send(recipes, edge);
@@ -480,7 +490,7 @@ void core_actors::introduce(const service::edge_joined& edge) const {
   caf::anon_send(keeper, edge);
   caf::anon_send(watches, edge);
   caf::anon_send(leases, edge);
-  for (const auto& reader : readers)
+  for (const auto& reader : readers.all())
     caf::anon_send(reader, edge);
 }
 
@@ -509,7 +519,7 @@ std::vector<caf::strong_actor_ptr> core_actors::all() const {
   add(comparer);
   add(storage);
   add(log_keeper);
-  for (const auto& reader : readers)
+  for (const auto& reader : readers.all())
     add(reader);
   add(applier);
   add(store);

@@ -30,12 +30,27 @@
 
 namespace troupe {
 
+/// The readers of a node, by the reads that they take.
+struct reader_pools {
+  /// Gets of one key. Not empty.
+  std::vector<read::reader_actor> points;
+  /// The gets that `points` leave because they miss the caches. May be empty.
+  std::vector<read::reader_actor> cold_points;
+  /// Reads of many keys, streams, hashes and backups.
+  read::reader_actor lists;
+  /// The reads that `lists` leaves because they are long.
+  read::reader_actor long_lists;
+
+  /// Returns those that have been spawned.
+  std::vector<read::reader_actor> all() const;
+};
+
 /// Every actor of a node's core system, each knowing those it talks to.
 struct core_actors {
   apply::store_keeper_actor keeper;
   apply::store_actor store;
   apply::applier_actor applier;
-  std::vector<read::reader_actor> readers;
+  reader_pools readers;
   raft::member_actor member;
   storage::storage_actor storage;
   storage::log_keeper_actor log_keeper;
