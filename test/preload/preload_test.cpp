@@ -79,7 +79,7 @@ protected:
   }
 
 private:
-  temporary_directory temporary_{fs::temp_directory_path(), "unsynced-"};
+  troupe::temporary_directory temporary_{fs::temp_directory_path(), "unsynced-"};
   fs::path work_ = temporary_.path();
 };
 

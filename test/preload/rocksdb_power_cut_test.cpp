@@ -91,7 +91,7 @@ protected:
   }
 
 private:
-  temporary_directory temporary_{fs::temp_directory_path(), "unsynced-rocksdb-"};
+  troupe::temporary_directory temporary_{fs::temp_directory_path(), "unsynced-rocksdb-"};
   fs::path work_ = temporary_.path();
 };
 
