@@ -39,6 +39,8 @@ struct read_call {
   std::shared_ptr<const call_metadata> metadata = {};
   /// The client has set `deadline`, so it also ends a read that has started.
   bool has_client_deadline = false;
+  /// For Status: this member has a leader, but has not caught up with it.
+  bool member_lags = false;
 };
 
 /// To a reader: all of these from one snapshot, taken after this message arrived.

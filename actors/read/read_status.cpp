@@ -66,9 +66,9 @@ rpc_answer answer_downgrade(const read_context& context, const read_call& call,
 
 rpc_answer answer_status(const read_context& context, const read_call& call,
                          const mvcc::snapshot& source) {
-  // The service has put the errors that only it knows into the body.
   etcdserverpb::StatusResponse response;
-  parse_body(response, call.body);
+  if (call.member_lags)
+    response.add_errors("etcdserver: member has not caught up with the cluster");
   context.fill(*response.mutable_header());
   response.mutable_header()->set_revision(source.revision());
   auto sizes = context.engine.sizes();

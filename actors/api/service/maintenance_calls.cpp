@@ -13,13 +13,12 @@ void start_status(const member_view& member, const call_event& call, time_point 
   auto [verdict, detail] = parse(status, call.body.view());
   if (verdict != errc::none)
     return out.answers.push_back(refuse_with(call.call, verdict, std::move(detail)));
-  // etcd responds only once it has applied what it published at its start. The request has no
-  // fields, so the reader gets the beginning of the response instead, and completes it.
-  etcdserverpb::StatusResponse begun;
-  if (member.has_leader() && (!member.own.is_announced() || !member.health.serving))
-    begun.add_errors("etcdserver: member has not caught up with the cluster");
-  out.points.push_back(
-    {call.call, call.method, blob{begun.SerializeAsString()}, member.read_deadline(call, now)});
+  // etcd responds only once it has applied what it published at its start.
+  const bool lags = member.has_leader() && (!member.own.is_announced() || !member.health.serving);
+  out.points.push_back({.call = call.call,
+                        .method = call.method,
+                        .deadline = member.read_deadline(call, now),
+                        .member_lags = lags});
 }
 
 void start_defragment(const call_event& call, service_output& out) {

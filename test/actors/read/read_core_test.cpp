@@ -525,6 +525,13 @@ TEST_F(read_core_test, alarms_are_listed_and_told_by_status) {
   EXPECT_FALSE(status.downgradeinfo().enabled());
 }
 
+TEST_F(read_core_test, status_lists_an_error_if_the_member_lags) {
+  read({read_call{.method = rpc_method::maintenance_status, .member_lags = true}});
+  etcdserverpb::StatusResponse status;
+  ASSERT_TRUE(status.ParseFromString(std::string{portions.at(0).at(0).message.view()}));
+  EXPECT_EQ(status.errors().at(0), "etcdserver: member has not caught up with the cluster");
+}
+
 TEST_F(read_core_test, status_tells_a_learner) {
   auto is_learner = [&](raft_role role) {
     etcdserverpb::StatusResponse status;

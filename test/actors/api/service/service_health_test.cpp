@@ -41,16 +41,13 @@ TEST_F(service_health_test, still_serves_local_reads) {
 }
 
 TEST_F(service_health_test, status_lists_an_error_while_the_member_lags) {
-  const auto errors = [&] {
-    const auto out = call(rpc_method::maintenance_status, "");
-    etcdserverpb::StatusResponse begun;
-    EXPECT_TRUE(begun.ParseFromString(std::string{out.points.at(0).body.view()}));
-    return begun.errors_size();
+  const auto lags = [&] {
+    return call(rpc_method::maintenance_status, "").points.at(0).member_lags;
   };
   hear({.leader = {8}});
-  EXPECT_EQ(errors(), 0);
+  EXPECT_FALSE(lags());
   set_health({health_cause::lagging, false, false});
-  EXPECT_EQ(errors(), 1);
+  EXPECT_TRUE(lags());
 }
 
 TEST_F(service_health_test, renews_leases_while_only_the_disk_is_stalled) {
