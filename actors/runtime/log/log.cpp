@@ -7,11 +7,11 @@
 #include "actors/runtime/log/repeat_limiter.hpp"
 #include "actors/runtime/log/thread_mute.hpp"
 #include "actors/runtime/log/unlimited_log.hpp"
+#include "actors/runtime/text/rfc3339.hpp"
 
 #include <atomic>
 #include <boost/algorithm/string/predicate.hpp>
 #include <cstdlib>
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <mutex>
 #include <nlohmann/json.hpp>
@@ -71,7 +71,8 @@ std::string time_stamp() {
   using namespace std::chrono;
   auto now = time_point_cast<microseconds>(system_clock::now());
   auto second = floor<seconds>(now);
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:06}Z", fmt::gmtime(second), (now - second).count());
+  auto text = rfc3339(second.time_since_epoch().count());
+  return text.insert(text.size() - 1, fmt::format(".{:06}", (now - second).count()));
 }
 
 enum class line_layout : std::uint8_t { json, console, unformatted };

@@ -2,12 +2,12 @@
 
 #include "storage/fs/temporary_file.hpp"
 
+#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstdint>
 #include <ctime>
 #include <fcntl.h>
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fstream>
 #include <functional>
@@ -32,8 +32,11 @@ fs::path with_suffix(fs::path path, std::string_view suffix) {
 }
 
 std::string backup_name(const fs::path& log_file, const std::tm& time, std::int64_t milliseconds) {
-  return fmt::format("{}-{:%Y-%m-%dT%H-%M-%S}.{:03}{}", log_file.stem().string(), time,
-                     milliseconds, log_file.extension().string());
+  // Recent versions of clang cannot compile the time formats of fmt 10.
+  std::array<char, 64> stamp{};
+  std::strftime(stamp.data(), stamp.size(), "%Y-%m-%dT%H-%M-%S", &time);
+  return fmt::format("{}-{}.{:03}{}", log_file.stem().string(), stamp.data(), milliseconds,
+                     log_file.extension().string());
 }
 
 /// Returns the time in `name`, if that is the name of an uncompressed backup of `log_file`.
@@ -128,9 +131,9 @@ void compress_backup(const fs::path& backup) {
 fs::path backup_path(const fs::path& log_file, backup_time time, bool local_time) {
   const auto second = std::chrono::floor<std::chrono::seconds>(time);
   const std::time_t seconds = second.time_since_epoch().count();
-  return log_file.parent_path()
-         / backup_name(log_file, local_time ? fmt::localtime(seconds) : fmt::gmtime(seconds),
-                       (time - second).count());
+  std::tm parts{};
+  (local_time ? localtime_r : gmtime_r)(&seconds, &parts);
+  return log_file.parent_path() / backup_name(log_file, parts, (time - second).count());
 }
 
 std::vector<std::string> clean_up_backups(const fs::path& log_file,

@@ -1,13 +1,14 @@
 #include "actors/runtime/text/kubernetes_value.hpp"
 
 #include "actors/runtime/text/base64.hpp"
+#include "actors/runtime/text/rfc3339.hpp"
 #include "actors/runtime/text/utf8.hpp"
 #include "messages/wire_reader.hpp"
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <fmt/chrono.h>
+#include <fmt/format.h>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -90,7 +91,7 @@ json time_of(std::string_view message) {
   etcd::wire_reader reader{message};
   if (!reader.next() || reader.field() != 1 || reader.number() >= year_10000 || reader.failed())
     return text_or_base64(message);
-  return fmt::format("{:%Y-%m-%dT%H:%M:%S}Z", fmt::gmtime(reader.signed_number()));
+  return rfc3339(reader.signed_number());
 }
 
 class message_decoder {
