@@ -3,6 +3,7 @@
 #include "actors/grpc/url_text.hpp"
 #include "actors/net/port/url_parts.hpp"
 
+#include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/core/string.hpp>
 
@@ -119,7 +120,7 @@ void http1_parser::on_header_impl(error_code& error) {
 
 // Beast accepts a line end inside a quoted extension.
 void http1_parser::on_chunk_header_impl(std::uint64_t, text_view extensions, error_code& error) {
-  if (extensions.find('\n') != text_view::npos)
+  if (std::ranges::count(extensions, '\n') != 0)
     error = http::error::bad_chunk_extension;
 }
 
