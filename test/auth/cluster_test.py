@@ -185,9 +185,9 @@ class Tokens(Cluster):
 
     def test_an_idle_simple_token_expires_and_a_used_one_does_not(self):
         self.found("--auth-token-ttl=4")
-        busy = self.root.login("alice")
         # Using a token renews it, so each of these is tried once, a second after the previous one.
         idle = [self.root.login("alice") for _ in range(60)]
+        busy = self.root.login("alice")
         start = time.monotonic()
 
         def an_idle_token_has_expired():
