@@ -81,4 +81,4 @@ class MigrationCase(unittest.TestCase):
 
 
 def main() -> None:
-    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:], verbosity=2)
