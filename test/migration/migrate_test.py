@@ -336,7 +336,7 @@ class SnapshotFile(Case):
         with contextlib.suppress(OSError):
             while data := os.read(ours, 4096):
                 shown += data
-        self.assertRegex(shown, rb"(?s)\] \d+ / \d+ kB downloaded.*\] \d+ / \d+ kB imported")
+        self.assertRegex(shown, rb"(?s)\] \d+ / \d+ KiB downloaded.*\] \d+ / \d+ KiB imported")
 
 
 if __name__ == "__main__":
