@@ -10,8 +10,8 @@ inline bool is_read_only_txn(const etcdserverpb::TxnRequest& txn, int max_nestin
   for (const auto* branch : {&txn.success(), &txn.failure()})
     for (const auto& op : *branch)
       if (!op.has_request_range()
-          && !(op.has_request_txn() && max_nesting > 0
-               && is_read_only_txn(op.request_txn(), max_nesting - 1)))
+          && (!op.has_request_txn() || max_nesting <= 0
+              || !is_read_only_txn(op.request_txn(), max_nesting - 1)))
         return false;
   return true;
 }
