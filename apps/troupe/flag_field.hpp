@@ -71,10 +71,11 @@ template <auto... Path>
 constexpr flag_field bind_field() {
   using config = decltype(config_of(Path...));
   using value = std::remove_cvref_t<decltype(member_at<Path...>(defaults<config>()))>;
-  flag_field result;
-  result.store = +[](const settings& given, const server_flag& which, config& to) {
+  const auto store = +[](const settings& given, const server_flag& which, config& to) {
     member_at<Path...>(to) = from_text<value>(given, which);
   };
+  // Under clang, libstdc++ 12 cannot assign to a variant at compile time.
+  flag_field result{.store = store};
   result.preset = [](flag_kind kind) -> std::string_view {
     static const auto written = to_text(member_at<Path...>(defaults<config>()), kind);
     return written;

@@ -74,7 +74,7 @@ std::vector<dial::srv_endpoint> discovered_endpoints(const options::settings& gi
     return records;
   std::optional<dial::tls_credentials> trusted;
   try {
-    if (const auto path = given.text("trusted-ca-file"); !path.empty())
+    if (const auto& path = given.text("trusted-ca-file"); !path.empty())
       trusted.emplace(dial::tls_flags{.ca = path, .prefix = ""});
   } catch (const dial::bad_tls_file& failure) {
     throw option_error::transient(std::string{"--trusted-ca-file: "} + failure.what());

@@ -15,7 +15,7 @@ namespace troupe::options {
 namespace {
 
 log::level log_level_of(const settings& given) {
-  const auto text = given.text("log-level");
+  const auto& text = given.text("log-level");
   const auto name = boost::algorithm::to_lower_copy(text);
   // etcd's logger has two more names.
   if (name == "warning")
@@ -92,7 +92,7 @@ void add_rotation_key(const std::string& key, const nlohmann::json& value,
 
 log::settings log_of(const settings& given) {
   log::settings result{.least = log_level_of(given), .outputs = log_outputs_of(given)};
-  if (const auto format = given.text("log-format"); !format.empty())
+  if (const auto& format = given.text("log-format"); !format.empty())
     result.shape = format == "json" ? log::format::json : log::format::console;
   return result;
 }

@@ -71,7 +71,7 @@ std::string read_password(const std::string& path) {
 }
 
 std::string password_of(const settings& given) {
-  const auto path = given.text("password-file");
+  const auto& path = given.text("password-file");
   auto password = given.text("password");
   if (!path.empty() && !password.empty())
     throw option_error(1, "--password and --password-file are mutually exclusive");
@@ -146,7 +146,7 @@ void add_settings(const settings& given, relay_options& result) {
 }
 
 std::string proxy_listen_url(const settings& proxy) {
-  const auto address = proxy.text("listen-addr");
+  const auto& address = proxy.text("listen-addr");
   const bool tls = !proxy.text("cert-file").empty() || !proxy.text("key-file").empty()
                    || !proxy.text("trusted-ca-file").empty();
   auto url = (tls ? "https://" : "http://") + std::string{address.starts_with(':') ? "0.0.0.0" : ""}

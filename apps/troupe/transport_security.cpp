@@ -89,7 +89,7 @@ std::vector<url> urls_of(const settings& given, std::initializer_list<std::strin
 }
 
 tls::version version_of(const settings& given, const std::string& name, tls::version if_empty) {
-  const auto text = given.text(name);
+  const auto& text = given.text(name);
   if (text.empty())
     return if_empty;
   if (text != "TLS1.2" && text != "TLS1.3")
