@@ -93,16 +93,6 @@ std::optional<std::int64_t> parse_signed_bytes(std::string_view text) {
   return parse_signed(text, parse_bytes);
 }
 
-std::optional<bool> parse_boolean(std::string_view text) {
-  for (std::string_view yes : {"1", "t", "T", "true", "TRUE", "True"})
-    if (text == yes)
-      return true;
-  for (std::string_view no : {"0", "f", "F", "false", "FALSE", "False"})
-    if (text == no)
-      return false;
-  return std::nullopt;
-}
-
 std::vector<std::string> split_list(std::string_view text) {
   std::vector<std::string> result;
   while (!text.empty()) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "actors/runtime/text/go_boolean.hpp"
+
 #include <charconv>
 #include <cstdint>
 #include <optional>
@@ -40,8 +42,7 @@ std::optional<std::uint64_t> parse_count(std::string_view text);
 std::optional<std::uint64_t> parse_bytes(std::string_view text);
 std::optional<std::int64_t> parse_signed_bytes(std::string_view text);
 
-/// As Go's strconv.ParseBool.
-std::optional<bool> parse_boolean(std::string_view text);
+using troupe::parse_boolean;
 
 /// Splits at commas. Drops whitespace around a part, and empty parts.
 std::vector<std::string> split_list(std::string_view text);

@@ -3,10 +3,10 @@
 #include "actors/cli/go_arguments.hpp"
 #include "actors/cli/value_text.hpp"
 #include "actors/runtime/text/go_duration.hpp"
+#include "actors/runtime/text/lower_case.hpp"
 #include "apps/troupectl/go_text.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 namespace troupe::ctl {
 
@@ -33,9 +33,7 @@ std::string full_name(const flag& which) {
 
 std::string without_secret(std::string_view assignment) {
   const auto equals = assignment.find('=');
-  std::string name{assignment.substr(0, equals)};
-  std::ranges::transform(name, name.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  const auto name = lower_case(assignment.substr(0, equals));
   if (equals != assignment.npos && equals + 1 < assignment.size())
     for (const auto* hint : {"pas", "pw", "secret", "token", "user"})
       if (name.find(hint) != name.npos)
