@@ -181,7 +181,7 @@ std::vector<rpc_answer> read_core::hash_on(time_point now) {
 }
 
 void read_core::check() {
-  // Nobody's call: the answer goes nowhere.
+  // No client made this call, so its response is dropped.
   hashes_.add({.call = {~std::uint32_t{0} - 16, 0, 0},
                .method = rpc_method::maintenance_hash_kv,
                .body = {}});
