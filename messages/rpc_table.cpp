@@ -176,8 +176,6 @@ constexpr bool has_one_row_per_method() {
 
 static_assert(has_one_row_per_method(), "add the row, in the order of rpc_method");
 
-constexpr auto public_method_count = static_cast<std::size_t>(rpc_method::v2_read);
-
 constexpr auto shapes = [] {
   std::array<rpc_shape, rpc_rules.size()> result{};
   for (const auto& rule : rpc_rules)

@@ -3,6 +3,7 @@
 #include "messages/rpc_method.hpp"
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -128,6 +129,9 @@ struct rpc_rule {
   rpc_window window;
   rpc_key key;
 };
+
+/// The methods that clients can call precede the internal ones in `rpc_method`.
+inline constexpr auto public_method_count = static_cast<std::size_t>(rpc_method::v2_read);
 
 /// One row per method that clients can call, in the order of `rpc_method`.
 std::span<const rpc_rule> rpc_table();

@@ -19,8 +19,6 @@ namespace troupe::metrics {
 /// Status codes of gRPC: 0 (OK) to 16 (UNAUTHENTICATED).
 inline constexpr std::size_t grpc_code_count = 17;
 
-inline constexpr std::size_t rpc_method_count = static_cast<std::size_t>(rpc_method::v2_read);
-
 /// Versions that clients name in `client-api-version`. Metric labels never hold what a client sent
 /// (checklist 118): a version of the form 3.N has a series of its own, everything else shares one.
 struct api_versions {
@@ -159,13 +157,13 @@ public:
   }
 
 private:
-  using durations = std::array<call_histogram, rpc_method_count>;
+  using durations = std::array<call_histogram, public_method_count>;
 
   method_counters& row(rpc_method method) {
     return methods_[static_cast<std::size_t>(method)];
   }
 
-  std::array<method_counters, rpc_method_count> methods_;
+  std::array<method_counters, public_method_count> methods_;
   std::array<std::array<counter, api_versions::count>, 2> clients_;
   std::unique_ptr<durations> durations_;
   std::shared_ptr<load_tracker> load_;

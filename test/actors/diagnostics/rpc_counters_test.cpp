@@ -10,7 +10,7 @@ namespace {
 using namespace std::chrono_literals;
 
 TEST(rpc_counters_test, every_method_has_counters) {
-  EXPECT_EQ(rpc_shapes().size(), rpc_method_count);
+  EXPECT_EQ(rpc_shapes().size(), public_method_count);
 }
 
 TEST(rpc_counters_test, known_versions_have_a_place_of_their_own) {
