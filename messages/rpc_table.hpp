@@ -23,7 +23,16 @@ enum class rpc_path : std::uint8_t {
   /// A read or a proposal, depending on the request.
   either,
   /// Answered from a snapshot, after a read-index round unless the request is serializable.
+  /// It moves to the reader of long reads if it visits many keys.
   read,
+  /// A read that always runs on the reader of long reads, because the keys that it visits do not
+  /// show its cost: a listing steps over deleted keys, and a page of changes seeks on the disk.
+  long_read,
+  /// A long read whose memory does not grow with the keys that it visits. It has a queue of its
+  /// own, so that the other reads of its connection do not wait for it.
+  scan,
+  /// A read that waits in the hash queue. Only its client's deadline limits the wait.
+  hash,
   /// Answered from a snapshot at once: it describes this member.
   local_read,
   /// Handed to the store keeper, which answers when it is done.
@@ -45,6 +54,10 @@ enum class rpc_path : std::uint8_t {
   /// Handed to the HTTP pages actor, which gathers the reports of all members.
   diagnostics,
 };
+
+constexpr bool is_read_path(rpc_path path) {
+  return path >= rpc_path::read && path <= rpc_path::hash;
+}
 
 /// The credentials that a caller needs while auth is enabled.
 enum class rpc_guard : std::uint8_t {

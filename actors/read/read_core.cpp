@@ -2,6 +2,7 @@
 
 #include "actors/read/queries.hpp"
 #include "messages/ensure.hpp"
+#include "messages/rpc_table.hpp"
 
 #include <utility>
 
@@ -10,17 +11,6 @@ namespace troupe::read {
 namespace {
 
 struct read_expired {};
-
-bool is_hash(rpc_method method) {
-  return method == rpc_method::maintenance_hash || method == rpc_method::maintenance_hash_kv;
-}
-
-/// Whether the cost of a read is hidden from `brief_source`: a listing steps over deleted keys and
-/// counts without the index, and a page of changes can take thousands of disk reads.
-bool is_always_long(rpc_method method) {
-  return method == rpc_method::keys_list || method == rpc_method::keys_usage
-         || method == rpc_method::keys_decode || method == rpc_method::changes_read;
-}
 
 void add_answer(std::optional<rpc_answer>&& answer, std::vector<rpc_answer>& answers) {
   if (!answer)
@@ -50,7 +40,8 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
       answers.push_back(refuse_with(call.call, errc::deadline_exceeded));
       continue;
     }
-    if (is_hash(call.method)) {
+    const auto path = rule_of(call.method).path;
+    if (path == rpc_path::hash) {
       if (!hashes_.add(call))
         answers.push_back(refuse_with(call.call, errc::too_many_requests));
       continue;
@@ -134,7 +125,8 @@ read_core::answer_or_leave(const read_call& call,
 
 std::optional<rpc_answer> read_core::answer(const read_call& call,
                                             const std::shared_ptr<const mvcc::snapshot>& source) {
-  if (leaves_long_reads_ && is_always_long(call.method))
+  const auto path = rule_of(call.method).path;
+  if (leaves_long_reads_ && (path == rpc_path::long_read || path == rpc_path::scan))
     return std::nullopt;
   switch (call.method) {
   case rpc_method::kv_range:
@@ -194,14 +186,14 @@ void read_core::run_in_slices(const slice_limits& limits) {
 
 void read_core::queue_read(const read_call& call, const clock& time) {
   auto flow = flow_of(call.call, call.metadata.get(), call.sender);
-  const bool only_sums = call.method == rpc_method::keys_usage;
-  // A queue of its own, so that the connection's listings do not wait for it.
-  if (only_sums)
+  const auto& rule = rule_of(call.method);
+  const bool is_scan = rule.path == rpc_path::scan;
+  if (is_scan) // selects a queue of its own
     flow.connection = ~flow.connection;
-  if (only_sums || call.method == rpc_method::kv_range_stream)
+  if (rule.duration == rpc_duration::cancellable)
     cancellable_[call.call] = flow;
   auto read = [this, call, &time] { add_answer(run_read(call, time), finished_); };
-  refuse_dropped(scheduler_->add(flow, call.call, call.body.size(), std::move(read), !only_sums));
+  refuse_dropped(scheduler_->add(flow, call.call, call.body.size(), std::move(read), !is_scan));
 }
 
 std::optional<rpc_answer> read_core::run_read(const read_call& call, const clock& time) try {

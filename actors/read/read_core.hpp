@@ -150,7 +150,7 @@ private:
   /// Replace the buffers of `ranges_` while a read is suspended.
   std::vector<range_reader::buffers> spare_buffers_;
 
-  /// Of the unfinished calls that can be cancelled: range streams and Keys.Usage.
+  /// Of the unfinished calls that are `rpc_duration::cancellable` and run in slices.
   std::map<call_id, flow_id> cancellable_;
   std::vector<rpc_answer> finished_;
   /// Valid only while a queued read runs: whether its client has given up. May be null.

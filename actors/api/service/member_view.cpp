@@ -73,7 +73,7 @@ bool member_view::needs_current_state(const call_event& call) const {
     return !replay.done();
   if (rule.path == rpc_path::lease || call.method == rpc_method::lease_grant)
     return true;
-  return rule.path != rpc_path::read
+  return !is_read_path(rule.path)
          && (rule.guard == rpc_guard::root || call.method == rpc_method::maintenance_alarm);
 }
 

@@ -35,7 +35,7 @@ public:
   /// at least this. @param seed for ids of leases where the client leaves the choice.
   request_judge(std::uint32_t max_txn_ops, std::int64_t min_lease_seconds, std::uint64_t seed);
 
-  /// @pre `rpc_table` has the path `proposal`, `either` or `read` for its method.
+  /// @pre `rpc_table` gives its method the path `proposal` or `either`, or a read path.
   judged_request judge(const call_event& call);
 
   /// Checks the caller's permissions for the put, delete or transaction that was judged last. The

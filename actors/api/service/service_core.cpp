@@ -48,11 +48,6 @@ rpc_guard guard_of(rpc_method method, bool reads) {
                                                            : rule_of(method).guard;
 }
 
-/// Reads whose one answer takes long.
-bool is_hash(rpc_method method) {
-  return method == rpc_method::maintenance_hash || method == rpc_method::maintenance_hash_kv;
-}
-
 bool is_cancellable(rpc_method method) {
   return rule_of(method).duration == rpc_duration::cancellable;
 }
@@ -441,7 +436,7 @@ void service_core::start(const admission& attempt, time_point now, service_outpu
   if (rule.path == rpc_path::diagnostics)
     return start_diagnostics(attempt, now, out);
   const bool judged =
-    rule.path == rpc_path::proposal || rule.path == rpc_path::either || rule.path == rpc_path::read;
+    rule.path == rpc_path::proposal || rule.path == rpc_path::either || is_read_path(rule.path);
   if (!judged
       && !admit(attempt, member_->check_guard(rule.guard, caller_of(attempt.sender)), now, out))
     return;
@@ -449,6 +444,9 @@ void service_core::start(const admission& attempt, time_point now, service_outpu
   case rpc_path::proposal:
   case rpc_path::either:
   case rpc_path::read:
+  case rpc_path::long_read:
+  case rpc_path::scan:
+  case rpc_path::hash:
     start_judged(attempt, now, out);
     break;
   case rpc_path::auth:
@@ -516,7 +514,7 @@ errc service_core::start_read(const admission& attempt, const judged_request& re
                   request.point};
   read.call.has_client_deadline = call.deadline != time_point::max();
   read.cancellable = is_cancellable(call.method);
-  if (!is_hash(call.method)) {
+  if (rule_of(call.method).path != rpc_path::hash) {
     read.patience = now + member_->limits.request_timeout;
     // A client without a deadline may have disconnected while the read was queued.
     if (call.deadline == time_point::max())
