@@ -6,6 +6,7 @@
 #include "messages/ensure.hpp"
 #include "messages/proto/v3election.pb.h"
 #include "messages/proto/v3lock.pb.h"
+#include "messages/rpc_table.hpp"
 #include "storage/requests/request_parser.hpp"
 
 namespace troupe::recipe {
@@ -36,11 +37,6 @@ service::parse_result judge(rpc_method method, const blob& body) {
   default:
     return {errc::unimplemented, {}};
   }
-}
-
-bool may_wait_for_others(rpc_method method) {
-  return method == rpc_method::lock_lock || method == rpc_method::election_campaign
-         || method == rpc_method::election_observe;
 }
 
 /// What inner calls carry. A caller may ask to be refused while there is no leader; the service has
@@ -85,7 +81,7 @@ void recipe_core::on(const call_batch& batch, time_point now, recipe_output& out
 
 void recipe_core::start(const call_event& event, step s) {
   auto verdict = judge(event.method, event.body);
-  if (verdict.error == errc::none && may_wait_for_others(event.method)
+  if (verdict.error == errc::none && is_endless(event.method)
       && (calls_.size() >= limits_.max_calls || !bytes_->take(event.body.size())))
     verdict = {errc::too_many_requests, {}};
   if (verdict.error != errc::none) {
@@ -93,8 +89,7 @@ void recipe_core::start(const call_event& event, step s) {
     return;
   }
   ++last_;
-  open_call opened{.call = make(event),
-                   .bytes = may_wait_for_others(event.method) ? event.body.size() : 0};
+  open_call opened{.call = make(event), .bytes = is_endless(event.method) ? event.body.size() : 0};
   auto where = calls_.emplace(last_, std::move(opened)).first;
   by_client_.emplace(event.call, last_);
   where->second.call->start(s);

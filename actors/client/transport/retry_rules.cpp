@@ -134,9 +134,10 @@ bool needs_leader(rpc_method method, std::string_view request) {
 bool is_refusal(rpc_method method, const call_status& status) {
   if (status.code == grpc_code::unimplemented)
     return true;
-  // These calls write a key and then wait. The errors of their steps arrive without a code, and may
-  // follow the write.
-  const bool has_steps = method == rpc_method::lock_lock || method == rpc_method::election_campaign;
+  // Lock and Campaign write a key and then wait. The errors of their steps arrive without a code,
+  // and may follow the write.
+  const auto& rule = rule_of(method);
+  const bool has_steps = rule.path == rpc_path::recipe && rule.duration == rpc_duration::endless;
   if (has_steps && status.code == grpc_code::unknown)
     return false;
   // Only the text is compared: the codes differ between etcd's releases.
