@@ -1,7 +1,10 @@
 // The reads of users and roles.
 
 #include "actors/read/queries.hpp"
+#include "messages/ensure.hpp"
 #include "storage/auth/auth_queries.hpp"
+
+#include <source_location>
 
 namespace troupe::read {
 
@@ -36,8 +39,10 @@ rpc_answer answer_auth_query(const read_context& context, const read_call& call,
     return auth_query<pb::AuthRoleGetRequest, pb::AuthRoleGetResponse>(context, call, source);
   case rpc_method::auth_role_list:
     return auth_query<pb::AuthRoleListRequest, pb::AuthRoleListResponse>(context, call, source);
-  default:
+  case rpc_method::auth_auth_status:
     return auth_query<pb::AuthStatusRequest, pb::AuthStatusResponse>(context, call, source);
+  default:
+    fail_invariant("every auth read has a handler", std::source_location::current());
   }
 }
 

@@ -1,6 +1,7 @@
 // Batches of reads, on the real store.
 
 #include "actors/read/read_core.hpp"
+#include "messages/rpc_table.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/requests/downgrade.hpp"
@@ -11,6 +12,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -97,6 +99,27 @@ TEST_F(read_core_test, many_large_answers_leave_in_portions) {
   put("a", large);
   read({get("a"), get("a"), get("a"), get("a"), get("a")});
   EXPECT_THAT(portion_sizes(), ElementsAre(2, 2, 1));
+}
+
+TEST_F(read_core_test, answers_every_read_of_the_rpc_table) {
+  put("a", "value");
+  for (int i = 0; i < static_cast<int>(rpc_method::end_of_methods); ++i) {
+    const auto& rule = rule_of(static_cast<rpc_method>(i));
+    if (!is_read_path(rule.path) && rule.path != rpc_path::either
+        && rule.path != rpc_path::local_read)
+      continue;
+    SCOPED_TRACE(rule.name);
+    auto call = get("a");
+    call.method = rule.method;
+    if (rule.key != rpc_key::key_in_1)
+      call.body = {};
+    portions.clear();
+    EXPECT_NO_THROW(read({call}));
+    while (core.hashing())
+      portions.push_back(core.hash_on(now));
+    const auto sizes = portion_sizes();
+    EXPECT_EQ(std::reduce(sizes.begin(), sizes.end()), 1U);
+  }
 }
 
 read_call v2_call(const std::string& request) {
