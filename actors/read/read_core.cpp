@@ -46,6 +46,10 @@ void read_core::on(const read_batch& batch, const clock& time, const sender& sen
         answers.push_back(refuse_with(call.call, errc::too_many_requests));
       continue;
     }
+    if (leaves_long_reads_ && (path == rpc_path::long_read || path == rpc_path::scan)) {
+      long_.push_back(call);
+      continue;
+    }
     const bool is_backup = call.method == rpc_method::maintenance_snapshot;
     if (scheduler_ && !is_backup) {
       queue_read(call, time);
@@ -125,9 +129,6 @@ read_core::answer_or_leave(const read_call& call,
 
 std::optional<rpc_answer> read_core::answer(const read_call& call,
                                             const std::shared_ptr<const mvcc::snapshot>& source) {
-  const auto path = rule_of(call.method).path;
-  if (leaves_long_reads_ && (path == rpc_path::long_read || path == rpc_path::scan))
-    return std::nullopt;
   switch (call.method) {
   case rpc_method::kv_range:
     return ranges_.range(context_, call, *source, cold_until_.has_value());

@@ -145,6 +145,17 @@ TEST_F(list_query_test, runs_on_the_reader_of_long_reads) {
   EXPECT_EQ(core.take_long().size(), 1U);
 }
 
+TEST_F(list_query_test, does_not_wait_in_the_queue_of_short_reads) {
+  const test::hand_clock time{std::chrono::hours{1}};
+  read_core core{store, engine, {}};
+  core.run_in_slices({});
+  core.leave_long_reads({.keys = 1000});
+  core.on(read_batch{.calls = {{.method = rpc_method::keys_list}}}, time,
+          [](std::vector<rpc_answer>&& sent) { EXPECT_TRUE(sent.empty()); });
+  EXPECT_FALSE(core.has_queued_reads());
+  EXPECT_EQ(core.take_long().size(), 1U);
+}
+
 using model_keys = std::map<std::string, mvcc::key_value>;
 
 bool is_granted(const std::vector<mvcc::key_range>& grants, const std::string& key) {
