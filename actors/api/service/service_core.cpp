@@ -3,6 +3,7 @@
 #include "actors/api/service/maintenance_calls.hpp"
 #include "actors/auth/audit_log.hpp"
 #include "messages/ensure.hpp"
+#include "messages/peer.hpp"
 #include "messages/proto/diagnostics.pb.h"
 #include "storage/requests/request_parser.hpp"
 
