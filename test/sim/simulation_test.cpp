@@ -1,4 +1,5 @@
 #include "actors/runtime/log/log.hpp"
+#include "actors/sim/checks/linearizability.hpp"
 #include "actors/sim/core/timeline.hpp"
 #include "actors/sim/scenario/handover.hpp"
 #include "actors/sim/scenario/simulation.hpp"
@@ -104,10 +105,21 @@ TEST_F(simulation, a_sample_of_many_seeds_passes) {
     EXPECT_GT(count, 0u);
 }
 
-TEST_F(simulation, decides_a_history_with_dozens_of_unanswered_writes) {
-  span = 10s;
-  run_seeds({3, 203480, 203480});
-  run_seeds({3, 204069, 204069});
+// After a long pause of all members, the unanswered writes of about one seed in 20 have too many
+// orders to search. The simulator must then take their order from the stored changes.
+TEST_F(simulation, decides_a_history_with_many_unanswered_writes) {
+  constexpr std::uint64_t search_limit = 100'000;
+  simulation_plan plan{.faults = parse_faults("1100 pause lasts=8000"), .auth = false};
+  for (; plan.seed <= 300; ++plan.seed) {
+    const auto report = simulate(plan);
+    ASSERT_EQ(report.failure, "") << "seed " << plan.seed;
+    if (!check_linearizability(report.history.operations, search_limit).holds()) {
+      EXPECT_GT(report.search_states, 0u) << "seed " << plan.seed;
+      EXPECT_LT(report.search_states, search_limit) << "seed " << plan.seed;
+      return;
+    }
+  }
+  FAIL() << "the clients' history alone was enough to decide every run";
 }
 
 class many_seeds : public simulation, public ::testing::WithParamInterface<range_of_seeds> {};

@@ -258,6 +258,7 @@ private:
         add_reads_of_stored_changes(recorded.operations);
       verdict = check_linearizability(recorded.operations);
     }
+    report_.search_states = verdict.states;
     if (verdict.found == linearizability_verdict::outcome::violated)
       cluster_.report("not linearizable: " + verdict.explanation);
     else if (!verdict.holds() && plan_.bug == planted_bug::none)

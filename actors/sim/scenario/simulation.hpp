@@ -81,6 +81,8 @@ struct simulation_report {
   std::uint64_t reads = 0;
   std::uint64_t unknown = 0;
   std::uint64_t watch_events = 0;
+  /// States that the last linearizability search visited.
+  std::uint64_t search_states = 0;
   /// Committed changes of users, roles and permissions.
   std::uint64_t auth_changes = 0;
   /// Calls that failed with "permission denied".
