@@ -60,6 +60,14 @@ TEST(fault_script, comments_and_order_do_not_matter) {
   EXPECT_EQ(script[1], (fault{.at = 20ms, .kind = fault_kind::pause, .node = 2, .lasts = 5ms}));
 }
 
+TEST(fault_script, prints_each_field_that_differs_from_its_default) {
+  const std::string text = "1 kill\n2 power_cut node=1 peer=2 lasts=3 amount=4 kept=0 flips=5 "
+                           "lost=6 puts=7 scans=8 bytes=9\n";
+  EXPECT_EQ(parse_faults(text).at(1),
+            (fault{2ms, fault_kind::power_cut, 1, 2, 3ms, 4, 0, 5, 6, 7, 8, 9}));
+  EXPECT_EQ(print(parse_faults(text)), text);
+}
+
 TEST(fault_script, wrong_text_is_told_where_and_how) {
   EXPECT_EQ(refusal("10 pause\nsoon cut"), "line 2: 'soon' is not a non-negative integer");
   EXPECT_EQ(refusal("10"), "line 1: expected 'MILLISECONDS KIND [FIELD=NUMBER ...]'");

@@ -1,12 +1,13 @@
 #include "actors/lab/faults/script.hpp"
 
+#include "actors/cli/value_text.hpp"
 #include "actors/lab/core/definition.hpp"
 #include "actors/sim/core/script_text.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <ranges>
 #include <set>
 #include <stdexcept>
 
@@ -26,11 +27,9 @@ std::string quote_input(std::string_view text) {
 }
 
 std::int64_t parse_integer(std::string_view text, std::string_view expected) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size())
-    throw std::invalid_argument{fmt::format("expected {}, not {}", expected, quote_input(text))};
-  return number;
+  if (const auto number = cli::parse_number<std::int64_t>(text))
+    return *number;
+  throw std::invalid_argument{fmt::format("expected {}, not {}", expected, quote_input(text))};
 }
 
 std::vector<node_id> parse_nodes(const definition& experiment, std::string_view list) {
@@ -94,10 +93,7 @@ fault parse_fault(const definition& experiment, const sim::script_entry& entry) 
 const fault_kind& require_fault_kind(const definition& experiment, std::string_view name) {
   if (const auto* kind = experiment.find_fault_kind(name))
     return *kind;
-  std::vector<std::string_view> known;
-  known.reserve(experiment.fault_kinds.size());
-  for (const auto& kind : experiment.fault_kinds)
-    known.emplace_back(kind.name);
+  const auto known = std::views::transform(experiment.fault_kinds, &fault_kind::name);
   throw std::invalid_argument{
     fmt::format("unknown fault {}; expected one of {}", quote_input(name), fmt::join(known, ", "))};
 }

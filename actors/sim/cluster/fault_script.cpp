@@ -273,30 +273,22 @@ struct field {
   std::string_view name;
   std::int64_t (*get)(const fault&);
   void (*set)(fault&, std::int64_t);
-  std::int64_t absent;
 };
 
+/// `Member` is an integer or a duration.
+template <auto Member>
+constexpr field make_field(std::string_view name) {
+  using type = std::remove_cvref_t<decltype(fault{}.*Member)>;
+  return {name, [](const fault& f) -> std::int64_t { return f.*Member / type{1}; },
+          [](fault& f, std::int64_t x) { f.*Member = static_cast<type>(x); }};
+}
+
 constexpr std::array fields{
-  field{"node", [](const fault& f) -> std::int64_t { return f.node; },
-        [](fault& f, std::int64_t x) { f.node = static_cast<node_number>(x); }, 0},
-  field{"peer", [](const fault& f) -> std::int64_t { return f.peer; },
-        [](fault& f, std::int64_t x) { f.peer = static_cast<node_number>(x); }, 0},
-  field{"lasts", [](const fault& f) -> std::int64_t { return f.lasts.count(); },
-        [](fault& f, std::int64_t x) { f.lasts = std::chrono::milliseconds{x}; }, 0},
-  field{"amount", [](const fault& f) { return f.amount; },
-        [](fault& f, std::int64_t x) { f.amount = x; }, 0},
-  field{"kept", [](const fault& f) { return f.kept; }, [](fault& f, std::int64_t x) { f.kept = x; },
-        -1},
-  field{"flips", [](const fault& f) { return f.flips; },
-        [](fault& f, std::int64_t x) { f.flips = x; }, 0},
-  field{"lost", [](const fault& f) { return f.lost; }, [](fault& f, std::int64_t x) { f.lost = x; },
-        0},
-  field{"puts", [](const fault& f) { return f.puts; }, [](fault& f, std::int64_t x) { f.puts = x; },
-        0},
-  field{"scans", [](const fault& f) { return f.scans; },
-        [](fault& f, std::int64_t x) { f.scans = x; }, 0},
-  field{"bytes", [](const fault& f) { return f.bytes; },
-        [](fault& f, std::int64_t x) { f.bytes = x; }, 0},
+  make_field<&fault::node>("node"),   make_field<&fault::peer>("peer"),
+  make_field<&fault::lasts>("lasts"), make_field<&fault::amount>("amount"),
+  make_field<&fault::kept>("kept"),   make_field<&fault::flips>("flips"),
+  make_field<&fault::lost>("lost"),   make_field<&fault::puts>("puts"),
+  make_field<&fault::scans>("scans"), make_field<&fault::bytes>("bytes"),
 };
 
 std::int64_t read_number(std::string_view text) {
@@ -381,7 +373,7 @@ fault_kind parse_fault_kind(std::string_view text) {
 std::string print(const fault& what) {
   auto line = std::to_string(what.at.count()) + " " + std::string{name(what.kind)};
   for (const auto& each : fields)
-    if (auto value = each.get(what); value != each.absent)
+    if (auto value = each.get(what); value != each.get(fault{}))
       line += " " + std::string{each.name} + "=" + std::to_string(value);
   return line;
 }
