@@ -60,6 +60,17 @@ TEST(fault_script, comments_and_order_do_not_matter) {
   EXPECT_EQ(script[1], (fault{.at = 20ms, .kind = fault_kind::pause, .node = 2, .lasts = 5ms}));
 }
 
+TEST(fault_script, reads_the_names_of_the_protocol_lab) {
+  EXPECT_EQ(parse_faults("1 crash; 2 one_way_partition; 3 loss; 4 duplication; 5 reordering"),
+            parse_faults("1 power_cut; 2 cut; 3 drop; 4 duplicate; 5 reorder"));
+  EXPECT_EQ(print(parse_faults("1 clock_drift node=2 lasts=5 amount=150")),
+            "1 clock_rate node=2 lasts=5 amount=1500000\n");
+  for (const auto* text : {"1 clock_drift node=2", "1 clock_drift node=2 amount=1500000"})
+    EXPECT_EQ(refusal(text),
+              "line 1: clock_drift needs amount=N, from 10 to 500 (percent of the true rate)");
+  EXPECT_THROW(parse_fault_kind(""), fault_text_error);
+}
+
 TEST(fault_script, prints_each_field_that_differs_from_its_default) {
   const std::string text = "1 kill\n2 power_cut node=1 peer=2 lasts=3 amount=4 kept=0 flips=5 "
                            "lost=6 puts=7 scans=8 bytes=9\n";

@@ -1,10 +1,12 @@
 #include "actors/sim/cluster/fault_script.hpp"
 
 #include "actors/cli/value_text.hpp"
+#include "actors/sim/core/node_clock.hpp"
 
 #include <algorithm>
 #include <array>
 #include <fmt/format.h>
+#include <optional>
 #include <random>
 
 namespace troupe::sim {
@@ -14,10 +16,12 @@ namespace {
 struct kind_name {
   fault_kind kind;
   std::string_view name;
+  /// The protocol lab's name for the kind, if it differs. Both are read; `name` is printed.
+  std::optional<std::string_view> lab_name = {};
 };
 
 constexpr std::array names{
-  kind_name{fault_kind::power_cut, "power_cut"},
+  kind_name{fault_kind::power_cut, "power_cut", "crash"},
   kind_name{fault_kind::torn_write, "torn_write"},
   kind_name{fault_kind::kill, "kill"},
   kind_name{fault_kind::pause, "pause"},
@@ -27,14 +31,14 @@ constexpr std::array names{
   kind_name{fault_kind::stall_apply, "stall_apply"},
   kind_name{fault_kind::slow_disk, "slow_disk"},
   kind_name{fault_kind::slow_apply, "slow_apply"},
-  kind_name{fault_kind::cut, "cut"},
-  kind_name{fault_kind::drop, "drop"},
-  kind_name{fault_kind::duplicate, "duplicate"},
+  kind_name{fault_kind::cut, "cut", "one_way_partition"},
+  kind_name{fault_kind::drop, "drop", "loss"},
+  kind_name{fault_kind::duplicate, "duplicate", "duplication"},
   kind_name{fault_kind::delay, "delay"},
-  kind_name{fault_kind::reorder, "reorder"},
+  kind_name{fault_kind::reorder, "reorder", "reordering"},
   kind_name{fault_kind::flap, "flap"},
   kind_name{fault_kind::clock_jump, "clock_jump"},
-  kind_name{fault_kind::clock_rate, "clock_rate"},
+  kind_name{fault_kind::clock_rate, "clock_rate", "clock_drift"},
   kind_name{fault_kind::transfer, "transfer"},
   kind_name{fault_kind::strand, "strand"},
   kind_name{fault_kind::spoil, "spoil"},
@@ -319,6 +323,12 @@ fault parse_entry(const script_entry& entry) {
         fmt::format("'{}' is not FIELD=NUMBER with a field of {}", word, list_names(fields))};
     known->set(result, read_number(word.substr(equals + 1)));
   }
+  if (entry.kind == "clock_drift") {
+    if (result.amount < 10 || result.amount > 500)
+      throw fault_text_error{
+        "clock_drift needs amount=N, from 10 to 500 (percent of the true rate)"};
+    result.amount *= node_clock::true_rate / 100;
+  }
   return result;
 }
 
@@ -363,9 +373,9 @@ std::string_view name(fault_kind kind) {
 }
 
 fault_kind parse_fault_kind(std::string_view text) {
-  auto found = std::ranges::find(names, text, &kind_name::name);
-  if (found != names.end())
-    return found->kind;
+  for (const auto& each : names)
+    if (each.name == text || each.lab_name == text)
+      return each.kind;
   throw fault_text_error{
     fmt::format("unknown fault '{}'; expected one of {}", text, list_names(names))};
 }

@@ -147,7 +147,7 @@ fault_script generate_faults(std::uint64_t seed, const fault_plan& plan);
 
 std::string_view name(fault_kind kind);
 
-/// @throws fault_text_error
+/// Also accepts the protocol lab's name for a kind. @throws fault_text_error
 fault_kind parse_fault_kind(std::string_view name);
 
 /// One fault on a line: "1250 power_cut node=2 lasts=800 kept=50 flips=3"; times in milliseconds.

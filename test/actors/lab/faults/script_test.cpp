@@ -1,3 +1,4 @@
+#include "actors/sim/cluster/fault_script.hpp"
 #include "test/actors/lab/faults/sample_experiment.hpp"
 
 #include <gmock/gmock.h>
@@ -20,6 +21,19 @@ TEST(lab_script, names_nodes) {
   const auto e = idle_nodes();
   EXPECT_THAT(detail::parse_script(e.definition(), "1250 partition nodes=n4,client lasts=800"),
               testing::ElementsAre(fault{1250ms, "partition", {4, 6}, 800ms}));
+}
+
+TEST(lab_script, shares_the_names_of_its_kinds_with_the_cluster_simulator) {
+  const auto e = idle_nodes();
+  std::vector<std::string> only_in_lab;
+  for (const auto& kind : e.definition().fault_kinds) {
+    try {
+      sim::parse_fault_kind(kind.name);
+    } catch (const sim::fault_text_error&) {
+      only_in_lab.push_back(kind.name);
+    }
+  }
+  EXPECT_THAT(only_in_lab, testing::ElementsAre("partition", "crash_stop", "hold"));
 }
 
 TEST(lab_script, accepts_any_line_ends_comments_and_field_order) {
