@@ -3,7 +3,7 @@
 #include "apps/troupectl/encryption/age_header.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/secret_file.hpp"
+#include "storage/fs/secret_file.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -2,9 +2,9 @@
 
 #include "actors/runtime/log/log.hpp"
 #include "apps/troupectl/safe_text.hpp"
-#include "apps/troupectl/secret_file.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_credentials_file.hpp"
+#include "storage/fs/secret_file.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/trim.hpp>
