@@ -1,12 +1,11 @@
 #include "actors/auth/jwt_key.hpp"
 
 #include "actors/net/tls/pem.hpp"
+#include "storage/fs/secret_file.hpp"
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstdint>
-#include <fstream>
 #include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -52,8 +51,6 @@ constexpr auto signing_methods = std::to_array<signing_method>({
   {"EdDSA", scheme::eddsa, "ED25519", nullptr},
 });
 
-constexpr std::size_t max_key_file_bytes = 1 << 20;
-
 /// Empties OpenSSL's error queue at the end of a scope.
 struct error_queue_guard {
   ~error_queue_guard() {
@@ -79,20 +76,15 @@ const signing_method& find_method(std::string_view name) {
   throw std::invalid_argument{problem + ", not \"" + std::string{name} + '"'};
 }
 
-std::string read_key_file(const std::filesystem::path& path) {
-  std::string content(max_key_file_bytes + 1, '\0');
-  std::ifstream file{path, std::ios::binary};
-  file.read(content.data(), static_cast<std::streamsize>(content.size()));
-  if (file)
-    throw std::invalid_argument{"key file " + path.string() + " is larger than 1 MiB"};
-  if (!file.eof()) {
-    const auto reason = std::generic_category().message(errno);
-    throw std::invalid_argument{"failed to read key file " + path.string() + ": " + reason};
-  }
-  if (file.gcount() == 0)
-    throw std::invalid_argument{"key file " + path.string() + " is empty"};
-  content.resize(static_cast<std::size_t>(file.gcount()));
+std::string read_key_file(const std::string& path) try {
+  auto content = read_secret_file(path);
+  if (content.empty())
+    throw std::invalid_argument{"key file " + path + " is empty"};
   return content;
+} catch (const std::range_error&) {
+  throw std::invalid_argument{"key file " + path + " is larger than 1 MiB"};
+} catch (const std::system_error& error) {
+  throw std::invalid_argument{"failed to read key file " + path + ": " + error.code().message()};
 }
 
 bool is_on_curve(const EVP_PKEY* key, const char* curve) {

@@ -6,7 +6,7 @@
 #include <string>
 #include <system_error>
 
-namespace troupe::ctl {
+namespace troupe {
 
 /// Reads a file of keys or credentials, which may be a pipe.
 /// @throws std::system_error if it cannot be read, std::range_error if it is larger than 1 MiB.
@@ -22,4 +22,4 @@ inline std::string read_secret_file(const std::string& path) {
   return text;
 }
 
-} // namespace troupe::ctl
+} // namespace troupe
