@@ -60,16 +60,12 @@ descriptor open_descriptor(const std::string& path, int flags) {
   return descriptor{uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); })};
 }
 
-descriptor open_directory(const std::string& path) {
-  auto result = open_descriptor(path, O_RDONLY | O_DIRECTORY);
-  if (!result.valid())
-    fail("open", path, errno);
-  return result;
-}
-
-void sync_descriptor(const descriptor& fd, const std::string& path) {
-  if (uninterrupted([&] { return ::fsync(fd.get()); }) < 0)
-    fail("fsync", path, errno);
+/// Returns the errno, or 0, and the name of the last system call.
+std::pair<int, const char*> try_sync_directory(const std::string& path) {
+  const auto directory = open_descriptor(path, O_RDONLY | O_DIRECTORY);
+  if (!directory.valid())
+    return {errno, "open"};
+  return {uninterrupted([&] { return ::fsync(directory.get()); }) < 0 ? errno : 0, "fsync"};
 }
 
 std::string parent_of(const std::string& path) {
@@ -115,7 +111,7 @@ public:
   }
 
   std::uint64_t size() const override {
-    struct stat status {};
+    struct stat status{};
     if (::fstat(cached_.get(), &status) < 0)
       fail("fstat", path_, errno);
     return static_cast<std::uint64_t>(status.st_size);
@@ -204,7 +200,12 @@ std::vector<std::string> posix_file_system::list(const std::string& directory) c
 }
 
 void posix_file_system::sync_directory(const std::string& directory) {
-  sync_descriptor(open_directory(directory), directory);
+  if (const auto [error, operation] = try_sync_directory(directory); error != 0)
+    fail(operation, directory, error);
+}
+
+int sync_parent_directory(const std::string& path) {
+  return try_sync_directory(parent_of(path)).first;
 }
 
 void posix_file_system::make_directory(const std::string& path) {

@@ -18,4 +18,7 @@ public:
   std::unique_ptr<directory_lock> lock_directory(const std::string& directory) override;
 };
 
+/// Syncs the directory that contains `path`. Returns 0 or an errno.
+int sync_parent_directory(const std::string& path);
+
 } // namespace troupe::storage

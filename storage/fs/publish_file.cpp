@@ -1,5 +1,7 @@
 #include "storage/fs/publish_file.hpp"
 
+#include "storage/fs/posix_file_system.hpp"
+
 #include <cerrno>
 #include <cstdio>
 #include <fcntl.h>
@@ -29,20 +31,9 @@ bool publish_file(const publish_request& request) {
   if (error != 0 && (request.replace || error != EEXIST))
     request.fail(request.replace ? "replace" : "create", to, error);
   // Also for an existing file, whose writer may have crashed before this step.
-  if (const int sync_error = sync_parent_directory(request.to))
+  if (const int sync_error = storage::sync_parent_directory(to))
     request.fail("sync the directory of", to, sync_error);
   return error == 0;
-}
-
-int sync_parent_directory(const std::filesystem::path& path) {
-  const auto parent = path.parent_path();
-  const int directory =
-    ::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (directory < 0)
-    return errno;
-  const int error = ::fsync(directory) < 0 ? errno : 0;
-  ::close(directory);
-  return error;
 }
 
 } // namespace troupe

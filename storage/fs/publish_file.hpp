@@ -22,7 +22,4 @@ struct publish_request {
 /// Without `replace`, returns false if `to` exists, and on NFS leaves `from` as a second link.
 bool publish_file(const publish_request& request);
 
-/// Returns 0 or an errno.
-int sync_parent_directory(const std::filesystem::path& path);
-
 } // namespace troupe

@@ -1,5 +1,6 @@
 #include "apps/troupectl/target/directory_target.hpp"
 
+#include "storage/fs/posix_file_system.hpp"
 #include "storage/fs/publish_file.hpp"
 #include "storage/fs/write_all.hpp"
 
@@ -47,7 +48,7 @@ void make_directories(const fs::path& path) {
   make_directories(path.parent_path());
   if (::mkdir(path.c_str(), 0700) < 0 && errno != EEXIST)
     fail_path("create", path);
-  if (const int error = sync_parent_directory(path))
+  if (const int error = storage::sync_parent_directory(path))
     fail_path("sync the directory of", path, error);
 }
 
