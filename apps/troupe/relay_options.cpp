@@ -127,9 +127,8 @@ void add_listeners(const node_config& node, relay_config& relay) {
   relay.cors = node.cors;
 }
 
-/// `given` has the flags of `relay_flags`.
-void add_settings(const settings& given, relay_options& result) {
-  const auto server = check_as_server(given);
+/// `given` has the flags of `relay_flags`, and `server` is their result from `check_as_server`.
+void add_settings(const settings& given, const server_options& server, relay_options& result) {
   result.log = server.log;
   result.log_rotation = server.log_rotation;
   result.notices.insert(result.notices.end(), server.notices.begin(), server.notices.end());
@@ -162,13 +161,15 @@ constexpr std::pair<std::string_view, std::string_view> renamed_flags[] = {
   {"max-send-bytes", "max-request-bytes"},
   {"listen-cipher-suites", "cipher-suites"}};
 
-/// Makes an error name the flags that the user of `grpc-proxy start` has set.
-option_error with_proxy_flag_names(const option_error& error) {
+/// Like `check_as_server`, but an error names the flags of `grpc-proxy start`.
+server_options check_as_proxy(const settings& given) try {
+  return check_as_server(given);
+} catch (const option_error& error) {
   std::string text = error.what();
   for (const auto& [of_proxy, of_relay] : renamed_flags)
     if (const auto at = text.find("--" + std::string{of_relay}); at != text.npos)
       text.replace(at + 2, of_relay.size(), of_proxy);
-  return error.is_transient ? option_error::transient(text) : option_error{error.exit_code, text};
+  throw option_error(error.exit_code, text);
 }
 
 /// Translates the flags of `grpc-proxy start` to those of `relay`.
@@ -200,7 +201,7 @@ relay_options read_relay_command(std::span<const std::string> arguments,
   result.wanted = line.wanted;
   if (line.wanted != action::run)
     return result;
-  add_settings(line.given, result);
+  add_settings(line.given, check_as_server(line.given), result);
   for (const auto& url : result.relay.advertise_client_urls)
     if (const auto problem = parse_urls(url).problem; !problem.empty())
       throw option_error(1, "--advertise-client-urls: " + problem);
@@ -220,11 +221,8 @@ relay_options read_grpc_proxy_command(std::span<const std::string> arguments,
     return result;
   if (!starts)
     throw option_error(2, "grpc-proxy needs the command \"start\"");
-  try {
-    add_settings(as_relay_settings(line.given), result);
-  } catch (const option_error& error) {
-    throw with_proxy_flag_names(error);
-  }
+  const auto given = as_relay_settings(line.given);
+  add_settings(given, check_as_proxy(given), result);
   if (const auto domain = line.given.text("discovery-srv"); !domain.empty()) {
     result.srv = dial::srv_domain{domain, line.given.text("discovery-srv-name")};
     result.insecure_discovery = line.given.boolean("insecure-discovery");

@@ -292,7 +292,7 @@ server_options from_file(const std::string& path, const command_line& line,
     const auto given = read_config_file(path, problems, notices);
     result = evaluate(given, std::move(problems));
   } catch (const option_error& unreadable) {
-    if (unreadable.is_transient && line.wanted == action::run && line.problems.texts().empty())
+    if (line.wanted == action::run)
       throw;
     result.problems = unreadable.problems;
     result.node.data_dir.clear();
