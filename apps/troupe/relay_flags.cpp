@@ -26,13 +26,6 @@ std::vector<server_flag> with_flags_of(const flag_set& other,
   return own;
 }
 
-/// Returns a flag of the server, bound to a field of the relay instead.
-server_flag as_in_server(std::string_view name, const flag_field& of_relay = {}) {
-  auto result = with_flags_of(server_flags(), {name}).front();
-  result.field.store = of_relay.store;
-  return result;
-}
-
 constexpr server_flag upstream_flags[] = {
   {"endpoints", list, field<&relay_config::endpoints>,
    "Comma-separated client URLs of one cluster, or of relays in front of it. Required."},
@@ -76,31 +69,23 @@ constexpr server_flag relay_limit_flags[] = {
    "The cluster's --max-request-bytes. The relay accepts messages that are up to 512 KiB larger."},
 };
 
+/// The flags that are named here precede the rows with `also_for_relays` in the help.
 std::vector<server_flag> relay_listener_flags() {
-  return {
-    {"listen-client-urls", urls, "http://localhost:23790", honoured,
-     "Comma-separated URLs to listen on for gRPC and HTTP clients. The host must be an IP address "
-     "or localhost. The scheme is http, https, unix or unixs."},
-    {"advertise-client-urls", list, field<&relay_config::advertise_client_urls>,
-     "Comma-separated URLs that replace the members' client URLs in MemberList responses, so that "
-     "clients which sync their endpoints stay on relays. If empty, responses are not changed."},
-    as_in_server("listen-metrics-urls"),
-    as_in_server("listen-subscription-urls"),
-    as_in_server("max-remote-subscriptions", field<&relay_config::max_remote_subscriptions>),
-    as_in_server("client-io-threads", field<&relay_config::client_io_threads>),
-    as_in_server("max-concurrent-streams", field<&relay_config::max_concurrent_streams>),
-    as_in_server("grpc-keepalive-min-time",
-                 field<&relay_config::keepalive, &keepalive_config::min_client_interval>),
-    as_in_server("grpc-keepalive-interval",
-                 field<&relay_config::keepalive, &keepalive_config::interval>),
-    as_in_server("grpc-keepalive-timeout",
-                 field<&relay_config::keepalive, &keepalive_config::timeout>),
-    as_in_server("watch-progress-notify-interval",
-                 field<&relay_config::watch_progress_notify_interval>),
-    as_in_server("enable-grpc-gateway", field<&relay_config::json_gateway>),
-    as_in_server("cors"),
-    as_in_server("host-whitelist", field<&relay_config::host_whitelist>),
-  };
+  auto result = with_flags_of(
+    server_flags(),
+    {"listen-metrics-urls", "listen-subscription-urls", "max-remote-subscriptions",
+     "client-io-threads", "max-concurrent-streams", "grpc-keepalive-min-time",
+     "grpc-keepalive-interval", "grpc-keepalive-timeout", "watch-progress-notify-interval"},
+    {{"listen-client-urls", urls, "http://localhost:23790", honoured,
+      "Comma-separated URLs to listen on for gRPC and HTTP clients. The host must be an IP address "
+      "or localhost. The scheme is http, https, unix or unixs."},
+     {"advertise-client-urls", list, field<&relay_config::advertise_client_urls>,
+      "Comma-separated URLs that replace the members' client URLs in MemberList responses, so that "
+      "clients which sync their endpoints stay on relays. If empty, responses are not changed."}});
+  for (const auto* one : server_flags().all)
+    if (one->field.is_for_relays)
+      result.push_back(*one);
+  return result;
 }
 
 std::vector<server_flag> relay_tls_flags() {

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -84,11 +85,11 @@ std::string password_of(const settings& given) {
   return password;
 }
 
-/// Sets the bound fields. A flag that the server has too takes the value that the server would use.
-void add_fields(settings given, const settings& of_server, relay_config& relay) {
+/// Sets the fields of the flags that `check_as_server` does not evaluate.
+void add_own_fields(settings given, relay_config& relay) {
   for (const auto* which : given.known().all)
     if (has_server_meaning(which->name))
-      given.set(*which, of_server.text(which->name));
+      given.unset(*which);
   problem_list throws_at_once;
   check_ranges(given, throws_at_once);
   store_fields(given, relay);
@@ -119,12 +120,22 @@ void require_tls_for_trusted_ca(const settings& given, const relay_config& relay
                           "--listen-client-urls: without TLS, no client is verified");
 }
 
-void add_listeners(const node_config& node, relay_config& relay) {
+/// A new setting needs no line here: it reaches the relay in `member_settings`.
+void add_shared_fields(const node_config& node, relay_config& relay) {
+  relay.member_settings = std::make_shared<const node_config>(node);
   relay.listen_client = node.listen_client;
   relay.listen_metrics = node.listen_metrics;
   relay.listen_subscription = node.listen_subscription;
   relay.client_tls = node.client_tls;
+  relay.max_remote_subscriptions = node.max_remote_subscriptions;
+  relay.max_request_bytes = node.max_request_bytes;
+  relay.max_concurrent_streams = node.max_concurrent_streams;
+  relay.keepalive = node.keepalive;
+  relay.watch_progress_notify_interval = node.watch_progress_notify_interval;
+  relay.json_gateway = node.json_gateway;
   relay.cors = node.cors;
+  relay.host_whitelist = node.host_whitelist;
+  relay.client_io_threads = node.threads.edge_systems;
 }
 
 /// `given` has the flags of `relay_flags`, and `server` is their result from `check_as_server`.
@@ -133,9 +144,9 @@ void add_settings(const settings& given, const server_options& server, relay_opt
   result.log_rotation = server.log_rotation;
   result.notices.insert(result.notices.end(), server.notices.begin(), server.notices.end());
   auto& relay = result.relay;
-  add_fields(given, server.values, relay);
+  add_own_fields(given, relay);
   add_upstream(given, relay);
-  add_listeners(server.node, relay);
+  add_shared_fields(server.node, relay);
   require_tls_for_trusted_ca(given, relay);
   result.client_io_threads_is_set = given.is_set("client-io-threads");
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");

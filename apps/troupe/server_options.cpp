@@ -247,7 +247,6 @@ server_options evaluate(const settings& as_given, problem_list problems) {
   if (!result.problems.empty())
     return result;
   add_checked(given, result.node);
-  result.values = given;
   result.client_io_threads_is_set = given.is_set("client-io-threads");
   result.memory_budget_is_set = given.is_set("memory-budget-bytes");
   for (const auto& [name, urls] : result.node.initial_cluster)

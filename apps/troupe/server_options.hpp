@@ -25,8 +25,6 @@ struct notice {
 /// All that the daemon was told.
 struct server_options {
   node_config node;
-  /// The flags' values, after unusable ones were replaced.
-  settings values;
   /// If it names a method, `node` has no initial cluster yet.
   discovery_options discovery;
   log::settings log;

@@ -36,6 +36,31 @@ TEST(relay_options, reads_its_own_variables_and_not_those_of_a_member) {
   EXPECT_EQ(read.relay.listen_client.at(0).port, 23790);
 }
 
+TEST(relay_options, shared_flags_take_the_values_that_a_member_would_use) {
+  const argument_list arguments{"--endpoints=a:1",
+                                "--max-remote-subscriptions=7",
+                                "--max-request-bytes=8G",
+                                "--max-concurrent-streams=9",
+                                "--grpc-keepalive-timeout=0s",
+                                "--watch-progress-notify-interval=3s",
+                                "--enable-grpc-gateway=false",
+                                "--cors=http://A:1",
+                                "--host-whitelist=b",
+                                "--client-io-threads=3"};
+  const auto config = read_relay_command(arguments, {}).relay;
+  EXPECT_EQ(config.max_remote_subscriptions, 7U);
+  EXPECT_EQ(config.max_request_bytes, 128U << 20);
+  EXPECT_EQ(config.max_concurrent_streams, 9U);
+  EXPECT_EQ(config.keepalive.interval.count(), 0);
+  EXPECT_EQ(config.watch_progress_notify_interval, std::chrono::seconds{3});
+  EXPECT_FALSE(config.json_gateway);
+  EXPECT_THAT(config.cors, testing::ElementsAre("http://a:1"));
+  EXPECT_THAT(config.host_whitelist, testing::ElementsAre("b"));
+  EXPECT_EQ(config.client_io_threads, 3U);
+  ASSERT_TRUE(config.member_settings);
+  EXPECT_FALSE(config.member_settings->json_gateway);
+}
+
 TEST(relay_options, explains_wrong_flags) {
   const std::pair<argument_list, std::string> cases[] = {
     {{}, "--endpoints is required"},
