@@ -43,9 +43,10 @@ constexpr server_flag member[] = {
   {"max-snapshots", count, "5", no_effect, "Maximum number of snapshot files to keep."},
   {"max-wals", count, "5", no_effect, "Maximum number of WAL files to keep."},
   {"memory-mlock", boolean, "false", no_effect, "Lock the process's memory in RAM."},
-  {"quota-backend-bytes", flag_kind::signed_bytes, "0", honoured,
+  {"quota-backend-bytes", flag_kind::signed_bytes, field<&node_config::quota_bytes>,
    "Database size in bytes at which the NOSPACE alarm is raised and puts are rejected. 0 means 2 "
-   "GiB; a negative value disables the quota."},
+   "GiB; a negative value disables the quota.",
+   "0"},
   {"backend-bbolt-freelist-type", text, "map", no_effect,
    "Freelist type of etcd's bbolt database: 'array' or 'map'."},
   {"backend-batch-interval", duration, "0s", no_effect,

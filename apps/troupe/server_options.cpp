@@ -43,11 +43,6 @@ auto_compaction_config compaction_of(const settings& given) {
   return result;
 }
 
-std::int64_t quota_of(const settings& given) {
-  auto bytes = given.signed_bytes("quota-backend-bytes");
-  return bytes == 0 ? node_config{}.quota_bytes : bytes;
-}
-
 console_mode console_mode_of(const settings& given) {
   if (given.text("console") == "loopback")
     return console_mode::loopback;
@@ -133,7 +128,8 @@ void add_checked(const settings& given, node_config& node) {
   if (!uses_discovery(given))
     node.initial_cluster = founding_cluster(given);
   node.join_existing = given.text("initial-cluster-state") == "existing";
-  node.quota_bytes = quota_of(given);
+  if (node.quota_bytes == 0)
+    node.quota_bytes = node_config{}.quota_bytes;
   node.auto_compaction = compaction_of(given);
   node.console = console_mode_of(given);
   for (auto& origin : node.cors)
