@@ -1,20 +1,16 @@
 #include "actors/edge/http2/http2_session.hpp"
 
-#include "actors/edge/http2/http2_callbacks.hpp"
-#include "actors/edge/protocol/answer_status.hpp"
-#include "actors/grpc/status_table.hpp"
 #include "messages/ensure.hpp"
 #include "messages/rpc_table.hpp"
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <utility>
 
 namespace troupe {
 
 namespace {
-
-constexpr std::size_t max_spare_streams = 128;
 
 std::string_view why_no_grpc(const edge_shared& shared, const transport_info& transport) {
   if (!shared.http.takes_calls)
@@ -26,7 +22,9 @@ std::string_view why_no_grpc(const edge_shared& shared, const transport_info& tr
   return {};
 }
 
-nghttp2_session* create_server_session(http2_arena& arena, http2_session* owner) {
+nghttp2_session* create_server_session(http2_arena& arena,
+                                       const nghttp2_session_callbacks* callbacks,
+                                       http2_session* owner) {
   nghttp2_option* option = nullptr;
   ensure(nghttp2_option_new(&option) == 0, "nghttp2 can allocate memory");
   nghttp2_option_set_no_auto_window_update(option, 1);
@@ -40,136 +38,373 @@ nghttp2_session* create_server_session(http2_arena& arena, http2_session* owner)
 #endif
   auto allocator = arena.allocator();
   nghttp2_session* session = nullptr;
-  auto created =
-    nghttp2_session_server_new3(&session, http2_callbacks::table(), owner, option, &allocator);
+  auto created = nghttp2_session_server_new3(&session, callbacks, owner, option, &allocator);
   arena.seal();
   nghttp2_option_del(option);
   ensure(created == 0, "nghttp2 can allocate memory");
   return session;
 }
 
+http2_session& session_of(void* user) {
+  return *static_cast<http2_session*>(user);
+}
+
+std::string_view as_text(const std::uint8_t* bytes, std::size_t size) {
+  return {reinterpret_cast<const char*>(bytes), size};
+}
+
+constexpr std::size_t frame_header_size = 9;
+constexpr std::size_t frame_flags_at = 4;
+
+/// Appends the HEADERS frame that ends a successful call, and moves END_STREAM to it from the DATA
+/// frame at `data_at`. This spares nghttp2 one of the three frames of a unary response. The field
+/// is an HPACK literal without indexing, so nghttp2's compression state stays valid.
+void append_ok_trailer(std::vector<char>& to, std::size_t data_at) {
+  using namespace std::string_view_literals;
+  constexpr auto block = "\0\013grpc-status\0010"sv;
+  constexpr auto stream_id_at = frame_flags_at + 1;
+  std::array<char, frame_header_size> header{0, 0, block.size(), NGHTTP2_HEADERS,
+                                             NGHTTP2_FLAG_END_HEADERS | NGHTTP2_FLAG_END_STREAM};
+  std::copy_n(&to[data_at + stream_id_at], sizeof(std::int32_t), &header[stream_id_at]);
+  to[data_at + frame_flags_at] = NGHTTP2_FLAG_NONE;
+  to.insert(to.end(), header.begin(), header.end());
+  to.insert(to.end(), block.begin(), block.end());
+}
+
+// As in etcd, a stalled watch or election observer has no timeout. It can still be evicted.
+bool may_stall(const http2_stream& s) {
+  if (s.http)
+    return !s.ended && s.http->is_streamed;
+  return !s.ended && is_subscription(s.shape->method);
+}
+
 } // namespace
 
 http2_session::http2_session(const connection_limits& limits, edge_shared& shared, call_id origin,
                              std::string remote, transport_info transport, time_point now)
-    : limits_(limits), shared_(shared), origin_(origin), remote_(std::move(remote)),
-      transport_(std::move(transport)), session_(create_server_session(arena_, this)),
-      windows_(limits, session_), responses_(limits, shared, remote_), now_(now),
-      partial_(shared.requests), under_way_(shared.under_way),
-      no_grpc_cause_(why_no_grpc(shared, transport_)), idle_since_(now),
-      header_due_(later(now, limits.header_timeout)), last_heard_(now) {
+    : context_(limits, shared, origin, std::move(remote), std::move(transport),
+               create_server_session(arena_, callbacks(), this), read_data, now),
+      no_grpc_cause_(why_no_grpc(shared, context_.transport)), idle_since_(now),
+      header_due_(context_.schedule(limits.header_timeout)), last_heard_(now) {
   std::array<nghttp2_settings_entry, 3> settings{{
     {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
      std::min(limits.max_concurrent_streams, connection_limits::most_concurrent_streams)},
     {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, limits.stream_window_bytes},
     {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, static_cast<std::uint32_t>(limits.max_header_bytes)},
   }};
-  nghttp2_submit_settings(session_, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
-  nghttp2_session_set_local_window_size(session_, NGHTTP2_FLAG_NONE, 0,
+  nghttp2_submit_settings(context_.session, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
+  nghttp2_session_set_local_window_size(context_.session, NGHTTP2_FLAG_NONE, 0,
                                         static_cast<std::int32_t>(limits.connection_window_bytes));
-  due(header_due_);
   // On an HTTP-only listener etcd closes a plaintext gRPC connection, and responds 404 over TLS.
-  if (!no_grpc_cause_.empty() && (shared.quarantined || !transport_.tls)) {
-    first_request_due_ = later(now, limits.first_request_timeout);
-    due(first_request_due_);
-  }
+  if (!no_grpc_cause_.empty() && (shared.quarantined || !context_.transport.tls))
+    first_request_due_ = context_.schedule(limits.first_request_timeout);
   if (limits.keepalive_interval.count() > 0)
-    due(later(now, limits.keepalive_interval));
+    context_.schedule(limits.keepalive_interval);
 }
 
 http2_session::~http2_session() {
-  nghttp2_session_del(session_);
-  for (auto* s : streams_)
-    delete s;
+  nghttp2_session_del(context_.session);
 }
+
+nghttp2_session_callbacks* http2_session::callbacks() {
+  static auto* const table = [] {
+    nghttp2_session_callbacks* x = nullptr;
+    ensure(nghttp2_session_callbacks_new(&x) == 0, "nghttp2 can allocate memory");
+    nghttp2_session_callbacks_set_on_begin_headers_callback(x, [](auto, auto frame, void* user) {
+      session_of(user).on_header_block(*frame);
+      return 0;
+    });
+    nghttp2_session_callbacks_set_on_header_callback(x, [](auto, auto frame, auto name,
+                                                           auto name_size, auto value,
+                                                           auto value_size, auto, void* user) {
+      return session_of(user).on_field(*frame, as_text(name, name_size),
+                                       as_text(value, value_size));
+    });
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(
+      x, [](auto, auto, auto id, auto bytes, auto size, void* user) {
+        session_of(user).on_chunk(id, as_text(bytes, size));
+        return 0;
+      });
+    nghttp2_session_callbacks_set_on_frame_recv_callback(x, [](auto, auto frame, void* user) {
+      session_of(user).on_frame(*frame);
+      return 0;
+    });
+    nghttp2_session_callbacks_set_on_frame_send_callback(x, [](auto, auto frame, void* user) {
+      session_of(user).on_frame_sent(*frame);
+      return 0;
+    });
+    nghttp2_session_callbacks_set_on_frame_not_send_callback(
+      x, [](auto, auto frame, auto, void* user) {
+        session_of(user).on_frame_not_sent(*frame);
+        return 0;
+      });
+    nghttp2_session_callbacks_set_on_stream_close_callback(x, [](auto, auto id, auto, void* user) {
+      session_of(user).on_closed(id);
+      return 0;
+    });
+    nghttp2_session_callbacks_set_send_data_callback(
+      x, [](auto, auto, auto header, auto length, auto source, void* user) {
+        return session_of(user).append_piece(*static_cast<http2_stream*>(source->ptr), header,
+                                             length);
+      });
+    return x;
+  }();
+  return table;
+}
+
+ssize_t http2_session::read_data(nghttp2_session*, std::int32_t, std::uint8_t*, std::size_t length,
+                                 std::uint32_t* flags, nghttp2_data_source* source, void* user) {
+  return session_of(user).next_piece(*static_cast<http2_stream*>(source->ptr), length, *flags);
+}
+
+// -- input
 
 void http2_session::receive(std::string_view bytes, time_point now, heard& out) {
   if (broken_)
     return;
-  now_ = now;
-  out_ = &out;
+  context_.now = now;
+  context_.out = &out;
   last_heard_ = now;
   ping_answer_due_ = time_point::max();
   std::string filtered;
   bytes = goaway_filter_.apply(bytes, filtered);
   auto taken = nghttp2_session_mem_recv(
-    session_, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+    context_.session, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
   // Protocol errors are answered by nghttp2 with GOAWAY; what comes back here is a flood or no
   // HTTP/2 at all, and gets nothing.
   if (taken < 0)
     fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(taken)));
-  else if (nghttp2_session_get_outbound_queue_size(session_) > max_waiting_frames())
+  else if (nghttp2_session_get_outbound_queue_size(context_.session) > max_waiting_frames())
     fail("HTTP/2 frame flood: the client keeps sending and does not read");
-  dispatch_bodies();
-  dispatch_pages();
-  out_ = nullptr;
+  http_.dispatch_bodies();
+  if (!broken_)
+    http_.dispatch_pages();
+  context_.out = nullptr;
 }
 
-void http2_session::reject_grpc_client() {
-  if (!std::exchange(broken_, true))
-    shared_.warnings.push_back(
-      {client_warning::what::rejected_connection, remote_, std::string{no_grpc_cause_}});
+// What answers the client's frames: a few for each stream that it may open. nghttp2 bounds only
+// some kinds.
+std::size_t http2_session::max_waiting_frames() const {
+  return 1'000
+         + std::size_t{4}
+             * std::min(context_.limits.max_concurrent_streams,
+                        connection_limits::most_concurrent_streams);
 }
 
-void http2_session::fail(std::string cause) {
-  broken_ = true;
-  shared_.warnings.push_back({client_warning::what::closed_connection, remote_, std::move(cause)});
+void http2_session::on_header_block(const nghttp2_frame& frame) {
+  forget_header(); // of a block that was refused halfway
+  // nghttp2 accepts streams until a queued GOAWAY is written, but that frame declares them
+  // unprocessed, and the client sends them again.
+  if (closing_ || context_.draining == drain_phase::final_notice)
+    return;
+  header_due_ = context_.schedule(context_.limits.header_timeout);
+  if (frame.headers.cat != NGHTTP2_HCAT_REQUEST)
+    return;
+  header_stream_ = &context_.streams.add(frame.hd.stream_id);
+  header_stream_->last_progress = context_.now;
+  charge(*header_stream_, context_.limits.open_stream_bytes);
 }
+
+void http2_session::forget_header() {
+  if (std::exchange(header_stream_, nullptr) != nullptr)
+    header_.reset();
+}
+
+void http2_session::charge(http2_stream& s, std::size_t bytes) {
+  s.charged += bytes;
+  context_.partial.add(bytes);
+}
+
+int http2_session::on_field(const nghttp2_frame& frame, std::string_view name,
+                            std::string_view value) {
+  // Fields behind the messages mean nothing in gRPC's requests.
+  if (header_stream_ == nullptr || header_stream_->id != frame.hd.stream_id)
+    return 0;
+  auto& s = *header_stream_;
+  auto size = name.size() + value.size() + 32;
+  s.header_bytes += size;
+  charge(s, size);
+  if (s.header_bytes > context_.limits.max_header_bytes)
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  switch (s.rules.on(name, value)) {
+  case field_rules::verdict::malformed:
+    context_.reset_stream(s.id, NGHTTP2_PROTOCOL_ERROR);
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  case field_rules::verdict::ignored:
+    return 0;
+  case field_rules::verdict::good:
+    break;
+  }
+  if (name != ":path") {
+    header_.add(name, value);
+    return 0;
+  }
+  if (value != last_path_) {
+    last_path_.assign(value);
+    last_shape_ = find_method(value);
+  }
+  s.shape = last_shape_;
+  header_.set_path(value, last_shape_);
+  return 0;
+}
+
+void http2_session::on_request_header(http2_stream& s, bool has_body) {
+  header_due_ = time_point::max();
+  if (!s.rules.complete()) {
+    s.discarding = true;
+    context_.reset_stream(s.id, NGHTTP2_PROTOCOL_ERROR);
+    return;
+  }
+  if (!header_.is_grpc() && context_.transport.serves_http) {
+    carried_http_ = true;
+    first_request_due_ = time_point::max();
+    http_.on_header(s, header_, has_body);
+  } else if (withholds_settings()) {
+    s.discarding = true;
+    reject_grpc_client();
+  } else if (no_grpc_cause_.empty()) {
+    carried_grpc_ = true;
+    calls_.on_header(s, header_);
+  } else if (context_.shared.quarantined) {
+    calls_.end(s, {grpc_code::unavailable, std::string{no_grpc_cause_}});
+  } else {
+    calls_.end(s, {grpc_code::unimplemented, std::string{no_grpc_cause_}}, "404");
+  }
+}
+
+void http2_session::on_chunk(std::int32_t id, std::string_view bytes) {
+  // What a connection may hold is bounded by its streams, so it never withholds window itself.
+  nghttp2_session_consume_connection(context_.session, bytes.size());
+  if (auto* s = context_.streams.find(id))
+    s->http ? http_.on_data(*s, bytes) : calls_.on_data(*s, bytes);
+}
+
+void http2_session::on_frame(const nghttp2_frame& frame) {
+  switch (frame.hd.type) {
+  case NGHTTP2_HEADERS:
+  case NGHTTP2_DATA: {
+    auto* s = context_.streams.find(frame.hd.stream_id);
+    if (s == nullptr)
+      return;
+    const bool is_last = (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+    if (frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST) {
+      on_request_header(*s, !is_last);
+      forget_header();
+    } else if (settings_received_) {
+      header_due_ = time_point::max();
+    }
+    if (is_last && !s->discarding)
+      s->http ? http_.on_half_close(*s) : calls_.on_half_close(*s);
+    return;
+  }
+  case NGHTTP2_SETTINGS:
+    if (!settings_received_) {
+      settings_received_ = true;
+      header_due_ = time_point::max();
+    } else {
+      for (const auto& setting : std::span{frame.settings.iv, frame.settings.niv})
+        table_resized_ |= setting.settings_id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE;
+    }
+    return;
+  case NGHTTP2_RST_STREAM:
+    return on_reset();
+  case NGHTTP2_PING:
+    if ((frame.hd.flags & NGHTTP2_FLAG_ACK) == 0)
+      on_ping();
+    return;
+  default:
+    return;
+  }
+}
+
+void http2_session::on_ping() {
+  // etcd serves these connections with Go's HTTP/2 server, which has no rule for keepalive pings.
+  const bool is_abuse = is_http_only() || (context_.transport.tls && context_.transport.serves_http)
+                          ? pings_.is_flood(context_.now) && !closing_
+                          : pings_.breaks_grpc_rule(context_.now, !context_.streams.all().empty(),
+                                                    context_.limits.keepalive_min_time);
+  if (is_abuse)
+    close_now(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
+}
+
+void http2_session::on_reset() {
+  if (resets_.overflows(context_.now, context_.limits.reset_burst,
+                        context_.limits.resets_per_second)
+      && !closing_)
+    close_now(NGHTTP2_INTERNAL_ERROR, "too many stream resets");
+}
+
+void http2_session::on_closed(std::int32_t id) {
+  auto* s = context_.streams.find(id);
+  if (s == nullptr)
+    return;
+  // A header block that was refused half way is never reported as complete.
+  if (settings_received_)
+    header_due_ = time_point::max();
+  s->http ? http_.cancel(*s) : calls_.on_lost(*s);
+  if (s == header_stream_)
+    forget_header();
+  if (s->http)
+    http_.on_closed(*s);
+  context_.responses.release(*s);
+  context_.partial.remove(s->assembler.buffered() + s->charged);
+  s->assembler.reset(context_.limits.max_message_bytes); // a spare stream must not keep the buffer
+  context_.windows.release_reservation(*s);
+  context_.streams.remove(*s);
+  if (is_http_only() && context_.streams.all().empty()) {
+    idle_since_ = context_.now;
+    context_.schedule(context_.limits.idle_timeout);
+  }
+}
+
+// -- output
 
 void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
-  auto* s = stream(answer.call.stream);
+  auto* s = context_.streams.find(answer.call.stream);
   if (s == nullptr || s->http || s->ended || broken_)
     return;
-  now_ = now;
-  out_ = &out;
-  auto charge =
-    answer.has_message ? responses_.charge_for(*s, answer) : std::optional{output_charge{}};
-  if (!charge) {
-    postpone_read(*s, answer);
-    out_ = nullptr;
+  context_.now = now;
+  context_.out = &out;
+  calls_.answer(*s, answer);
+  context_.out = nullptr;
+}
+
+void http2_session::answer(http_response response, time_point now, std::int64_t unix_seconds) {
+  auto* s = context_.streams.find(response.call.stream);
+  if (s == nullptr)
+    http_.release_page(response.call.stream);
+  if (s == nullptr || !s->http || !s->dispatched || s->responded || broken_)
     return;
-  }
-  s->only_read = answer.only_read;
-  s->unread = 0;
-  const auto method = s->shape->method;
-  if (shared_.calls && answer.has_message) {
-    shared_.calls->sent(method, std::max(answer.bundled, 1U));
-    shared_.calls->add_response_bytes({s->metadata.get(), method, s->request.view()},
-                                      answer.message.size());
-  }
-  if (answer.has_message && !push(*s, answer, std::move(*charge))) {
-    const std::string cause = "too many unread responses on this stream";
-    shared_.warnings.push_back({client_warning::what::reset_stream, remote_, cause, s->shape});
-    abort(*s, {is_resumable(method) ? grpc_code::unavailable : grpc_code::resource_exhausted,
-               "etcdserver: " + cause});
-  } else if (answer.error == errc::not_serving && is_resumable(method) && !s->responded
-             && !s->metadata->token.empty()) {
-    refuse_stream(*s);
-  } else if (answer.ends) {
-    end(*s, status_of(answer, method));
-  } else if (answer.has_message) {
-    s->owes_writable |= answer.wants_writable && s->shape->server_stream;
-    respond(*s);
-  }
-  // The later parts of a range are counted under the key of its request.
-  if (s->ended || method != rpc_method::kv_range_stream)
-    s->request = {};
-  if (s->withheld > 0)
-    windows_.give_window(*s, 0);
-  out_ = nullptr;
+  context_.now = now;
+  http_.answer(*s, std::move(response), unix_seconds);
+}
+
+void http2_session::answer(http_body_part part, time_point now, heard& out) {
+  auto* s = context_.streams.find(part.call.stream);
+  if (s == nullptr || !s->http || !s->responded || s->ended || broken_)
+    return;
+  context_.now = now;
+  context_.out = &out;
+  http_.answer(*s, std::move(part));
+  context_.out = nullptr;
+}
+
+bool http2_session::retry_read(const postponed_read& read, heard& out) {
+  auto* s = context_.streams.find(read.stream);
+  return s == nullptr || s->ended || broken_ || calls_.retry_read(*s, read, out);
 }
 
 void http2_session::write(std::vector<char>& to, std::size_t budget, time_point now, heard& out) {
   if (broken_ || withholds_settings())
     return;
-  now_ = now;
-  out_ = &out;
+  context_.now = now;
+  context_.out = &out;
   to_ = &to;
   write_until_ = budget;
   while (to.size() < budget) {
     const std::uint8_t* bytes = nullptr;
     auto before = to.size();
-    auto n = nghttp2_session_mem_send(session_, &bytes);
+    auto n = nghttp2_session_mem_send(context_.session, &bytes);
     if (n < 0)
       fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(n)));
     if (n <= 0 && to.size() == before)
@@ -177,161 +412,233 @@ void http2_session::write(std::vector<char>& to, std::size_t budget, time_point 
     if (n > 0)
       to.insert(to.end(), bytes, bytes + n);
   }
-  dispatch_pages();
+  if (!broken_)
+    http_.dispatch_pages();
   to_ = nullptr;
-  out_ = nullptr;
+  context_.out = nullptr;
 }
 
 bool http2_session::wants_write() const {
   return !broken_ && !withholds_settings()
-         && (nghttp2_session_want_write(session_) != 0 || can_dispatch_page());
+         && (nghttp2_session_want_write(context_.session) != 0 || http_.can_dispatch_page());
+}
+
+ssize_t http2_session::next_piece(http2_stream& s, std::size_t length, std::uint32_t& flags) {
+  if (s.dropped || (s.unsent.empty() && !s.ended)) {
+    s.deferred = true;
+    return NGHTTP2_ERR_DEFERRED;
+  }
+  auto n = std::min(length, s.unsent.bytes());
+  if (n > 0)
+    flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+  if (n == s.unsent.bytes() && s.ended) {
+    flags |= NGHTTP2_DATA_FLAG_EOF;
+    // After a resize, the next header block must announce the table's size (RFC 7541, 4.2).
+    const bool appends_trailer =
+      n > 0 && s.status.code == grpc_code::ok && s.status.text.empty() && !table_resized_;
+    if (!s.http && !appends_trailer) {
+      flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+      calls_.submit_trailer(s);
+    }
+  }
+  return static_cast<ssize_t>(n);
+}
+
+int http2_session::append_piece(http2_stream& s, const std::uint8_t* header, std::size_t length) {
+  // nghttp2 may have prepared this frame before the stream's output was dropped.
+  if (s.dropped)
+    return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+  // nghttp2 would go on as long as there is data.
+  if (to_->size() >= write_until_)
+    return NGHTTP2_ERR_WOULDBLOCK;
+  const auto data_at = to_->size();
+  to_->insert(to_->end(), header, header + frame_header_size);
+  s.unsent.move_to(*to_, length);
+  if (!s.http && (header[frame_flags_at] & NGHTTP2_FLAG_END_STREAM) != 0)
+    append_ok_trailer(*to_, data_at);
+  context_.responses.on_sent(length);
+  s.last_progress = context_.now;
+  s.http ? http_.report_writable(s) : calls_.report_writable(s);
+  return 0;
+}
+
+void http2_session::on_frame_sent(const nghttp2_frame& frame) {
+  if (frame.hd.type == NGHTTP2_GOAWAY)
+    on_goaway_sent(frame.goaway);
+  if (frame.hd.type != NGHTTP2_HEADERS && frame.hd.type != NGHTTP2_DATA)
+    return;
+  pings_.on_response_frame();
+  if (auto* s = carried_http_ ? context_.streams.find(frame.hd.stream_id) : nullptr;
+      s != nullptr && s->http)
+    return http_.on_frame_sent(*s, frame);
+  // The answer is complete but the client still sends: it may stop (RFC 9113, 8.1).
+  if ((frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0
+      && nghttp2_session_get_stream_remote_close(context_.session, frame.hd.stream_id) == 0)
+    context_.reset_stream(frame.hd.stream_id, NGHTTP2_NO_ERROR);
+}
+
+// Without its header or trailer the client would wait for ever.
+void http2_session::on_frame_not_sent(const nghttp2_frame& frame) {
+  if (frame.hd.type == NGHTTP2_HEADERS && context_.streams.find(frame.hd.stream_id) != nullptr)
+    context_.reset_stream(frame.hd.stream_id, NGHTTP2_INTERNAL_ERROR);
+}
+
+// Covers the protocol errors that nghttp2 answers by itself.
+void http2_session::on_goaway_sent(const nghttp2_goaway& frame) {
+  if (frame.error_code == NGHTTP2_NO_ERROR)
+    return;
+  auto cause = std::string{"sent GOAWAY "} + nghttp2_http2_strerror(frame.error_code);
+  if (frame.opaque_data_len > 0)
+    cause.append(": ").append(as_text(frame.opaque_data, frame.opaque_data_len));
+  if (frame.error_code == NGHTTP2_ENHANCE_YOUR_CALM && pings_.has_strikes())
+    cause += "; the client's keepalive time must be at least --grpc-keepalive-min-time";
+  context_.warn(client_warning::what::closed_connection, std::move(cause));
+}
+
+void http2_session::list_output(std::vector<output_holder>& to) const {
+  for (const auto* s : context_.streams.all()) {
+    if (s->unsent.empty() && s->reservation.bytes() == 0)
+      continue;
+    output_holder holder{.connection = context_.origin.connection,
+                         .stream = s->id,
+                         .is_watch = s->http ? s->http->is_streamed
+                                             : s->shape->method == rpc_method::watch_watch,
+                         .last_progress = s->unsent.empty() ? time_point::max() : s->last_progress,
+                         .client = context_.responses.recipient_of(*s)};
+    const auto add = [&](const output_charge& charge) {
+      holder.oversized = holder.oversized || charge.is_oversized();
+      holder.bytes += charge.is_oversized() ? 0 : charge.bytes();
+    };
+    add(s->reservation);
+    s->unsent.for_each_charge(add);
+    to.push_back(holder);
+  }
+}
+
+void http2_session::evict(std::int32_t id, time_point now, heard& out) {
+  auto* s = context_.streams.find(id);
+  if (s == nullptr)
+    return;
+  context_.now = now;
+  context_.out = &out;
+  give_up(*s, std::string{eviction_cause});
+  context_.out = nullptr;
+}
+
+void http2_session::give_up(http2_stream& s, std::string cause) {
+  s.http ? http_.give_up(s, std::move(cause)) : calls_.give_up(s, std::move(cause));
+}
+
+// -- timeouts and shutdown
+
+void http2_session::check(time_point now, heard& out) {
+  if (broken_ || now < context_.next_check)
+    return;
+  context_.now = now;
+  context_.out = &out;
+  auto next = time_point::max();
+  check_connection(next);
+  // A stream that ends here stays in the list until its answer is written.
+  for (auto* s : context_.streams.all())
+    check_stream(*s, next);
+  context_.next_check = next;
+  context_.out = nullptr;
+}
+
+void http2_session::check_connection(time_point& next) {
+  if (first_request_due_ <= context_.now)
+    return reject_grpc_client();
+  if (header_due_ <= context_.now)
+    return fail("timed out waiting for HTTP/2 settings or headers");
+  if (ping_answer_due_ <= context_.now)
+    return fail("keepalive ping not acknowledged within --grpc-keepalive-timeout");
+  next = std::min({next, first_request_due_, header_due_, ping_answer_due_});
+  check_idle(next);
+  if (context_.draining == drain_phase::announced) {
+    context_.draining = drain_phase::final_notice;
+    nghttp2_submit_goaway(context_.session, NGHTTP2_FLAG_NONE,
+                          nghttp2_session_get_last_proc_stream_id(context_.session),
+                          NGHTTP2_NO_ERROR, nullptr, 0);
+  }
+  if (context_.limits.keepalive_interval.count() <= 0 || ping_answer_due_ != time_point::max())
+    return;
+  auto quiet = http2_context::later(last_heard_, context_.limits.keepalive_interval);
+  if (quiet <= context_.now) {
+    nghttp2_submit_ping(context_.session, NGHTTP2_FLAG_NONE, nullptr);
+    ping_answer_due_ = context_.schedule(context_.limits.keepalive_timeout);
+    quiet = ping_answer_due_;
+  }
+  next = std::min(next, quiet);
+}
+
+bool http2_session::is_http_only() const {
+  return !carried_grpc_ && (carried_http_ || !no_grpc_cause_.empty());
+}
+
+void http2_session::check_idle(time_point& next) {
+  if (!is_http_only() || !context_.streams.all().empty() || closing_)
+    return;
+  const auto idle_due = http2_context::later(idle_since_, context_.limits.idle_timeout);
+  if (idle_due <= context_.now)
+    close_now(NGHTTP2_NO_ERROR, "idle");
+  else
+    next = std::min(next, idle_due);
+}
+
+void http2_session::check_stream(http2_stream& s, time_point& next) {
+  s.http ? http_.check(s) : calls_.check(s);
+  if (!s.unsent.empty()) {
+    auto stalled = http2_context::later(s.last_progress, context_.limits.stall_timeout);
+    if (stalled <= context_.now && !may_stall(s))
+      give_up(s, "timed out waiting for the client to read its response");
+    else
+      next = std::min(next, std::max(stalled, context_.now + context_.limits.stall_timeout / 4));
+  }
+  next = std::min({next, s.deadline, s.message_due});
+}
+
+void http2_session::drain(time_point now) {
+  if (context_.draining != drain_phase::no || broken_)
+    return;
+  context_.now = now;
+  context_.draining = drain_phase::announced;
+  nghttp2_submit_shutdown_notice(context_.session);
+  // Calls that were under way when the client reads the notice still count (RFC 9113, 6.8).
+  context_.schedule(std::chrono::milliseconds{100});
+}
+
+void http2_session::close_now(std::uint32_t error, std::string_view why) {
+  nghttp2_submit_goaway(context_.session, NGHTTP2_FLAG_NONE,
+                        nghttp2_session_get_last_proc_stream_id(context_.session), error,
+                        reinterpret_cast<const std::uint8_t*>(why.data()), why.size());
+  closing_ = true;
+}
+
+void http2_session::reject_grpc_client() {
+  if (!std::exchange(broken_, true))
+    context_.warn(client_warning::what::rejected_connection, std::string{no_grpc_cause_});
+}
+
+void http2_session::fail(std::string cause) {
+  broken_ = true;
+  context_.warn(client_warning::what::closed_connection, std::move(cause));
+}
+
+void http2_session::lost(heard& out) {
+  context_.out = &out;
+  for (auto* s : context_.streams.all())
+    s->http ? http_.cancel(*s) : calls_.on_lost(*s);
+  context_.out = nullptr;
+  broken_ = true;
 }
 
 bool http2_session::finished() const {
   if (broken_)
     return true;
-  if (nghttp2_session_want_write(session_) != 0)
+  if (nghttp2_session_want_write(context_.session) != 0)
     return false;
-  return closing_ || nghttp2_session_want_read(session_) == 0
-         || (draining_ == draining::final_notice && streams_.empty());
-}
-
-void http2_session::lost(heard& out) {
-  out_ = &out;
-  for (auto* s : streams_) {
-    cancel(*s);
-    count_end(*s, grpc_code::canceled);
-  }
-  out_ = nullptr;
-  broken_ = true;
-}
-
-void http2_session::drain(time_point now) {
-  if (draining_ != draining::no || broken_)
-    return;
-  now_ = now;
-  draining_ = draining::announced;
-  nghttp2_submit_shutdown_notice(session_);
-  // Calls that were under way when the client reads the notice still count (RFC 9113, 6.8).
-  due(later(now, std::chrono::milliseconds{100}));
-}
-
-// -- streams
-
-http2_stream* http2_session::stream(std::int32_t id) const {
-  return static_cast<http2_stream*>(nghttp2_session_get_stream_user_data(session_, id));
-}
-
-http2_stream& http2_session::open_stream(std::int32_t id) {
-  std::unique_ptr<http2_stream> fresh;
-  if (spare_.empty()) {
-    fresh = std::make_unique<http2_stream>();
-  } else {
-    fresh = std::move(spare_.back());
-    spare_.pop_back();
-  }
-  fresh->id = id;
-  fresh->position = streams_.size();
-  fresh->last_progress = now_;
-  streams_.push_back(fresh.get());
-  charge(*fresh, limits_.open_stream_bytes);
-  nghttp2_session_set_stream_user_data(session_, id, fresh.get());
-  return *fresh.release();
-}
-
-void http2_session::close_stream(http2_stream& s) {
-  nghttp2_session_set_stream_user_data(session_, s.id, nullptr);
-  if (&s == header_stream_)
-    forget_header();
-  if (s.http)
-    close_http(s);
-  responses_.release(s);
-  partial_.remove(s.assembler.buffered() + s.charged);
-  s.assembler.reset(limits_.max_message_bytes); // a spare stream must not keep the buffer
-  windows_.release_reservation(s);
-  streams_[s.position] = streams_.back();
-  streams_[s.position]->position = s.position;
-  streams_.pop_back();
-  if (is_http_only() && streams_.empty()) {
-    idle_since_ = now_;
-    due_in(limits_.idle_timeout);
-  }
-  std::unique_ptr<http2_stream> owner{&s};
-  if (spare_.size() < max_spare_streams) {
-    owner->reset();
-    spare_.push_back(std::move(owner));
-  }
-}
-
-void http2_session::on_closed(std::int32_t id) {
-  auto* s = stream(id);
-  if (s == nullptr)
-    return;
-  // A header block that was refused half way is never reported as complete.
-  if (settings_received_)
-    header_due_ = time_point::max();
-  cancel(*s);
-  count_end(*s, grpc_code::canceled);
-  close_stream(*s);
-}
-
-call_event http2_session::event_of(const http2_stream& s, call_event::what kind, blob body) const {
-  return {.kind = kind,
-          .call = {origin_.edge, origin_.connection, s.id},
-          .method = s.shape->method,
-          .body = std::move(body),
-          .metadata = has_metadata(kind) ? s.metadata : nullptr,
-          .deadline = s.deadline};
-}
-
-void http2_session::emit(http2_stream& s, call_event::what kind, std::string body) {
-  auto begins = kind == call_event::what::request || kind == call_event::what::open;
-  if (begins) {
-    s.dispatched = true;
-    s.dispatched_at = now_;
-    if (draining_ == draining::final_notice)
-      due(now_);
-  }
-  count_heard(s, kind);
-  out_->calls.push_back(event_of(s, kind, under_way_.hold(std::move(body))));
-  if (kind == call_event::what::request)
-    s.request = out_->calls.back().body;
-}
-
-void http2_session::count_heard(const http2_stream& s, call_event::what kind) {
-  if (!shared_.calls)
-    return;
-  auto method = s.shape->method;
-  if (kind == call_event::what::request || kind == call_event::what::open)
-    shared_.calls->started(method, s.metadata->client_api_version);
-  if (kind == call_event::what::request || kind == call_event::what::message)
-    shared_.calls->received(method);
-}
-
-void http2_session::count_end(http2_stream& s, grpc_code code) {
-  if (!s.dispatched || s.http || std::exchange(s.counted, true))
-    return;
-  const auto* shape = s.shape;
-  const auto took = now_ - s.dispatched_at;
-  const auto response_bytes = s.unsent.bytes() - std::min(s.unsent.bytes(), grpc_prefix_size);
-  if (shared_.calls) {
-    shared_.calls->handled(shape->method, static_cast<std::size_t>(code), took, s.only_read);
-    shared_.calls->add_duration({s.metadata.get(), shape->method, s.request.view()}, took,
-                                response_bytes);
-  }
-  if (is_slow_call(*shape, took, limits_.slow_call_duration)) {
-    shared_.slow_calls.push_back({shape, remote_, took, s.request_bytes, response_bytes, code,
-                                  request_content(shape->method, s.request.view())});
-  }
-}
-
-void http2_session::cancel(http2_stream& s) {
-  if (!s.dispatched || s.ended)
-    return;
-  if (s.http)
-    emit_http(s, http_event::what::gone);
-  else
-    emit(s, call_event::what::cancel);
+  return closing_ || nghttp2_session_want_read(context_.session) == 0
+         || (context_.draining == drain_phase::final_notice && context_.streams.all().empty());
 }
 
 } // namespace troupe
