@@ -48,7 +48,7 @@ class LoadCase(unittest.TestCase):
 
     def check(self, budget_mib, writers, puts, watchers, flags=()):
         """Sends `puts` large puts from `writers` connections, while others list and watch."""
-        self.start(budget_mib, *flags)
+        self.start(budget_mib, f"--quota-backend-bytes={2 * puts * VALUE_BYTES}", *flags)
         client = self.closing(Client(self.server.address))
         for number in range(LIST_KEYS):
             self.assertTrue(client.call("KV/Put", put_request(b"list/%d" % number, LIST_VALUE_BYTES), 120).ok)
@@ -61,12 +61,15 @@ class LoadCase(unittest.TestCase):
             if number % 10 == 0:
                 stalled.append(self.closing(RawCall(self.server.address, "KV/Range", listing)))
         requests = [put_request(b"k/%d" % number, VALUE_BYTES) for number in range(KEYS)]
+        # A saturated I/O thread accepts connections so slowly that gRPC's connect timeout would expire.
+        connections = [self.closing(Client(self.server.address)) for _ in range(writers)]
+        for connection in connections:
+            self.assertTrue(connection.call("Maintenance/Status", b"").ok)
         done = threading.Event()
 
         def write(first):
-            with contextlib.closing(Client(self.server.address)) as writer:
-                answers = (writer.call("KV/Put", requests[n % KEYS], 120) for n in range(first, puts, writers))
-                return [answer.text or answer.code for answer in answers]
+            answers = (connections[first].call("KV/Put", requests[n % KEYS], 120) for n in range(first, puts, writers))
+            return [answer.text or answer.code for answer in answers]
 
         def read():
             with contextlib.closing(Client(self.server.address)) as reader:
