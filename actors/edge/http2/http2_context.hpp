@@ -44,7 +44,7 @@ struct http2_context {
   time_point next_check = time_point::max();
   drain_phase draining = drain_phase::no;
 
-  receive_windows windows{limits, session};
+  receive_windows windows{limits, shared, session};
   response_account responses{limits, shared, remote};
   /// Open streams and incomplete requests.
   byte_share partial{shared.requests};

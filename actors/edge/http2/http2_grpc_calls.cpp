@@ -108,7 +108,10 @@ void http2_grpc_calls::on_message(http2_stream& s) {
   auto body = s.assembler.take();
   context_.partial.remove(body.size());
   s.message_due = time_point::max();
-  context_.windows.release_reservation(s);
+  if (s.shape->client_stream || is_endless(s.shape->method))
+    context_.windows.release_reservation(s);
+  else
+    context_.windows.finish_assembly(s);
   if (s.shape->client_stream) {
     s.unread += std::max(body.size() + grpc_prefix_size, least_message_cost);
     // Only compressed messages can exceed the window this far.

@@ -61,6 +61,8 @@ struct http2_stream_fields {
   bool discarding = false;
   /// Announced bytes that count against `max_assembly_bytes`.
   std::size_t reserved = 0;
+  /// Announced bytes that count in `edge_shared::large_requests`.
+  std::size_t admitted = 0;
   /// Bytes received for which the client has got no window back.
   std::size_t withheld = 0;
   /// Bytes of messages handed on since the last answer, small ones as more than they are.

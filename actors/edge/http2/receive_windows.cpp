@@ -30,6 +30,14 @@ std::size_t receive_windows::announced_bytes(const http2_stream& s) const {
   return s.http->content_length.value_or(needs_window ? limits_.max_http_body_bytes : 0);
 }
 
+// A stream waits only for a request of its own connection, whose end resumes it. The other half of
+// `max_requests` is for small requests, and for the one large request that each connection may
+// have.
+bool receive_windows::has_room_for(std::size_t bytes) const {
+  return (reserved_ == 0 || reserved_ + bytes <= limits_.max_assembly_bytes)
+         && (admitted_.bytes() == 0 || shared_.large_requests + bytes <= shared_.max_requests / 2);
+}
+
 bool receive_windows::may_send(http2_stream& s) {
   if (s.discarding)
     return true;
@@ -38,12 +46,13 @@ bool receive_windows::may_send(http2_stream& s) {
   auto announced = announced_bytes(s);
   if (announced <= limits_.stream_window_bytes || s.reserved > 0)
     return true;
-  if (reserved_ + announced > limits_.max_assembly_bytes && reserved_ > 0) {
+  if (!has_room_for(announced)) {
     waiting_for_assembly_.insert(s.id);
     return false;
   }
-  s.reserved = announced;
+  s.reserved = s.admitted = announced;
   reserved_ += announced;
+  admitted_.add(announced);
   // The rest of the request may now arrive in one round trip. A window allocates nothing: bytes are
   // buffered and charged as they arrive. A client stream keeps its window, because its later
   // messages would use a larger one without a reservation.
@@ -63,6 +72,11 @@ void receive_windows::give_window(http2_stream& s, std::size_t bytes) {
 }
 
 void receive_windows::release_reservation(http2_stream& s) {
+  admitted_.remove(std::exchange(s.admitted, 0));
+  finish_assembly(s);
+}
+
+void receive_windows::finish_assembly(http2_stream& s) {
   reserved_ -= std::exchange(s.reserved, 0);
   waiting_for_assembly_.erase(s.id);
   // Oldest first, up to the first stream that still has to wait.

@@ -40,6 +40,9 @@ struct edge_shared {
   std::size_t max_requests = memory_plan::max_request_bytes_per_thread;
   /// Dispatched requests that are still in memory; beyond `max_requests`, likewise.
   request_account::total_ptr under_way = std::make_shared<std::atomic<std::size_t>>();
+  /// Announced sizes of the large HTTP/2 requests that are being received, and of the gRPC calls
+  /// among them that are unanswered. See `receive_windows`.
+  std::size_t large_requests = 0;
   /// Unsent responses of the whole node. Never null.
   std::shared_ptr<output_budget> output = std::make_shared<output_budget>();
   /// At most one per open stream.

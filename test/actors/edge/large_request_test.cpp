@@ -43,6 +43,44 @@ TEST(large_requests, concurrent_large_requests_share_their_round_trips) {
   EXPECT_EQ(count(c.take(), what::request), 10U);
 }
 
+TEST(large_requests, a_burst_beyond_the_request_limit_waits_instead_of_failing) {
+  conversation c;
+  c.shared.max_requests = 8'000'000;
+  c.run();
+  for (int i = 0; i < 20; ++i)
+    c.peer.call(put_path, framed(std::string(1'000'000, 'l')));
+  for (int round = 0; round < 5; ++round) {
+    c.run();
+    const auto requests = c.take();
+    ASSERT_EQ(count(requests, what::request), 4U) << round;
+    c.answer_all(requests);
+  }
+  EXPECT_EQ(c.shared.large_requests, 0U);
+}
+
+TEST(large_requests, each_connection_may_send_one_while_another_holds_the_room) {
+  conversation busy;
+  busy.shared.max_requests = 8'000'000;
+  busy.run();
+  for (int i = 0; i < 8; ++i)
+    busy.peer.call(put_path, framed(std::string(1'000'000, 'l')));
+  busy.run();
+  {
+    conversation other{busy};
+    other.run();
+    for (int i = 0; i < 2; ++i)
+      other.peer.call(put_path, framed(std::string(1'000'000, 'l')));
+    for (int i = 0; i < 2; ++i) {
+      other.run();
+      const auto requests = other.take();
+      ASSERT_EQ(count(requests, what::request), 1U);
+      if (i == 0)
+        other.answer_all(requests);
+    }
+  }
+  EXPECT_EQ(busy.shared.large_requests, 4'000'000U);
+}
+
 TEST(large_requests, a_large_http_body_takes_two_round_trips) {
   conversation c;
   c.shared.http.gateway_prefixes = {"/v3/"};
