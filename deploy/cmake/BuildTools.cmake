@@ -15,12 +15,14 @@ if(PROJECT_IS_TOP_LEVEL)
   # unwind entry of an empty cold function of g++ hides that of the next function, where an exception then aborts.
 endif()
 
-# The time limits of tests are for builds without sanitizers; with them a test may take so many times as long.
+# The time limits of tests are for native builds without sanitizers; in others a test may take so many times as long.
 set(TROUPE_PATIENCE 1)
 if(TROUPE_SANITIZE)
   set(TROUPE_PATIENCE 4)
   add_compile_options(-fsanitize=${TROUPE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
+elseif(CMAKE_CROSSCOMPILING_EMULATOR)
+  set(TROUPE_PATIENCE 20)
 endif()
 
 # Everything that shares a precompiled header is compiled alike.

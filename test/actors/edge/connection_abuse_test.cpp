@@ -52,7 +52,7 @@ std::string gzipped(std::string text) {
 TEST(abuse, messages_of_a_stream_that_unpack_to_very_much_end_it) {
   conversation c;
   const auto message = framed(gzipped(std::string(2'000'000, 'x')), 1);
-  ASSERT_LT(message.size(), 20'000u);
+  ASSERT_LT(3 * message.size(), c.limits.stream_window_bytes);
   auto id = c.peer.call(watch, message, false, {{"grpc-encoding", "gzip"}});
   c.run();
   EXPECT_EQ(count(c.take(), what::message), 1u);
