@@ -3,6 +3,7 @@
 #include "actors/sim/chart/text.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <map>
 #include <string_view>
 #include <vector>
