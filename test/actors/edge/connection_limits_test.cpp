@@ -277,12 +277,13 @@ TEST(limits, many_beginnings_of_requests_are_bounded_together) {
   EXPECT_EQ(c.shared.requests, 0u);
 }
 
+// Requests above a stream's first window wait instead: see large_request_test.cpp.
 TEST(limits, requests_that_wait_for_their_answers_are_bounded) {
   conversation c;
-  c.shared.max_requests = 500'000;
+  c.shared.max_requests = 250'000;
   std::vector<std::int32_t> ids;
   for (int i = 0; i < 10; ++i) {
-    ids.push_back(c.peer.call(put, framed(std::string(100'000, 'r'))));
+    ids.push_back(c.peer.call(put, framed(std::string(50'000, 'r'))));
     c.run();
   }
   auto requests = c.take();
@@ -291,7 +292,7 @@ TEST(limits, requests_that_wait_for_their_answers_are_bounded) {
   c.answer_all(requests);
   requests.clear();
   EXPECT_EQ(*c.shared.under_way, 0u);
-  c.peer.call(put, framed(std::string(100'000, 'r')));
+  c.peer.call(put, framed(std::string(50'000, 'r')));
   c.run();
   EXPECT_EQ(count(c.take(), what::request), 1u);
 }
