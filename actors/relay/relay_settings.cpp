@@ -59,8 +59,6 @@ void check_config(const relay_config& config) {
 
 node_config port_config_of(const relay_config& config) {
   node_config result;
-  if (config.member_settings)
-    result = *config.member_settings;
   result.listen_client = config.listen_client;
   result.listen_metrics = config.listen_metrics;
   result.advertise_client_urls = config.advertise_client_urls;

@@ -70,7 +70,7 @@ constexpr server_flag member[] = {
    "disables pings."},
   {"socket-reuse-port", boolean, "false", no_effect, "Set SO_REUSEPORT on listeners."},
   {"socket-reuse-address", boolean, "false", no_effect, "Set SO_REUSEADDR on listeners."},
-  {"enable-grpc-gateway", boolean, field<&node_config::json_gateway>.also_for_relays(),
+  {"enable-grpc-gateway", boolean, field<&node_config::json_gateway>,
    "Serve the v3 API as JSON over HTTP, under /v3/ on the client port."},
   {"enable-v2", boolean, field<&node_config::enable_v2>,
    "Serve etcd's v2 API under /v2/ on the client port."},
@@ -195,10 +195,10 @@ constexpr server_flag security[] = {
    "Minimum TLS version on both ports: TLS1.2 or TLS1.3."},
   {"tls-max-version", text, "", honoured,
    "Maximum TLS version on both ports: TLS1.2 or TLS1.3. If empty, TLS1.3."},
-  {"cors", list, field<&node_config::cors>.also_for_relays(),
+  {"cors", list, field<&node_config::cors>,
    "Comma-separated origins allowed to make cross-origin (CORS) requests, each as "
    "http://host:port. '*' allows any origin, except where a client certificate is required."},
-  {"host-whitelist", list, field<&node_config::host_whitelist>.also_for_relays(),
+  {"host-whitelist", list, field<&node_config::host_whitelist>,
    "Comma-separated host names accepted in the Host header of plaintext HTTP requests. '*' accepts "
    "any name."},
 };

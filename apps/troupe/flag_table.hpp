@@ -46,19 +46,13 @@ struct flag_field {
   /// The valid values of a count or a size. By default, all that fit into the field.
   std::uint64_t least = 0;
   std::uint64_t most = std::numeric_limits<std::uint64_t>::max();
-  /// `troupe relay` takes the flag too, and passes the field in `relay_config::member_settings`.
-  bool is_for_relays = false;
 
   constexpr flag_field within(std::uint64_t first, std::uint64_t last) const {
-    return {store, preset, first, last, is_for_relays};
+    return {store, preset, first, last};
   }
 
   constexpr flag_field at_least(std::uint64_t first) const {
     return within(first, most);
-  }
-
-  constexpr flag_field also_for_relays() const {
-    return {store, preset, least, most, true};
   }
 };
 

@@ -69,23 +69,19 @@ constexpr server_flag relay_limit_flags[] = {
    "The cluster's --max-request-bytes. The relay accepts messages that are up to 512 KiB larger."},
 };
 
-/// The flags that are named here precede the rows with `also_for_relays` in the help.
 std::vector<server_flag> relay_listener_flags() {
-  auto result = with_flags_of(
+  return with_flags_of(
     server_flags(),
     {"listen-metrics-urls", "listen-subscription-urls", "max-remote-subscriptions",
      "client-io-threads", "max-concurrent-streams", "grpc-keepalive-min-time",
-     "grpc-keepalive-interval", "grpc-keepalive-timeout", "watch-progress-notify-interval"},
+     "grpc-keepalive-interval", "grpc-keepalive-timeout", "watch-progress-notify-interval",
+     "enable-grpc-gateway", "cors", "host-whitelist"},
     {{"listen-client-urls", urls, "http://localhost:23790", honoured,
       "Comma-separated URLs to listen on for gRPC and HTTP clients. The host must be an IP address "
       "or localhost. The scheme is http, https, unix or unixs."},
      {"advertise-client-urls", list, field<&relay_config::advertise_client_urls>,
       "Comma-separated URLs that replace the members' client URLs in MemberList responses, so that "
       "clients which sync their endpoints stay on relays. If empty, responses are not changed."}});
-  for (const auto* one : server_flags().all)
-    if (one->field.is_for_relays)
-      result.push_back(*one);
-  return result;
 }
 
 std::vector<server_flag> relay_tls_flags() {

@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <fstream>
-#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -120,9 +119,7 @@ void require_tls_for_trusted_ca(const settings& given, const relay_config& relay
                           "--listen-client-urls: without TLS, no client is verified");
 }
 
-/// A new setting needs no line here: it reaches the relay in `member_settings`.
 void add_shared_fields(const node_config& node, relay_config& relay) {
-  relay.member_settings = std::make_shared<const node_config>(node);
   relay.listen_client = node.listen_client;
   relay.listen_metrics = node.listen_metrics;
   relay.listen_subscription = node.listen_subscription;

@@ -83,10 +83,6 @@ struct relay_config {
   /// Time between reads of the member list, whose voters' client URLs are then used besides
   /// `endpoints`. 0: never.
   std::chrono::nanoseconds endpoints_auto_sync_interval = {};
-
-  /// Only for `troupe relay`; leave it null. It has the values of the flags that a member takes
-  /// too. The fields above take precedence.
-  std::shared_ptr<const node_config> member_settings = {};
 };
 
 /// A stateless node that serves watches from one upstream watch per prefix, and forwards all other

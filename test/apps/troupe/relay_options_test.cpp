@@ -57,8 +57,6 @@ TEST(relay_options, shared_flags_take_the_values_that_a_member_would_use) {
   EXPECT_THAT(config.cors, testing::ElementsAre("http://a:1"));
   EXPECT_THAT(config.host_whitelist, testing::ElementsAre("b"));
   EXPECT_EQ(config.client_io_threads, 3U);
-  ASSERT_TRUE(config.member_settings);
-  EXPECT_FALSE(config.member_settings->json_gateway);
 }
 
 TEST(relay_options, explains_wrong_flags) {
