@@ -1,6 +1,7 @@
 #include "actors/lease/lease_core.hpp"
 
 #include "messages/command.hpp"
+#include "messages/deadline.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/record.pb.h"
 
@@ -14,11 +15,6 @@ namespace {
 using std::chrono::nanoseconds;
 using std::chrono::seconds;
 
-/// What would lie beyond the end of time ends there.
-time_point after(time_point now, nanoseconds span) {
-  return span > time_point::max() - now ? time_point::max() : now + span;
-}
-
 /// The longest TTL, 9,000,000,000 s, still fits.
 nanoseconds span_of(std::int64_t count) {
   return seconds{count};
@@ -26,7 +22,7 @@ nanoseconds span_of(std::int64_t count) {
 
 /// The end of a lease that lives for `count` seconds.
 time_point after(time_point now, std::int64_t count, nanoseconds grace) {
-  return after(after(now, span_of(count)), grace);
+  return deadline_after(deadline_after(now, span_of(count)), grace);
 }
 
 std::int64_t rounded_down(nanoseconds left) {
@@ -240,7 +236,7 @@ void lease_core::apply(const lease_change& change, time_point now, lease_output&
   case lease_change::what::checkpointed:
     if (auto* noted = look(change.lease)) {
       // Without a reset in between the earlier checkpoint still holds, and has less rounding.
-      const auto end = after(clock_.read(now), span_of(change.seconds));
+      const auto end = deadline_after(clock_.read(now), span_of(change.seconds));
       const bool first = std::exchange(noted->checkpoint_seconds, change.seconds) == 0;
       noted->checkpoint_end = first ? end : std::min(noted->checkpoint_end, end);
       noted->reprieved = noted->reprieved && !first;
@@ -315,7 +311,8 @@ void lease_core::inherit(lease& of, time_point now) const {
     const nanoseconds left = of.checkpoint_end - clock_.read(now);
     // The grace period lets a delayed renewal arrive, but short terms must not repeat it forever.
     const bool overdue = left <= -grace && std::exchange(of.reprieved, true);
-    of.deadline = overdue ? now : after(after(now, std::max(left, nanoseconds{0})), grace);
+    of.deadline =
+      overdue ? now : deadline_after(deadline_after(now, std::max(left, nanoseconds{0})), grace);
     const auto age = span_of(of.checkpoint_seconds) - left;
     of.checkpoint_due = now + std::max(checkpoint_step(of) - age, nanoseconds{0});
     return;
@@ -346,8 +343,8 @@ void lease_core::demote() {
 // -- time
 
 void lease_core::start(lease& started, time_point now) const {
-  started.deadline = after(now, span_of(started.ttl_seconds));
-  started.checkpoint_due = after(now, config_.checkpoint_interval);
+  started.deadline = deadline_after(now, span_of(started.ttl_seconds));
+  started.checkpoint_due = deadline_after(now, config_.checkpoint_interval);
   started.inherited = false;
 }
 
@@ -374,7 +371,7 @@ std::int64_t lease_core::seconds_to_checkpoint(const lease& of, time_point now) 
 time_point lease_core::next_event(const lease& of) const {
   if (of.inherited)
     return std::min(of.checkpoint_due, of.deadline);
-  bool long_way = of.deadline > after(of.checkpoint_due, config_.checkpoint_interval);
+  bool long_way = of.deadline > deadline_after(of.checkpoint_due, config_.checkpoint_interval);
   return long_way ? of.checkpoint_due : of.deadline;
 }
 
@@ -435,7 +432,7 @@ void lease_core::wants_note(lease_id id, lease& of, time_point now) {
   auto interval = config_.checkpoint_interval;
   if (of.inherited)
     interval = std::clamp<nanoseconds>(now - promoted_at_, checkpoint_step(of), interval);
-  of.checkpoint_due = after(now, interval);
+  of.checkpoint_due = deadline_after(now, interval);
   if (!std::exchange(of.note_wanted, true))
     to_note_.push_back(id);
 }

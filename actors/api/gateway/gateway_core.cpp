@@ -8,6 +8,7 @@
 #include "actors/edge/protocol/error_json.hpp"
 #include "actors/edge/protocol/http_message.hpp"
 #include "messages/answer_bundle.hpp"
+#include "messages/deadline.hpp"
 
 #include <algorithm>
 #include <array>
@@ -36,10 +37,6 @@ bool is_metadata(std::string_view name) {
   return std::ranges::find(known, name) != known.end();
 }
 
-time_point later(time_point now, std::chrono::nanoseconds wait) {
-  return wait > time_point::max() - now ? time_point::max() : now + wait;
-}
-
 caller caller_of(const http_request& request, time_point now) {
   caller result;
   call_header header;
@@ -50,7 +47,7 @@ caller caller_of(const http_request& request, time_point now) {
     else if (key == "grpc-timeout") {
       std::string why;
       if (auto timeout = parse_grpc_timeout(value, why))
-        result.deadline = later(now, *timeout);
+        result.deadline = deadline_after(now, *timeout);
       else
         result.bad_timeout = value;
       continue;

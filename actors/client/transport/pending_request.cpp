@@ -1,6 +1,7 @@
 #include "actors/client/transport/pending_request.hpp"
 
 #include "actors/client/transport/login.hpp"
+#include "messages/deadline.hpp"
 
 #include <algorithm>
 
@@ -37,8 +38,7 @@ connection_state::connection_state(connection& self, std::shared_ptr<event_loop>
 }
 
 time_point connection_state::after(std::chrono::nanoseconds span) const {
-  const auto now = loop->now();
-  return span < time_point::max() - now ? now + span : time_point::max();
+  return deadline_after(loop->now(), span);
 }
 
 pending_request::pending_request(connection_state& owner, rpc_method method, call_options options)

@@ -3,6 +3,7 @@
 #include "actors/edge/protocol/answer_status.hpp"
 #include "actors/edge/protocol/client_log.hpp"
 #include "actors/node/embedded/session.hpp"
+#include "messages/deadline.hpp"
 
 #include <algorithm>
 #include <string>
@@ -36,8 +37,7 @@ call::call(std::shared_ptr<session> on, const clients::call_headers& headers)
     : session_(std::move(on)), shape_(shape_of(headers.method)),
       metadata_(session_->metadata_for(headers)), created_(loop().now()) {
   if (headers.deadline != time_point::max()) {
-    const auto node_now = settings().time->now();
-    node_deadline_ = node_now + std::min(headers.deadline - created_, time_point::max() - node_now);
+    node_deadline_ = deadline_after(settings().time->now(), headers.deadline - created_);
     deadline_timer_ = loop().start_timer(headers.deadline, [this] {
       cancel(grpc_code::deadline_exceeded);
       auto status = status_for(errc::deadline_exceeded, shape_.method);
