@@ -5,6 +5,7 @@
 #include "actors/edge/http2/response_account.hpp"
 #include "actors/edge/protocol/heard.hpp"
 #include "actors/edge/protocol/transport_info.hpp"
+#include "messages/deadline.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -44,7 +45,7 @@ struct http2_context {
   time_point next_check = time_point::max();
   drain_phase draining = drain_phase::no;
 
-  receive_windows windows{limits, shared, session};
+  receive_windows windows{limits, shared, session, streams};
   response_account responses{limits, shared, remote};
   /// Open streams and incomplete requests.
   byte_share partial{shared.requests};
@@ -52,14 +53,9 @@ struct http2_context {
   request_account under_way{shared.under_way};
   http2_stream_table streams{session};
 
-  /// Returns `from + wait`, at most `time_point::max()`.
-  static time_point later(time_point from, std::chrono::nanoseconds wait) {
-    return wait > time_point::max() - from ? time_point::max() : from + wait;
-  }
-
   /// Requests a check of the timeouts after `wait`, and returns that time.
   time_point schedule(std::chrono::nanoseconds wait) {
-    const auto when = later(now, wait);
+    const auto when = deadline_after(now, wait);
     next_check = std::min(next_check, when);
     return when;
   }

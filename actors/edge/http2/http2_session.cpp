@@ -12,16 +12,6 @@ namespace troupe {
 
 namespace {
 
-std::string_view why_no_grpc(const edge_shared& shared, const transport_info& transport) {
-  if (!shared.http.takes_calls)
-    return "gRPC is not served on --listen-metrics-urls";
-  if (!transport.serves_grpc)
-    return "gRPC is not served on --listen-client-http-urls";
-  if (shared.quarantined)
-    return "this member is quarantined because its state is corrupt; use another member";
-  return {};
-}
-
 nghttp2_session* create_server_session(http2_arena& arena,
                                        const nghttp2_session_callbacks* callbacks,
                                        http2_session* owner) {
@@ -83,9 +73,7 @@ bool may_stall(const http2_stream& s) {
 http2_session::http2_session(const connection_limits& limits, edge_shared& shared, call_id origin,
                              std::string remote, transport_info transport, time_point now)
     : context_(limits, shared, origin, std::move(remote), std::move(transport),
-               create_server_session(arena_, callbacks(), this), read_data, now),
-      no_grpc_cause_(why_no_grpc(shared, context_.transport)), idle_since_(now),
-      header_due_(context_.schedule(limits.header_timeout)), last_heard_(now) {
+               create_server_session(arena_, callbacks(), this), read_data, now) {
   std::array<nghttp2_settings_entry, 3> settings{{
     {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
      std::min(limits.max_concurrent_streams, connection_limits::most_concurrent_streams)},
@@ -95,11 +83,6 @@ http2_session::http2_session(const connection_limits& limits, edge_shared& share
   nghttp2_submit_settings(context_.session, NGHTTP2_FLAG_NONE, settings.data(), settings.size());
   nghttp2_session_set_local_window_size(context_.session, NGHTTP2_FLAG_NONE, 0,
                                         static_cast<std::int32_t>(limits.connection_window_bytes));
-  // On an HTTP-only listener etcd closes a plaintext gRPC connection, and responds 404 over TLS.
-  if (!no_grpc_cause_.empty() && (shared.quarantined || !context_.transport.tls))
-    first_request_due_ = context_.schedule(limits.first_request_timeout);
-  if (limits.keepalive_interval.count() > 0)
-    context_.schedule(limits.keepalive_interval);
 }
 
 http2_session::~http2_session() {
@@ -160,12 +143,11 @@ ssize_t http2_session::read_data(nghttp2_session*, std::int32_t, std::uint8_t*, 
 // -- input
 
 void http2_session::receive(std::string_view bytes, time_point now, heard& out) {
-  if (broken_)
+  if (lifetime_.is_broken())
     return;
   context_.now = now;
   context_.out = &out;
-  last_heard_ = now;
-  ping_answer_due_ = time_point::max();
+  lifetime_.on_input();
   std::string filtered;
   bytes = goaway_filter_.apply(bytes, filtered);
   auto taken = nghttp2_session_mem_recv(
@@ -173,11 +155,11 @@ void http2_session::receive(std::string_view bytes, time_point now, heard& out) 
   // Protocol errors are answered by nghttp2 with GOAWAY; what comes back here is a flood or no
   // HTTP/2 at all, and gets nothing.
   if (taken < 0)
-    fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(taken)));
+    lifetime_.fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(taken)));
   else if (nghttp2_session_get_outbound_queue_size(context_.session) > max_waiting_frames())
-    fail("HTTP/2 frame flood: the client keeps sending and does not read");
+    lifetime_.fail("HTTP/2 frame flood: the client keeps sending and does not read");
   http_.dispatch_bodies();
-  if (!broken_)
+  if (!lifetime_.is_broken())
     http_.dispatch_pages();
   context_.out = nullptr;
 }
@@ -195,9 +177,9 @@ void http2_session::on_header_block(const nghttp2_frame& frame) {
   forget_header(); // of a block that was refused halfway
   // nghttp2 accepts streams until a queued GOAWAY is written, but that frame declares them
   // unprocessed, and the client sends them again.
-  if (closing_ || context_.draining == drain_phase::final_notice)
+  if (lifetime_.is_closing() || context_.draining == drain_phase::final_notice)
     return;
-  header_due_ = context_.schedule(context_.limits.header_timeout);
+  lifetime_.start_header_timeout();
   if (frame.headers.cat != NGHTTP2_HCAT_REQUEST)
     return;
   header_stream_ = &context_.streams.add(frame.hd.stream_id);
@@ -249,26 +231,25 @@ int http2_session::on_field(const nghttp2_frame& frame, std::string_view name,
 }
 
 void http2_session::on_request_header(http2_stream& s, bool has_body) {
-  header_due_ = time_point::max();
+  lifetime_.stop_header_timeout();
   if (!s.rules.complete()) {
     s.discarding = true;
     context_.reset_stream(s.id, NGHTTP2_PROTOCOL_ERROR);
     return;
   }
   if (!header_.is_grpc() && context_.transport.serves_http) {
-    carried_http_ = true;
-    first_request_due_ = time_point::max();
+    lifetime_.on_http_request();
     http_.on_header(s, header_, has_body);
-  } else if (withholds_settings()) {
+  } else if (lifetime_.withholds_settings()) {
     s.discarding = true;
-    reject_grpc_client();
-  } else if (no_grpc_cause_.empty()) {
-    carried_grpc_ = true;
+    lifetime_.reject_grpc_client();
+  } else if (lifetime_.no_grpc_cause().empty()) {
+    lifetime_.on_grpc_call();
     calls_.on_header(s, header_);
   } else if (context_.shared.quarantined) {
-    calls_.end(s, {grpc_code::unavailable, std::string{no_grpc_cause_}});
+    calls_.end(s, {grpc_code::unavailable, std::string{lifetime_.no_grpc_cause()}});
   } else {
-    calls_.end(s, {grpc_code::unimplemented, std::string{no_grpc_cause_}}, "404");
+    calls_.end(s, {grpc_code::unimplemented, std::string{lifetime_.no_grpc_cause()}}, "404");
   }
 }
 
@@ -290,18 +271,15 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
     if (frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST) {
       on_request_header(*s, !is_last);
       forget_header();
-    } else if (settings_received_) {
-      header_due_ = time_point::max();
+    } else {
+      lifetime_.stop_header_timeout();
     }
     if (is_last && !s->discarding)
       s->http ? http_.on_half_close(*s) : calls_.on_half_close(*s);
     return;
   }
   case NGHTTP2_SETTINGS:
-    if (!settings_received_) {
-      settings_received_ = true;
-      header_due_ = time_point::max();
-    } else {
+    if (!lifetime_.on_settings()) {
       for (const auto& setting : std::span{frame.settings.iv, frame.settings.niv})
         table_resized_ |= setting.settings_id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE;
     }
@@ -319,28 +297,26 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
 
 void http2_session::on_ping() {
   // etcd serves these connections with Go's HTTP/2 server, which has no rule for keepalive pings.
-  const bool is_abuse = is_http_only() || (context_.transport.tls && context_.transport.serves_http)
-                          ? pings_.is_flood(context_.now) && !closing_
-                          : pings_.breaks_grpc_rule(context_.now, !context_.streams.all().empty(),
-                                                    context_.limits.keepalive_min_time);
+  const bool is_abuse =
+    lifetime_.is_http_only() || (context_.transport.tls && context_.transport.serves_http)
+      ? pings_.is_flood(context_.now) && !lifetime_.is_closing()
+      : pings_.breaks_grpc_rule(context_.now, !context_.streams.all().empty(),
+                                context_.limits.keepalive_min_time);
   if (is_abuse)
-    close_now(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
+    lifetime_.close(NGHTTP2_ENHANCE_YOUR_CALM, "too_many_pings");
 }
 
 void http2_session::on_reset() {
   if (resets_.overflows(context_.now, context_.limits.reset_burst,
                         context_.limits.resets_per_second)
-      && !closing_)
-    close_now(NGHTTP2_INTERNAL_ERROR, "too many stream resets");
+      && !lifetime_.is_closing())
+    lifetime_.close(NGHTTP2_INTERNAL_ERROR, "too many stream resets");
 }
 
 void http2_session::on_closed(std::int32_t id) {
   auto* s = context_.streams.find(id);
   if (s == nullptr)
     return;
-  // A header block that was refused half way is never reported as complete.
-  if (settings_received_)
-    header_due_ = time_point::max();
   s->http ? http_.cancel(*s) : calls_.on_lost(*s);
   if (s == header_stream_)
     forget_header();
@@ -351,17 +327,14 @@ void http2_session::on_closed(std::int32_t id) {
   s->assembler.reset(context_.limits.max_message_bytes); // a spare stream must not keep the buffer
   context_.windows.release_reservation(*s);
   context_.streams.remove(*s);
-  if (is_http_only() && context_.streams.all().empty()) {
-    idle_since_ = context_.now;
-    context_.schedule(context_.limits.idle_timeout);
-  }
+  lifetime_.on_stream_closed();
 }
 
 // -- output
 
 void http2_session::answer(rpc_answer answer, time_point now, heard& out) {
   auto* s = context_.streams.find(answer.call.stream);
-  if (s == nullptr || s->http || s->ended || broken_)
+  if (s == nullptr || s->http || s->ended || lifetime_.is_broken())
     return;
   context_.now = now;
   context_.out = &out;
@@ -373,7 +346,7 @@ void http2_session::answer(http_response response, time_point now, std::int64_t 
   auto* s = context_.streams.find(response.call.stream);
   if (s == nullptr)
     http_.release_page(response.call.stream);
-  if (s == nullptr || !s->http || !s->dispatched || s->responded || broken_)
+  if (s == nullptr || !s->http || !s->dispatched || s->responded || lifetime_.is_broken())
     return;
   context_.now = now;
   http_.answer(*s, std::move(response), unix_seconds);
@@ -381,7 +354,7 @@ void http2_session::answer(http_response response, time_point now, std::int64_t 
 
 void http2_session::answer(http_body_part part, time_point now, heard& out) {
   auto* s = context_.streams.find(part.call.stream);
-  if (s == nullptr || !s->http || !s->responded || s->ended || broken_)
+  if (s == nullptr || !s->http || !s->responded || s->ended || lifetime_.is_broken())
     return;
   context_.now = now;
   context_.out = &out;
@@ -391,11 +364,11 @@ void http2_session::answer(http_body_part part, time_point now, heard& out) {
 
 bool http2_session::retry_read(const postponed_read& read, heard& out) {
   auto* s = context_.streams.find(read.stream);
-  return s == nullptr || s->ended || broken_ || calls_.retry_read(*s, read, out);
+  return s == nullptr || s->ended || lifetime_.is_broken() || calls_.retry_read(*s, read, out);
 }
 
 void http2_session::write(std::vector<char>& to, std::size_t budget, time_point now, heard& out) {
-  if (broken_ || withholds_settings())
+  if (lifetime_.is_broken() || lifetime_.withholds_settings())
     return;
   context_.now = now;
   context_.out = &out;
@@ -406,20 +379,20 @@ void http2_session::write(std::vector<char>& to, std::size_t budget, time_point 
     auto before = to.size();
     auto n = nghttp2_session_mem_send(context_.session, &bytes);
     if (n < 0)
-      fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(n)));
+      lifetime_.fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(n)));
     if (n <= 0 && to.size() == before)
       break;
     if (n > 0)
       to.insert(to.end(), bytes, bytes + n);
   }
-  if (!broken_)
+  if (!lifetime_.is_broken())
     http_.dispatch_pages();
   to_ = nullptr;
   context_.out = nullptr;
 }
 
 bool http2_session::wants_write() const {
-  return !broken_ && !withholds_settings()
+  return !lifetime_.is_broken() && !lifetime_.withholds_settings()
          && (nghttp2_session_want_write(context_.session) != 0 || http_.can_dispatch_page());
 }
 
@@ -468,7 +441,7 @@ void http2_session::on_frame_sent(const nghttp2_frame& frame) {
   if (frame.hd.type != NGHTTP2_HEADERS && frame.hd.type != NGHTTP2_DATA)
     return;
   pings_.on_response_frame();
-  if (auto* s = carried_http_ ? context_.streams.find(frame.hd.stream_id) : nullptr;
+  if (auto* s = lifetime_.has_carried_http() ? context_.streams.find(frame.hd.stream_id) : nullptr;
       s != nullptr && s->http)
     return http_.on_frame_sent(*s, frame);
   // The answer is complete but the client still sends: it may stop (RFC 9113, 8.1).
@@ -532,12 +505,11 @@ void http2_session::give_up(http2_stream& s, std::string cause) {
 // -- timeouts and shutdown
 
 void http2_session::check(time_point now, heard& out) {
-  if (broken_ || now < context_.next_check)
+  if (lifetime_.is_broken() || now < context_.next_check)
     return;
   context_.now = now;
   context_.out = &out;
-  auto next = time_point::max();
-  check_connection(next);
+  auto next = lifetime_.check();
   // A stream that ends here stays in the list until its answer is written.
   for (auto* s : context_.streams.all())
     check_stream(*s, next);
@@ -545,50 +517,10 @@ void http2_session::check(time_point now, heard& out) {
   context_.out = nullptr;
 }
 
-void http2_session::check_connection(time_point& next) {
-  if (first_request_due_ <= context_.now)
-    return reject_grpc_client();
-  if (header_due_ <= context_.now)
-    return fail("timed out waiting for HTTP/2 settings or headers");
-  if (ping_answer_due_ <= context_.now)
-    return fail("keepalive ping not acknowledged within --grpc-keepalive-timeout");
-  next = std::min({next, first_request_due_, header_due_, ping_answer_due_});
-  check_idle(next);
-  if (context_.draining == drain_phase::announced) {
-    context_.draining = drain_phase::final_notice;
-    nghttp2_submit_goaway(context_.session, NGHTTP2_FLAG_NONE,
-                          nghttp2_session_get_last_proc_stream_id(context_.session),
-                          NGHTTP2_NO_ERROR, nullptr, 0);
-  }
-  if (context_.limits.keepalive_interval.count() <= 0 || ping_answer_due_ != time_point::max())
-    return;
-  auto quiet = http2_context::later(last_heard_, context_.limits.keepalive_interval);
-  if (quiet <= context_.now) {
-    nghttp2_submit_ping(context_.session, NGHTTP2_FLAG_NONE, nullptr);
-    ping_answer_due_ = context_.schedule(context_.limits.keepalive_timeout);
-    quiet = ping_answer_due_;
-  }
-  next = std::min(next, quiet);
-}
-
-bool http2_session::is_http_only() const {
-  return !carried_grpc_ && (carried_http_ || !no_grpc_cause_.empty());
-}
-
-void http2_session::check_idle(time_point& next) {
-  if (!is_http_only() || !context_.streams.all().empty() || closing_)
-    return;
-  const auto idle_due = http2_context::later(idle_since_, context_.limits.idle_timeout);
-  if (idle_due <= context_.now)
-    close_now(NGHTTP2_NO_ERROR, "idle");
-  else
-    next = std::min(next, idle_due);
-}
-
 void http2_session::check_stream(http2_stream& s, time_point& next) {
   s.http ? http_.check(s) : calls_.check(s);
   if (!s.unsent.empty()) {
-    auto stalled = http2_context::later(s.last_progress, context_.limits.stall_timeout);
+    auto stalled = deadline_after(s.last_progress, context_.limits.stall_timeout);
     if (stalled <= context_.now && !may_stall(s))
       give_up(s, "timed out waiting for the client to read its response");
     else
@@ -598,30 +530,8 @@ void http2_session::check_stream(http2_stream& s, time_point& next) {
 }
 
 void http2_session::drain(time_point now) {
-  if (context_.draining != drain_phase::no || broken_)
-    return;
   context_.now = now;
-  context_.draining = drain_phase::announced;
-  nghttp2_submit_shutdown_notice(context_.session);
-  // Calls that were under way when the client reads the notice still count (RFC 9113, 6.8).
-  context_.schedule(std::chrono::milliseconds{100});
-}
-
-void http2_session::close_now(std::uint32_t error, std::string_view why) {
-  nghttp2_submit_goaway(context_.session, NGHTTP2_FLAG_NONE,
-                        nghttp2_session_get_last_proc_stream_id(context_.session), error,
-                        reinterpret_cast<const std::uint8_t*>(why.data()), why.size());
-  closing_ = true;
-}
-
-void http2_session::reject_grpc_client() {
-  if (!std::exchange(broken_, true))
-    context_.warn(client_warning::what::rejected_connection, std::string{no_grpc_cause_});
-}
-
-void http2_session::fail(std::string cause) {
-  broken_ = true;
-  context_.warn(client_warning::what::closed_connection, std::move(cause));
+  lifetime_.drain();
 }
 
 void http2_session::lost(heard& out) {
@@ -629,16 +539,7 @@ void http2_session::lost(heard& out) {
   for (auto* s : context_.streams.all())
     s->http ? http_.cancel(*s) : calls_.on_lost(*s);
   context_.out = nullptr;
-  broken_ = true;
-}
-
-bool http2_session::finished() const {
-  if (broken_)
-    return true;
-  if (nghttp2_session_want_write(context_.session) != 0)
-    return false;
-  return closing_ || nghttp2_session_want_read(context_.session) == 0
-         || (context_.draining == drain_phase::final_notice && context_.streams.all().empty());
+  lifetime_.on_lost();
 }
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 #include "actors/edge/http2/http2_arena.hpp"
 #include "actors/edge/http2/http2_context.hpp"
 #include "actors/edge/http2/http2_grpc_calls.hpp"
+#include "actors/edge/http2/http2_lifetime.hpp"
 #include "actors/edge/http2/http2_plain_http.hpp"
 #include "actors/edge/http2/leaky_bucket.hpp"
 #include "actors/edge/http2/ping_limiter.hpp"
@@ -18,12 +19,8 @@
 namespace troupe {
 
 /// One HTTP/2 connection: bytes in, requests out; responses in, bytes out. Holds no socket and no
-/// clock. Handles frames and the connection's timeouts, and passes each stream to
-/// `http2_grpc_calls` or `http2_plain_http`, depending on its content type.
-///
-/// gRPC clients take the server's SETTINGS frame to mean that the endpoint is usable, and wait for
-/// it; HTTP clients send their request at once. So a session that must turn gRPC clients away sends
-/// nothing until a plain HTTP request arrives, and closes after `first_request_timeout`.
+/// clock. Handles frames, passes each stream to `http2_grpc_calls` or `http2_plain_http`, depending
+/// on its content type, and leaves the connection's timeouts to `http2_lifetime`.
 class http2_session {
 public:
   /// `origin` names edge and connection. `limits` and `shared` outlive the session.
@@ -61,7 +58,9 @@ public:
   void drain(time_point now);
 
   /// The connection has nothing more to say or to hear once everything is written.
-  bool finished() const;
+  bool finished() const {
+    return lifetime_.is_finished();
+  }
 
   /// The transport is gone: nobody waits for the open calls any more.
   void lost(heard& out);
@@ -77,7 +76,7 @@ public:
 
   /// Whether a gRPC call has been accepted.
   bool has_carried_grpc() const {
-    return carried_grpc_;
+    return lifetime_.has_carried_grpc();
   }
 
   /// Calls whose answer is not complete.
@@ -114,22 +113,12 @@ private:
   void on_frame_not_sent(const nghttp2_frame& frame);
   void on_goaway_sent(const nghttp2_goaway& frame);
 
-  void check_connection(time_point& next);
-  void check_idle(time_point& next);
   void check_stream(http2_stream& s, time_point& next);
   void give_up(http2_stream& s, std::string cause);
-  /// The connection is not a gRPC client's, so it has an idle timeout.
-  bool is_http_only() const;
-  bool withholds_settings() const {
-    return first_request_due_ != time_point::max();
-  }
-  void reject_grpc_client();
-  void close_now(std::uint32_t error, std::string_view why);
-  /// Ends the connection without GOAWAY.
-  void fail(std::string cause);
 
   http2_arena arena_;
   http2_context context_;
+  http2_lifetime lifetime_{context_};
   http2_grpc_calls calls_{context_};
   http2_plain_http http_{context_};
   goaway_filter goaway_filter_;
@@ -137,14 +126,6 @@ private:
   /// Set while `write` runs.
   std::vector<char>* to_ = nullptr;
   std::size_t write_until_ = 0;
-
-  /// Why gRPC is not served; empty if it is.
-  std::string_view no_grpc_cause_;
-  /// Set while SETTINGS is withheld.
-  time_point first_request_due_ = time_point::max();
-  time_point idle_since_;
-  bool carried_grpc_ = false;
-  bool carried_http_ = false;
 
   /// The request header that is being received, and its stream or null. Header blocks of one
   /// connection never interleave (RFC 9113, 4.3).
@@ -155,16 +136,10 @@ private:
   std::string last_path_;
   const rpc_shape* last_shape_ = nullptr;
 
-  time_point header_due_;
-  bool settings_received_ = false;
   /// A later SETTINGS frame than the first has set the size of the HPACK table.
   bool table_resized_ = false;
-  time_point last_heard_;
-  time_point ping_answer_due_ = time_point::max();
   ping_limiter pings_;
   leaky_bucket resets_;
-  bool closing_ = false;
-  bool broken_ = false;
 };
 
 } // namespace troupe

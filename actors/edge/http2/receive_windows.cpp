@@ -83,7 +83,7 @@ void receive_windows::finish_assembly(http2_stream& s) {
   while (!waiting_for_assembly_.empty()) {
     const auto id = *waiting_for_assembly_.begin();
     waiting_for_assembly_.erase(id);
-    give_window(*static_cast<http2_stream*>(nghttp2_session_get_stream_user_data(session_, id)), 0);
+    give_window(*streams_.find(id), 0);
     if (waiting_for_assembly_.contains(id))
       break;
   }

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/admission/byte_share.hpp"
-#include "actors/edge/http2/http2_stream.hpp"
+#include "actors/edge/http2/http2_stream_table.hpp"
 #include "actors/edge/protocol/connection_limits.hpp"
 #include "actors/edge/protocol/edge_shared.hpp"
 
@@ -16,9 +16,11 @@ namespace troupe {
 /// too much of its input is unanswered, or while there is no room for its large message.
 class receive_windows {
 public:
-  /// The arguments outlive this object. The user data of each stream is its `http2_stream`.
-  receive_windows(const connection_limits& limits, edge_shared& shared, nghttp2_session* session)
-      : limits_(limits), shared_(shared), session_(session), admitted_(shared.large_requests) {}
+  /// The arguments outlive this object.
+  receive_windows(const connection_limits& limits, edge_shared& shared, nghttp2_session* session,
+                  const http2_stream_table& streams)
+      : limits_(limits), shared_(shared), session_(session), streams_(streams),
+        admitted_(shared.large_requests) {}
 
   /// Returns the window for `bytes` and for all that was withheld, if the stream may send more.
   void give_window(http2_stream& s, std::size_t bytes);
@@ -40,6 +42,7 @@ private:
   const connection_limits& limits_;
   const edge_shared& shared_;
   nghttp2_session* session_;
+  const http2_stream_table& streams_;
   std::size_t reserved_ = 0;
   byte_share admitted_;
   /// Streams that wait for room.

@@ -1,0 +1,127 @@
+#include "actors/edge/http2/http2_lifetime.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+std::string_view why_no_grpc(const edge_shared& shared, const transport_info& transport) {
+  if (!shared.http.takes_calls)
+    return "gRPC is not served on --listen-metrics-urls";
+  if (!transport.serves_grpc)
+    return "gRPC is not served on --listen-client-http-urls";
+  if (shared.quarantined)
+    return "this member is quarantined because its state is corrupt; use another member";
+  return {};
+}
+
+void submit_goaway(nghttp2_session* session, std::uint32_t error, std::string_view why = {}) {
+  nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE,
+                        nghttp2_session_get_last_proc_stream_id(session), error,
+                        reinterpret_cast<const std::uint8_t*>(why.data()), why.size());
+}
+
+} // namespace
+
+http2_lifetime::http2_lifetime(http2_context& context)
+    : context_(context), no_grpc_cause_(why_no_grpc(context.shared, context.transport)),
+      header_due_(context.schedule(context.limits.header_timeout)), last_input_(context.now),
+      idle_since_(context.now) {
+  // On an HTTP-only listener etcd closes a plaintext gRPC connection, and responds 404 over TLS.
+  if (!no_grpc_cause_.empty() && (context.shared.quarantined || !context.transport.tls))
+    first_request_due_ = context.schedule(context.limits.first_request_timeout);
+  if (context.limits.keepalive_interval.count() > 0)
+    context.schedule(context.limits.keepalive_interval);
+}
+
+bool http2_lifetime::on_settings() {
+  if (std::exchange(settings_received_, true))
+    return false;
+  stop_header_timeout();
+  return true;
+}
+
+void http2_lifetime::on_stream_closed() {
+  // A header block that was refused halfway is never reported as complete.
+  stop_header_timeout();
+  if (is_http_only() && context_.streams.all().empty()) {
+    idle_since_ = context_.now;
+    context_.schedule(context_.limits.idle_timeout);
+  }
+}
+
+time_point http2_lifetime::check() {
+  if (first_request_due_ <= context_.now)
+    reject_grpc_client();
+  else if (header_due_ <= context_.now)
+    fail("timed out waiting for HTTP/2 settings or headers");
+  else if (ping_ack_due_ <= context_.now)
+    fail("keepalive ping not acknowledged within --grpc-keepalive-timeout");
+  if (broken_)
+    return time_point::max();
+  const auto idle_due = check_idle();
+  if (context_.draining == drain_phase::announced) {
+    context_.draining = drain_phase::final_notice;
+    submit_goaway(context_.session, NGHTTP2_NO_ERROR);
+  }
+  return std::min({first_request_due_, header_due_, idle_due, check_keepalive()});
+}
+
+time_point http2_lifetime::check_idle() {
+  if (!is_http_only() || !context_.streams.all().empty() || closing_)
+    return time_point::max();
+  const auto due = deadline_after(idle_since_, context_.limits.idle_timeout);
+  if (due > context_.now)
+    return due;
+  close(NGHTTP2_NO_ERROR, "idle");
+  return time_point::max();
+}
+
+time_point http2_lifetime::check_keepalive() {
+  if (context_.limits.keepalive_interval.count() <= 0 || ping_ack_due_ != time_point::max())
+    return ping_ack_due_;
+  const auto due = deadline_after(last_input_, context_.limits.keepalive_interval);
+  if (due > context_.now)
+    return due;
+  nghttp2_submit_ping(context_.session, NGHTTP2_FLAG_NONE, nullptr);
+  ping_ack_due_ = context_.schedule(context_.limits.keepalive_timeout);
+  return ping_ack_due_;
+}
+
+void http2_lifetime::drain() {
+  if (context_.draining != drain_phase::no || broken_)
+    return;
+  context_.draining = drain_phase::announced;
+  nghttp2_submit_shutdown_notice(context_.session);
+  // Calls that are in flight when the client reads the notice are still served (RFC 9113, 6.8).
+  context_.schedule(std::chrono::milliseconds{100});
+}
+
+void http2_lifetime::close(std::uint32_t error, std::string_view why) {
+  submit_goaway(context_.session, error, why);
+  closing_ = true;
+}
+
+void http2_lifetime::fail(std::string cause) {
+  broken_ = true;
+  context_.warn(client_warning::what::closed_connection, std::move(cause));
+}
+
+void http2_lifetime::reject_grpc_client() {
+  if (!std::exchange(broken_, true))
+    context_.warn(client_warning::what::rejected_connection, std::string{no_grpc_cause_});
+}
+
+bool http2_lifetime::is_finished() const {
+  if (broken_)
+    return true;
+  if (nghttp2_session_want_write(context_.session) != 0)
+    return false;
+  return closing_ || nghttp2_session_want_read(context_.session) == 0
+         || (context_.draining == drain_phase::final_notice && context_.streams.all().empty());
+}
+
+} // namespace troupe
