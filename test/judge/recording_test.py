@@ -1,9 +1,16 @@
 """The judges fail against a recording if the server or their own calls differ. Usage: recording_test.py TROUPE"""
 
+import contextlib
+import io
 import pathlib
 import subprocess
 import sys
+import time
 import unittest
+from unittest import mock
+
+import service_judge
+from recording import Player
 
 
 class Replay(unittest.TestCase):
@@ -19,8 +26,21 @@ class Replay(unittest.TestCase):
         self.assert_fails(1, "too many operations", "auth_judge.py", "--max-txn-ops=1")
 
     def test_finds_messages_that_the_recorded_streams_lack(self):
-        self.assert_fails(1, "answers: progress", "service_judge.py", "--watch-progress-notify-interval=100ms",
-                          "--calls=150")
+        replay = Player.call
+
+        # A watch gets a notification only after an idle interval, and an unpaced replay may end it sooner.
+        def paced(*arguments):
+            time.sleep(0.02)
+            return replay(*arguments)
+
+        server = f"--right={TROUPE} --watch-progress-notify-interval=100ms"
+        command = ["judge", "--recorded", "--left=/bin/false", server, "--seed=4", "--seeds=1", "--calls=150"]
+        output = io.StringIO()
+        with mock.patch.object(Player, "call", paced), mock.patch("sys.argv", command):
+            with contextlib.redirect_stdout(output):
+                status = service_judge.main()
+        self.assertIn("answers: progress", output.getvalue())
+        self.assertEqual(status, 1)
 
     def test_refuses_calls_that_were_not_recorded(self):
         self.assert_fails(2, "request 11 is not in the recording", "judge.py", "", "--steps=10")
