@@ -15,6 +15,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/perf_level.h>
+#include <rocksdb/write_buffer_manager.h>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,7 +49,7 @@ inline std::string_view text(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
 }
 
-/// In every plain family; not shown by visits. See `rocksdb_engine::write_to_all_families`.
+/// In every plain family; not shown by visits. See `rocksdb_engine::write_locked`.
 inline constexpr std::string_view marker_key{"\0marker", 7};
 
 /// Turns off RocksDB's per-thread counters, which are on by default and take a tenth of a write's
@@ -61,6 +62,7 @@ inline void count_nothing() {
 struct rocksdb_database {
   std::filesystem::path directory;
   std::shared_ptr<rocksdb::Cache> cache;
+  std::shared_ptr<const rocksdb::WriteBufferManager> write_buffers;
   std::unique_ptr<rocksdb::DB> db;
   rocksdb::ColumnFamilyHandle* unused_default = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> families;

@@ -155,6 +155,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   db_->blobs_enabled = has_blob_files(directory);
   descriptors[1 + index(family::data)].options.enable_blob_files = db_->blobs_enabled;
   auto database = database_options(options, db_->cache);
+  db_->write_buffers = database.write_buffer_manager;
   db_->pace = std::make_shared<rocksdb_pace>();
   db_->throttle = std::make_unique<rocksdb_write_throttle>(*db_, options.listener.on_write_stall);
   database.listeners.push_back(db_->gate);
@@ -190,7 +191,7 @@ std::unique_ptr<write_batch> rocksdb_engine::make_batch() const {
 void rocksdb_engine::write(write_batch& changes) {
   db_->throttle->admit(changes.bytes());
   const std::lock_guard writing{db_->gate->writing};
-  write_to_all_families(changes);
+  write_locked(changes);
   if (static_cast<batch&>(changes).has_blobs && !db_->blobs_enabled)
     enable_blobs();
 }
@@ -204,26 +205,32 @@ void rocksdb_engine::enable_blobs() {
   db_->blobs_enabled = true;
 }
 
-/// RocksDB 7.8 flushes the families that hold something unflushed; each request notes its reason in
-/// them, and finds another one there if a later request took only some of them: this ends the
-/// process where RocksDB has assertions (Debian's has). So every batch touches every family. In
-/// `data`, where every key may be a user's, it deletes the empty key, which is nobody's.
-void rocksdb_engine::write_to_all_families(write_batch& changes) {
+/// An atomic flush of RocksDB 7.8 skips the families with empty memtables. If a second flush of
+/// fewer families is requested before the first has run, an assertion on the flush reason fails
+/// (Debian's build has assertions). So a batch that may be the first in its memtables writes a
+/// marker to every family. In `data` that is a deletion of the empty key, which no client can use.
+/// @pre the gate's `writing` is held.
+void rocksdb_engine::write_locked(write_batch& changes) {
   count_nothing();
   auto& wanted = static_cast<batch&>(changes);
   auto& all = wanted.changes;
-  all.SetSavePoint();
-  if (!wanted.has_versions)
-    check(all.Delete(db_->handle(family::data), {}, timestamp{0}.slice()), "build a write batch");
-  for (std::size_t i = 0; i < family_count; ++i)
-    if (static_cast<family>(i) != family::data)
-      check(all.Put(db_->families[i], slice(marker_key), {}), "build a write batch");
+  const bool needs_markers = std::exchange(db_->gate->may_be_empty, db_->gate->is_flushing)
+                             || next_write_may_flush(*db_->write_buffers);
+  if (needs_markers) {
+    all.SetSavePoint();
+    if (!wanted.has_versions)
+      check(all.Delete(db_->handle(family::data), {}, timestamp{0}.slice()), "build a write batch");
+    for (std::size_t i = 0; i < family_count; ++i)
+      if (static_cast<family>(i) != family::data)
+        check(all.Put(db_->families[i], slice(marker_key), {}), "build a write batch");
+  }
   rocksdb::WriteOptions options;
   options.disableWAL = true;
   check(db_->db->Write(options, &all), "write to the database");
   constexpr std::uint64_t entry_overhead_bytes = 48;
   db_->written_bytes += all.GetDataSize() + (all.Count() * entry_overhead_bytes);
-  check(all.RollbackToSavePoint(), "build a write batch");
+  if (needs_markers)
+    check(all.RollbackToSavePoint(), "build a write batch");
 }
 
 const read_view& rocksdb_engine::latest() const {
@@ -249,9 +256,14 @@ void rocksdb_engine::flush_memtables() {
   const rocksdb_pace::waiter waiter{*db_->pace};
   {
     const std::lock_guard flushing{db_->gate->flushing};
+    {
+      const std::lock_guard writing{db_->gate->writing};
+      db_->gate->is_flushing = db_->gate->may_be_empty = true;
+    }
     const auto flushed_bytes = db_->written_bytes.load();
     // All families in one call: alone, one would leave the others behind (atomic_flush or not).
     check(db_->db->Flush({}, db_->families), "flush the database in " + db_->directory.string());
+    db_->gate->is_flushing = false;
     db_->written_bytes -= flushed_bytes;
     db_->durable->forget();
   }
@@ -327,7 +339,8 @@ std::int64_t rocksdb_engine::floor() const {
 void rocksdb_engine::close_gate() {
   std::unique_lock no_flush{db_->gate->flushing};
   std::unique_lock no_batch{db_->gate->writing};
-  write_to_all_families(*make_batch());
+  write_locked(*make_batch());
+  db_->gate->may_be_empty = true;
   db_->gate->open_when_sealed(std::move(no_flush), std::move(no_batch));
 }
 

@@ -78,7 +78,7 @@ public:
 private:
   class batch;
 
-  void write_to_all_families(write_batch& changes);
+  void write_locked(write_batch& changes);
   void close_gate();
   void merge_small_l0_files();
   bool rewrite(family where, const rocksdb::Slice* end, double blob_cutoff = 0);

@@ -16,6 +16,10 @@ public:
   std::mutex writing;
   /// Held by whoever flushes; locked before `writing`.
   std::mutex flushing;
+  /// A manual flush may replace the memtables at any moment. Set while `writing` is held.
+  std::atomic<bool> is_flushing = false;
+  /// The memtables may have been replaced since the last batch. Guarded by `writing`.
+  bool may_be_empty = true;
 
   /// Keeps both locks until this thread has sealed a write buffer, or calls `open`.
   void open_when_sealed(std::unique_lock<std::mutex> no_flush,

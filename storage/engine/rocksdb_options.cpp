@@ -109,6 +109,9 @@ private:
   std::set<std::string> stopped_;
 };
 
+/// The unit in which a memtable of `data` allocates.
+constexpr std::size_t data_block_bytes = std::size_t{256} << 10;
+
 std::size_t write_buffer_bytes(const rocksdb_options& options) {
   return std::min(options.write_buffer_bytes, options.memory_bytes / 2);
 }
@@ -124,9 +127,8 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   // The buffers of all families share one limit (the write buffer manager); this one only keeps a
   // single family from being cut earlier.
   family.write_buffer_size = write_buffer_bytes(options);
-  // Sizes count the blocks of write buffers whole, and every batch touches every family: with
-  // blocks of a megabyte a store of nothing would seem to take eight.
-  family.arena_block_size = which == family::data ? std::size_t{256} << 10 : std::size_t{32} << 10;
+  // Sizes count whole blocks, so with blocks of 1 MiB an empty store would seem to take 8 MiB.
+  family.arena_block_size = which == family::data ? data_block_bytes : data_block_bytes / 8;
   // Memtables that wait for a flush are sealed when half full. Writes are delayed once they hold
   // `backlog_bytes`, and stopped before they outgrow `memory_bytes`.
   const auto backlog_bytes =
@@ -239,6 +241,12 @@ family_descriptors(const rocksdb_options& options, const std::shared_ptr<rocksdb
     list.emplace_back(std::string{name(which)}, family_options(which, options, cache));
   }
   return list;
+}
+
+// A single memtable is full at less than one block below the common limit.
+bool next_write_may_flush(const rocksdb::WriteBufferManager& buffers) {
+  return buffers.ShouldFlush()
+         || buffers.mutable_memtable_memory_usage() + data_block_bytes >= buffers.buffer_size();
 }
 
 void prepare_directory(const std::filesystem::path& directory) {

@@ -19,6 +19,10 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
 std::vector<rocksdb::ColumnFamilyDescriptor>
 family_descriptors(const rocksdb_options& options, const std::shared_ptr<rocksdb::Cache>& cache);
 
+/// Whether the next write may begin with an automatic flush. Never false when it does, unless
+/// another thread writes or flushes meanwhile.
+bool next_write_may_flush(const rocksdb::WriteBufferManager& buffers);
+
 /// Makes the directory with mode 0700, also if it is there already.
 /// @throws storage_error data_foreign if it holds anything that RocksDB did not make.
 void prepare_directory(const std::filesystem::path& directory);

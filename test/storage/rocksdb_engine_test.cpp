@@ -11,6 +11,7 @@
 #include <fstream>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <mutex>
 #include <random>
 #include <string>
 #include <sys/resource.h>
@@ -317,6 +318,40 @@ TEST(rocksdb_engine, what_it_has_flushed_by_itself_is_durable) {
   for (int written = 0; written < 100'000 && !store.durable("n"); ++written)
     store.write(*batch);
   EXPECT_TRUE(store.durable("n"));
+}
+
+TEST(rocksdb_engine, every_flush_covers_all_families) {
+  for (const std::size_t buffer_bytes : {600 << 10, 2 << 20}) {
+    const rocksdb_machine machine;
+    // A flush reports the beginning for each of its families, and later the end for each,
+    // unless an earlier flush has taken its memtables.
+    std::mutex mutex;
+    std::string reports;
+    rocksdb_options options{.write_buffer_bytes = buffer_bytes};
+    options.listener.on_flush = [&](bool begins) {
+      const std::scoped_lock lock{mutex};
+      reports += begins ? 'b' : 'e';
+    };
+    {
+      rocksdb_engine store{machine.path("store"), options};
+      auto write = [&, revision = 1](std::size_t value_bytes) mutable {
+        const auto batch = store.make_batch();
+        batch->put_version("k", ++revision, std::string(value_bytes, 'v'));
+        store.write(*batch);
+      };
+      for (int i = 0; i < 30; ++i) // automatic flushes
+        write(buffer_bytes / 8);
+      std::atomic<bool> done = false;
+      const std::jthread keeper{[&] {
+        for (int i = 0; i < 8; ++i)
+          i % 4 == 0 ? store.compact(true) : store.flush();
+        done = true;
+      }};
+      for (; !done; std::this_thread::sleep_for(std::chrono::milliseconds{5}))
+        write(10);
+    }
+    EXPECT_THAT(reports, testing::MatchesRegex("((b{7})+(e{7})+){4,}(b{7})*")) << buffer_bytes;
+  }
 }
 
 TEST(rocksdb_engine, compactions_can_be_cancelled) {
