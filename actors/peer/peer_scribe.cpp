@@ -1,8 +1,12 @@
 #include "actors/peer/peer_scribe.hpp"
 
+#include "actors/peer/raft_codec.hpp"
+
+#include <caf/actor_registry.hpp>
 #include <caf/callback.hpp>
 #include <caf/io/basp/header.hpp>
 #include <caf/io/basp/instance.hpp>
+#include <caf/io/basp_broker.hpp>
 #include <caf/io/network/stream.hpp>
 #include <caf/make_counted.hpp>
 #include <caf/scoped_execution_unit.hpp>
@@ -80,6 +84,18 @@ public:
       stream_.start(this);
   }
 
+  /// Gets a header and its payload in turn. Without BASP workers the broker delivers a message
+  /// before it returns, so `deliver_directly` overtakes none.
+  bool consume(caf::execution_unit* context, const void* bytes, std::size_t size) override {
+    if (!std::exchange(expects_payload_, false) && !detached()) {
+      const auto header = raft_codec::decode_header({static_cast<const char*>(bytes), size});
+      if (deliver_directly(header, context))
+        return true;
+      expects_payload_ = header.payload_len > 0;
+    }
+    return scribe::consume(context, bytes, size);
+  }
+
   void ack_writes(bool enable) override {
     stream_.ack_writes(enable);
   }
@@ -119,12 +135,35 @@ public:
   }
 
 private:
+  /// Delivers a one-way message of `raft_codec` whose payload has arrived with its header. Returns
+  /// false, and leaves the payload to the broker, for any other message.
+  bool deliver_directly(const caf::io::basp::header& header, caf::execution_unit* context) {
+    const auto payload = socket_->buffered_input().substr(0, header.payload_len);
+    if (header.operation != caf::io::basp::message_type::direct_message || header.flags != 0
+        || header.operation_data != caf::make_message_id().integer_value()
+        || payload.size() < header.payload_len || !wire_->admit(payload.size()))
+      return false;
+    auto content = raft_codec::decode(payload);
+    if (content.empty())
+      return false;
+    auto& broker = static_cast<caf::io::basp_broker&>(*parent());
+    auto sender =
+      broker.proxies().get(broker.instance.tbl().lookup_direct(hdl()), header.source_actor);
+    const auto receiver = broker.home_system().registry().get(header.dest_actor);
+    if (!sender || !receiver)
+      return false;
+    socket_->skip(payload.size());
+    receiver->enqueue(std::move(sender), caf::make_message_id(), std::move(content), context);
+    return true;
+  }
+
   host_and_port other_end_;
   std::shared_ptr<wire> wire_;
   std::shared_ptr<peer_socket> socket_;
   /// Points to this scribe until it is destroyed. Dereferenced only on the I/O thread.
   std::shared_ptr<peer_scribe*> alive_ = std::make_shared<peer_scribe*>(this);
   bool launched_ = false;
+  bool expects_payload_ = false;
   peer_stream stream_;
 };
 
@@ -149,11 +188,13 @@ std::vector<char> encode_for_peer(const caf::actor_control_block& sender,
   const auto one_way = caf::make_message_id().integer_value();
   basp::header header{
     basp::message_type::direct_message, 0, 0, one_way, sender.id(), receiver.id()};
+  std::vector<char> bytes;
+  if (raft_codec::encode(header, content, bytes))
+    return bytes;
   const std::vector<caf::strong_actor_ptr> no_stages;
   auto payload = caf::make_callback(
     [&](caf::serializer& sink) -> caf::error { return sink(no_stages, content); });
   caf::scoped_execution_unit context{sender.home_system};
-  std::vector<char> bytes;
   bytes.reserve(header_and_type_names + size_hint);
   basp::instance::write(&context, bytes, header, &payload);
   return bytes;

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <vector>
 
 namespace troupe::peer {
@@ -42,6 +43,16 @@ public:
   /// Whether `read` has bytes that the socket no longer reports as readable.
   bool has_buffered_input() const {
     return !unread_.empty();
+  }
+
+  /// Those bytes; valid until the next `read`.
+  std::string_view buffered_input() const {
+    return {unread_.data(), unread_.size()};
+  }
+
+  /// Discards the first `count` of them.
+  void skip(std::size_t count) {
+    unread_ = unread_.subspan(count);
   }
 
   /// Drops the queue and stops using the descriptor.
