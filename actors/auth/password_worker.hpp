@@ -11,7 +11,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::auth::password_job)
 
 namespace troupe::auth {
 
-/// Runs bcrypt, which takes too long for the scheduler: a node detaches these actors.
+/// Runs bcrypt, which takes too long for the scheduler: a node runs these in its `blocking_pool`.
 using password_worker = caf::typed_actor<
   // From the service. The response is the job after `run`.
   caf::replies_to<password_job>::with<password_job>>;

@@ -51,7 +51,7 @@ struct use_etcd_snapshots {
 };
 
 /// Answers reads from snapshots; there may be several beside each other. Reads block on the disk:
-/// outside of simulation a reader has a thread of its own.
+/// outside of simulation a reader does not run on the scheduler.
 using reader_actor = caf::typed_actor<
   // From the service: reads that may run now.
   caf::reacts_to<read_batch>,

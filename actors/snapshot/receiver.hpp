@@ -15,8 +15,8 @@
 namespace troupe::snapshot {
 
 /// Takes in the state of a leader whose log does not reach back to where this member stands. Writes
-/// to the disk: outside of simulation it has a thread of its own. Gets ticks of its own only while
-/// a transfer is under way.
+/// to the disk: outside of simulation it runs in the `blocking_pool`. Gets ticks of its own only
+/// while a transfer is under way.
 ///
 ///   idle --offer--> receiving --every file is there and right--> received (the last state: the
 ///    ^                 |                                         node starts anew on what came)

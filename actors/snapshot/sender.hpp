@@ -19,8 +19,8 @@
 namespace troupe::snapshot {
 
 /// Sends the state of this member, when it leads, to those who lag too far behind: a checkpoint of
-/// the store, piece by piece as they ask for it. Reads the disk: outside of simulation it has a
-/// thread of its own, so that nothing else waits for that. That thread has the priority of all
+/// the store, piece by piece as they ask for it. Reads the disk: outside of simulation it runs
+/// in the `blocking_pool`, so that nothing else waits for it. Its thread has the priority of all
 /// others: while it makes a checkpoint it holds locks of the store that writes need. Gets ticks of
 /// its own only while there is something to do.
 using sender_actor = raft::snapshot_sender_handle::extend<caf::reacts_to<tick>>;

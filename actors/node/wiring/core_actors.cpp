@@ -10,6 +10,7 @@
 #include "actors/node/wiring/v2_handler.hpp"
 #include "actors/raft/reporter.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/scheduler/blocking_pool.hpp"
 #include "actors/scheduler/thread_owner.hpp"
 #include "actors/watch/history/history.hpp"
 #include "actors/watch/hub/watch_hub.hpp"
@@ -35,6 +36,13 @@ template <class Behavior, class Host>
 auto spawn_host(caf::actor_system& system, bool detached, Behavior behavior, Host host) {
   auto shared = std::make_shared<Host>(std::move(host));
   return detached ? system.spawn<caf::detached>(behavior, shared) : system.spawn(behavior, shared);
+}
+
+/// As `spawn_host`, for an actor that is mostly idle.
+template <class Behavior, class Host>
+auto spawn_host(blocking_pool& pool, bool blocks, Behavior behavior, Host host) {
+  auto shared = std::make_shared<Host>(std::move(host));
+  return blocks ? pool.spawn(behavior, shared) : pool.system().spawn(behavior, shared);
 }
 
 /// The store actor, as a `thread_owner`.
@@ -129,29 +137,30 @@ read::read_core read_core_of(const node_config& config, const opened_data& data,
   return core;
 }
 
-/// Sets `core.readers`.
-void spawn_readers(caf::actor_system& system, const node_config& config, const opened_data& data,
+/// Sets `core.readers`. Those of lists suspend reads in fibers, so they need threads of their own.
+void spawn_readers(blocking_pool& pool, const node_config& config, const opened_data& data,
                    const metrics::meter& meter, const std::shared_ptr<const clock>& time,
                    core_actors& core) {
-  const auto spawn = [&](bool detached) -> read::reader_actor {
-    return spawn_host(system, detached, read::reader_behavior,
+  auto& system = pool.system();
+  const auto spawn = [&](auto& where, bool blocks) -> read::reader_actor {
+    return spawn_host(where, blocks, read::reader_behavior,
                       read::reader_host{read_core_of(config, data, meter, core), time});
   };
   const auto& threads = config.threads;
   auto& pools = core.readers;
   for (unsigned i = 0; i < std::max(threads.point_readers, 1U); ++i)
-    pools.points.push_back(spawn(threads.point_readers > 0));
+    pools.points.push_back(spawn(system, threads.point_readers > 0));
   if (threads.point_readers > 0) {
     // These mostly wait for the disk, so their number does not depend on the CPUs.
     constexpr int cold_readers = 8;
     read::leave_cold_reads cold;
     for (int i = 0; i < cold_readers; ++i)
-      cold.to.emplace_back(pools.cold_points.emplace_back(spawn(true)));
+      cold.to.emplace_back(pools.cold_points.emplace_back(spawn(pool, true)));
     for (const auto& reader : pools.points)
       caf::anon_send(reader, cold);
   }
   for (auto* reader : {&pools.long_lists, &pools.lists}) {
-    *reader = spawn(threads.detach_list_readers);
+    *reader = spawn(system, threads.detach_list_readers);
     caf::anon_send(*reader, read::slice_limits{});
   }
   if (config.etcd_snapshots)
@@ -159,11 +168,11 @@ void spawn_readers(caf::actor_system& system, const node_config& config, const o
   caf::anon_send(pools.lists, read::leave_long_reads{pools.long_lists});
 }
 
-snapshot::sender_actor spawn_sender(caf::actor_system& system, const node_config& config,
+snapshot::sender_actor spawn_sender(blocking_pool& pool, const node_config& config,
                                     const opened_data& data, const raft::member_actor& member,
                                     const state_transfer& transfer,
                                     std::shared_ptr<const clock> time) {
-  return spawn_host(system, config.threads.detach_snapshots, snapshot::sender_behavior,
+  return spawn_host(pool, config.threads.detach_snapshots, snapshot::sender_behavior,
                     snapshot::sender_host{.core = sender_core_of(config, data),
                                           .store = *data.store,
                                           .files = transfer.files,
@@ -174,7 +183,7 @@ snapshot::sender_actor spawn_sender(caf::actor_system& system, const node_config
                                           .counters = transfer.counters});
 }
 
-snapshot::receiver_actor spawn_receiver(caf::actor_system& system, const node_config& config,
+snapshot::receiver_actor spawn_receiver(blocking_pool& pool, const node_config& config,
                                         const opened_data& data, const state_transfer& transfer,
                                         std::shared_ptr<const clock> time) {
   installation change{transfer.disk, data.directory};
@@ -185,7 +194,7 @@ snapshot::receiver_actor spawn_receiver(caf::actor_system& system, const node_co
     change.decide(at);
     restart();
   };
-  return spawn_host(system, config.threads.detach_snapshots, snapshot::receiver_behavior,
+  return spawn_host(pool, config.threads.detach_snapshots, snapshot::receiver_behavior,
                     snapshot::receiver_host{
                       .core = snapshot::receiver_core{data.identity.member,
                                                       {.chunk_bytes = config.snapshot_chunk_bytes}},
@@ -196,7 +205,7 @@ snapshot::receiver_actor spawn_receiver(caf::actor_system& system, const node_co
                       .counters = transfer.counters});
 }
 
-compare::comparer_actor spawn_comparer(caf::actor_system& system, const node_config& config,
+compare::comparer_actor spawn_comparer(blocking_pool& pool, const node_config& config,
                                        const opened_data& data, const core_actors& core,
                                        const state_transfer& transfer, metrics::meter meter) {
   quarantine custody{transfer.disk, data.directory};
@@ -217,7 +226,7 @@ compare::comparer_actor spawn_comparer(caf::actor_system& system, const node_con
   std::optional<log_index> behind;
   if (data.quarantine)
     behind = log_index{std::max<std::uint64_t>(data.applied().index.value, 1) - 1};
-  return spawn_host(system, config.threads.detach_snapshots, compare::comparer_behavior,
+  return spawn_host(pool, config.threads.detach_snapshots, compare::comparer_behavior,
                     compare::comparer_host{
                       .core = compare::comparison_core{data.identity.member},
                       .self = data.identity.member,
@@ -318,7 +327,8 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     spawn_host(system, threads.detach_applier, apply::store_keeper_behavior, std::move(keeper));
   spawn_apply(system, config, data, meter, transfer, time, core);
   meter->maintenance.quarantined.set(data.quarantine ? 1 : 0);
-  spawn_readers(system, config, data, meter, time, core);
+  const auto pool = std::make_shared<blocking_pool>(system);
+  spawn_readers(*pool, config, data, meter, time, core);
 
   auto member = member_config_of(config, data);
   member.core.unapplied_bytes = seams.unapplied_bytes.value_or(member.core.unapplied_bytes);
@@ -332,19 +342,18 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                                                  .keeper = core.log_keeper});
 
   if (transfer) {
-    core.snapshots = spawn_sender(system, config, data, core.member, *transfer, time);
-    core.incoming_snapshots = spawn_receiver(system, config, data, *transfer, time);
+    core.snapshots = spawn_sender(*pool, config, data, core.member, *transfer, time);
+    core.incoming_snapshots = spawn_receiver(*pool, config, data, *transfer, time);
   }
 
-  const auto spawn_history = [&](auto behavior) -> watch::history_actor {
-    auto history = std::make_shared<watch::history_core>(
-      *data.store, watch::history_limits{.cache_bytes = memory_plan::history.of_member(budget)});
-    return threads.detach_history ? system.spawn<caf::detached>(behavior, history)
-                                  : system.spawn(behavior, history);
+  const auto spawn_history = [&](auto& where, auto behavior) -> watch::history_actor {
+    const watch::history_limits limits{.cache_bytes = memory_plan::history.of_member(budget)};
+    return spawn_host(where, threads.detach_history, behavior,
+                      watch::history_core{*data.store, limits});
   };
-  core.history = spawn_history(watch::history_behavior);
+  core.history = spawn_history(*pool, watch::history_behavior);
   // All watchers wait for what the hub asks: not behind those who catch up.
-  core.hub_history = spawn_history(inlining_history_behavior);
+  core.hub_history = spawn_history(system, inlining_history_behavior);
   const auto hub = std::make_shared<watch::hub_host>(
     data.store->revision(), core.hub_history, meter,
     watch::hub_limits{.waiting_bytes = memory_plan::pending_events.of_member(budget)});
@@ -358,9 +367,8 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   const auth::password_settings passwords{config.bcrypt_cost, jwt};
   for (unsigned i = 0; i < std::max(threads.password_workers, 1U); ++i)
     core.password_workers.push_back(
-      threads.password_workers > 0
-        ? system.spawn<caf::detached>(auth::password_worker_behavior, passwords, time)
-        : system.spawn(auth::password_worker_behavior, passwords, time));
+      threads.password_workers > 0 ? pool->spawn(auth::password_worker_behavior, passwords, time)
+                                   : system.spawn(auth::password_worker_behavior, passwords, time));
 
   service::service_peers peers{
     .member = core.member,
@@ -386,7 +394,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   core.service = spawn_host(system, false, service::service_behavior, std::move(service));
   if (config.json_gateway)
     core.gateway = spawn_host(
-      system, threads.detach_gateway, gateway::gateway_behavior,
+      *pool, threads.detach_gateway, gateway::gateway_behavior,
       gateway::gateway_host{gateway_core_of(config, *metrics, core.output), core.service, time});
   if (config.enable_v2)
     core.v2 = spawn_v2_handler(system, config, data.identity, core, metrics->counters(),
@@ -400,7 +408,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                               transfer ? disowner(transfer->disk, data.directory) : nullptr);
 
   if (transfer) {
-    core.comparer = spawn_comparer(system, config, data, core, *transfer, meter);
+    core.comparer = spawn_comparer(*pool, config, data, core, *transfer, meter);
     caf::anon_send(core.supervisor, vital("comparer", core.comparer));
     caf::anon_send(core.supervisor, damage_judge{core.comparer});
   }

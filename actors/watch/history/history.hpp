@@ -32,7 +32,7 @@ struct history_state {
 /// Serves requests in rounds, each in the order of revision: who catches up from about the same
 /// place reads about the same blocks, and nobody waits longer than one round for his turn (etcd
 /// reads once for up to 512 watchers). Between a few requests it looks after what is urgent. Reads
-/// block on the disk: outside of simulation it has a thread of its own.
+/// block on the disk: outside of simulation it does not run on the scheduler.
 history_service::behavior_type
 history_behavior(history_service::stateful_pointer<history_state> self,
                  const std::shared_ptr<history_core>& core);

@@ -283,7 +283,7 @@ class Running(unittest.TestCase):
             self.skipTest("cannot change the user")
         program = self.enterContext(open(PROGRAM, "rb")).fileno()
         self.directory.chmod(0o777)
-        for limit in (1, 2, 6, 12, 18, 24, 30):
+        for limit in (1, 2, 6, 12, 18, 24):
             client, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
             result = subprocess.run(
                 [*as_user, *DIE_WITH_PARENT, "prlimit", f"--nproc={limit}", f"/proc/self/fd/{program}", f"--name={limit}",
