@@ -3,6 +3,7 @@
 #include "actors/apply/membership_log.hpp"
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/scheduler/has_mail.hpp"
 #include "actors/scheduler/indexed_behavior.hpp"
 #include "actors/scheduler/opt_in.hpp"
 #include "storage/auth/auth_state.hpp"
@@ -19,8 +20,13 @@ applier_host::applier_host(apply_core core, store_actor store, store_keeper_acto
       time(std::move(time)) {}
 
 void applier_host::schedule_batch() {
-  if (core.has_batch() && !std::exchange(batch_scheduled, true))
+  if (!core.has_batch() || batch_scheduled)
+    return;
+  batch_scheduled = inlining::has_mail(*self);
+  if (batch_scheduled)
     self->send(self, send_batch{});
+  else
+    self->send(store, execute_batch{core.take_batch(), self});
 }
 
 void applier_host::tell_marks() {
@@ -204,7 +210,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
   inlining::set_class(self, inlining::actor_class::client);
   self->state.host = host;
   host->start(self);
-  return inlining::indexed<applier_actor>({
+  applier_actor::behavior_type handlers{
     // By mutable reference: the entries move, the message is ours alone.
     [=](committed& batch) {
       auto& host = *self->state.host;
@@ -310,7 +316,8 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       if (host.core.has_batch())
         self->send(host.store, execute_batch{host.core.take_batch(), self});
     },
-  });
+  };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace troupe::apply

@@ -112,7 +112,7 @@ struct applier_host {
   applier_host(apply_core core, store_actor store, store_keeper_actor keeper,
                std::shared_ptr<const clock> time);
 
-  /// Schedules a `send_batch` if the core has a batch and none is scheduled.
+  /// Sends the core's next batch, if any: at once, or by a `send_batch` behind the waiting mail.
   void schedule_batch();
   void carry_out(apply_output&& out);
   /// Tells the hub, if there is one, what has changed since it was told last.

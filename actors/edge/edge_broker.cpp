@@ -11,6 +11,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/descriptor_limit.hpp"
+#include "actors/scheduler/indexed_behavior.hpp"
 
 #include <algorithm>
 #include <caf/actor_system.hpp>
@@ -390,7 +391,7 @@ broker_face::behavior_type run_edge(broker_pointer self, const edge_config& conf
                                     const edge_parts& parts, const std::vector<door>& doors) {
   self->set_exception_handler(failure_of);
   auto& host = self->state.host.emplace(self, config, parts, doors);
-  return {
+  broker_face::behavior_type handlers{
     [&host](const caf::io::new_connection_msg& msg) { host.on(msg); },
     [](const caf::io::acceptor_closed_msg&) {},
     [&host](const caf::io::new_data_msg& msg) { host.on(msg); },
@@ -405,6 +406,7 @@ broker_face::behavior_type run_edge(broker_pointer self, const edge_config& conf
     [&host](edge_tick timer) { host.tick(timer); },
     [&host](end_of_round) { host.finish_round(); },
   };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace

@@ -221,7 +221,7 @@ lease_manager_behavior(manager_pointer self, const std::shared_ptr<lease_manager
   self->set_exception_handler(failure_of);
   inlining::set_class(self, inlining::actor_class::client);
   self->state.host = host;
-  return inlining::indexed<lease_manager_actor>({
+  lease_manager_actor::behavior_type handlers{
     [=](const call_batch& batch) { take(self, [&](auto& host) { host.on(batch); }); },
     [=](const committed_changes& news) { take(self, [&](auto& host) { host.on(news); }); },
     [=](const lease_changes& news) { take(self, [&](auto& host) { host.on(news); }); },
@@ -237,7 +237,8 @@ lease_manager_behavior(manager_pointer self, const std::shared_ptr<lease_manager
     [=](const tick&) { take(self, [](auto& host) { host.on_tick(); }); },
     [=](const service::edge_joined& edge) { self->state.host->edges.add(edge); },
     [=](expiries_due) { take(self, [](auto& host) { host.on_expiries_due(); }); },
-  });
+  };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace troupe::lease

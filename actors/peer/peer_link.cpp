@@ -365,7 +365,7 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
   // It ends without a word when the node has failed.
   self->monitor(host->network.manager);
   offer_status_requests(self);
-  return inlining::indexed<peer_link_actor>({
+  peer_link_actor::behavior_type handlers{
     [=](const request_vote& what) { pass_on(self, what); },
     [=](const request_vote_reply& what) { pass_on(self, what); },
     [=](const append& what) {
@@ -410,7 +410,8 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
       if (!order.when_lost || !self->state.core->up())
         end(self);
     },
-  });
+  };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace troupe::peer

@@ -165,7 +165,7 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
       self->quit();
   });
   self->send(self, tick{});
-  return inlining::indexed<peer_session_actor>({
+  peer_session_actor::behavior_type handlers{
     [=](const request_vote& what) { pass_on(self, sender_of(what)); },
     [=](const request_vote_reply& what) { pass_on(self, sender_of(what)); },
     [=](const append& what) { pass_on(self, sender_of(what)); },
@@ -204,7 +204,8 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
     [=](const status_details_v1& request) { report_status<status_details_v1>(self, request); },
     [=](const end_session&) { self->quit(); },
     [=](const say_back& answer) { answer_back(self, answer); },
-  });
+  };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace troupe::peer

@@ -104,7 +104,7 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
   if (self->state.lacks_state = first->config().lacks_state; self->state.lacks_state)
     self->state.applied = {std::max<std::uint64_t>(first->applied_index().value, 1) - 1};
   self->state.detached = detached;
-  return inlining::indexed<member_actor>({
+  member_actor::behavior_type handlers{
     [=](const handles& out) { start_first_role(self, out); },
     [=](const peer_table& peers) { reach_by(self, peers); },
     [=](next_role& ended) { start_next_role(self, std::move(ended.change)); },
@@ -158,7 +158,8 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
                          state.first->commit_index(),
                          state.first->log().last().index};
     },
-  });
+  };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace

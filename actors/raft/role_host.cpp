@@ -74,8 +74,11 @@ void role_effects::change_role(role_change change) {
   self_->send(member_, next_role{std::move(change)});
 }
 
-void role_effects::show(const raft_status& status) {
-  if (!out_.listener || shown_ == status)
+void role_effects::show(const raft_status& status, bool exact) {
+  auto compared = status;
+  if (shown_ && !exact)
+    compared.last = shown_->last;
+  if (!out_.listener || shown_ == compared)
     return;
   shown_ = status;
   self_->send(out_.listener, status);
@@ -174,7 +177,7 @@ role_actor::behavior_type role_behavior(role_pointer self,
     state.report->on_start({.role = state.role, .term = first.term}, launch->start.reason);
   }
   execute(state, std::move(first));
-  return inlining::indexed<role_actor>({
+  role_actor::behavior_type handlers{
     [=](const request_vote& rpc) { step(self, rpc); },
     [=](const request_vote_reply& reply) {
       if (self->state.report && !self->state.ended)
@@ -200,6 +203,8 @@ role_actor::behavior_type role_behavior(role_pointer self,
       if (const auto& sample = self->state.world->store_sampler())
         step(self, sample());
       step(self, passed);
+      if (!self->state.ended)
+        self->state.world->show(status_of(self->state), true);
     },
     [=](const propose& request) { step(self, request); },
     [=](const read_index_request& request) { step(self, request); },
@@ -216,7 +221,8 @@ role_actor::behavior_type role_behavior(role_pointer self,
       return status_of(self->state);
     },
     [=](retire) { self->quit(); },
-  });
+  };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace troupe::raft

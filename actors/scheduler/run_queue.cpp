@@ -1,5 +1,7 @@
 #include "actors/scheduler/run_queue.hpp"
 
+#include "actors/scheduler/resume_one.hpp"
+
 #include <caf/actor_control_block.hpp>
 #include <caf/logger.hpp>
 #include <caf/mailbox_element.hpp>
@@ -99,7 +101,9 @@ void run_queue::run_first(caf::resumable* job, caf::scheduler::abstract_coordina
 
 void run_queue::step() {
   const auto first = waiting_.front();
-  const bool has_more = first.job->resume(&context_, 1) == caf::resumable::resume_later;
+  const auto result = try_resume_one(*first.job, &context_);
+  const bool has_more =
+    (result ? *result : first.job->resume(&context_, 1)) == caf::resumable::resume_later;
   if (has_more && may_run(*first.job))
     return;
   waiting_.erase(waiting_.begin());

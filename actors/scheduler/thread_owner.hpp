@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/scheduler/resume_one.hpp"
 #include "actors/scheduler/run_queue.hpp"
 #include "actors/scheduler/scheduler.hpp"
 
@@ -25,7 +26,8 @@ public:
     if (limits_ == nullptr || !this->getf(caf::abstract_actor::is_detached_flag))
       return Base::resume(context, max_throughput);
     run_queue woken{*context, thread_kind::general, *limits_};
-    const auto result = Base::resume(context, 1);
+    const auto direct = try_resume_one(*this, context);
+    const auto result = direct ? *direct : Base::resume(context, 1);
     if (result == caf::resumable::awaiting_message)
       woken.run();
     return result;

@@ -3,6 +3,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
+#include "actors/scheduler/has_mail.hpp"
 #include "actors/scheduler/thread_owner.hpp"
 #include "messages/peer.hpp"
 #include "storage/storage_error.hpp"
@@ -21,14 +22,6 @@ void warn_if_slow(std::chrono::nanoseconds took) {
   constexpr std::chrono::nanoseconds expected = std::chrono::seconds{1};
   if (took > expected)
     log::warn("slow fdatasync", {{"took", took}, {"expected-duration", expected}});
-}
-
-void collect(storage_pointer self, persist& batch) {
-  auto& collected = self->state.collected;
-  // The mailbox is in order: the reminder comes behind all that waits now.
-  if (collected.empty())
-    self->send(self, write_collected{});
-  collected.push_back(std::move(batch));
 }
 
 void start_timer(storage_pointer self) {
@@ -70,6 +63,18 @@ void write(storage_pointer self) {
   state.written_since_timer = true;
   if (!state.timer_runs)
     start_timer(self);
+}
+
+void collect(storage_pointer self, persist& batch) {
+  auto& state = self->state;
+  state.collected.push_back(std::move(batch));
+  if (state.collected.size() > 1)
+    return;
+  // The simulator needs the message: it delays that for the duration of the fsync.
+  if (state.config.detached && !inlining::has_mail(*self))
+    write(self);
+  else
+    self->send(self, write_collected{});
 }
 
 void close_or_wait(storage_pointer self) {

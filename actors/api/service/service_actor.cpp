@@ -154,7 +154,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     decide(self->state.host->core, out);
     self->state.host->carry_out(std::move(out), self);
   };
-  return inlining::indexed<service_actor>({
+  service_actor::behavior_type handlers{
     [=](const call_batch& batch) {
       step([&](service_core& core, service_output& out) {
         core.on(batch, self->state.host->time->now(), out);
@@ -227,7 +227,8 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     },
     [=](const edge_joined& edge) { self->state.host->edges.add(edge); },
     [=](get_readiness) { return self->state.host->core.is_ready(); },
-  });
+  };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace troupe::service

@@ -12,15 +12,16 @@ void answer_router::send(std::vector<rpc_answer>&& answers) const {
   bool one_edge = std::all_of(answers.begin(), answers.end(), [=](const rpc_answer& answer) {
     return answer.call.edge == edge_of_first;
   });
+  if (one_edge) {
+    if (auto found = edges_.find(edge_of_first); found != edges_.end())
+      caf::anon_send(found->second, rpc_answers{std::move(answers)});
+    return;
+  }
   std::map<std::uint32_t, std::vector<rpc_answer>> by_edge;
-  if (one_edge)
-    by_edge[edge_of_first] = std::move(answers);
-  else
-    for (auto& answer : answers)
-      by_edge[answer.call.edge].push_back(std::move(answer));
+  for (auto& answer : answers)
+    by_edge[answer.call.edge].push_back(std::move(answer));
   for (auto& [edge, batch] : by_edge)
-    if (auto found = edges_.find(edge); found != edges_.end())
-      caf::anon_send(found->second, rpc_answers{std::move(batch)});
+    send(std::move(batch));
 }
 
 } // namespace troupe::service

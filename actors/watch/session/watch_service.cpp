@@ -251,7 +251,7 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
   self->attach_functor([host](const caf::error&) { end_sessions(*host, caf::exit_reason::kill); });
   self->state.host = host;
   host->chance.seed(host->config.seed);
-  return inlining::indexed<watch_service_actor>({
+  watch_service_actor::behavior_type handlers{
     // By mutable reference: what they hold moves, the messages are ours alone.
     [=](call_batch& batch) { on_calls(self, batch); },
     [=](session_answers& from) { on_answers(self, from); },
@@ -275,7 +275,8 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
       end_streams_without_leader(self);
     },
     [=](flush_answers) { send_to_edges(*self->state.host); },
-  });
+  };
+  return inlining::indexed(self, std::move(handlers));
 }
 
 } // namespace troupe::watch

@@ -41,7 +41,7 @@ int result_of(caf::behavior& handlers, Elements... elements) {
 }
 
 TEST(indexed_behavior, selects_the_same_handler_as_caf) {
-  auto handlers = indexed(numbered_handlers());
+  auto handlers = indexed(nullptr, numbered_handlers());
   for (int round = 0; round < 2; ++round) {
     EXPECT_EQ(result_of(handlers, numbered<2>{}), 2);
     EXPECT_EQ(result_of(handlers, numbered<2>{}, 7), 20);
@@ -54,12 +54,34 @@ TEST(indexed_behavior, selects_the_same_handler_as_caf) {
 }
 
 TEST(indexed_behavior, tries_only_one_handler_for_a_known_type) {
-  auto handlers = indexed(numbered_handlers());
+  auto handlers = indexed(nullptr, numbered_handlers());
   result_of(handlers, numbered<3>{});
   counting_message<numbered<3>> message;
   EXPECT_TRUE(handlers(message));
   EXPECT_EQ(message.type_checks, 2) << "one for the index, and the handler's own";
 }
+
+#ifndef __SANITIZE_THREAD__ // it cannot see the synchronization inside CAF
+
+TEST(indexed_behavior, responds_as_caf_does) {
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  const caf::scoped_actor caller{system};
+  const auto actor = system.spawn([](caf::event_based_actor* self) {
+    return indexed(self, {[](numbered<1>) {}, [](numbered<2>) { return 2; }});
+  });
+  for (int round = 0; round < 2; ++round) {
+    caller->request(actor, std::chrono::minutes{1}, numbered<1>{})
+      .receive([] {}, [](const caf::error&) { ADD_FAILURE() << "a request got no response"; });
+    caller->send(actor, numbered<1>{});
+    caller->send(actor, numbered<2>{});
+    caller->receive([](int result) { EXPECT_EQ(result, 2); },
+                    caf::after(std::chrono::minutes{1}) >> [] { ADD_FAILURE() << "no result"; });
+    EXPECT_FALSE(caller->has_next_message());
+  }
+}
+
+#endif
 
 } // namespace
 

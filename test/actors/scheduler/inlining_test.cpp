@@ -234,6 +234,38 @@ TEST(inlining, a_detached_actor_releases_its_receivers_before_it_blocks) {
   EXPECT_THAT(log.lines(1), ElementsAre("receiver elsewhere"));
 }
 
+#ifndef __SANITIZE_THREAD__ // `instrumented` has neither priorities nor skipping
+
+TEST(inlining, runs_urgent_messages_first_and_retries_skipped_ones) {
+  journal log;
+  task_system system;
+  const auto sender = system.actor(actor_class::client);
+  const auto receiver = system.actor(actor_class::client);
+  post(nullptr, receiver, [&](auto* self) {
+    self->set_default_handler(caf::skip);
+    auto* actor = static_cast<caf::event_based_actor*>(self);
+    actor->become(caf::keep_behavior, [&log, actor](int number) {
+      log.note(std::to_string(number));
+      if (number == 3)
+        actor->unbecome();
+    });
+  });
+  await_idle(receiver);
+  post(nullptr, sender, [&](auto* self) {
+    log.note("sender");
+    auto* actor = static_cast<caf::event_based_actor*>(self);
+    post(self, receiver, log.task_noting("skipped"));
+    actor->send(receiver, 2);
+    actor->send(receiver, 3);
+    post(self, receiver, log.task_noting("last"));
+    actor->send<caf::message_priority::high>(receiver, 1);
+  });
+  EXPECT_THAT(log.lines(5),
+              ElementsAre("1 inline", "2 inline", "3 inline", "skipped inline", "last inline"));
+}
+
+#endif
+
 TEST(inlining, a_receiver_that_fails_ends_alone) {
   journal log;
   task_system system;
