@@ -10,12 +10,27 @@ set(subscribers --program $<TARGET_FILE:subscribers_node> --load $<TARGET_FILE:t
 # Puts through an embedded client and over gRPC.
 troupe_test_program(embedded_puts OPTIMIZED LONG SOURCES embedded_puts.cpp LINKS troupe_cluster troupe_node_allocator)
 
-# Smoke tests: the scripts run and their correctness checks pass. No test judges a figure.
+# The least that a durable put costs, for compare_etcd.
+troupe_test_program(put_floor OPTIMIZED LONG SOURCES put_floor.cpp)
+
+# Valgrind cannot run a program that has a sanitizer.
+if(NOT TROUPE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  add_library(stopped_clock MODULE stopped_clock.cpp)
+  target_compile_options(stopped_clock PRIVATE ${TROUPE_WARNINGS})
+  target_link_libraries(stopped_clock PRIVATE ${CMAKE_DL_LIBS})
+  troupe_python_test(call_budget SCRIPT call_cost
+    ARGUMENTS --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>
+      --stopped-clock $<TARGET_FILE:stopped_clock> --calls 50 --check
+    COST 60)
+endif()
+
+# Smoke tests: the scripts run and their correctness checks pass. They judge no figure.
 # The data goes on disk because /dev/shm may be small.
 set(on_disk --directory ${CMAKE_CURRENT_BINARY_DIR})
 set(programs --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>)
 troupe_python_test(compare_etcd_short SCRIPT compare_etcd
-  ARGUMENTS ${programs} --short --results ${CMAKE_CURRENT_BINARY_DIR}/compare_etcd.json LABELS long TIMEOUT 1200)
+  ARGUMENTS ${programs} --floor $<TARGET_FILE:put_floor> --short --results ${CMAKE_CURRENT_BINARY_DIR}/compare_etcd.json
+  LABELS long TIMEOUT 1200)
 troupe_python_test(compare_etcd_self_test SCRIPT matrix_test.py LABELS long)
 troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${programs} --calls 2000 --rounds 1
   LABELS long)

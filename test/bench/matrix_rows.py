@@ -39,6 +39,7 @@ class Row:
     aged: bool = False  # the load starts once the compactions that `prepare` caused have ended
     long: bool = False  # the same, and the costs include the compactions that the load leaves behind; one round
     api_server: ApiServerLoad | None = None
+    floor: bool = False  # put_floor runs too, with as many members
 
 
 def section(name: str, latency: str | None = None) -> Callable[[Report], Calls]:
@@ -134,7 +135,7 @@ def rows(seconds: float, scale: float) -> list[Row]:
     kubernetes = f"kubernetes --key-space {scaled(2000)} --duration {2 * seconds}"
     delivered = section("delivered_puts", latency="put_to_the_last_watcher")
     return [
-        put("put-1", "put, 1 client", one),
+        put("put-1", "put, 1 client", one, floor=True),
         get("get-1", "get, 1 client", one),
         put("put-16", "put, 16 clients", clients(16)),
         put("put-500", "put, 500 clients", clients(500)),
@@ -172,8 +173,8 @@ def rows(seconds: float, scale: float) -> list[Row]:
             f"lease-expire --leases {scaled(10_000)} --ttl 8 --together --attach --timeout 300",
             expired_leases,
         ),
-        put("cluster-put", "3 members: put, 1 client at the leader", one, members=3),
-        put("cluster-put-follower", "3 members: put, 1 client at a follower", one, **follower),
+        put("cluster-put", "3 members: put, 1 client at the leader", one, members=3, floor=True),
+        put("cluster-put-follower", "3 members: put, 1 client at a follower", one, **follower, floor=True),
         get("cluster-get", "3 members: get, 1 client at the leader", one, members=3),
         get("cluster-get-follower", "3 members: get, 1 client at a follower", one, **follower),
         renew("cluster-renew-follower", "3 members: lease renewal at a follower", **follower),

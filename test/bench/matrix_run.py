@@ -81,6 +81,14 @@ def percentiles(latencies: list[float]) -> tuple[int, ...]:
     return round(cuts[49]), round(cuts[98])
 
 
+def run_floor(program: str, members: int, parent: str | None, seconds: float) -> Sample:
+    with measure.work_directory(parent) as work:
+        done = subprocess.run([program, work, str(members), str(seconds)], capture_output=True, text=True)
+    if done.returncode != 0:
+        raise measure.LoadFailed(f"{program}: {done.stderr.strip()}")
+    return json.loads(done.stdout)
+
+
 def run_row(row: Row, server: str, load: str, directory: str | None, seconds: float) -> Sample:
     """Measures the row on a new cluster. Costs are sums over the members."""
     with contextlib.ExitStack() as stack:

@@ -1,7 +1,8 @@
 """Turns the results of compare_etcd into Markdown.
 
 The results are {"setup": {...}, "rows": {name: {"title": ..., "samples": [ours, theirs]}}}, as in the JSON file.
-Each side is a list with one sample per round, and setup["servers"] describes the two sides.
+Each side is a list with one sample per round, and setup["servers"] describes the two sides. A row of lone puts also
+has "floor", with the samples of put_floor.
 """
 
 import math
@@ -85,6 +86,23 @@ def cost_table(results: Results) -> str:
     return table(lines)
 
 
+def floor_tables(results: Results) -> list[str]:
+    """Returns the table of the rows that have a floor, if there are any."""
+    names = [server["name"] for server in results["setup"]["servers"]]
+    lines = []
+    for name, row in results["rows"].items():
+        if "floor" not in row:
+            continue
+        cells = [f"`{name}`"]
+        for figure in "rate", "cpu_us":
+            floor = statistics.median(sample[figure] for sample in row["floor"])
+            cells += [number(floor), " / ".join(factor(value / floor) for value in medians(row, figure))]
+        lines.append(cells)
+    share = f"{' / '.join(names)}, times the floor"
+    header = ["row", "floor: puts per second", share, "floor: CPU per put, µs", share]
+    return [table([header, *lines])] if lines else []
+
+
 def detail_tables(results: Results) -> list[str]:
     tables = []
     for name, row in results["rows"].items():
@@ -137,7 +155,8 @@ def markdown(results: Results, chart: str | None = None) -> str:
         parts.append("This was a smoke run with reduced loads. Its figures mean nothing.")
     if chart:
         parts.append(f"![The ratios of rate, p99 latency and CPU per call for each row]({chart})")
-    return "\n\n".join([*parts, speed_table(results), cost_table(results), *detail_tables(results)])
+    parts += [speed_table(results), cost_table(results), *floor_tables(results), *detail_tables(results)]
+    return "\n\n".join(parts)
 
 
 def replace_marked(page: str, text: str, script: str = "compare_etcd") -> str:

@@ -74,6 +74,12 @@ class SavedResults(unittest.TestCase):
         self.assertIn("| count of all pods, median | 3.00 / 1.00 | 3.00× |", output)
         self.assertNotIn("RangeStream", output)
 
+    def test_shows_the_floor_beside_the_rows_that_have_one(self):
+        content = results()
+        content["rows"]["put-1"]["floor"] = samples([1, 4000, 5000], 20)
+        self.assertIn("| `put-1` | 4,000 | 0.50× / 0.25× | 20.0 | 2.50× / 5.00× |", self.report(content))
+        self.assertNotIn("floor", self.report(content, "get-1"))
+
     def test_publishing_without_kube_apiserver_fails_before_the_first_row(self):
         line = [sys.executable, "-B", SCRIPT, "--publish", self.docs]
         done = subprocess.run(line, capture_output=True, text=True, env=os.environ | {"KUBE_APISERVER": "/nowhere"})
