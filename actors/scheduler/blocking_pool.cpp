@@ -21,8 +21,10 @@ struct blocking_pool::workers {
     caf::scoped_execution_unit context{&system};
     std::condition_variable wake_up;
     std::unique_lock lock{mutex};
-    for (bool timed_out = false; !jobs.empty() || !(stopped || (timed_out && threads > 1));) {
+    for (bool timed_out = false;;) {
       if (jobs.empty()) {
+        if (stopped || (timed_out && threads > 1))
+          break;
         idle.push_back(&wake_up);
         timed_out = wake_up.wait_for(lock, idle_timeout) == std::cv_status::timeout;
         std::erase(idle, &wake_up);
