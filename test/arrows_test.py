@@ -42,7 +42,7 @@ ONLY_IN = {"rocksdb/": ("storage/",), "boost/program_options": ("actors/cli/",)}
 CAF_INTERNALS = re.compile(r"<caf/(detail|intrusive|policy|scheduler|io/network)/|caf::(resumable|mailbox_element)\b|"
                            r"caf::(detail|policy|scheduler|io::network)::|mailbox\(\)")
 USES_CAF_INTERNALS = {
-    "actors/edge/edge_broker", "actors/edge/sockets/client_doorman", "actors/edge/sockets/client_sockets",
+    "actors/edge/sockets/client_doorman", "actors/edge/sockets/client_sockets",
     "actors/edge/sockets/edge_rounds", "actors/include/troupe/lab/fields", "actors/include/troupe/lab/node_type",
     "actors/lab/core/link_table", "actors/lab/core/node", "actors/lab/core/simulated_node",
     "actors/lab/core/simulation", "actors/lab/network/node_scheduler", "actors/node/wiring/core_actors",

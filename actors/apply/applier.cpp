@@ -14,6 +14,16 @@
 
 namespace troupe::apply {
 
+namespace {
+
+/// Does nothing unless the core has a batch.
+void send_next_batch(applier_host& host) {
+  if (host.core.has_batch())
+    host.self->send(host.store, execute_batch{host.core.take_batch(), host.self});
+}
+
+} // namespace
+
 applier_host::applier_host(apply_core core, store_actor store, store_keeper_actor keeper,
                            std::shared_ptr<const clock> time)
     : core(std::move(core)), store(std::move(store)), keeper(std::move(keeper)),
@@ -26,7 +36,7 @@ void applier_host::schedule_batch() {
   if (batch_scheduled)
     self->send(self, send_batch{});
   else
-    self->send(store, execute_batch{core.take_batch(), self});
+    send_next_batch(*this);
 }
 
 void applier_host::tell_marks() {
@@ -224,8 +234,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       auto& host = *self->state.host;
       apply_output out;
       host.core.on(std::move(result), out);
-      if (host.core.has_batch())
-        self->send(host.store, execute_batch{host.core.take_batch(), self});
+      send_next_batch(host);
       host.carry_out(std::move(out));
       host.tell_marks();
     },
@@ -313,8 +322,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
     [=](send_batch) {
       auto& host = *self->state.host;
       host.batch_scheduled = false;
-      if (host.core.has_batch())
-        self->send(host.store, execute_batch{host.core.take_batch(), self});
+      send_next_batch(host);
     },
   };
   return inlining::indexed(self, std::move(handlers));

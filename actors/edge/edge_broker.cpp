@@ -11,6 +11,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/descriptor_limit.hpp"
+#include "actors/scheduler/has_mail.hpp"
 #include "actors/scheduler/indexed_behavior.hpp"
 
 #include <algorithm>
@@ -222,7 +223,7 @@ void edge_host::on(rpc_answers& msg) {
     sockets_.touch(*c);
   }
   // Responses that are waiting in the mailbox share one write per connection with these.
-  const bool has_mail = !self_->mailbox().empty();
+  const bool has_mail = inlining::has_mail(*self_);
   if (!has_mail)
     sockets_.pump_touched(now, heard_);
   if (has_mail || !heard_.empty())

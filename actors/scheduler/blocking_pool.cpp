@@ -1,8 +1,8 @@
 #include "actors/scheduler/blocking_pool.hpp"
 
+#include "actors/runtime/caf_logger.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 
-#include <caf/logger.hpp>
 #include <caf/resumable.hpp>
 #include <caf/scoped_execution_unit.hpp>
 #include <condition_variable>
@@ -86,7 +86,7 @@ void blocking_pool::exec_later(caf::resumable* job) {
       home.thread_started();
       shared->run(home);
       // A member that has spawned an actor has made this thread hold the system's logger.
-      caf::logger::set_current_actor_system(nullptr);
+      release_caf_logger();
       home.thread_terminates();
       home.dec_detached_threads();
     }}.detach();
