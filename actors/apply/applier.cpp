@@ -136,9 +136,11 @@ void applier_host::publish(std::vector<mvcc::event>&& events) {
                       .floor = now.floor,
                       .term = now.term,
                       .caught_up = now.caught_up};
+  published = now;
+  if (gate && gate->try_hold(news))
+    return;
   if (!events.empty())
     news.events = std::make_shared<std::vector<mvcc::event>>(std::move(events));
-  published = now;
   caf::anon_send(hub, std::move(news));
 }
 
@@ -296,6 +298,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
     [=](const watched_by& introduction) {
       auto& host = *self->state.host;
       host.hub = introduction.hub;
+      host.gate = introduction.gate;
       host.ready = introduction.ready;
       // The hub begins with the revision there is; the rest it learns now.
       host.published = {.revision = host.core.watched(host.ready).revision};

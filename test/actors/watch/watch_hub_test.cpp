@@ -383,6 +383,68 @@ TEST_F(publishing_test, the_floor_and_the_term_are_published_without_changes) {
   EXPECT_EQ(news[1].term, term_t{5});
 }
 
+/// An applier and a real hub, with a gate between them.
+struct gated_hub_test : publishing_test {
+  gated_hub_test() {
+    host->gate = std::make_shared<publish_gate>();
+    real_hub = own(system.spawn(hub_behavior, host));
+    send(applier, apply::watched_by{real_hub, {}, host->gate});
+    run();
+  }
+
+  void put_and_run(const std::string& key) {
+    put(key);
+    run();
+  }
+
+  std::shared_ptr<hub_host> host = std::make_shared<hub_host>(store.revision(), history_actor{});
+  hub_actor real_hub;
+  fake_watcher watcher{system};
+};
+
+TEST_F(gated_hub_test,
+       a_hub_without_watchers_gets_no_message_but_registers_at_the_newest_revision) {
+  put_and_run("a");
+  put_and_run("a");
+  EXPECT_EQ(host->core.published(), 1);
+  send(real_hub, register_watches{{{key_a(), watcher.actor}}, watcher.actor});
+  run();
+  EXPECT_EQ(watcher.take<watches_registered>()->published, 3);
+  put_and_run("a");
+  put_and_run("a");
+  EXPECT_EQ(watcher.all<watch_events>().size(), 2u);
+}
+
+TEST_F(gated_hub_test, the_gate_closes_after_the_last_watcher_and_opens_for_a_progress_request) {
+  test::recorder<watches_dropped, progress_point> session{system};
+  send(real_hub, register_watches{{{key_a(), watcher.actor}}, watcher.actor});
+  send(real_hub, drop_watches{{watcher.actor}, session.actor});
+  run();
+  put_and_run("a");
+  put_and_run("a");
+  EXPECT_EQ(host->core.published(), 2);
+  send(real_hub, ask_progress{.reply_to = session.actor});
+  run();
+  EXPECT_EQ(session.take<progress_point>()->published, 3);
+}
+
+TEST(publish_gate, stays_open_while_a_message_is_in_flight) {
+  publish_gate gate;
+  ASSERT_FALSE(gate.try_hold({.first = 2, .last = 2}));
+  ASSERT_FALSE(gate.try_hold({.first = 3, .last = 3}));
+  gate.on_received(true);
+  ASSERT_FALSE(gate.try_hold({.first = 4, .last = 4}));
+  gate.on_received(true);
+  gate.on_received(true);
+  EXPECT_TRUE(gate.try_hold({.first = 5, .last = 6, .floor = 1}));
+  EXPECT_TRUE(gate.try_hold({.first = 7, .last = 7, .floor = 4}));
+  const auto held = gate.open().value();
+  EXPECT_EQ(held.first, 5);
+  EXPECT_EQ(held.last, 7);
+  EXPECT_EQ(held.floor, 4);
+  EXPECT_FALSE(gate.open());
+}
+
 TEST_F(publishing_test, a_hub_that_comes_later_hears_of_what_comes_later) {
   put("a");
   run();
