@@ -120,12 +120,12 @@ void update_time(role_state& state) {
     leader->at(state.world->time()->now());
 }
 
-void execute(role_state& state, output step) {
+void execute(role_state& state, output&& step) {
   if (state.report)
     state.report->on_step(step);
   if (step.health)
     state.world->show(*step.health);
-  state.ended = step.next_role.has_value();
+  state.ended = step.next_role != nullptr;
   state.out.carry_out(std::move(step), *state.world);
   if (!state.ended)
     state.world->show(status_of(state));

@@ -75,9 +75,9 @@ output candidate_core::on(const tick&) {
   if (!state_.config().pre_vote)
     return campaign();
   auto step = finish({});
-  step.next_role = role_change{.role = raft_role::pre_candidate,
-                               .state = std::move(state_),
-                               .reason = "the election timed out"};
+  step.end_role({.role = raft_role::pre_candidate,
+                 .state = std::move(state_),
+                 .reason = "the election timed out"});
   return step;
 }
 
@@ -90,7 +90,7 @@ output candidate_core::on(const link_found& link) {
 
 output candidate_core::follow() {
   auto step = finish({});
-  step.next_role = step_down(std::move(state_), true, "found a leader or a higher term");
+  step.end_role(step_down(std::move(state_), true, "found a leader or a higher term"));
   return step;
 }
 
@@ -113,9 +113,9 @@ output candidate_core::lead_if_elected(output step) {
   // Our own vote has to be on disk even if the others suffice: else a crash could undo it.
   if (votes_.contains(state_.id())
       && is_quorum(state_.voters(), [&](member_id id) { return votes_.contains(id); }))
-    step.next_role = role_change{.role = raft_role::leader,
-                                 .state = std::move(state_),
-                                 .reason = "received votes from a quorum"};
+    step.end_role({.role = raft_role::leader,
+                   .state = std::move(state_),
+                   .reason = "received votes from a quorum"});
   else
     hurry_if_split();
   return step;

@@ -204,20 +204,19 @@ output following_core::on(const link_found& link) {
   return finish(std::move(step));
 }
 
-output following_core::finish(output step) {
+output following_core::finish(output&& step) {
   state_.finish(step);
   if (passive_role(state_) == role_)
-    return step;
+    return std::move(step);
   fail_reads(step);
   const auto next = passive_role(state_);
-  step.next_role =
-    role_change{.role = next, .state = std::move(state_), .reason = "the membership changed"};
-  return step;
+  step.end_role({.role = next, .state = std::move(state_), .reason = "the membership changed"});
+  return std::move(step);
 }
 
 output following_core::end(output step, role_change next) {
   fail_reads(step);
-  step.next_role = std::move(next);
+  step.end_role(std::move(next));
   return step;
 }
 

@@ -40,7 +40,7 @@ protected:
   following_core(replica state, raft_role role);
 
   /// Also the end of this role, if the configuration now gives another one.
-  output finish(output step);
+  output finish(output&& step);
   /// Ends with what the next role starts from; reads that wait are answered.
   output end(output step, role_change next);
   /// Whether a leader spoke so lately that nobody else has reason to campaign (thesis 4.2.3).

@@ -68,14 +68,14 @@ output leader_core::on(const append& rpc) {
   return finish(std::move(step));
 }
 
-output leader_core::finish(output step) {
+output leader_core::finish(output&& step) {
   if (is_dismissed())
     return make_way(std::move(step), "this member is no longer a voter");
   resume_delayed(step);
   request_progress(step);
   state_.finish(step);
   check_after_step(*this);
-  return step;
+  return std::move(step);
 }
 
 output leader_core::follow() {
@@ -91,7 +91,7 @@ output leader_core::end(output step, bool repeat, bool superseded, std::string_v
     turn_down(waiting.origin, {waiting.origin.counter}, errc::leader_changed, step);
   if (transfer_)
     step.transfers.push_back({transfer_->request, superseded ? errc::none : errc::leader_changed});
-  step.next_role = step_down(std::move(state_), repeat, reason);
+  step.end_role(step_down(std::move(state_), repeat, reason));
   return step;
 }
 
@@ -217,7 +217,7 @@ output leader_core::on(const persisted& done) {
 output leader_core::on(const applied& done) {
   output step;
   const auto response_time = done.response_time - state_.store().response_time;
-  state_.on_applied(done);
+  state_.on_applied(done, kept_behind());
   pacer_.on_progress(state_.apply_progress(), response_time);
   update_pace();
   state_.release_flushed(kept_behind());

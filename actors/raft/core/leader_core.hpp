@@ -88,7 +88,7 @@ private:
     fallback alternatives;
   };
 
-  output finish(output step);
+  output finish(output&& step);
   output follow();
   /// Ends the role with a finished step; everybody who waits is told. @param repeat the next role
   /// takes the message again. @param superseded by a newer term: a transfer under way succeeds or

@@ -6,7 +6,7 @@
 
 namespace troupe::raft {
 
-void carrier::carry_out(output step, effects& world) {
+void carrier::carry_out(output&& step, effects& world) {
   for (auto& letter : step.to_send_now)
     world.send(letter.to, std::move(letter.message));
   if (step.to_persist || !step.to_append.empty())

@@ -6,8 +6,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -78,13 +80,18 @@ struct output {
   /// To who keeps the links to the other members: present if another configuration is in force, or
   /// it became committed.
   std::optional<configuration_changed> configured;
-  /// Last: handed to member, which starts the next role.
-  std::optional<role_change> next_role;
+  /// Last: handed to member, which starts the next role. Held by pointer, because it is rare and
+  /// many times as large as the other fields together.
+  std::unique_ptr<role_change> next_role;
 
   /// The newest batch known to be on disk, and the term, after this step: by them the host releases
   /// or drops what waits in `to_send_durable` of this and earlier steps.
   std::uint64_t durable_batch = 0;
   term_t term;
+
+  void end_role(role_change change) {
+    next_role = std::make_unique<role_change>(std::move(change));
+  }
 };
 
 /// The world as a role's host reaches it. Nothing here answers or blocks.
@@ -114,7 +121,7 @@ inline constexpr std::size_t committed_message_bytes = 4 << 20;
 /// messages to peers, and Raft repeats them.
 class carrier {
 public:
-  void carry_out(output step, effects& world);
+  void carry_out(output&& step, effects& world);
 
 private:
   struct held {

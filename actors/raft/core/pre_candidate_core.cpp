@@ -35,9 +35,9 @@ output pre_candidate_core::on(const request_vote_reply& reply) {
     votes_.insert(reply.voter);
   auto step = finish({});
   if (is_quorum(state_.voters(), [&](member_id id) { return votes_.contains(id); }))
-    step.next_role = role_change{.role = raft_role::candidate,
-                                 .state = std::move(state_),
-                                 .reason = "received pre-votes from a quorum"};
+    step.end_role({.role = raft_role::candidate,
+                   .state = std::move(state_),
+                   .reason = "received pre-votes from a quorum"});
   return step;
 }
 
@@ -89,8 +89,8 @@ bool pre_candidate_core::comes_before(const request_vote& rival) const {
 
 output pre_candidate_core::follow(bool repeat) {
   auto step = finish({});
-  step.next_role =
-    step_down(std::move(state_), repeat, "found a leader, a candidate or a higher term");
+  step.end_role(
+    step_down(std::move(state_), repeat, "found a leader, a candidate or a higher term"));
   return step;
 }
 

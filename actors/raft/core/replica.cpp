@@ -146,13 +146,15 @@ void replica::on_persisted(const persisted& done) {
     durable_ = std::max(durable_, done.last.index);
 }
 
-void replica::on_applied(const applied& done) {
+void replica::on_applied(const applied& done, log_index kept_behind) {
   ensure(done.upto.index <= delivered_, "applied index <= delivered index");
   applied_ = std::max(applied_, done.upto.index);
   store_ = done;
   if (done.flushed.index > flushed_.index)
     flushed_ = done.flushed;
   log_.trim(applied_, config_.log_tail_bytes);
+  // A few stay, so that a new leader serves the other followers without the disk.
+  log_.trim(std::min(applied_, kept_behind), config_.log_tail_bytes / 16);
 }
 
 void replica::release_flushed(log_index kept_behind) {

@@ -33,8 +33,8 @@ struct core_config {
   /// leader whose quorum promises so serves reads without a round (thesis 6.4.1). Not above
   /// `election_timeout_ticks` less one, since the first tick may come at once; 0: no promises.
   std::chrono::nanoseconds promised{0};
-  /// Applied entries are kept in memory for slow followers within this many bytes; older ones are
-  /// read from the disk.
+  /// A leader keeps applied entries in memory for slow followers within this many bytes, and reads
+  /// older ones from the disk. Entries that no follower needs are kept within a sixteenth of it.
   std::size_t log_tail_bytes = 16 << 20;
   /// One append carries at most this much, unless a single entry is larger.
   std::size_t append_bytes = 512 << 10;
@@ -256,8 +256,9 @@ public:
   /// moves nothing).
   void on_persisted(const persisted& done);
 
-  /// The state machine has moved; drops what no longer has to be kept in memory.
-  void on_applied(const applied& done);
+  /// Records the state machine's progress, and drops applied entries from memory. Followers still
+  /// need those after `kept_behind`.
+  void on_applied(const applied& done, log_index kept_behind = {~std::uint64_t{0}});
 
   /// Lets storage release what is flushed, but for what followers need behind `kept_behind`.
   void release_flushed(log_index kept_behind = {~std::uint64_t{0}});

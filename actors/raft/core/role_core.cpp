@@ -115,9 +115,9 @@ output role_core::on(const apply_progress_v1&) {
   return finish({});
 }
 
-output role_core::finish(output step) {
+output role_core::finish(output&& step) {
   state_.finish(step);
-  return step;
+  return std::move(step);
 }
 
 raft_status role_core::status_as(raft_role role) const {

@@ -55,7 +55,7 @@ protected:
   role_core(role_core&&) = default;
   role_core& operator=(role_core&&) = default;
 
-  output finish(output step);
+  output finish(output&& step);
   raft_status status_as(raft_role role) const;
 
   replica state_;

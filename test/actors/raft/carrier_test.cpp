@@ -80,7 +80,7 @@ TEST(carrier, does_everything_in_its_order) {
   step.to_release.emplace();
   step.snapshots.emplace_back();
   step.configured.emplace();
-  step.next_role.emplace();
+  step.end_role({});
   step.to_append.push_back(entry_at(1, 2));
   step.durable_batch = 3;
   diary done;

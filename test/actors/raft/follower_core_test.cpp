@@ -23,7 +23,7 @@ TEST(follower_core, without_a_state_lets_everybody_else_campaign_first) {
     ASSERT_FALSE(core.on(tick{}).next_role) << i;
   bool campaigns = false;
   for (unsigned i = 0; i < 4 * ticks && !campaigns; ++i)
-    campaigns = core.on(tick{}).next_role.has_value();
+    campaigns = core.on(tick{}).next_role != nullptr;
   EXPECT_TRUE(campaigns) << "it may have entries that nobody else has";
 }
 
@@ -123,7 +123,7 @@ TEST(follower_core, a_stale_leader_does_not_hold_up_an_election_5_1) {
   bool campaigned = false;
   for (int i = 0; i < 20 && !campaigned; ++i) {
     core.on(append_of(1, {}, {}));
-    campaigned = core.on(tick{}).next_role.has_value();
+    campaigned = core.on(tick{}).next_role != nullptr;
   }
   EXPECT_TRUE(campaigned);
 }
@@ -133,7 +133,7 @@ TEST(follower_core, a_denied_candidate_does_not_hold_up_an_election) {
   bool campaigned = false;
   for (std::uint64_t i = 0; i < 20 && !campaigned; ++i) {
     core.on(vote_request(3 + i, at(1, 1)));
-    campaigned = core.on(tick{}).next_role.has_value();
+    campaigned = core.on(tick{}).next_role != nullptr;
   }
   EXPECT_TRUE(campaigned);
 }

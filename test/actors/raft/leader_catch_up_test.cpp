@@ -48,6 +48,21 @@ struct forgetful : leading {
   }
 };
 
+TEST(leader_core, keeps_applied_entries_in_memory_only_while_a_follower_lacks_them) {
+  leading leader{{.term = 1, .log = {1}, .commit_hint = 1, .limits = {.log_tail_bytes = 16'000}}};
+  leader.written(leader.opening);
+  leader.accepted(2, second);
+  for (std::uint64_t index = 3; index <= 7; ++index) {
+    leader.written(leader.proposed(std::string(700, 'x')));
+    leader.accepted(index, third);
+  }
+  leader.core.on(applied{at(1, 7), {}});
+  EXPECT_EQ(leader.core.state().log().before_first(), at(1, 2));
+  leader.accepted(7, second);
+  leader.core.on(applied{at(1, 7), {}});
+  EXPECT_EQ(leader.core.state().log().before_first(), at(1, 6));
+}
+
 TEST(leader_core, reads_from_its_disk_what_a_follower_lacks) {
   forgetful leader;
   ASSERT_EQ(leader.core.state().log().before_first(), at(1, 3));
