@@ -8,6 +8,7 @@ option(TROUPE_INSTALL "Install the libraries, headers, CMake package and manual"
 option(TROUPE_CONSOLE "Embed the web console in troupe; needs esbuild, Chart.js and jsdiff" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_WERROR "Treat compiler warnings as errors" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Value for -fsanitize=, for example address,undefined")
+set(TROUPE_PROFILE "" CACHE STRING "Phase of deploy/packaging/profile_guided.py: generate or use")
 if(TROUPE_TESTS)
   set(TROUPE_PROGRAMS ON)
 endif()

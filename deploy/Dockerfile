@@ -16,10 +16,18 @@ COPY deploy/setup deploy/packages.txt deploy/packaging/image-packages.txt deploy
 RUN echo 'path-include /usr/share/doc/*/copyright' >/etc/dpkg/dpkg.cfg.d/zz-copyright \
     && deploy/setup deploy/image-packages.txt
 COPY . .
+# profile-guided compiles the server twice, and runs it on loopback in between. release compiles it once.
+ARG SERVER_BUILD=profile-guided
 RUN --mount=type=cache,target=/var/cache/ccache \
     cmake --preset release \
-    && cmake --build build/release --parallel "$(nproc)" --target troupe troupectl
-RUN deploy/packaging/image_root.py /out/root build/release/apps/troupe/troupe build/release/apps/troupectl/troupectl \
+    && case "${SERVER_BUILD}" in \
+    release) cmake --build build/release --target troupe troupectl ;; \
+    profile-guided) cmake --build build/release --target troupe-bench troupectl \
+        && deploy/packaging/profile_guided.py build/release/apps/troupe-bench/troupe-bench ;; \
+    *) echo "SERVER_BUILD must be profile-guided or release" >&2 && false ;; \
+    esac
+RUN deploy/packaging/image_root.py /out/root "build/${SERVER_BUILD}/apps/troupe/troupe" \
+        build/release/apps/troupectl/troupectl \
     && mkdir /out/empty
 
 FROM scratch

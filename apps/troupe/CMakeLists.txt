@@ -11,6 +11,9 @@ target_link_libraries(troupe_options PRIVATE PkgConfig::troupe_yaml)
 # The commit is looked up at each build; the first pass only puts the versions in.
 set(version_source ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 set(GIT_COMMIT @GIT_COMMIT@)
+if(TROUPE_PROFILE)
+  set(build_kind ", profile-guided")
+endif()
 configure_file(version.cpp.in ${version_source}.in @ONLY)
 add_custom_target(troupe_git_commit
   COMMAND ${CMAKE_COMMAND} -DREPOSITORY=${PROJECT_SOURCE_DIR} -DSOURCE=${version_source}.in

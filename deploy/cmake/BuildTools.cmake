@@ -25,6 +25,18 @@ elseif(CMAKE_CROSSCOMPILING_EMULATOR)
   set(TROUPE_PATIENCE 20)
 endif()
 
+if(TROUPE_PROFILE)
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU OR NOT TROUPE_PROFILE MATCHES "^(generate|use)$")
+    message(FATAL_ERROR "TROUPE_PROFILE must be generate or use, and needs g++")
+  endif()
+  set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
+  # The counters are not atomic, so they need correction. Code without a profile is still optimized for speed.
+  set(flags -fprofile-${TROUPE_PROFILE} -fprofile-correction -fprofile-partial-training -Wno-missing-profile
+    --param=hot-bb-count-ws-permille=999 -fno-plt -fno-semantic-interposition)
+  add_compile_options(${flags})
+  add_link_options(${flags})
+endif()
+
 # Everything that shares a precompiled header is compiled alike.
 add_compile_options(-fpch-preprocess -pthread)
 
@@ -45,7 +57,8 @@ set(TROUPE_TEST_OPTIMIZATION)
 if(CMAKE_CXX_FLAGS MATCHES "-O2")
   set(TROUPE_TEST_OPTIMIZATION -O0)
   # In later versions -O2 also sets target flags, so a header precompiled with it is rejected at -O1.
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  # With a profile, the compiler knows what is cold.
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13 AND NOT TROUPE_PROFILE)
     set(TROUPE_COLD_OPTIMIZATION -O1)
   endif()
 endif()

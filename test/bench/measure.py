@@ -163,7 +163,8 @@ def version(command: str) -> str:
     done = subprocess.run([program, "--version"], capture_output=True, text=True)
     fields = dict(re.findall(r"(?m)^(.+?): (.+)$", done.stdout))
     if "Troupe Version" in fields:
-        return " ".join(["Troupe at commit", fields["Git SHA"], *flags])
+        build = ["(profile-guided build)"] * ("profile-guided" in fields["Compiler"])
+        return " ".join(["Troupe at commit", fields["Git SHA"], *build, *flags])
     if "etcd Version" in fields:
         return " ".join(["etcd", fields["etcd Version"], *flags])
     raise UsageError(f"{program} --version printed no version: {done.stderr.strip()}")

@@ -18,7 +18,7 @@ endforeach()
 set(image ${CMAKE_CURRENT_BINARY_DIR}/image)
 troupe_python_test(image_from_source SCRIPT image_build_test.py
   ARGUMENTS ${image}/from-source $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> FromSource
-  LABELS long TIMEOUT 5400 SERIAL)
+  LABELS long TIMEOUT 9000 SERIAL)
 set_tests_properties(image_from_source PROPERTIES FIXTURES_REQUIRED image)
 troupe_python_test(image_build SCRIPT image_build_test.py
   ARGUMENTS ${image} $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> FromPrograms LABELS long)
