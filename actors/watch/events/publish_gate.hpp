@@ -10,8 +10,8 @@
 namespace troupe::watch {
 
 /// Saves the `publish` messages from the applier to a hub that has no watchers. While the gate is
-/// closed, it merges them into one without events, which the hub takes before its next request. The
-/// hub therefore responds as if it had received them all. Thread-safe.
+/// closed, it merges them into one without events, which the hub takes before its next message.
+/// Updates that are held after a registration was sent therefore overtake it. Thread-safe.
 class publish_gate {
 public:
   /// For the applier, which has yet to add the events to `update`. Returns false if the gate is
@@ -32,7 +32,15 @@ public:
   /// because the held one would overtake it.
   void on_received(bool is_hub_idle) {
     const std::scoped_lock lock{mutex_};
-    is_closed_ = --in_flight_ == 0 && is_hub_idle;
+    is_closed_ = --in_flight_ == 0 && is_hub_idle && !stays_open_;
+  }
+
+  /// Holds no further update. For a caller that sends a registration without a start revision, and
+  /// promises all later events without waiting for the hub's response.
+  void keep_open() {
+    const std::scoped_lock lock{mutex_};
+    stays_open_ = true;
+    is_closed_ = false;
   }
 
   /// For the hub. Returns what the gate has held.
@@ -45,6 +53,7 @@ public:
 private:
   std::mutex mutex_;
   bool is_closed_ = false;
+  bool stays_open_ = false;
   std::size_t in_flight_ = 0;
   std::optional<publish> held_;
 };

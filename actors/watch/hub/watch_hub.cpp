@@ -145,6 +145,7 @@ hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> sel
   return {
     [=](const publish& news) {
       auto& host = *self->state.host;
+      host.open_gate(self);
       output out;
       if (news.lost)
         host.core.on_loss(news.last, out);

@@ -25,7 +25,7 @@ struct hub_host {
            hub_limits limits = {});
 
   void carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointer self);
-  /// Passes what `gate` has held to the core. Precedes every request that depends on the revision.
+  /// Passes what `gate` has held to the core. Precedes every message that depends on the revision.
   void open_gate(hub_actor::pointer self);
   void enroll(const register_watches& wanted);
   void enroll_early();

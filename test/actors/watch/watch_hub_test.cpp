@@ -428,6 +428,17 @@ TEST_F(gated_hub_test, the_gate_closes_after_the_last_watcher_and_opens_for_a_pr
   EXPECT_EQ(session.take<progress_point>()->published, 3);
 }
 
+TEST_F(gated_hub_test, a_gate_that_is_kept_open_passes_every_later_update_after_the_held_ones) {
+  put_and_run("a");
+  ASSERT_EQ(host->core.published(), 1);
+  host->gate->keep_open();
+  for (const int revision : {3, 4}) {
+    put_and_run("a");
+    EXPECT_EQ(host->core.published(), revision);
+  }
+  EXPECT_FALSE(host->gate->open());
+}
+
 TEST(publish_gate, stays_open_while_a_message_is_in_flight) {
   publish_gate gate;
   ASSERT_FALSE(gate.try_hold({.first = 2, .last = 2}));
