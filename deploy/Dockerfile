@@ -23,7 +23,7 @@ RUN --mount=type=cache,target=/var/cache/ccache \
     && case "${SERVER_BUILD}" in \
     release) cmake --build build/release --target troupe troupectl ;; \
     profile-guided) cmake --build build/release --target troupe-bench troupectl \
-        && deploy/packaging/profile_guided.py build/release/apps/troupe-bench/troupe-bench ;; \
+        && deploy/packaging/profile_guided.py build/release ;; \
     *) echo "SERVER_BUILD must be profile-guided or release" >&2 && false ;; \
     esac
 RUN deploy/packaging/image_root.py /out/root "build/${SERVER_BUILD}/apps/troupe/troupe" \

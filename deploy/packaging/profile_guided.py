@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 """Builds the server with link-time and profile-guided optimization, for the packages and the image.
 
-Usage: profile_guided.py TROUPE_BENCH
+Usage: profile_guided.py BUILD_TREE
 
-Compiles an instrumented server, trains it with the load generator TROUPE_BENCH on loopback, and compiles it again with
-the profile. The result is build/profile-guided/apps/troupe/troupe, which must then pass the same loads. Needs g++, and
-1 GiB in the directory for temporary files.
+Compiles an instrumented server with BUILD_TREE's compiler and flags, trains it on loopback with that tree's
+troupe-bench, and compiles it again with the profile. The result is build/profile-guided/apps/troupe/troupe, which must
+then pass the same loads. Needs g++, and 1 GiB in the directory for temporary files.
 """
 
 import contextlib
@@ -21,6 +21,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 TREE = ROOT / "build/profile-guided"
 SERVER = TREE / "apps/troupe/troupe"
+BENCH = "apps/troupe-bench/troupe-bench"
+INHERITED = ("CMAKE_CXX_COMPILER", "CMAKE_CXX_FLAGS", "CMAKE_EXE_LINKER_FLAGS", "CMAKE_PREFIX_PATH", "TROUPE_CONSOLE")
 
 # Code that no load reaches is optimized as without a profile. Code that the loads reach only rarely is optimized for
 # size, so lone calls have about as much time here as batches.
@@ -40,7 +42,7 @@ LOADS = (
     "watch-create --watchers 20000",
     "lease-grant --total 10000",
     "lease-keepalive --total 30000",
-    "lease-expire --leases 2000 --ttl 4 --together --attach",
+    "lease-expire --leases 2000 --ttl 15 --together --attach",
     "kubernetes --duration 5 --rate 200",
     "kubernetes-nodes --nodes 200 --duration 6",
 )
@@ -48,8 +50,10 @@ LOADS = (
 SLOW_ELECTIONS = "--election-timeout=5000"
 
 
-def build(phase: str) -> None:
-    subprocess.run(["cmake", "-S", ROOT, "-B", TREE, "--preset=release", f"-DTROUPE_PROFILE={phase}"], check=True)
+def build(phase: str, model: Path) -> None:
+    cache = (model / "CMakeCache.txt").read_text().splitlines()
+    options = [f"-DTROUPE_PROFILE={phase}", *(f"-D{line}" for line in cache if line.partition(":")[0] in INHERITED)]
+    subprocess.run(["cmake", "-S", ROOT, "-B", TREE, "--preset=release", *options], check=True)
     subprocess.run(["cmake", "--build", TREE, "--target", "troupe"], check=True)
 
 
@@ -93,7 +97,9 @@ def run_loads(bench: str, size: int, scheme: str) -> None:
         wait_until_serving([bench, *f"put --total {size} --connections {size} --streams {size}".split(), *connection])
         for load in LOADS:
             print(f"{size} member(s), {scheme}: troupe-bench {load}", flush=True)
-            subprocess.run([bench, *load.split(), *connection], check=True, stdout=subprocess.DEVNULL)
+            done = subprocess.run([bench, *load.split(), *connection], stdout=subprocess.PIPE, text=True)
+            if done.returncode != 0:
+                sys.exit(f"{done.stdout}\nprofile_guided.py: the load failed: troupe-bench {load}")
 
 
 def wait_until_serving(probe: list[str]) -> None:
@@ -104,18 +110,19 @@ def wait_until_serving(probe: list[str]) -> None:
         time.sleep(0.5)
 
 
-def main(bench: str) -> None:
+def main(model: Path) -> None:
+    bench = str(model.resolve() / BENCH)
     shutil.rmtree(TREE, ignore_errors=True)  # the profile would add to that of an earlier build
     for phase in ("generate", "use"):
-        build(phase)
+        build(phase, model)
         run_loads(bench, 1, "http")
         run_loads(bench, 3, "https")
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2 or not shutil.which(sys.argv[1]):
+    if len(sys.argv) != 2 or not Path(sys.argv[1], BENCH).exists():
         sys.exit(__doc__)
     try:
-        main(sys.argv[1])
+        main(Path(sys.argv[1]))
     except (OSError, subprocess.SubprocessError) as error:
         sys.exit(f"profile_guided.py: {error}")
