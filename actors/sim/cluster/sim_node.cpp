@@ -216,17 +216,17 @@ void sim_node::crash(const std::optional<crash_options>& options, std::size_t lo
 
 bool sim_node::rot(std::uint64_t which) {
   const auto& disk_log = *data_.log;
-  const auto view = role();
-  const auto newest = disk_log.last().index;
-  if (!view.state || newest == log_index{})
-    return false;
-  const auto& log = view.state->log();
-  const auto first = std::max(log.before_first().index, disk_log.before_first().index) + 1;
+  std::vector<entry> entries;
+  try {
+    entries = all_of(disk_log);
+  } catch (const storage::storage_error&) {
+    return false; // another fault has reached the log first
+  }
   std::vector<std::string_view> payloads;
-  for (auto i = first; i < std::min(newest, log.last().index)
-                       && disk_log.bytes_since(i - 1) > disk_log.bytes_since(newest - 1);
-       i = i + 1)
-    if (const auto& each = log.at(i); !each.payload.empty() && disk_log.term_of(i) == each.id.term)
+  for (const auto& each : entries)
+    if (!each.payload.empty()
+        && disk_log.bytes_since(each.id.index - 1)
+             > disk_log.bytes_since(disk_log.last().index - 1))
       payloads.push_back(each.payload.view());
   if (payloads.empty())
     return false;
