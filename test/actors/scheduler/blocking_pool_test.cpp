@@ -42,7 +42,8 @@ protected:
   }
 
   caf::actor_system_config config;
-  caf::actor_system system{config};
+  // ThreadSanitizer cannot see the atomics of the default policy, work stealing.
+  caf::actor_system system{config.set("scheduler.policy", caf::atom("sharing"))};
   std::shared_ptr<blocking_pool> pool;
   std::vector<caf::actor> members;
 };

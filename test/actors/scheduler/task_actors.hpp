@@ -57,7 +57,11 @@ public:
   /// Without `bounds`, inline execution is off.
   explicit task_system(std::optional<limits> bounds = untimed,
                        thread_kind kind = thread_kind::general, std::size_t workers = 1)
-      : system_(configure(bounds, kind, workers)) {}
+      : system_(configure(bounds, kind, workers)) {
+    // If CAF's own actor is still starting at shutdown, it gets its exit message without a wake-up,
+    // which ThreadSanitizer reports as a race.
+    await_idle(caf::actor_cast<caf::actor>(system_.middleman().actor_handle()));
+  }
 
   task_system(const task_system&) = delete;
   task_system& operator=(const task_system&) = delete;
