@@ -13,7 +13,8 @@ namespace troupe::inlining::testing {
 
 namespace {
 
-caf::behavior run_pooled_tasks(plain_actor* self) {
+// For a function without arguments, CAF 0.17.6 dereferences a null pointer.
+caf::behavior run_pooled_tasks(plain_actor* self, int /*unused*/) {
   return {[self](const task& next) -> caf::delegated<void> {
     next.run(self);
     return {};
@@ -25,7 +26,7 @@ protected:
   void start(int count, std::chrono::nanoseconds idle_timeout) {
     pool = std::make_shared<blocking_pool>(system, idle_timeout);
     for (int i = 0; i < count; ++i)
-      await_idle(members.emplace_back(pool->spawn(run_pooled_tasks)));
+      await_idle(members.emplace_back(pool->spawn(run_pooled_tasks, 0)));
   }
 
   /// Returns once all members have been inside a handler at the same time.
