@@ -67,9 +67,11 @@ TEST(indexed_behavior, responds_as_caf_does) {
   caf::actor_system_config config;
   caf::actor_system system{config};
   const caf::scoped_actor caller{system};
-  const auto actor = system.spawn([](caf::event_based_actor* self) {
+  // For a function without arguments, CAF 0.17.6 dereferences a null pointer.
+  const auto behavior = [](caf::event_based_actor* self, int /*unused*/) {
     return indexed(self, {[](numbered<1>) {}, [](numbered<2>) { return 2; }});
-  });
+  };
+  const auto actor = system.spawn(behavior, 0);
   for (int round = 0; round < 2; ++round) {
     caller->request(actor, std::chrono::minutes{1}, numbered<1>{})
       .receive([] {}, [](const caf::error&) { ADD_FAILURE() << "a request got no response"; });
