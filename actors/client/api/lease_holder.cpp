@@ -4,6 +4,7 @@
 #include "actors/client/api/requests.hpp"
 #include "actors/client/recipes/lease_keeper.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::clients {
@@ -47,17 +48,24 @@ void lease_holder::on_granted(const pb::LeaseGrantResponse& response, time_point
 
 void lease_holder::start_holding(time_point renewed) {
   const auto valid_until = renewed + bounded(lease_.ttl);
-  handlers_.on_extended(valid_until);
-  renewals_ = keep_alive(
-    on_.to, lease_.id.value, valid_until,
-    {.on_renewed = [this](const auto&, time_point until) { handlers_.on_extended(until); },
-     .on_lost = [this](const call_status& status) { on_lease_lost(status); }});
+  extend(valid_until);
+  renewals_ = keep_alive(on_.to, lease_.id.value, valid_until,
+                         {.on_renewed = [this](const auto&, time_point until) { extend(until); },
+                          .on_lost = [this](const call_status& status) { on_lease_lost(status); }});
   if (!request_.queue)
     return handlers_.on_acquired(lease_, {});
   wait_limit_ = on_.start_timer(request_.max_wait, [this] { check_for_other_holder(); });
   step_ = wait_for_turn(
     on_.to, *request_.queue, lease_.id.value, request_.value,
     [this](const call_status& status, const queue_entry& entry) { on_turn(status, entry); });
+}
+
+void lease_holder::extend(time_point valid_until) {
+  if (request_.margin.count() > 0)
+    margin_timer_ =
+      on_.to.loop().start_timer(valid_until - std::min(request_.margin, bounded(lease_.ttl) / 3),
+                                [this] { on_lease_lost({.code = grpc_code::deadline_exceeded}); });
+  handlers_.on_extended(valid_until);
 }
 
 void lease_holder::on_turn(const call_status& status, const queue_entry& entry) {

@@ -13,7 +13,7 @@ namespace troupe::clients {
 
 /// A lease, or a lease with the first place in a queue.
 struct hold_request {
-  hold_request(const kv::grant& request) : ttl{request.ttl} {}
+  hold_request(const kv::grant& request) : ttl{request.ttl}, margin{request.margin} {}
 
   hold_request(const kv::lock& request)
       : ttl{request.ttl}, queue{request.name}, max_wait{request.max_wait} {}
@@ -22,6 +22,7 @@ struct hold_request {
       : ttl{request.ttl}, queue{request.name}, value{request.value}, max_wait{request.max_wait} {}
 
   std::chrono::seconds ttl;
+  std::chrono::milliseconds margin{0};
   std::optional<std::string> queue;
   std::string value;
   std::chrono::milliseconds max_wait = kv::forever;
@@ -58,6 +59,7 @@ private:
   void on_granted(const pb::LeaseGrantResponse& response, time_point sent);
   /// `renewed` is when the grant or the last renewal was sent.
   void start_holding(time_point renewed);
+  void extend(time_point valid_until);
   void on_turn(const call_status& status, const queue_entry& entry);
   void on_lease_lost(const call_status& status);
   void check_for_other_holder();
@@ -69,6 +71,7 @@ private:
   hold_handlers handlers_;
   kv::granted lease_;
   operation_ptr renewals_;
+  operation_ptr margin_timer_;
   /// The grant, its first renewal, the wait for the turn, the wait for the key's deletion, or the
   /// revocation.
   operation_ptr step_;

@@ -25,6 +25,9 @@ struct grant {
   using result = granted;
 
   std::chrono::seconds ttl = default_ttl;
+  /// If renewals fail, the lease is reported as lost this long before it can expire, so that its
+  /// owner has time to stop. A third of the TTL applies if that is less.
+  std::chrono::milliseconds margin{0};
 };
 
 /// Revokes a lease and deletes its keys. For the lease of a lock or a campaign, this unlocks or
