@@ -32,8 +32,13 @@ enum class error_code : std::uint8_t {
   /// The credentials are missing or wrong.
   unauthenticated,
   permission_denied,
-  /// The keys of a `troupe::cache` need more memory than it may use.
+  /// The keys of a `troupe::cache` need more memory than it may use, or a message exceeds
+  /// `mesh_options::max_message_bytes`.
   too_large,
+  /// No actor has the name, or the actor of a resolved handle has ended.
+  actor_not_found,
+  /// The actor's interface lacks a message of the caller's, or defines it differently.
+  wrong_interface,
 };
 
 /// What became of a failed request.

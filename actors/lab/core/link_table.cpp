@@ -86,10 +86,17 @@ link_table::link_table(caf::actor_system& system, node_host& host, node_id local
 void link_table::set_receiver(caf::strong_actor_ptr receiver) {
   // Actors may end with their last handle, which must not happen under the lock.
   decltype(requests_) dropped;
+  if (!receiver)
+    set_frame_receiver({});
   const std::scoped_lock lock{mutex_};
   if (!receiver)
     dropped.swap(requests_);
   receiver_.swap(receiver);
+}
+
+void link_table::set_frame_receiver(std::function<void(const packet&)> receiver) {
+  const std::scoped_lock lock{mutex_};
+  frame_receiver_.swap(receiver);
 }
 
 node_id link_table::node_of(const caf::strong_actor_ptr& actor) const {
@@ -137,6 +144,8 @@ void link_table::receive(const packet& incoming) {
   requester target;
   {
     const std::scoped_lock lock{mutex_};
+    if (incoming.kind == packet_kind::frame)
+      return frame_receiver_ ? frame_receiver_(incoming) : void();
     if (incoming.kind != packet_kind::response)
       target = {receiver_,
                 caf::make_message_id(incoming.kind == packet_kind::request ? incoming.request : 0)};

@@ -7,6 +7,7 @@
 #include <caf/message_id.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <string>
@@ -31,6 +32,9 @@ public:
   /// Sets the actor that receives everything but responses. Null closes the links, and forgets the
   /// requests in progress.
   void set_receiver(caf::strong_actor_ptr receiver);
+
+  /// Sets the receiver of packets of the kind `frame`, until the links close.
+  void set_frame_receiver(std::function<void(const packet&)> receiver);
 
   const caf::strong_actor_ptr& link_to(node_id remote) const {
     return links_.at(remote - 1);
@@ -59,6 +63,7 @@ private:
 
   std::mutex mutex_;
   caf::strong_actor_ptr receiver_;
+  std::function<void(const packet&)> frame_receiver_;
   std::map<std::uint64_t, requester> requests_;
   std::uint64_t next_request_;
 };

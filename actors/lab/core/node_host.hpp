@@ -14,7 +14,8 @@
 
 namespace troupe::lab::detail {
 
-enum class packet_kind : std::uint8_t { message, request, response };
+/// A `frame` belongs to the node's mesh. The network never duplicates one, as TCP does not.
+enum class packet_kind : std::uint8_t { message, request, response, frame };
 
 /// A serialized message between two nodes.
 struct packet {

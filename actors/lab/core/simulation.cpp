@@ -254,15 +254,17 @@ private:
     sim::trace_event event{.sent = stage_.now(), .at = stage_.now(), .from = from, .to = to};
     if (log_.is_traced() || !link.drop.empty())
       event.text = label_of(stage_.system(), outgoing.kind, content);
-    const auto arrivals = link.drop.contains(event.text.substr(0, event.text.find('(')))
-                            ? std::vector<duration>{}
-                            : network_.send(experiment_.machine_of(from),
-                                            experiment_.machine_of(to), stage_.now(), false);
+    auto arrivals = link.drop.contains(event.text.substr(0, event.text.find('(')))
+                      ? std::vector<duration>{}
+                      : network_.send(experiment_.machine_of(from), experiment_.machine_of(to),
+                                      stage_.now(), false);
     if (arrivals.empty()) {
       event.kind = event_kind::lost;
       event.detail = link.cut ? "partition" : "dropped";
       return log_.add(std::move(event));
     }
+    if (outgoing.kind == packet_kind::frame)
+      arrivals.resize(1);
     const auto shared = std::make_shared<const packet_in_flight>(
       packet_in_flight{std::move(outgoing), std::move(event), type});
     for (const auto arrival : arrivals)

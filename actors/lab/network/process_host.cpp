@@ -112,7 +112,7 @@ void process_host::receive(const packet& incoming) {
   if (is_down_)
     return;
   if (incoming.from >= 1 && incoming.from <= experiment_.nodes.size() && incoming.to == settings_.id
-      && incoming.kind <= packet_kind::response && incoming.request < request_limit)
+      && incoming.kind <= packet_kind::frame && incoming.request < request_limit)
     runtime_->receive(incoming);
   else if (!std::exchange(has_reported_bad_packet_, true))
     log_.print("error", fmt::format("dropping invalid packets, the first from node {} to node {}",
