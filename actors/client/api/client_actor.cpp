@@ -1,3 +1,4 @@
+#include "actors/client/api/caf_error.hpp"
 #include "actors/client/api/client_runtime.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -31,14 +32,6 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::clients::operation_progress)
 namespace troupe::clients {
 
 namespace {
-
-constexpr auto error_category = caf::atom("troupe_kv");
-
-caf::error to_caf_error(const kv::error& failure) {
-  return {
-    static_cast<std::uint8_t>(failure.code()), error_category,
-    caf::make_message(std::string{failure.what()}, failure.outcome() == kv::outcome::unknown)};
-}
 
 using progress_sink = caf::typed_actor<caf::reacts_to<operation_progress>>;
 using client_service = client_actor::extend_with<progress_sink>;
