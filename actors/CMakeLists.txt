@@ -16,6 +16,7 @@ add_subdirectory(edge)
 add_subdirectory(api)
 add_subdirectory(diagnostics)
 add_subdirectory(client)
+add_subdirectory(mesh)
 add_subdirectory(node)
 add_subdirectory(relay)
 add_subdirectory(cluster)
@@ -26,4 +27,4 @@ if(TARGET Boost::program_options)
 endif()
 
 # The public target for programs that launch nodes.
-troupe_library(troupe_node LINKS troupe_cluster troupe_relay)
+troupe_library(troupe_node LINKS troupe_cluster troupe_mesh troupe_relay)

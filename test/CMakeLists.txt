@@ -22,7 +22,7 @@ set(TROUPE_SMOKE_TESTS
   troupectl_snapshot backup_restore backup_s3_errors backup_encryption troupectl_undo # recovery
   migration_command migration_live
   troupectl_status troupectl_top troupectl_du troupectl_listing # diagnosis
-  help troupe_bench_with_troupe docs_sessions docs_library docs_lab)
+  help troupe_bench_with_troupe docs_sessions docs_library docs_mesh docs_lab)
 if(TROUPE_CONSOLE)
   list(APPEND TROUPE_SMOKE_TESTS troupe_console_routes)
 endif()

@@ -20,8 +20,8 @@ LAYERS = ["messages", "storage", "actors", "apps"]
 FOLDERS = {
     "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "changes", "auth", "etcd", "v2", "requests"],
     "actors": ["runtime", "scheduler", "admission", "net", "grpc", "auth", "raft", "peer", "snapshot", "storage",
-               "lease", "watch", "read", "apply", "edge", "api", "diagnostics", "client", "node", "relay", "cluster",
-               "include", "cli", "sim", "lab"],
+               "lease", "watch", "read", "apply", "edge", "api", "diagnostics", "client", "mesh", "node", "relay",
+               "cluster", "include", "cli", "sim", "lab"],
 }
 RELEASED_HEADERS = ["actors/node/node.hpp", "actors/node/node_config.hpp", "actors/watch/subscription.hpp",
                     "actors/watch/remote_subscription.hpp", "messages/subscription.hpp",
@@ -48,7 +48,7 @@ USES_CAF_INTERNALS = {
     "actors/lab/core/simulation", "actors/lab/network/node_scheduler", "actors/node/wiring/core_actors",
     "actors/peer/peer_link", "actors/peer/peer_network", "actors/peer/peer_scribe", "actors/peer/peer_system",
     "actors/sim/cluster/cluster_checks", "actors/sim/core/stage", "actors/watch/session/watch_service",
-    "actors/watch/watcher/job_train",
+    "actors/watch/watcher/job_train", "actors/include/troupe/mesh/interface",
 }
 
 
@@ -134,6 +134,8 @@ def direct_violations(name, included):
     layer = name.split("/")[0]
     for is_quoted, path in included:
         target = path.split("/")[0]
+        if is_quoted and name.startswith("apps/examples/") and "/" not in path:
+            continue  # The examples also build outside the tree.
         if is_quoted and target not in LAYERS:
             yield f'{name}: "{path}" is not written from the root of the tree'
         elif is_quoted and LAYERS.index(target) > LAYERS.index(layer):

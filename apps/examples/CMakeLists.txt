@@ -13,3 +13,4 @@ foreach(example config_fan_out leader_election service_discovery three_node_clus
 endforeach()
 
 add_subdirectory(lab)
+add_subdirectory(mesh)

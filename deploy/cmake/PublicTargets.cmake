@@ -1,6 +1,6 @@
 # The targets that other projects link: troupe_NAME is troupe::NAME, in this build and in the installed package.
 set(TROUPE_PUBLIC_TARGETS)
-set(public_names client node node_allocator watch_remote)
+set(public_names client mesh node node_allocator watch_remote)
 # The lab is left out if Boost.Program_options is missing.
 if(TARGET troupe_lab)
   list(APPEND public_names lab)

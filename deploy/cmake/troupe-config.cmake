@@ -1,4 +1,5 @@
-# find_package(troupe): defines troupe::node, troupe::client, troupe::lab, troupe::node_allocator and troupe::watch_remote.
+# find_package(troupe): defines troupe::node, troupe::client, troupe::mesh, troupe::lab, troupe::node_allocator and
+# troupe::watch_remote.
 
 if(CMAKE_VERSION VERSION_LESS 3.25)
   set(troupe_FOUND FALSE)

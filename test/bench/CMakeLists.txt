@@ -10,6 +10,9 @@ set(subscribers --program $<TARGET_FILE:subscribers_node> --load $<TARGET_FILE:t
 # Puts through an embedded client and over gRPC.
 troupe_test_program(embedded_puts OPTIMIZED LONG SOURCES embedded_puts.cpp LINKS troupe_cluster troupe_node_allocator)
 
+# Calls through proxies, the move of a singleton, and the memory of entities.
+troupe_test_program(mesh_bench OPTIMIZED LONG SOURCES mesh_bench.cpp LINKS troupe_node troupe_node_allocator)
+
 # The least that a durable put costs, for compare_etcd.
 troupe_test_program(put_floor OPTIMIZED LONG SOURCES put_floor.cpp)
 
@@ -54,8 +57,9 @@ troupe_python_test(subscribers_short SCRIPT subscribers
   ARGUMENTS ${subscribers} ${on_disk} --count 1000 --puts 2 --seconds 1 LABELS long)
 
 add_test(NAME embedded_puts_short COMMAND embedded_puts ${CMAKE_CURRENT_BINARY_DIR} 0.1 1)
+add_test(NAME mesh_bench_short COMMAND mesh_bench 100 1000)
 troupe_test_properties(properties long)
-set_tests_properties(embedded_puts_short PROPERTIES ${properties})
+set_tests_properties(embedded_puts_short mesh_bench_short PROPERTIES ${properties})
 
 troupe_python_test(relays_short SCRIPT relays
   ARGUMENTS fanout million ${programs} ${on_disk} --scale 0.01 --rounds 1 --rate 500 --seconds 1 LABELS long)

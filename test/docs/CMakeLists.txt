@@ -24,6 +24,11 @@ endforeach()
 troupe_python_test(docs_library SCRIPT library_test.py WAITS
   ARGUMENTS ${page} $<TARGET_FILE:hello> $<TARGET_FILE:tour> $<TARGET_FILE:actor_tour>)
 
+set(page ${PROJECT_SOURCE_DIR}/docs/mesh.md)
+add_page_programs(${page} counters)
+target_link_libraries(counters PRIVATE troupe::node)
+troupe_python_test(docs_mesh SCRIPT library_test.py WAITS ARGUMENTS ${page} $<TARGET_FILE:counters>)
+
 set(page ${PROJECT_SOURCE_DIR}/docs/lab.md)
 add_page_programs(${page} vote vote_fixed)
 target_link_libraries(vote PRIVATE troupe::lab)

@@ -148,6 +148,13 @@ class InstalledSources(Installation):
         check_example(self, ROOT / "apps/examples/three_node_cluster.cpp", self.build / "three_node_cluster")
         self.check_lab_example(self.build / "lab/bully_election")
 
+    def test_accounts_example_holds_under_faults(self):
+        self.configure(ROOT / "apps/examples", self.find_it)
+        run(CMAKE, "--build", self.build, "--target", "accounts")
+        output = run(sys.executable, "-B", HERE / "mesh_examples_test.py", self.build / "mesh/accounts", "Accounts",
+                     env={**os.environ, "TROUPE_FULL_SWEEPS": "1"})
+        print(re.search(r"\d+ requests, .*", output)[0])
+
 
 class Subdirectory(Project):
     def test_leaves_names_and_settings_to_the_project(self):

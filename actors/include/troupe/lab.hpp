@@ -7,6 +7,7 @@
 #include <troupe/lab/faults.hpp>
 #include <troupe/lab/fields.hpp>
 #include <troupe/lab/linearizability.hpp>
+#include <troupe/lab/mesh.hpp>
 #include <troupe/lab/node.hpp>
 #include <troupe/lab/report.hpp>
 #include <troupe/lab/store.hpp>

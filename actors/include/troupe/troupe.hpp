@@ -13,6 +13,7 @@
 #include <troupe/error.hpp>
 #include <troupe/kv.hpp>
 #include <troupe/log.hpp>
+#include <troupe/mesh.hpp>
 #include <troupe/node.hpp>
 #include <troupe/relay.hpp>
 #include <troupe/txn.hpp>

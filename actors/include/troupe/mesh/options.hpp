@@ -1,0 +1,54 @@
+#pragma once
+
+#include "actors/runtime/tls/tls_options.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <troupe/coordination.hpp>
+
+namespace troupe {
+
+/// Times and limits must be positive. Give all processes of a mesh the same limits.
+struct mesh_options {
+  /// The processes that use the same key prefix form one mesh.
+  std::string prefix = "mesh/";
+  /// The IP address and port for messages from other processes. With port 0 the system picks one.
+  std::string listen = "127.0.0.1:0";
+  /// "HOST:PORT" that other processes connect to; port 0 stands for the port of `listen`. Required
+  /// if `listen` has a wildcard address. Empty: `listen`.
+  std::string advertise = {};
+  /// Mutual TLS, as `node_config::peer_tls`. Without it, any program that reaches the port can send
+  /// to the actors.
+  std::optional<tls::tls_options> tls = {};
+
+  /// Of the process's lease. After a crash, its names, singletons and shards stay for this long.
+  std::chrono::seconds ttl = kv::default_ttl;
+  /// Limit for one request through a proxy, including the wait for an owner.
+  std::chrono::milliseconds timeout{15'000};
+  /// How long the actors of a singleton or shard that moves may take to finish their requests and
+  /// exit. They are then killed.
+  std::chrono::milliseconds stop_timeout{1'000};
+
+  /// Limits for the requests in progress, separately for those that this process sends and those
+  /// that it serves. Further ones fail as `overloaded`. One actor gets at most half of
+  /// `max_requests`.
+  std::size_t max_requests = 20'000;
+  std::size_t max_buffered_bytes = std::size_t{64} << 20;
+  /// For a serialized request or response. From 64 KiB to `max_buffered_bytes`, and at most 1 GiB.
+  std::size_t max_message_bytes = std::size_t{4} << 20;
+  /// A request that would start a further entity in this process fails as `overloaded`.
+  std::size_t max_entities = 2'000'000;
+};
+
+struct shard_options {
+  /// From 1 to 4,096; about ten per process. A process with another number than an older one hosts
+  /// nothing until the older one has left, and neither do the processes that join after it.
+  std::uint32_t shards = 64;
+  /// An entity is stopped after 1 to 1.5 times this time without a request. May be `kv::forever`.
+  std::chrono::milliseconds idle_timeout{120'000};
+};
+
+} // namespace troupe

@@ -1,0 +1,62 @@
+#pragma once
+
+#include "actors/mesh/router.hpp"
+#include "messages/clock.hpp"
+
+#include <caf/response_promise.hpp>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace troupe::meshes {
+
+/// A shard or singleton under one fencing token. `ownership` reads the constant members from any
+/// thread; the others are the router's.
+struct hosted_shard {
+  /// A shard only moves forward: a delayed write may still delete its key.
+  enum class phase : std::uint8_t {
+    running,
+    /// Its actors finish their requests and exit.
+    draining,
+    /// Its actors are being killed, and cannot commit.
+    killed,
+    /// Its key may be deleted.
+    stopped,
+  };
+
+  const caf::strong_actor_ptr router;
+  const std::string service;
+  const std::string key;
+  const std::int64_t token;
+  const kv::condition guard;
+  const time_point started;
+
+  phase state = phase::running;
+  /// It is stopping because of one of its actors.
+  bool has_failed = false;
+  /// By id.
+  std::map<std::string_view, std::shared_ptr<hosted_actor>> actors = {};
+  /// The transactions that its actors wait for.
+  std::map<std::uint64_t, caf::response_promise> commits = {};
+};
+
+/// A user's actor that this process passes requests to. Shared like `hosted_shard`.
+struct hosted_actor {
+  /// Null for a published actor.
+  const std::shared_ptr<hosted_shard> shard;
+  const std::string id;
+
+  /// Null once the actor has ended.
+  caf::strong_actor_ptr handle = {};
+  /// In progress.
+  std::uint32_t requests = 0;
+  std::uint32_t commits = 0;
+  /// Since the last request ended.
+  std::uint8_t idle_sweeps = 0;
+  /// It gets no further request, and an exit message when it has none.
+  bool is_stopping = false;
+};
+
+} // namespace troupe::meshes

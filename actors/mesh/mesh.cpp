@@ -1,0 +1,118 @@
+// Implements <troupe/mesh.hpp>.
+
+#include "actors/mesh/hosted_actor.hpp"
+#include "actors/mesh/tcp_transport.hpp"
+#include "actors/runtime/log/log.hpp"
+
+#include <caf/send.hpp>
+#include <random>
+#include <troupe/mesh.hpp>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+constexpr std::uint32_t max_shards = 4096;
+
+template <class Message>
+void send_to_router(const caf::strong_actor_ptr& router, Message message) {
+  caf::anon_send(caf::actor_cast<meshes::router_actor>(router), std::move(message));
+}
+
+} // namespace
+
+const std::string& ownership::id() const {
+  return actor_->id;
+}
+
+std::int64_t ownership::fencing_token() const {
+  return actor_->shard->token;
+}
+
+kv::condition ownership::guard() const {
+  return actor_->shard->guard;
+}
+
+mesh ownership::mesh() const {
+  return troupe::mesh{router()};
+}
+
+const caf::strong_actor_ptr& ownership::router() const {
+  return actor_->shard->router;
+}
+
+const caf::strong_actor_ptr& mesh::router() const {
+  meshes::require(router_ != nullptr, "this mesh is empty or has been moved from");
+  return router_;
+}
+
+const caf::strong_actor_ptr& mesh::router_for(const std::string& name) const {
+  meshes::require(!name.empty() && name.size() <= meshes::max_name_bytes,
+                  "a name must have 1 to 1024 bytes");
+  return router();
+}
+
+void mesh::publish(const std::string& name, const meshes::interface_type* interface,
+                   caf::strong_actor_ptr actor) const {
+  meshes::require(actor && actor->home_system == router()->home_system,
+                  "a published actor must belong to the actor system of the mesh");
+  send_to_router(router_for(name), meshes::publish_actor{name, interface, std::move(actor)});
+}
+
+void mesh::subscribe(const std::string& name, const meshes::interface_type* interface,
+                     caf::strong_actor_ptr subscriber) const {
+  meshes::require(subscriber->home_system == router()->home_system,
+                  "a subscriber must belong to the actor system of the mesh");
+  send_to_router(router_for(name),
+                 meshes::subscribe_to_name{name, interface, std::move(subscriber)});
+}
+
+void mesh::offer(const std::string& name, const std::optional<shard_options>& options,
+                 const meshes::interface_type* interface, spawner spawn) const {
+  if (options) {
+    meshes::require(options->shards > 0 && options->shards <= max_shards,
+                    "shard_options::shards must be from 1 to 4096");
+    meshes::require(options->idle_timeout.count() > 0,
+                    "shard_options::idle_timeout must be positive");
+  }
+  send_to_router(router_for(name),
+                 meshes::offer_service{name, options.value_or(shard_options{.shards = 0}),
+                                       interface, std::move(spawn)});
+}
+
+caf::strong_actor_ptr mesh::proxy(const std::string& name, std::optional<std::string> entity,
+                                  const meshes::interface_type* interface) const {
+  return meshes::make_proxy(router_for(name), {name, std::move(entity)}, interface);
+}
+
+mesh_membership& mesh_membership::operator=(mesh_membership&& other) noexcept {
+  mesh_membership previous{std::move(other)};
+  router_.swap(previous.router_);
+  return *this;
+}
+
+mesh_membership::~mesh_membership() {
+  if (router_)
+    send_to_router(router_, meshes::leave_mesh{});
+}
+
+mesh_membership join_mesh(caf::actor_system& system, const client& store,
+                          const mesh_options& options) {
+  std::random_device random;
+  auto network = meshes::make_tcp_transport(options);
+  const auto write_log = [prefix = options.prefix](bool is_problem, const std::string& text) {
+    if (is_problem)
+      log::warn("mesh problem", {{"prefix", prefix}, {"error", text}});
+    else
+      log::info("mesh ownership changed", {{"prefix", prefix}, {"change", text}});
+  };
+  return meshes::spawn_router(system,
+                              {.options = options,
+                               .store = spawn_client(system, store),
+                               .network = std::move(network),
+                               .run = std::uniform_int_distribution<std::uint64_t>{}(random),
+                               .log = write_log});
+}
+
+} // namespace troupe

@@ -1,0 +1,102 @@
+#include "actors/mesh/registrar.hpp"
+
+#include <utility>
+
+namespace troupe::meshes {
+
+namespace {
+
+/// A quarter of the default of --max-txn-ops.
+constexpr std::size_t keys_per_txn = 32;
+
+} // namespace
+
+void registrar::want(const mesh_key& key, const troupepb::MeshRecord& record) {
+  if (wanted_.try_emplace(key, record).second)
+    unchecked_.insert(key);
+}
+
+void registrar::drop(const mesh_key& key) {
+  if (wanted_.erase(key) == 0)
+    return;
+  if (owns(context_.keys.find(key)))
+    unchecked_.insert(key);
+  else
+    unchecked_.erase(key);
+}
+
+void registrar::on_changed(const std::vector<mesh_key>& changed, bool reset) {
+  for (const auto& key : changed)
+    if (wanted_.contains(key) || owns(context_.keys.find(key)))
+      unchecked_.insert(key);
+  // A restore can lower the revision.
+  if (reset)
+    awaited_revision_ = 1;
+}
+
+void registrar::abandon_lease() {
+  if (state_ == lease_state::held)
+    state_ = lease_state::abandoned;
+}
+
+template <class Request, class Handler>
+void registrar::call(Request request, Handler on_result) {
+  is_busy_ = true;
+  // The router calls `step` after each continuation.
+  const auto resume = [this] { is_busy_ = false; };
+  context_.self->request(context_.store, caf::infinite, std::move(request))
+    .then(
+      [=, this](const typename Request::result& result) {
+        context_.store_problem.clear();
+        on_result(result);
+        context_.after({}, resume);
+      },
+      [=, this](const caf::error& failure) {
+        context_.retry_store_call("write", kv::to_error(failure), resume);
+      });
+}
+
+void registrar::step(bool may_revoke) {
+  if (is_busy_)
+    return;
+  if (state_ == lease_state::abandoned && may_revoke) {
+    call(kv::release{lease_}, [this](kv::done) { state_ = lease_state::none; });
+  } else if (state_ == lease_state::none && !wanted_.empty()) {
+    const auto ttl = context_.options.ttl;
+    call(kv::grant{.ttl = ttl, .margin = std::chrono::milliseconds{ttl} / 5},
+         [this](const kv::granted& lease) {
+           state_ = lease_state::held;
+           lease_ = lease.id;
+         });
+  } else if (state_ == lease_state::held && context_.keys.revision() >= awaited_revision_) {
+    write_keys();
+  }
+}
+
+void registrar::write_keys() {
+  const auto& keys = context_.keys;
+  kv::txn txn;
+  // From the last key, so that shards do not wait behind many names.
+  for (auto it = unchecked_.end();
+       it != unchecked_.begin() && txn.conditions.size() < keys_per_txn;) {
+    const auto* entry = keys.find(*--it);
+    const auto wanted = wanted_.find(*it);
+    const auto key = keys.stored_key(*it);
+    if (wanted != wanted_.end() && entry == nullptr)
+      txn.when(kv::missing(key))
+        .then(kv::put{key, directory::stored_value(wanted->second), lease_});
+    else if (wanted == wanted_.end() && owns(entry))
+      txn.when(kv::create_revision(key) == entry->create_revision).then(kv::erase{key});
+    else
+      it = unchecked_.erase(it);
+  }
+  if (txn.conditions.empty())
+    return;
+  // A condition fails only because of a change that the directory has yet to show.
+  call(std::move(txn), [this, planned_at = keys.revision()](const kv::txn_result& result) {
+    awaited_revision_ =
+      result.succeeded ? result.revision : std::min(planned_at + 1, result.revision);
+  });
+}
+
+} // namespace troupe::meshes

@@ -1,0 +1,238 @@
+#include "actors/mesh/router.hpp"
+
+#include "actors/client/api/call_context.hpp"
+#include "actors/mesh/codec.hpp"
+#include "actors/mesh/name_table.hpp"
+#include "actors/mesh/outgoing_calls.hpp"
+#include "actors/mesh/service_table.hpp"
+#include "actors/scheduler/callback_actor.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace troupe::meshes {
+
+namespace {
+
+/// Passes each message to the part that handles it, follows the mesh's keys, and leaves.
+class router {
+public:
+  router(router_actor::pointer self, router_config config) : context_{self, std::move(config)} {}
+
+  ~router() {
+    services_.discard();
+    outgoing_.cancel();
+    names_.cancel();
+    context_.flush_problems();
+    context_.network.reset();
+    for (auto& promise : leave_requests_)
+      promise.deliver(kv::done{});
+  }
+
+  router(const router&) = delete;
+  router& operator=(const router&) = delete;
+
+  router_actor::behavior_type start() {
+    context_.network->start(router_actor{context_.self});
+    follow_keys();
+    return {
+      [this](const frame_received& received) { on_frame(received.link, *received.content); },
+      [this](proxied_message& message) {
+        outgoing_.add(std::move(message), promise());
+        return caf::delegated<void>{};
+      },
+      [this](const continuation& next) {
+        next.run();
+        step();
+      },
+      [this](commit_guarded& request) {
+        services_.commit(std::move(request), promise());
+        return caf::delegated<kv::txn_result>{};
+      },
+      [this](const link_changed& change) { outgoing_.on_link_changed(change); },
+      [this](const resolve_name& request) {
+        names_.resolve(request, promise());
+        return caf::delegated<void>{};
+      },
+      [this](const subscribe_to_name& request) { names_.subscribe(request); },
+      [this](const publish_actor& request) {
+        if (!is_leaving())
+          names_.publish(request);
+        step();
+      },
+      [this](const offer_service& request) {
+        if (!is_leaving())
+          services_.offer(request);
+        step();
+      },
+      [this](leave_mesh) {
+        leave();
+        return caf::delegated<kv::done>{};
+      },
+      [this](const kv::changes& update) { on_changes(update); },
+      [this](const kv::subscription_ended& ended) { on_follow_failed(ended.reason); },
+      [this](const kv::lease_lost& lost) { on_lease_lost(lost); },
+    };
+  }
+
+private:
+  /// A process that leaves stays until no request has come for this long, because its callers may
+  /// learn of the new owners a little later. Their requests would get an unknown outcome.
+  static constexpr std::chrono::milliseconds quiet_period{50};
+
+  caf::response_promise promise() const {
+    return context_.self->make_response_promise<caf::response_promise>();
+  }
+
+  bool is_leaving() const {
+    return !leave_requests_.empty();
+  }
+
+  void step() {
+    // A request would keep the actor alive after `quit`.
+    if (!context_.self->has_behavior())
+      return;
+    if (is_leaving() && !services_.has_shards())
+      registrar_.abandon_lease();
+    registrar_.step(!services_.has_shards());
+  }
+
+  void on_frame(link_id link, const frame& content) {
+    if (content.kind() != frame::REQUEST)
+      return outgoing_.on_response(link, content);
+    is_quiet_ = false;
+    if (content.actor() != 0)
+      names_.serve(link, content);
+    else
+      services_.serve(link, content);
+  }
+
+  void follow_keys() {
+    context_.self
+      ->request(context_.store, caf::infinite, kv::follow{kv::prefix(context_.options.prefix)})
+      .then([this](kv::subscription_id) { context_.store_problem.clear(); },
+            [this](const caf::error& failure) { on_follow_failed(kv::to_error(failure)); });
+  }
+
+  void on_follow_failed(const kv::error& failure) {
+    context_.retry_store_call("read", failure, [this] { follow_keys(); });
+  }
+
+  void on_changes(const kv::changes& update) {
+    const auto changed = context_.keys.apply(update);
+    registrar_.on_changed(changed, update.reset);
+    std::set<std::string> names;
+    std::set<std::string> services;
+    for (const auto& key : changed)
+      (key.in == mesh_key::section::names ? names : services).insert(key.name);
+    if (update.reset)
+      names_.on_changed(std::nullopt);
+    for (const auto& name : names)
+      names_.on_changed(name);
+    for (const auto& name : services)
+      services_.on_changed(name);
+    if (!services.empty())
+      outgoing_.on_owners_changed();
+    step();
+  }
+
+  void on_lease_lost(const kv::lease_lost& lost) {
+    if (!registrar_.is_own(lost.lease))
+      return;
+    registrar_.abandon_lease();
+    services_.on_changed(std::nullopt);
+    context_.log(true, std::string{"stopping all singletons and shards: "} + lost.reason.what());
+    step();
+  }
+
+  void leave() {
+    leave_requests_.push_back(promise());
+    if (leave_requests_.size() > 1)
+      return;
+    names_.unpublish_all();
+    services_.withdraw();
+    step();
+    context_.after(clients::bounded(context_.options.stop_timeout) + std::chrono::seconds{1},
+                   [this] { context_.self->quit(); });
+    quit_when_quiet();
+  }
+
+  void quit_when_quiet() {
+    const bool is_done = registrar_.is_idle() && incoming_.empty() && outgoing_.empty()
+                         && context_.network->is_flushed();
+    if (std::exchange(is_quiet_, is_done) && is_done)
+      context_.self->quit();
+    else
+      context_.after(quiet_period, [this] { quit_when_quiet(); });
+  }
+
+  router_context context_;
+  registrar registrar_{context_};
+  outgoing_calls outgoing_{context_};
+  incoming_calls incoming_{context_};
+  name_table names_{context_, registrar_, incoming_};
+  service_table services_{context_, registrar_, incoming_};
+  std::vector<caf::response_promise> leave_requests_;
+  bool is_quiet_ = false;
+};
+
+struct router_state {
+  router_state() = default;
+
+  std::optional<router> parts;
+  static inline const char* name = "troupe.mesh";
+};
+
+router_actor::behavior_type router_behavior(router_actor::stateful_pointer<router_state> self,
+                                            const std::shared_ptr<router_config>& config) {
+  // A sender without a handler for a response sends an error back.
+  self->set_error_handler([](const caf::error&) {});
+  return self->state.parts.emplace(self, std::move(*config)).start();
+}
+
+void check_options(const mesh_options& options) {
+  require(!options.prefix.empty(), "mesh_options::prefix must not be empty");
+  require(options.ttl.count() > 0 && options.ttl <= std::chrono::days{1},
+          "mesh_options::ttl must be from a second to a day");
+  require(options.timeout.count() > 0 && options.stop_timeout.count() > 0,
+          "mesh_options::timeout and stop_timeout must be positive");
+  require(options.max_requests > 0 && options.max_entities > 0,
+          "mesh_options::max_requests and max_entities must be positive");
+  require(
+    options.max_message_bytes >= std::size_t{64} << 10
+      && options.max_message_bytes <= std::min(options.max_buffered_bytes, std::size_t{1} << 30),
+    "mesh_options::max_message_bytes must be from 64 KiB to max_buffered_bytes, and at most 1 GiB");
+}
+
+} // namespace
+
+void require(bool holds, const char* rule) {
+  if (!holds)
+    throw kv::error{kv::error_code::invalid_argument, rule};
+}
+
+mesh_membership spawn_router(caf::actor_system& system, router_config config) {
+  check_options(config.options);
+  config.run = std::max<std::uint64_t>(config.run, 1);
+  return mesh_membership{caf::actor_cast<caf::strong_actor_ptr>(
+    system.spawn(router_behavior, std::make_shared<router_config>(std::move(config))))};
+}
+
+caf::strong_actor_ptr make_proxy(const caf::strong_actor_ptr& router, destination to,
+                                 const interface_type* interface) {
+  return make_callback_actor(*router->home_system, [router, to = std::move(to), interface](
+                                                     auto& element, caf::execution_unit* unit) {
+    const caf::message content = element.move_content_to_message();
+    const auto& all = interface->signatures;
+    const auto type = std::ranges::find_if(
+      all, [&](const signature& each) { return each.request.matches(content); });
+    auto message =
+      type != all.end() ? proxied_message{to, &*type, encode(content)} : proxied_message{to};
+    router->enqueue(std::move(element.sender), element.mid, caf::make_message(std::move(message)),
+                    unit);
+  });
+}
+
+} // namespace troupe::meshes

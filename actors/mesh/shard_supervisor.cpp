@@ -1,0 +1,206 @@
+#include "actors/mesh/shard_supervisor.hpp"
+
+#include "actors/mesh/codec.hpp"
+
+#include <algorithm>
+#include <caf/send.hpp>
+#include <fmt/format.h>
+#include <variant>
+
+namespace troupe::meshes {
+
+namespace {
+
+/// Limits the writes that an actor causes if it fails whenever it starts.
+constexpr std::chrono::seconds min_restart_interval{1};
+
+bool is_write(const kv::operation& operation) {
+  return std::holds_alternative<kv::put>(operation) || std::holds_alternative<kv::erase>(operation);
+}
+
+void send_kill(const hosted_actor& actor) {
+  // The first overtakes the mailbox. An actor that awaits a response may never see it.
+  for (const auto priority : {caf::message_priority::high, caf::message_priority::normal})
+    actor.handle->enqueue(nullptr, caf::make_message_id(priority),
+                          caf::make_message(caf::exit_msg{nullptr, caf::exit_reason::kill}),
+                          nullptr);
+}
+
+} // namespace
+
+void shard_supervisor::start(const shard_ptr& shard, const offer_service& service) {
+  if (service.options.shards == 0)
+    spawn(shard, service, {});
+  else if (const auto idle = service.options.idle_timeout; idle != kv::forever)
+    sweep_idle(shard, idle - idle / 2);
+}
+
+void shard_supervisor::serve(const shard_ptr& shard, const offer_service& service, link_id link,
+                             const frame& request) {
+  const auto found = shard->actors.find(request.entity());
+  const bool is_new = found == shard->actors.end();
+  if (shard->state != hosted_shard::phase::running || (!is_new && found->second->is_stopping))
+    return calls_.ask_to_retry(link, request);
+  if (is_new && actors_ >= context_.options.max_entities)
+    return calls_.refuse(link, request, kv::error_code::overloaded,
+                         "the process has reached max_entities");
+  calls_.serve(link, request, *service.interface,
+               [&] { return is_new ? spawn(shard, service, request.entity()) : found->second; });
+}
+
+shard_supervisor::actor_ptr shard_supervisor::spawn(const shard_ptr& shard,
+                                                    const offer_service& service,
+                                                    const std::string& id) {
+  auto actor = std::make_shared<hosted_actor>(hosted_actor{shard, id});
+  actor->handle = service.spawn(context_.self->system(), ownership{actor});
+  shard->actors.emplace(actor->id, actor);
+  ++actors_;
+  context_.on_exit(actor->handle,
+                   [this, actor](const caf::error& reason) { on_exit(actor, reason); });
+  return actor;
+}
+
+void shard_supervisor::on_exit(const actor_ptr& actor, const caf::error& reason) {
+  if (!actor->handle)
+    return;
+  const auto text = reason ? describe(context_.self->system(), reason) : "quit";
+  if (actor->id.empty())
+    restart(actor->shard, "the singleton has ended: " + text);
+  else if (actor->commits > 0 || (reason && reason != caf::exit_reason::user_shutdown))
+    restart(actor->shard, fmt::format("the entity {:?} has ended: {}", actor->id, text));
+  calls_.fail_all(*actor, kv::error_code::other, "the actor has ended: " + text);
+  remove(actor);
+}
+
+void shard_supervisor::remove(const actor_ptr& actor) {
+  const auto& shard = actor->shard;
+  actor->handle = nullptr;
+  shard->actors.erase(actor->id);
+  --actors_;
+  if (shard->state != hosted_shard::phase::running && shard->actors.empty())
+    finish_stop(shard);
+}
+
+void shard_supervisor::sweep_idle(const shard_ptr& shard, std::chrono::milliseconds interval) {
+  if (shard->state != hosted_shard::phase::running)
+    return;
+  for (const auto& [id, actor] : shard->actors)
+    if (actor->requests == 0 && actor->commits == 0 && !actor->is_stopping
+        && ++actor->idle_sweeps > 2)
+      stop(actor);
+  context_.after(interval, [=, this] { sweep_idle(shard, interval); });
+}
+
+void shard_supervisor::stop(const actor_ptr& actor) {
+  calls_.stop_when_idle(*actor);
+  context_.after(context_.options.stop_timeout, [actor] {
+    if (actor->handle)
+      send_kill(*actor);
+  });
+}
+
+void shard_supervisor::commit(commit_guarded request, caf::response_promise promise) {
+  const auto actor = request.owner;
+  auto& shard = *actor->shard;
+  auto& txn = request.txn;
+  if (!actor->handle || shard.state >= hosted_shard::phase::killed)
+    return promise.deliver(refusal(kv::error_code::lock_lost, "the actor has been stopped"));
+  const auto id = ++last_commit_;
+  shard.commits[id] = std::move(promise);
+  ++actor->commits;
+  const auto respond = [actor, id](auto response) {
+    --actor->commits;
+    if (auto waiting = actor->shard->commits.extract(id))
+      waiting.mapped().deliver(std::move(response));
+  };
+  const auto on_error = [=, this](const caf::error& failure) {
+    on_commit_failed(actor, kv::to_error(failure));
+    respond(failure);
+  };
+  if (std::ranges::any_of(txn.on_failure, is_write))
+    return on_error(
+      refusal(kv::error_code::invalid_argument, "the guard cannot protect a write in `otherwise`"));
+  // The read tells a failed guard from a failed condition of the user's.
+  txn.when(shard.guard).otherwise(kv::get{shard.key});
+  const auto on_result = [=, this](kv::txn_result& result) {
+    if (!result.succeeded) {
+      const auto& lock = std::get<kv::get_result>(result.results.back()).found;
+      if (!lock || lock->create_revision != actor->shard->token)
+        kill(actor->shard, "the process is no longer the owner");
+      result.results.pop_back();
+    }
+    respond(std::move(result));
+  };
+  context_.self->request(context_.store, caf::infinite, std::move(txn)).then(on_result, on_error);
+}
+
+void shard_supervisor::on_commit_failed(const actor_ptr& actor, const kv::error& failure) {
+  if (!actor->handle)
+    return;
+  const auto text =
+    fmt::format("a transaction of {:?} failed: {}",
+                actor->id.empty() ? actor->shard->service : actor->id, failure.what());
+  calls_.fail_all(*actor, failure.code(), text);
+  stop(actor);
+  if (failure.outcome() == kv::outcome::unknown)
+    restart(actor->shard, text);
+  else
+    context_.report(text);
+}
+
+void shard_supervisor::restart(const shard_ptr& shard, const std::string& reason) {
+  if (shard->state != hosted_shard::phase::running)
+    return;
+  context_.report(fmt::format("restarting {:?}: {}", shard->key, reason));
+  shard->has_failed = true;
+  drain(shard);
+}
+
+void shard_supervisor::drain(const shard_ptr& shard) {
+  if (!begin_stop(shard, hosted_shard::phase::draining))
+    return;
+  for (const auto& [id, actor] : shard->actors)
+    calls_.stop_when_idle(*actor);
+}
+
+void shard_supervisor::kill(const shard_ptr& shard, const std::string& reason) {
+  if (!begin_stop(shard, hosted_shard::phase::killed))
+    return;
+  for (const auto& [id, actor] : shard->actors) {
+    send_kill(*actor);
+    calls_.fail_all(*actor, kv::error_code::lock_lost, "the actor was killed: " + reason);
+  }
+  for (auto& [id, promise] : std::exchange(shard->commits, {}))
+    promise.deliver(unknown_outcome(kv::error_code::lock_lost, reason));
+}
+
+void shard_supervisor::discard(const shard_ptr& shard, const std::string& reason) {
+  kill(shard, reason);
+  while (!shard->actors.empty())
+    remove(actor_ptr{shard->actors.begin()->second});
+}
+
+bool shard_supervisor::begin_stop(const shard_ptr& shard, hosted_shard::phase next) {
+  if (shard->state >= next)
+    return false;
+  if (std::exchange(shard->state, next) != hosted_shard::phase::running)
+    return true;
+  if (shard->actors.empty())
+    finish_stop(shard);
+  else
+    context_.after(context_.options.stop_timeout,
+                   [=, this] { discard(shard, "it did not stop within stop_timeout"); });
+  return true;
+}
+
+void shard_supervisor::finish_stop(const shard_ptr& shard) {
+  const auto delay = shard->has_failed ? shard->started + min_restart_interval - context_.now()
+                                       : std::chrono::nanoseconds{0};
+  context_.after(std::chrono::ceil<std::chrono::milliseconds>(delay), [=, this] {
+    kill(shard, "the shard has stopped");
+    shard->state = hosted_shard::phase::stopped;
+    on_stopped_(shard->service);
+  });
+}
+
+} // namespace troupe::meshes

@@ -1,0 +1,62 @@
+#pragma once
+
+#include "actors/mesh/incoming_calls.hpp"
+
+#include <caf/response_promise.hpp>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace troupe::meshes {
+
+/// Starts and stops the actors of the shards that this process owns, and runs their transactions.
+///
+/// If an actor may have left a write in flight, its whole shard stops. The next fencing token then
+/// keeps that write from taking effect after the actor's successor has read its state.
+class shard_supervisor {
+public:
+  using shard_ptr = std::shared_ptr<hosted_shard>;
+
+  /// `on_stopped` gets the name of a service of which a shard has reached `phase::stopped`. It is
+  /// never called from within another member.
+  shard_supervisor(router_context& context, incoming_calls& calls,
+                   std::function<void(const std::string&)> on_stopped)
+      : context_{context}, calls_{calls}, on_stopped_{std::move(on_stopped)} {}
+
+  void start(const shard_ptr& shard, const offer_service& service);
+  void serve(const shard_ptr& shard, const offer_service& service, link_id link,
+             const frame& request);
+  void commit(commit_guarded request, caf::response_promise promise);
+
+  /// Each of these stops a shard within `mesh_options::stop_timeout`.
+  void drain(const shard_ptr& shard);
+  void kill(const shard_ptr& shard, const std::string& reason);
+
+  /// Kills the actors of a shard, and does not wait for them.
+  void discard(const shard_ptr& shard, const std::string& reason);
+
+private:
+  using actor_ptr = std::shared_ptr<hosted_actor>;
+
+  actor_ptr spawn(const shard_ptr& shard, const offer_service& service, const std::string& id);
+  void on_exit(const actor_ptr& actor, const caf::error& reason);
+  void stop(const actor_ptr& actor);
+  void remove(const actor_ptr& actor);
+  void on_commit_failed(const actor_ptr& actor, const kv::error& failure);
+  void restart(const shard_ptr& shard, const std::string& reason);
+  /// Returns false if the shard has reached that phase already.
+  bool begin_stop(const shard_ptr& shard, hosted_shard::phase next);
+  void finish_stop(const shard_ptr& shard);
+  void sweep_idle(const shard_ptr& shard, std::chrono::milliseconds interval);
+
+  router_context& context_;
+  incoming_calls& calls_;
+  std::function<void(const std::string&)> on_stopped_;
+  std::size_t actors_ = 0;
+  std::uint64_t last_commit_ = 0;
+};
+
+} // namespace troupe::meshes

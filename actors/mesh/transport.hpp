@@ -1,0 +1,66 @@
+#pragma once
+
+#include "messages/ids.hpp"
+#include "messages/proto/mesh.pb.h"
+
+#include <caf/allowed_unsafe_message_type.hpp>
+#include <caf/typed_actor.hpp>
+#include <memory>
+#include <optional>
+#include <string>
+#include <troupe/mesh/interface.hpp>
+
+namespace troupe::meshes {
+
+using frame = troupepb::MeshFrame;
+
+/// Names a connection in either direction. A transport never uses 0.
+using link_id = strong_number<struct link_id_tag>;
+
+/// The link from a process to itself.
+inline constexpr link_id local_link{0};
+
+struct frame_received {
+  link_id link;
+  /// The transport may count the frame's memory until it is released.
+  std::shared_ptr<const frame> content;
+};
+
+/// The link of a `connect` is open, or has failed for good.
+struct link_changed {
+  std::string address;
+  link_id link;
+  std::optional<std::string> failure = {};
+};
+
+} // namespace troupe::meshes
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::meshes::frame_received)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::meshes::link_changed)
+
+namespace troupe::meshes {
+
+using transport_sink =
+  caf::typed_actor<caf::reacts_to<frame_received>, caf::reacts_to<link_changed>>;
+
+/// Carries frames between processes, each at most once. Only the router calls it. No call blocks.
+class transport {
+public:
+  virtual ~transport() = default;
+
+  virtual void start(transport_sink sink) = 0;
+
+  /// Returns the address at which other processes reach this one.
+  virtual std::string address() const = 0;
+
+  virtual void connect(const std::string& address) = 0;
+
+  /// Returns false, and sends nothing, if the link is closed or full. `payload` is the type of the
+  /// frame's message, if it has one.
+  virtual bool send(link_id link, const frame& content, const tuple_type* payload) = 0;
+
+  /// Whether no frame waits to be sent.
+  virtual bool is_flushed() const = 0;
+};
+
+} // namespace troupe::meshes
