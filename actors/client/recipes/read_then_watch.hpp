@@ -1,0 +1,116 @@
+#pragma once
+
+#include "actors/client/recipes/resumable_watch.hpp"
+#include "actors/client/recipes/retry.hpp"
+#include "storage/mvcc/key_range.hpp"
+
+namespace troupe::clients {
+
+using status_handler = std::function<void(const call_status&)>;
+
+/// Returns the request for the oldest or newest key under `<name>/`.
+inline pb::RangeRequest by_creation(const std::string& name, pb::RangeRequest::SortOrder order) {
+  pb::RangeRequest request;
+  request.set_key(name + "/");
+  request.set_range_end(mvcc::prefix_end(request.key()));
+  request.set_sort_target(pb::RangeRequest::CREATE);
+  request.set_sort_order(order);
+  request.set_limit(1);
+  return request;
+}
+
+/// Returns a transaction that succeeds if `key` was created at `revision`; 0: if it does not exist.
+inline pb::TxnRequest if_created_at(const std::string& key, std::int64_t revision) {
+  pb::TxnRequest request;
+  auto& compare = *request.add_compare();
+  compare.set_key(key);
+  compare.set_target(pb::Compare::CREATE);
+  compare.set_result(pb::Compare::EQUAL);
+  compare.set_create_revision(revision);
+  return request;
+}
+
+/// Returns the first pair that the range at `index` has read, or null.
+inline const mvccpb::KeyValue* pair_at(const pb::TxnResponse& response, int index) {
+  if (index >= response.responses_size())
+    return nullptr;
+  const auto& pairs = response.responses(index).response_range().kvs();
+  return pairs.empty() ? nullptr : &pairs[0];
+}
+
+inline pb::WatchCreateRequest deletions_of(const std::string& key) {
+  pb::WatchCreateRequest request;
+  request.set_key(key);
+  request.add_filters(pb::WatchCreateRequest::NOPUT);
+  return request;
+}
+
+/// Base of the operations that read some keys, and then watch them until they must read again.
+class read_then_watch : public operation {
+protected:
+  explicit read_then_watch(connection& to) : to_{to}, backoff_{to.loop()} {}
+
+  /// Starts the read. Runs again after the server has canceled a watch.
+  virtual void read() = 0;
+
+  /// Calls the last callback.
+  virtual void report_end(const call_status& status) = 0;
+
+  /// Replaces the watches with a call, whose failure ends the operation.
+  template <class Request, class Handler>
+  void call(Request request, Handler on_response) {
+    stop();
+    call_ = call_with_retries(to_, std::move(request),
+                              [this, on_response](const call_status& status, const auto& response) {
+                                if (status.ok())
+                                  on_response(response);
+                                else
+                                  finish(status);
+                              });
+  }
+
+  /// Passes the events after `revision` to `on_event`, until the next `call` or `finish`.
+  void watch(pb::WatchCreateRequest request, std::int64_t revision,
+             std::function<void(const mvccpb::Event&, const pb::ResponseHeader&)> on_event) {
+    // Older versions of etcd lose a deletion at the compacted revision, and do not cancel a watch
+    // that starts exactly there. They do cancel one that starts a revision earlier.
+    request.set_start_revision(revision);
+    auto on_response = [this, revision, on_event = std::move(on_event),
+                        round = std::weak_ptr{round_}](const pb::WatchResponse& response) {
+      backoff_.reset_delay();
+      for (const auto& event : response.events())
+        if (event.kv().mod_revision() > revision && !round.expired())
+          on_event(event, response.header());
+    };
+    // After a compaction the read finds a newer revision. After a denial it fails too.
+    auto on_end = [this](const call_status& status, const pb::WatchResponse&) {
+      if (!status.ok()) {
+        finish(status);
+        return;
+      }
+      stop();
+      backoff_.start([this] { read(); });
+    };
+    watches_.push_back(start_watch(to_, std::move(request), {std::move(on_response), on_end}));
+  }
+
+  void finish(const call_status& status) {
+    stop();
+    report_end(status);
+  }
+
+private:
+  void stop() {
+    watches_.clear();
+    round_ = std::make_shared<bool>();
+  }
+
+  connection& to_;
+  backoff_timer backoff_;
+  operation_ptr call_;
+  std::vector<operation_ptr> watches_;
+  /// Lives as long as the current watches. An event handler may end those, or destroy this object.
+  std::shared_ptr<bool> round_;
+};
+
+} // namespace troupe::clients
