@@ -29,6 +29,11 @@ add_page_programs(${page} counters)
 target_link_libraries(counters PRIVATE troupe::node)
 troupe_python_test(docs_mesh SCRIPT library_test.py WAITS ARGUMENTS ${page} $<TARGET_FILE:counters>)
 
+set(page ${PROJECT_SOURCE_DIR}/docs/recipes.md)
+add_page_programs(${page} recipes_tour)
+target_link_libraries(recipes_tour PRIVATE troupe::node)
+troupe_python_test(docs_recipes SCRIPT library_test.py WAITS ARGUMENTS ${page} $<TARGET_FILE:recipes_tour>)
+
 set(page ${PROJECT_SOURCE_DIR}/docs/lab.md)
 add_page_programs(${page} vote vote_fixed)
 target_link_libraries(vote PRIVATE troupe::lab)

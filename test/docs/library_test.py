@@ -1,4 +1,4 @@
-"""Runs the programs of docs/library.md and compares their output with the page.
+"""Runs the programs of a page and compares their output with the page.
 
 Usage: library_test.py PAGE PROGRAM...
 """

@@ -26,6 +26,7 @@ template kv::done client::call(const kv::proclaim&) const;
 template kv::election_status client::call(const kv::get_election&) const;
 template bool client::call(const kv::hold_barrier&) const;
 template bool client::call(const kv::wait_barrier&) const;
+template kv::enqueued client::call(const kv::enqueue&) const;
 template kv::cluster_status client::call(const kv::get_cluster&) const;
 template kv::member client::call(const kv::add_member&) const;
 template kv::done client::call(const kv::remove_member&) const;

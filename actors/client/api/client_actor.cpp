@@ -111,17 +111,37 @@ public:
   template <class Request>
   caf::delegated<typename Request::result> hold(const Request& request) {
     const auto id = add(kind::hold);
-    auto on_acquired = [this, id](entry& it, const kv::granted& lease, const kv::acquired& place) {
+    auto on_acquired = [this, id](entry& it, const kv::granted& lease, const hold_result& place) {
       it.lease = lease.id;
       holds_[lease.id] = id;
-      take_promise(it).deliver(std::get<const typename Request::result&>(std::tie(lease, place)));
+      if constexpr (std::is_same_v<Request, kv::grant>)
+        take_promise(it).deliver(lease);
+      else if constexpr (std::is_same_v<Request, kv::claim>)
+        take_promise(it).deliver(place.claim());
+      else
+        take_promise(it).deliver(static_cast<const typename Request::result&>(place));
     };
     if (assign_to_sender(id))
       runtime->hold(
         id, request,
-        {.on_acquired = in_actor<kv::granted, kv::acquired>(id, on_acquired),
+        {.on_acquired = in_actor<kv::granted, hold_result>(id, on_acquired),
          .on_extended = [](time_point) {},
          .on_end = [on_end = end_handler(id)](const kv::error& reason, bool) { on_end(reason); }});
+    return {};
+  }
+
+  /// Runs a holder's last request, and then releases its lease whatever the outcome.
+  template <class Request>
+  caf::delegated<typename Request::result> finish(Request& request) {
+    const auto id = add_call();
+    // The owner may exit without waiting for the response. Its revocation must not overtake the
+    // request, so the runtime keeps the lease until then.
+    operation_id held{};
+    if (const auto found = holds_.find(request.held.lease); found != holds_.end()) {
+      held = found->second;
+      remove(held);
+    }
+    runtime->finish(held, std::move(request), respond_to<typename Request::result>(id));
     return {};
   }
 
@@ -356,6 +376,14 @@ client_service::behavior_type client_behavior(client_service::stateful_pointer<c
     [host](kv::remove_member& request) { return host->call(request); },
     [host](kv::promote_member& request) { return host->call(request); },
     [host](kv::move_leader& request) { return host->call(request); },
+    [host](const kv::semaphore& request) { return host->hold(request); },
+    [host](const kv::read_lock& request) { return host->hold(request); },
+    [host](const kv::write_lock& request) { return host->hold(request); },
+    [host](const kv::enter_barrier& request) { return host->hold(request); },
+    [host](const kv::claim& request) { return host->hold(request); },
+    [host](kv::enqueue& request) { return host->call(request); },
+    [host](kv::leave_barrier& request) { return host->finish(request); },
+    [host](kv::acknowledge& request) { return host->finish(request); },
     [](operation_progress& progress) { progress.run(); },
   };
 }

@@ -70,20 +70,23 @@ void client_runtime::release(operation_id id, lease_id lease, completion<kv::don
 }
 
 void client_runtime::abandon(operation_id id, lease_id lease, completion<kv::done> done) {
-  loop_->post([this, id, lease, done = std::move(done)] {
-    const auto timer = new_id();
-    const auto max_wait = overdue_revocations_ == 0 ? grace_period : std::chrono::seconds{0};
-    calls_[timer] = context().start_timer(max_wait, [this, timer, done] {
-      ++overdue_revocations_;
+  loop_->post([this, id, lease, done = std::move(done)] { revoke_briefly(id, lease, done); });
+}
+
+void client_runtime::revoke_briefly(operation_id id, lease_id lease,
+                                    const completion<kv::done>& done) {
+  const auto timer = new_id();
+  const auto max_wait = overdue_revocations_ == 0 ? grace_period : std::chrono::seconds{0};
+  calls_[timer] = context().start_timer(max_wait, [this, timer, done] {
+    ++overdue_revocations_;
+    done(kv::done{});
+    calls_.erase(operation_id{timer});
+  });
+  revoke(id, lease, [this, timer, done](const auto&) {
+    if (calls_.erase(timer) > 0)
       done(kv::done{});
-      calls_.erase(operation_id{timer});
-    });
-    revoke(id, lease, [this, timer, done](const auto&) {
-      if (calls_.erase(timer) > 0)
-        done(kv::done{});
-      else
-        --overdue_revocations_;
-    });
+    else
+      --overdue_revocations_;
   });
 }
 

@@ -99,6 +99,17 @@ public:
   /// revocation is overdue. The revocation continues for as long as the runtime exists.
   void abandon(operation_id id, lease_id lease, completion<kv::done> done);
 
+  /// Runs the last request of a hold, and then abandons the hold whatever the outcome.
+  template <class Request, class Result = typename Request::result>
+  void finish(operation_id id, Request request, completion<Result> done) {
+    const auto lease = request.held.lease;
+    call(new_id(), std::move(request),
+         [this, id, lease, done = std::move(done)](const result_or_error<Result>& outcome) {
+           revoke_briefly(id, lease,
+                          [done, outcome](const auto&) { done(result_or_error<Result>{outcome}); });
+         });
+  }
+
   /// Calls `done` once a call without a requester has been awaited long enough.
   void after_grace_period(std::function<void()> done);
 
@@ -116,6 +127,9 @@ private:
 
   /// `release` on the loop.
   void revoke(operation_id id, lease_id lease, completion<kv::done> done);
+
+  /// `abandon` on the loop.
+  void revoke_briefly(operation_id id, lease_id lease, const completion<kv::done>& done);
 
   /// Reports the loss of `lease` to its holder, if this client has one.
   void end_hold_of(lease_id lease);

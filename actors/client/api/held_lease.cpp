@@ -10,18 +10,19 @@ namespace troupe {
 
 namespace clients {
 
-/// The state behind `kv::lease` and `kv::held_lock`.
+/// The state behind `kv::lease` and the handles that derive from it.
 class held_lease {
 public:
-  /// Waits until the request is acquired. Returns null if another holder outlasts its `max_wait`.
+  /// Waits until the request is acquired. If it still has to wait after `max_wait`, returns null if
+  /// `is_try` is set.
   /// @throws kv::error
   static std::shared_ptr<held_lease> acquire(const std::shared_ptr<client_runtime>& runtime,
-                                             hold_request request) {
+                                             hold_request request, bool is_try = false) {
     const auto id = checked(runtime)->new_id();
     const auto state = std::make_shared<shared_state>();
     runtime->hold(id, std::move(request),
                   {.on_acquired =
-                     [state](const kv::granted& lease, const kv::acquired& place) {
+                     [state](const kv::granted& lease, const hold_result& place) {
                        const std::scoped_lock lock{state->mutex};
                        state->place = place;
                        state->place->lease = lease.id;
@@ -43,7 +44,7 @@ public:
     state->changed.wait(lock, [&] { return state->place || state->end; });
     if (state->place)
       return std::shared_ptr<held_lease>{new held_lease{runtime, id, state}};
-    if (state->contended)
+    if (state->contended && is_try)
       return nullptr;
     throw kv::error{*state->end};
   }
@@ -57,7 +58,7 @@ public:
   held_lease(const held_lease&) = delete;
   held_lease& operator=(const held_lease&) = delete;
 
-  const kv::acquired& place() const {
+  const hold_result& place() const {
     return *state_->place;
   }
 
@@ -93,13 +94,25 @@ public:
       [&](completion<kv::done> done) { runtime_->release(id_, place().lease, std::move(done)); });
   }
 
+  /// Runs the holder's last request, and then releases the lease whatever the outcome.
+  template <class Request>
+  typename Request::result finish(Request request) {
+    {
+      const std::scoped_lock lock{state_->mutex};
+      mark_ended();
+    }
+    using result = typename Request::result;
+    return wait_for_result<result>(
+      [&](completion<result> done) { runtime_->finish(id_, std::move(request), std::move(done)); });
+  }
+
 private:
   /// Shared with the callbacks, which may outlive this object.
   struct shared_state {
     std::mutex mutex;
     std::condition_variable changed;
     /// Constant once it is set.
-    std::optional<kv::acquired> place;
+    std::optional<hold_result> place;
     time_point valid_until;
     std::optional<kv::error> end;
     bool contended = false;
@@ -173,7 +186,35 @@ void held_lock::proclaim(std::string value) {
   clients::call_and_wait(state().runtime(), kv::proclaim{state().place(), std::move(value)});
 }
 
+bool held_barrier::leave(std::chrono::milliseconds max_wait) {
+  throw_if_moved_from(*this);
+  return state().finish(leave_barrier{state().place(), max_wait});
+}
+
+const entry& held_item::item() const {
+  throw_if_moved_from(*this);
+  return state().place().item;
+}
+
+void held_item::acknowledge(std::vector<operation> writes) {
+  throw_if_moved_from(*this);
+  state().finish(kv::acknowledge{state().place().claim(), std::move(writes)});
+}
+
 } // namespace kv
+
+template <class Request>
+std::optional<typename Request::handle> client::hold(const Request& request, bool is_try) const {
+  if (auto held = clients::held_lease::acquire(runtime_, request, is_try))
+    return typename Request::handle{std::move(held)};
+  return std::nullopt;
+}
+
+template std::optional<kv::held_lock> client::hold(const kv::semaphore&, bool) const;
+template std::optional<kv::held_lock> client::hold(const kv::read_lock&, bool) const;
+template std::optional<kv::held_lock> client::hold(const kv::write_lock&, bool) const;
+template std::optional<kv::held_barrier> client::hold(const kv::enter_barrier&, bool) const;
+template std::optional<kv::held_item> client::hold(const kv::claim&, bool) const;
 
 kv::lease client::grant(std::chrono::seconds ttl) const {
   return kv::lease{clients::held_lease::acquire(runtime_, kv::grant{ttl})};
@@ -185,7 +226,8 @@ kv::held_lock client::lock(std::string name, std::chrono::seconds ttl) const {
 
 std::optional<kv::held_lock> client::try_lock(std::string name, std::chrono::milliseconds max_wait,
                                               std::chrono::seconds ttl) const {
-  if (auto held = clients::held_lease::acquire(runtime_, kv::lock{std::move(name), ttl, max_wait}))
+  if (auto held =
+        clients::held_lease::acquire(runtime_, kv::lock{std::move(name), ttl, max_wait}, true))
     return kv::held_lock{std::move(held)};
   return std::nullopt;
 }

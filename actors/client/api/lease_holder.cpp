@@ -12,9 +12,12 @@ namespace troupe::clients {
 lease_holder::lease_holder(const call_context& on, hold_request request, hold_handlers handlers)
     : on_{on}, request_{std::move(request)}, handlers_{std::move(handlers)} {
   // An empty name would make every key under "/" a contender.
-  if (request_.queue && request_.queue->empty()) {
-    step_ = on_.start_timer({}, [this] {
-      end(kv::error{kv::error_code::invalid_argument, "a lock or an election needs a name"});
+  const bool lacks_name = request_.what != hold_request::kind::lease && request_.name.empty();
+  if (lacks_name || request_.mode.holders < 1) {
+    step_ = on_.start_timer({}, [this, lacks_name] {
+      end(kv::error{kv::error_code::invalid_argument,
+                    lacks_name ? "a lock, election, barrier or queue needs a name"
+                               : "the number of permits or participants must be positive"});
     });
     return;
   }
@@ -52,12 +55,20 @@ void lease_holder::start_holding(time_point renewed) {
   renewals_ = keep_alive(on_.to, lease_.id.value, valid_until,
                          {.on_renewed = [this](const auto&, time_point until) { extend(until); },
                           .on_lost = [this](const call_status& status) { on_lease_lost(status); }});
-  if (!request_.queue)
+  if (request_.what == hold_request::kind::lease)
     return handlers_.on_acquired(lease_, {});
-  wait_limit_ = on_.start_timer(request_.max_wait, [this] { check_for_other_holder(); });
-  step_ = wait_for_turn(
-    on_.to, *request_.queue, lease_.id.value, request_.value,
-    [this](const call_status& status, const queue_entry& entry) { on_turn(status, entry); });
+  auto wait = start_wait();
+  wait->limit(on_.after(request_.max_wait), on_.timeout);
+  step_ = std::move(wait);
+}
+
+limited_wait_ptr lease_holder::start_wait() {
+  const auto done = [this](const auto&... result) { on_turn(result...); };
+  if (request_.what == hold_request::kind::item)
+    return wait_for_item(on_.to, request_.name, lease_.id, done);
+  if (request_.what == hold_request::kind::barrier)
+    return wait_to_enter(on_.to, request_.name, request_.mode.holders, lease_.id, done);
+  return wait_for_turn(on_.to, request_.name, lease_.id.value, request_.value, done, request_.mode);
 }
 
 void lease_holder::extend(time_point valid_until) {
@@ -68,19 +79,24 @@ void lease_holder::extend(time_point valid_until) {
   handlers_.on_extended(valid_until);
 }
 
-void lease_holder::on_turn(const call_status& status, const queue_entry& entry) {
+void lease_holder::on_turn(const call_status& status, const queue_entry& entry,
+                           const kv::entry& item) {
+  if (status.code == still_blocked)
+    return give_up(kv::error{kv::error_code::timeout, status.message}, true);
   if (status.code == grpc_code::not_found)
     return give_up(kv::error{kv::error_code::lock_lost,
-                             "the lock's key or lease was deleted while waiting for the lock"});
+                             "the key or lease was deleted while waiting for " + request_.name});
   if (!status.ok())
-    return give_up(error_of(status));
-  const kv::acquired place{
-    .lease = lease_.id, .key = entry.key, .fencing_token = entry.create_revision};
-  wait_limit_.reset();
-  step_ = wait_for_deletion(on_.to, place.key, place.fencing_token, [this](const call_status& how) {
-    end(how.ok() ? kv::error{kv::error_code::lock_lost, "the lock's key was deleted"}
-                 : read_error_of(how));
-  });
+    return give_up(read_error_of(status));
+  const hold_result place{
+    {{lease_.id, entry.key, entry.create_revision}, request_.name, entry.held_since}, item};
+  // A participant deletes its own key while it leaves a barrier.
+  if (request_.what != hold_request::kind::barrier)
+    step_ =
+      wait_for_deletion(on_.to, place.key, place.fencing_token, [this](const call_status& how) {
+        end(how.ok() ? kv::error{kv::error_code::lock_lost, "the lock's key was deleted"}
+                     : read_error_of(how));
+      });
   handlers_.on_acquired(lease_, place);
 }
 
@@ -91,26 +107,10 @@ void lease_holder::on_lease_lost(const call_status& status) {
                 "the lease may have expired: no renewal succeeded within its TTL"});
 }
 
-/// The wait ends only when a read shows another holder, so even a wait of zero gets a free lock.
-void lease_holder::check_for_other_holder() {
-  wait_limit_ = on_.to.call(
-    first_in_queue(*request_.queue), on_.options(),
-    [this](const call_status& status, const pb::RangeResponse& first) {
-      if (!status.ok())
-        give_up(read_error_of(status));
-      else if (!first.kvs().empty() && first.kvs(0).lease() != lease_.id.value)
-        give_up(kv::error{kv::error_code::timeout, "the lock has another holder"}, true);
-      else
-        wait_limit_ =
-          on_.start_timer(std::chrono::milliseconds{50}, [this] { check_for_other_holder(); });
-    });
-}
-
 void lease_holder::give_up(const kv::error& reason, bool contended) {
   step_ = start(on_, kv::release{lease_.id},
                 [this, reason, contended](const auto&) { end(kv::error{reason}, contended); });
   renewals_.reset();
-  wait_limit_.reset();
 }
 
 void lease_holder::end(const kv::error& reason, bool contended) {

@@ -5,40 +5,71 @@
 
 #include <chrono>
 #include <functional>
-#include <optional>
 #include <string>
-#include <troupe/coordination.hpp>
+#include <troupe/recipes.hpp>
 
 namespace troupe::clients {
 
-/// A lease, or a lease with the first place in a queue.
+/// A lease, and what to acquire with it.
 struct hold_request {
+  enum class kind : std::uint8_t { lease, lock, barrier, item };
+
   hold_request(const kv::grant& request) : ttl{request.ttl}, margin{request.margin} {}
+  hold_request(const kv::lock& request) : hold_request{request, kind::lock} {}
+  hold_request(const kv::claim& request) : hold_request{request, kind::item} {}
 
-  hold_request(const kv::lock& request)
-      : ttl{request.ttl}, queue{request.name}, max_wait{request.max_wait} {}
+  hold_request(const kv::campaign& request) : hold_request{request, kind::lock} {
+    value = request.value;
+  }
 
-  hold_request(const kv::campaign& request)
-      : ttl{request.ttl}, queue{request.name}, value{request.value}, max_wait{request.max_wait} {}
+  hold_request(const kv::read_lock& request)
+      : hold_request{request, kind::lock, lock_mode::reader()} {}
 
+  hold_request(const kv::write_lock& request)
+      : hold_request{request, kind::lock, lock_mode::writer()} {}
+
+  hold_request(const kv::semaphore& request)
+      : hold_request{request, kind::lock, lock_mode::semaphore(request.permits)} {}
+
+  hold_request(const kv::enter_barrier& request)
+      : hold_request{request, kind::barrier, {.holders = request.count}} {}
+
+  kind what = kind::lease;
   std::chrono::seconds ttl;
   std::chrono::milliseconds margin{0};
-  std::optional<std::string> queue;
+  std::string name;
   std::string value;
+  /// For a barrier, `holders` is its count.
+  lock_mode mode;
   std::chrono::milliseconds max_wait = kv::forever;
+
+private:
+  template <class Request>
+  hold_request(const Request& request, kind what, lock_mode mode = {})
+      : what{what}, ttl{request.ttl}, name{request.name}, mode{std::move(mode)},
+        max_wait{request.max_wait} {}
+};
+
+/// The fields of the results of locks, barriers and claims.
+struct hold_result : kv::entered {
+  kv::entry item = {};
+
+  kv::claimed claim() const {
+    return {*this, item};
+  }
 };
 
 struct hold_handlers {
-  /// `place` is empty if no queue was asked for.
-  std::function<void(const kv::granted& lease, const kv::acquired& place)> on_acquired;
+  /// `place` is empty if only a lease was asked for.
+  std::function<void(const kv::granted& lease, const hold_result& place)> on_acquired;
   /// The lease does not expire before this time. Called first, and with each renewal.
   std::function<void(time_point valid_until)> on_extended;
   /// The last callback, and the only one that may destroy the holder: the request failed, or what
-  /// it acquired is lost. `contended` is set if another holder outlasted `max_wait`.
+  /// it acquired is lost. `contended` is set if it still had to wait after `max_wait`.
   std::function<void(const kv::error& reason, bool contended)> on_end;
 };
 
-/// Grants a lease, keeps it alive, and acquires a lock with it if asked to. Destroying the holder
+/// Grants a lease, keeps it alive, and acquires what was requested with it. Destroying the holder
 /// leaves the lease to expire.
 class lease_holder {
 public:
@@ -60,9 +91,9 @@ private:
   /// `renewed` is when the grant or the last renewal was sent.
   void start_holding(time_point renewed);
   void extend(time_point valid_until);
-  void on_turn(const call_status& status, const queue_entry& entry);
+  limited_wait_ptr start_wait();
+  void on_turn(const call_status& status, const queue_entry& entry, const kv::entry& item = {});
   void on_lease_lost(const call_status& status);
-  void check_for_other_holder();
   /// Revokes the lease, which leaves the queue, and then ends.
   void give_up(const kv::error& reason, bool contended = false);
 
@@ -75,8 +106,6 @@ private:
   /// The grant, its first renewal, the wait for the turn, the wait for the key's deletion, or the
   /// revocation.
   operation_ptr step_;
-  /// The timer for `max_wait`, or the read that follows it.
-  operation_ptr wait_limit_;
 };
 
 } // namespace troupe::clients

@@ -28,6 +28,19 @@ operation_ptr send_request(const call_context& on, const Request& request, compl
 
 constexpr auto ignore_response = [](const auto&) { return kv::done{}; };
 
+/// Commits `txn` if `held` is still held. Fails with `lock_lost` if any condition is false.
+operation_ptr commit_guarded(const call_context& on, const kv::acquired& held, kv::txn txn,
+                             const char* failure, completion<kv::done> done) {
+  // Without `exists`, a token of 0 would match a missing key.
+  txn.when(kv::exists(held.key), held.guard());
+  return send_request(on, to_proto(txn), std::move(done),
+                      [failure](const pb::TxnResponse& response) -> result_or_error<kv::done> {
+                        if (response.succeeded())
+                          return kv::done{};
+                        return kv::error{kv::error_code::lock_lost, failure};
+                      });
+}
+
 class barrier_wait : public operation {
 public:
   barrier_wait(const call_context& on, const kv::wait_barrier& request, completion<bool> done) {
@@ -102,16 +115,18 @@ operation_ptr start(const call_context& on, const kv::release& request, completi
 operation_ptr start(const call_context& on, const kv::proclaim& request,
                     completion<kv::done> done) {
   const auto& held = request.leadership;
-  // Without `exists`, a token of 0 would match a missing key.
-  const auto txn = kv::txn{}
-                     .when(kv::exists(held.key), held.guard())
-                     .then(kv::put{held.key, request.value, held.lease});
-  return send_request(on, to_proto(txn), std::move(done),
-                      [](const pb::TxnResponse& response) -> result_or_error<kv::done> {
-                        if (response.succeeded())
-                          return kv::done{};
-                        return kv::error{kv::error_code::lock_lost, "the lock is not held"};
-                      });
+  return commit_guarded(on, held, kv::txn{}.then(kv::put{held.key, request.value, held.lease}),
+                        "the lock is not held", std::move(done));
+}
+
+operation_ptr start(const call_context& on, const kv::acknowledge& request,
+                    completion<kv::done> done) {
+  const auto& item = request.held.item;
+  return commit_guarded(on, request.held,
+                        kv::txn{.on_success = request.writes}
+                          .when(kv::mod_revision(item.key) == item.mod_revision)
+                          .then(kv::erase{item.key}),
+                        "the claim is lost, or its item was changed or removed", std::move(done));
 }
 
 operation_ptr start(const call_context& on, const kv::get_election& request,

@@ -1,6 +1,8 @@
 #pragma once
 
 #include "actors/client/api/call_context.hpp"
+#include "actors/client/api/double_barrier.hpp"
+#include "actors/client/api/work_queue.hpp"
 
 #include <troupe/coordination.hpp>
 #include <troupe/kv.hpp>
@@ -22,6 +24,8 @@ operation_ptr start(const call_context& on, const kv::get_election&,
                     completion<kv::election_status> done);
 operation_ptr start(const call_context& on, const kv::hold_barrier&, completion<bool> done);
 operation_ptr start(const call_context& on, const kv::wait_barrier&, completion<bool> done);
+/// Does not release the lease.
+operation_ptr start(const call_context& on, const kv::acknowledge&, completion<kv::done> done);
 
 operation_ptr start(const call_context& on, const kv::get_cluster&,
                     completion<kv::cluster_status> done);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/client/recipes/limited_wait.hpp"
 #include "actors/client/recipes/resumable_watch.hpp"
 #include "actors/client/recipes/retry.hpp"
 #include "storage/mvcc/key_range.hpp"
@@ -30,23 +31,50 @@ inline pb::TxnRequest if_created_at(const std::string& key, std::int64_t revisio
   return request;
 }
 
+/// Returns what the range at `index` has read. It is empty if there is no such range.
+inline const pb::RangeResponse& range_at(const pb::TxnResponse& response, int index) {
+  if (index < 0 || index >= response.responses_size())
+    return pb::RangeResponse::default_instance();
+  return response.responses(index).response_range();
+}
+
 /// Returns the first pair that the range at `index` has read, or null.
 inline const mvccpb::KeyValue* pair_at(const pb::TxnResponse& response, int index) {
-  if (index >= response.responses_size())
-    return nullptr;
-  const auto& pairs = response.responses(index).response_range().kvs();
+  const auto& pairs = range_at(response, index).kvs();
   return pairs.empty() ? nullptr : &pairs[0];
 }
 
-inline pb::WatchCreateRequest deletions_of(const std::string& key) {
+inline pb::WatchCreateRequest deletions_of(const std::string& key, const std::string& end = {}) {
   pb::WatchCreateRequest request;
   request.set_key(key);
+  request.set_range_end(end);
   request.add_filters(pb::WatchCreateRequest::NOPUT);
   return request;
 }
 
+inline pb::WatchCreateRequest puts_of(const std::string& key, const std::string& end = {}) {
+  auto request = deletions_of(key, end);
+  request.set_filters(0, pb::WatchCreateRequest::NODELETE);
+  return request;
+}
+
 /// Base of the operations that read some keys, and then watch them until they must read again.
-class read_then_watch : public operation {
+class read_then_watch : public limited_wait {
+public:
+  void limit(time_point deadline, std::chrono::milliseconds timeout) override {
+    limit_ = to_.loop().start_timer(deadline, [this, timeout] {
+      overdue_ = true;
+      if (!watches_.empty())
+        read();
+      limit_ = to_.loop().start_timer(to_.loop().now() + timeout, [this] {
+        call_.reset();
+        backoff_.cancel();
+        finish({.code = grpc_code::unavailable,
+                .message = "max_wait has passed, and the last attempt timed out"});
+      });
+    });
+  }
+
 protected:
   explicit read_then_watch(connection& to) : to_{to}, backoff_{to.loop()} {}
 
@@ -94,7 +122,21 @@ protected:
     watches_.push_back(start_watch(to_, std::move(request), {std::move(on_response), on_end}));
   }
 
+  /// Reads again at the first event after `revision`.
+  void read_after(pb::WatchCreateRequest request, std::int64_t revision) {
+    watch(std::move(request), revision, [this](const auto&, const auto&) { read(); });
+  }
+
+  /// To be called before watching. If it returns true, this object may have been destroyed.
+  bool finish_if_overdue(const char* obstacle) {
+    if (!overdue_)
+      return false;
+    finish({.code = still_blocked, .message = obstacle});
+    return true;
+  }
+
   void finish(const call_status& status) {
+    limit_.reset();
     stop();
     report_end(status);
   }
@@ -108,6 +150,8 @@ private:
   connection& to_;
   backoff_timer backoff_;
   operation_ptr call_;
+  operation_ptr limit_;
+  bool overdue_ = false;
   std::vector<operation_ptr> watches_;
   /// Lives as long as the current watches. An event handler may end those, or destroy this object.
   std::shared_ptr<bool> round_;

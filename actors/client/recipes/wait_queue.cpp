@@ -4,6 +4,7 @@
 
 #include <array>
 #include <charconv>
+#include <set>
 
 namespace troupe::clients {
 
@@ -11,11 +12,10 @@ namespace {
 
 class turn_waiter final : public read_then_watch {
 public:
-  using handler = std::function<void(const call_status&, const queue_entry&)>;
-
   turn_waiter(connection& to, std::string name, std::int64_t lease, const std::string& value,
-              handler done)
-      : read_then_watch{to}, name_{std::move(name)}, entry_{.key = queue_key(name_, lease)},
+              turn_handler done, const lock_mode& mode)
+      : read_then_watch{to}, name_{std::move(name)}, group_{name_ + mode.group + "/"},
+        holders_{mode.holders}, entry_{.key = queue_key(name_ + mode.group, lease)},
         done_{std::move(done)} {
     auto join = if_created_at(entry_.key, 0);
     auto& put = *join.add_success()->mutable_request_put();
@@ -29,6 +29,9 @@ public:
   }
 
 private:
+  /// A semaphore's waiter tracks this many more predecessors than there are permits.
+  static constexpr std::int64_t extra_predecessors = 64;
+
   void joined(const pb::TxnResponse& response) {
     const auto* existing = pair_at(response, 0);
     entry_.create_revision = existing ? existing->create_revision() : response.header().revision();
@@ -41,26 +44,59 @@ private:
 
   void read() override {
     auto request = if_created_at(entry_.key, entry_.create_revision);
-    auto& predecessor = *request.add_success()->mutable_request_range();
-    predecessor = by_creation(name_, pb::RangeRequest::DESCEND);
-    predecessor.set_max_create_revision(entry_.create_revision - 1);
-    predecessor.set_keys_only(true);
+    const auto add_predecessors = [&](const std::string& first, const std::string& end,
+                                      std::int64_t count) {
+      auto& range = *request.add_success()->mutable_request_range();
+      range = by_creation(name_, pb::RangeRequest::DESCEND);
+      range.set_key(first);
+      range.set_range_end(end);
+      range.set_limit(count);
+      range.set_max_create_revision(entry_.create_revision - 1);
+      range.set_keys_only(true);
+    };
+    // Any key in the first two ranges blocks this contender. The third range is its group.
+    const auto all = name_ + "/";
+    if (holders_ == 1) {
+      add_predecessors(all, mvcc::prefix_end(all), 1);
+    } else {
+      add_predecessors(all, group_, 1);
+      add_predecessors(mvcc::prefix_end(group_), mvcc::prefix_end(all), 1);
+      if (holders_ != lock_mode::unlimited)
+        add_predecessors(group_, mvcc::prefix_end(group_), holders_ + extra_predecessors);
+    }
     call(std::move(request), [this](const pb::TxnResponse& response) { wait(response); });
   }
 
   void wait(const pb::TxnResponse& response) {
-    const auto* predecessor = pair_at(response, 0);
-    if (!response.succeeded()) {
-      finish({.code = grpc_code::not_found,
-              .message = "the key was deleted, or its lease ended, while it waited for its turn"});
-    } else if (!predecessor) {
-      hold(response.header());
-    } else {
-      // Two single keys and not the prefix, so that a release wakes only one waiter.
-      for (const auto& key : {predecessor->key(), entry_.key})
-        watch(deletions_of(key), response.header().revision(),
-              [this](const auto&, const auto&) { read(); });
-    }
+    if (!response.succeeded())
+      return finish(
+        {.code = grpc_code::not_found,
+         .message = "the key was deleted, or its lease ended, while it waited for its turn"});
+    const auto* blocker = pair_at(response, 0) ? pair_at(response, 0) : pair_at(response, 1);
+    const auto& in_group = range_at(response, 2);
+    if (!blocker && in_group.kvs_size() < holders_)
+      return hold(response.header());
+    if (finish_if_overdue("the lock has another holder"))
+      return;
+    if (!blocker)
+      return wait_for_permit(in_group, response.header().revision());
+    // Two single keys and not the prefix, so that a release wakes only its successors.
+    for (const auto& key : {blocker->key(), entry_.key})
+      read_after(deletions_of(key), response.header().revision());
+  }
+
+  /// Any holder can free a permit, so each waiter sees each deletion. It reads again only when too
+  /// few of its predecessors remain to block it.
+  void wait_for_permit(const pb::RangeResponse& predecessors, std::int64_t revision) {
+    std::set<std::string> ahead;
+    for (const auto& pair : predecessors.kvs())
+      ahead.insert(pair.key());
+    watch(deletions_of(group_, mvcc::prefix_end(group_)), revision,
+          [this, ahead = std::move(ahead)](const mvccpb::Event& deletion, const auto&) mutable {
+            ahead.erase(deletion.kv().key());
+            if (std::ssize(ahead) < holders_ || deletion.kv().key() == entry_.key)
+              read();
+          });
   }
 
   void hold(const pb::ResponseHeader& header) {
@@ -73,8 +109,11 @@ private:
   }
 
   std::string name_;
+  /// The prefix of the keys in the same group.
+  std::string group_;
+  int holders_;
   queue_entry entry_;
-  handler done_;
+  turn_handler done_;
 };
 
 class deletion_waiter final : public read_then_watch {
@@ -178,9 +217,9 @@ std::string queue_key(const std::string& name, std::int64_t lease) {
   return name + "/" + std::string{digits.data(), end};
 }
 
-operation_ptr wait_for_turn(connection& to, const std::string& name, std::int64_t lease,
-                            const std::string& value, turn_waiter::handler done) {
-  return std::make_unique<turn_waiter>(to, name, lease, value, std::move(done));
+limited_wait_ptr wait_for_turn(connection& to, const std::string& name, std::int64_t lease,
+                               const std::string& value, turn_handler done, const lock_mode& mode) {
+  return std::make_unique<turn_waiter>(to, name, lease, value, std::move(done), mode);
 }
 
 pb::TxnRequest leave_queue(const queue_entry& entry) {

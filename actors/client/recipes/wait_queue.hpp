@@ -1,28 +1,56 @@
 #pragma once
 
+#include "actors/client/recipes/limited_wait.hpp"
 #include "actors/client/transport/connection.hpp"
+
+#include <limits>
 
 /// The queue behind locks and elections, compatible with etcd's concurrency package. Each contender
 /// puts the key `<name>/<lease in hex>` with its lease. The key that was created first holds.
+/// See `lock_mode` for the contenders that can hold together.
 namespace troupe::clients {
 
 struct queue_entry {
   std::string key;
   std::int64_t create_revision = 0;
-  /// The revision of the read that showed the entry to be first.
+  /// The revision of the read that showed the entry to hold.
   std::int64_t held_since = 0;
+};
+
+using turn_handler = std::function<void(const call_status&, const queue_entry&)>;
+
+/// How a contender shares a lock. Its key is `<name><group>/<lease in hex>`. It holds when all
+/// earlier keys are in its group, and are fewer than `holders`.
+struct lock_mode {
+  static constexpr int unlimited = std::numeric_limits<int>::max();
+
+  /// These two have the keys of etcd's Go `RWMutex`.
+  static lock_mode reader() {
+    return {"/read", unlimited};
+  }
+
+  static lock_mode writer() {
+    return {"/write", 1};
+  }
+
+  static lock_mode semaphore(int permits) {
+    return {"/permits/" + std::to_string(permits), permits};
+  }
+
+  std::string group = {};
+  int holders = 1;
 };
 
 /// Returns the key of `lease` in the queue `name`.
 std::string queue_key(const std::string& name, std::int64_t lease);
 
-/// Joins the queue with `value`, and calls `done` when the entry is first. The code is `not_found`
+/// Joins the queue with `value`, and calls `done` when the entry holds. The code is `not_found`
 /// if the entry or its lease was deleted meanwhile. Waits through outages: joining is a conditional
 /// put, which is safe to repeat. An entry that exists keeps its place and its value. Canceling does
 /// not leave the queue. Revoking the lease does, and also stops an attempt to join that is delayed.
-[[nodiscard]] operation_ptr
-wait_for_turn(connection& to, const std::string& name, std::int64_t lease, const std::string& value,
-              std::function<void(const call_status&, const queue_entry&)> done);
+[[nodiscard]] limited_wait_ptr wait_for_turn(connection& to, const std::string& name,
+                                             std::int64_t lease, const std::string& value,
+                                             turn_handler done, const lock_mode& mode = {});
 
 /// Returns the transaction that deletes `entry`, unless its key has been created again.
 pb::TxnRequest leave_queue(const queue_entry& entry);

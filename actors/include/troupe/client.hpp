@@ -10,6 +10,7 @@
 #include <troupe/coordination.hpp>
 #include <troupe/error.hpp>
 #include <troupe/kv.hpp>
+#include <troupe/recipes.hpp>
 #include <troupe/txn.hpp>
 #include <vector>
 
@@ -106,9 +107,36 @@ public:
   /// Changes the value that an election's observers see. @throws error
   void proclaim(std::string value);
 
-private:
+protected:
   friend class troupe::client;
   explicit held_lock(std::shared_ptr<clients::held_lease> state);
+};
+
+/// A participant in a double barrier. Releasing it leaves without waiting for the others. `alive`
+/// follows only its lease.
+class held_barrier : public held_lock {
+public:
+  /// See `leave_barrier`. @throws error
+  bool leave(std::chrono::milliseconds max_wait = forever);
+
+private:
+  friend class troupe::client;
+  using held_lock::held_lock;
+  using held_lock::proclaim;
+};
+
+/// A claim on an item of a work queue. Releasing it returns the item to the queue.
+class held_item : public held_lock {
+public:
+  const entry& item() const;
+
+  /// See `kv::acknowledge`. @throws error
+  void acknowledge(std::vector<operation> writes = {});
+
+private:
+  friend class troupe::client;
+  using held_lock::held_lock;
+  using held_lock::proclaim;
 };
 
 } // namespace kv
@@ -124,7 +152,8 @@ public:
   /// @throws kv::error if there is no endpoint, or a TLS file cannot be used.
   static client connect(const client_options& options);
 
-  /// Runs any request that has a `result`, except `grant`, `lock` and `campaign`.
+  /// Runs any request that has a `result`, except those with a `ttl`, which return handles, and
+  /// `leave_barrier` and `acknowledge`, which are methods of those.
   ///
   ///   store.call(kv::get{.key = "mode", .revision = 7})
   template <class Request>
@@ -168,9 +197,29 @@ public:
   [[nodiscard]] kv::held_lock campaign(std::string name, std::string value,
                                        std::chrono::seconds ttl = kv::default_ttl) const;
 
+  /// Waits for any request of <troupe/recipes.hpp> that has a `handle`.
+  ///
+  ///   const auto permit = store.acquire(kv::semaphore{.name = "uploads", .permits = 3});
+  template <class Request>
+  [[nodiscard]] typename Request::handle acquire(const Request& request) const {
+    return hold(request, false).value();
+  }
+
+  /// The same, but returns nothing if it still has to wait after `max_wait`, which replaces the
+  /// request's.
+  template <class Request>
+  [[nodiscard]] std::optional<typename Request::handle>
+  try_acquire(Request request, std::chrono::milliseconds max_wait) const {
+    request.max_wait = max_wait;
+    return hold(request, true);
+  }
+
 private:
   friend class clients::client_runtime;
   explicit client(std::shared_ptr<clients::client_runtime> runtime);
+
+  template <class Request>
+  std::optional<typename Request::handle> hold(const Request& request, bool is_try) const;
 
   std::shared_ptr<clients::client_runtime> runtime_;
 };

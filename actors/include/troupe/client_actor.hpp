@@ -68,7 +68,14 @@ using client_actor = caf::typed_actor<
   // Members.
   kv::call_signature<kv::get_cluster>, kv::call_signature<kv::add_member>,
   kv::call_signature<kv::remove_member>, kv::call_signature<kv::promote_member>,
-  kv::call_signature<kv::move_leader>>;
+  kv::call_signature<kv::move_leader>,
+  // Recipes. After the response, the sender may get `kv::lease_lost`.
+  kv::call_signature<kv::semaphore>, kv::call_signature<kv::read_lock>,
+  kv::call_signature<kv::write_lock>, kv::call_signature<kv::enter_barrier>,
+  kv::call_signature<kv::claim>,
+  // Their other steps.
+  kv::call_signature<kv::enqueue>, kv::call_signature<kv::leave_barrier>,
+  kv::call_signature<kv::acknowledge>>;
 
 /// Spawns an actor that shares the connection of `store`. `system` needs no configuration for it.
 /// The actor ends when it has no handles, requests, subscriptions or leases.
@@ -115,3 +122,14 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::member)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::remove_member)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::promote_member)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::move_leader)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::semaphore)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::read_lock)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::write_lock)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::enter_barrier)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::entered)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::leave_barrier)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::enqueue)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::enqueued)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::claim)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::claimed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::kv::acknowledge)

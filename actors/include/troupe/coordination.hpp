@@ -43,8 +43,9 @@ struct acquired {
   /// A lease of its own, which the client keeps alive.
   lease_id lease = {};
   std::string key = {};
-  /// Greater than the token of every earlier holder. A holder can lose the lock without noticing in
-  /// time, so other systems should refuse a token lower than the highest that they have seen.
+  /// Greater than the token of every earlier holder that this one excludes. A holder can lose the
+  /// lock without noticing in time, so other systems should refuse a token lower than the highest
+  /// that they have seen.
   std::int64_t fencing_token = 0;
 
   /// Returns a condition that holds only while the lock does. It fences writes to the store.

@@ -15,5 +15,6 @@
 #include <troupe/log.hpp>
 #include <troupe/mesh.hpp>
 #include <troupe/node.hpp>
+#include <troupe/recipes.hpp>
 #include <troupe/relay.hpp>
 #include <troupe/txn.hpp>

@@ -124,6 +124,18 @@ TEST_F(actors, are_notified_when_the_client_actor_is_killed) {
   EXPECT_EQ(receive<kv::lease_lost>(self).lease, lease.id);
 }
 
+TEST_F(actors, exit_returns_a_claimed_item_unless_an_acknowledgement_was_sent) {
+  const auto added = ask<kv::enqueued>(self, handle, kv::enqueue{key("jobs")});
+  for (const bool acknowledges : {false, true}) {
+    caf::scoped_actor worker{system};
+    const auto job = ask<kv::claimed>(worker, handle, kv::claim{key("jobs"), 600s});
+    EXPECT_EQ(job.item.key, added.key);
+    if (acknowledges)
+      worker->send(handle, kv::acknowledge{job});
+  }
+  await_deletion(added.key);
+}
+
 } // namespace
 
 void abandon_lease_with_key(const std::string& key, std::chrono::seconds ttl) {

@@ -2,6 +2,7 @@
 #include "actors/client/api/lease_holder.hpp"
 #include "actors/client/api/requests.hpp"
 #include "test/support/fake_transport.hpp"
+#include "test/support/text_message.hpp"
 
 #include <gtest/gtest.h>
 
@@ -101,6 +102,53 @@ TEST_F(holder, renews_a_lease_whose_grant_was_slow_before_it_reports_it) {
   EXPECT_TRUE(acquired);
   EXPECT_FALSE(end);
   EXPECT_EQ(valid_until, cluster.loop->now() + 10s);
+}
+
+TEST_F(holder, reports_the_loss_a_margin_before_the_last_renewal_expires) {
+  hold(kv::grant{.ttl = 10s, .margin = 2s});
+  cluster.loop->advance(1s);
+  grant();
+  pb::LeaseKeepAliveResponse renewal;
+  renewal.set_ttl(10);
+  cluster.members[0]->streams.at(0)->respond(renewal);
+  cluster.loop->run();
+  cluster.loop->advance(8s - 1ms);
+  EXPECT_FALSE(end);
+  cluster.loop->advance(1ms);
+  EXPECT_EQ(end.value().code(), kv::error_code::unavailable);
+}
+
+TEST_F(holder, limits_the_margin_to_a_third_of_the_ttl) {
+  hold(kv::grant{.ttl = 10s, .margin = kv::forever});
+  grant();
+  cluster.loop->advance(6666ms);
+  EXPECT_FALSE(end);
+  cluster.loop->advance(1ms);
+  EXPECT_TRUE(end);
+}
+
+TEST_F(holder, gives_up_one_timeout_after_max_wait_if_the_cluster_does_not_respond) {
+  hold(kv::claim{.name = "q", .max_wait = 1s});
+  grant();
+  cluster.loop->advance(6s);
+  ASSERT_EQ(last_call().headers.method, rpc_method::lease_revoke);
+  last_call().respond(pb::LeaseRevokeResponse{});
+  cluster.loop->run();
+  EXPECT_EQ(end.value().code(), kv::error_code::unavailable);
+}
+
+TEST_F(holder, recognizes_its_claim_after_an_unknown_outcome) {
+  const std::string item = "responses { response_range { kvs { key: 'q/01' } } }";
+  hold(kv::claim{"q"});
+  grant();
+  last_call().respond(test::parse<pb::TxnResponse>("responses {} " + item));
+  cluster.loop->run();
+  last_call().end(fake::broken_connection());
+  cluster.loop->advance(1s);
+  last_call().respond(test::parse<pb::TxnResponse>(
+    "responses { response_range { kvs { key: '__q/claims/01' lease: 7 } } } " + item));
+  cluster.loop->run();
+  EXPECT_TRUE(acquired);
 }
 
 TEST_F(holder, refuses_a_lock_without_a_name) {
