@@ -32,10 +32,11 @@ void holding::note(end how) {
   changed_.notify_all();
 }
 
-void holding::acquire(const std::string& name, std::int64_t ttl_seconds, const std::string& value) {
+void holding::acquire(const std::string& name, std::int64_t ttl_seconds, const std::string& value,
+                      const clients::lock_mode& mode) {
   try {
     start_lease(ttl_seconds);
-    wait_for_turn(name, value);
+    wait_for_turn(name, value, mode);
     begin_to_hold();
   } catch (const call_failed&) {
     give_back();
@@ -64,13 +65,16 @@ void holding::start_lease(std::int64_t ttl_seconds) {
   });
 }
 
-void holding::wait_for_turn(const std::string& name, const std::string& value) {
+void holding::wait_for_turn(const std::string& name, const std::string& value,
+                            const clients::lock_mode& mode) {
   const auto result = waiter_.run(client_, [&](clients::connection& to) {
-    return clients::wait_for_turn(to, name, *lease_, value,
-                                  [this](const auto& status, const auto& entry) {
-                                    entry_ = entry;
-                                    waiter_.finish(status);
-                                  });
+    return clients::wait_for_turn(
+      to, name, *lease_, value,
+      [this](const auto& status, const auto& entry) {
+        entry_ = entry;
+        waiter_.finish(status);
+      },
+      mode);
   });
   if (result.code == grpc_code::not_found)
     note(end::lost);

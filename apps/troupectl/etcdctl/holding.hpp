@@ -20,9 +20,10 @@ public:
   /// Stops renewing the lease, and leaves it to expire.
   ~holding();
 
-  /// Gets a lease, joins the queue and waits to be first. @throws call_failed, and command_failed
+  /// Gets a lease, joins the queue and waits for its turn. @throws call_failed, and command_failed
   /// after a signal or the loss of the lease; then neither lease nor key is left.
-  void acquire(const std::string& name, std::int64_t ttl_seconds, const std::string& value);
+  void acquire(const std::string& name, std::int64_t ttl_seconds, const std::string& value,
+               const clients::lock_mode& mode = {});
 
   enum class end { signal, lost };
   /// What ends the hold.
@@ -48,7 +49,8 @@ public:
 private:
   void note(end how);
   void start_lease(std::int64_t ttl_seconds);
-  void wait_for_turn(const std::string& name, const std::string& value);
+  void wait_for_turn(const std::string& name, const std::string& value,
+                     const clients::lock_mode& mode);
   void begin_to_hold();
   void give_back();
 

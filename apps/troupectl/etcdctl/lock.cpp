@@ -10,9 +10,32 @@ namespace troupe::ctl {
 const std::vector<flag> lock_flags{
   {"ttl", flag_kind::integer, "10",
    "TTL of the lock's lease in seconds; the lock is released this long after a crash"},
+  {.name = "permits",
+   .kind = flag_kind::integer,
+   .preset = "1",
+   .help = "Allow this many holders at a time, if they all pass the same number",
+   .added = true},
+  {.name = "shared",
+   .kind = flag_kind::boolean,
+   .preset = "false",
+   .help = "Take a read lock, which any number of --shared holders can hold at a time",
+   .added = true},
 };
 
 namespace {
+
+clients::lock_mode lock_mode_of(const flag_values& flags) {
+  using clients::lock_mode;
+  if (!flags.given("permits"))
+    return flags.given("shared") && flags.boolean("shared") ? lock_mode::reader() : lock_mode{};
+  if (flags.boolean("shared"))
+    throw command_failed(exit_bad_arguments, "--shared and --permits cannot be combined");
+  const auto permits = flags.integer("permits");
+  if (permits < 1 || permits > lock_mode::unlimited)
+    throw command_failed(exit_bad_arguments,
+                         "--permits must be between 1 and " + std::to_string(lock_mode::unlimited));
+  return lock_mode::semaphore(static_cast<int>(permits));
+}
 
 /// Runs the program while we hold; its exit code is ours.
 void run_holding(holding& hold, const std::vector<std::string>& program) {
@@ -35,11 +58,12 @@ int lock(context& it) {
   if (it.arguments.empty())
     throw command_failed(exit_bad_arguments,
                          "lock takes a lock name argument and an optional command to execute");
+  const auto mode = lock_mode_of(it.flags());
   auto& display = it.display();
   if (it.arguments.size() == 1)
     it.try_display([](printer& to) { to.get({}); });
   holding hold(it);
-  hold.acquire(it.arguments[0], it.flags().integer("ttl"), "");
+  hold.acquire(it.arguments[0], it.flags().integer("ttl"), "", mode);
   if (it.arguments.size() > 1) {
     run_holding(hold, {it.arguments.begin() + 1, it.arguments.end()});
     return exit_success;

@@ -89,6 +89,37 @@ class Together(unittest.TestCase):
             self.assertEqual(waiter.interrupt(), 0)
             self.assertEqual(self.keys("l/"), [])
 
+    def test_shared_holders_and_an_exclusive_holder_wait_for_each_other(self):
+        for flag in ("--shared", "--permits=2"):
+            holders = [Client(self, TROUPECTL, "lock", "l", flag) for _ in range(2)]
+            for holder in holders:
+                holder.wait_lines(1)
+            exclusive = Client(self, ETCDCTL, "lock", "l")
+            wait_until(lambda: len(self.keys("l/")) == 3, "the third key")
+            late = Client(self, TROUPECTL, "lock", "l", flag)
+            wait_until(lambda: len(self.keys("l/")) == 4, "the fourth key")
+            for holder in holders:
+                self.assertEqual(exclusive.lines, [])
+                self.assertEqual(holder.interrupt(), 0)
+            exclusive.wait_lines(1)
+            self.assertEqual(late.lines, [])
+            exclusive.interrupt()
+            late.wait_lines(1)
+            self.assertEqual(late.interrupt(), 0)
+
+    def test_permits_limit_the_holders(self):
+        for _ in range(2):
+            Client(self, TROUPECTL, "lock", "l", "--permits", "2").wait_lines(1)
+        third = Client(self, TROUPECTL, "lock", "l", "--permits", "2", "echo", "runs")
+        wait_until(lambda: len(self.keys("l/")) == 3, "the third key")
+        self.assertEqual(third.lines, [])
+        self.clients[0].interrupt()
+        self.assertEqual(third.wait_lines(1), ["runs"])
+
+    def test_lock_rejects_bad_permits(self):
+        for flags in (["--permits=0"], ["--permits=4294967297"], ["--permits=2", "--shared"]):
+            self.assertEqual(Client(self, TROUPECTL, "lock", "l", *flags).process.wait(PATIENCE_SECONDS), 128)
+
     def test_three_get_a_lock_in_the_order_of_their_keys(self):
         waiting = []
         for place in range(3):
