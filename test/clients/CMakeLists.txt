@@ -4,6 +4,9 @@ troupe_python_test(go_client SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:tr
   LABELS release TIMEOUT 900)
 troupe_python_test(go_client_relay SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:troupe> --rounds 20 --relays
   LABELS long TIMEOUT 900)
+troupe_test_program(recipe_peer SOURCES recipe_peer.cpp LINKS troupe_client)
+troupe_python_test(go_recipes SCRIPT go_recipes_test.py
+  ARGUMENTS $<TARGET_FILE:recipe_peer> $<TARGET_FILE:troupe> ${ETCD_PROGRAM} LABELS release TIMEOUT 900)
 set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 troupe_python_test(proxies SCRIPT proxies_test.py ARGUMENTS ${programs} LABELS release TIMEOUT 900)
 troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Kubernetes

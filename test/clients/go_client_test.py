@@ -39,6 +39,7 @@ def build(directory, path=HERE / "leader_kills.go"):
     source = path.read_text()
     if pathlib.Path(GO_SOURCES, "src", CLIENT_SINCE_3_5).is_dir():
         source = source.replace(CLIENT_OF_3_4, CLIENT_SINCE_3_5)
+        source = source.replace("go.etcd.io/etcd/contrib/recipes", CLIENT_SINCE_3_5 + "/experimental/recipes")
     program.with_suffix(".go").write_text(source)
     environment = {
         **os.environ,

@@ -1,4 +1,4 @@
-troupe_test(lab_test ACTORS SOURCES *_test.cpp LINKS troupe_lab)
+troupe_test(lab_test SWEEPS ACTORS SOURCES *_test.cpp LINKS troupe_lab)
 if(TROUPE_SANITIZE MATCHES undefined)
   # For a spawn without arguments, CAF binds a reference to a null pointer to an empty tuple.
   set_source_files_properties(core/node_life_test.cpp network/serve_test.cpp PROPERTIES
