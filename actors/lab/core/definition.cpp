@@ -100,6 +100,18 @@ void experiment::always(std::string name, predicate holds) {
   add_property(definition_->always, std::move(name), std::move(holds));
 }
 
+void experiment::set_memory_checker(detail::memory_checker check) {
+  definition_->always.back().with_memory = std::move(check);
+}
+
+void experiment::set_prefix_closed() {
+  definition_->history_checks.back().is_prefix_closed = true;
+}
+
+void experiment::set_interner(const std::type_info& state, detail::state_interner intern) {
+  definition_->interners[state] = std::move(intern);
+}
+
 void experiment::sometimes(std::string name, predicate holds) {
   add_property(definition_->sometimes, std::move(name), std::move(holds));
 }

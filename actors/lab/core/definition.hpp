@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <troupe/lab/experiment.hpp>
+#include <typeindex>
 #include <vector>
 
 namespace troupe::lab::detail {
@@ -25,6 +26,10 @@ template <class Check>
 struct property {
   std::string name;
   Check check;
+  /// For an `always` with an explicit memory: an equivalent of `check`.
+  memory_checker with_memory = {};
+  /// For a history checker: it accepts every prefix of a history that it accepts.
+  bool is_prefix_closed = false;
 };
 
 /// Everything that the user has declared. Read-only during runs, and shared by their threads.
@@ -46,6 +51,8 @@ struct definition {
   std::vector<property<experiment::history_checker>> history_checks = {};
   /// Each has the name of its kind of fault.
   std::vector<property<experiment::node_predicate>> aims = {};
+  /// By the type of state. They are empty; a search fills its own copies.
+  std::map<std::type_index, state_interner> interners = {};
 
   /// The limit for faults at fixed times. It also counts the others, unless they are outages.
   unsigned max_timed_faults() const {

@@ -54,14 +54,19 @@ void node_base::cancel_timer(const std::string& name) const {
 }
 
 std::mt19937_64& node_base::generator() const {
+  runtime_->host().generator_used();
   return runtime_->generator();
 }
 
 int node_base::random(int low, int high) const {
+  if (const auto chosen = low <= high ? runtime_->host().choose(low, high) : std::nullopt)
+    return *chosen;
   return static_cast<int>(draw_between(generator(), low, high));
 }
 
 duration node_base::random(duration low, duration high) const {
+  if (low <= high && !runtime_->host().has_time())
+    return low;
   return duration{draw_between(generator(), low.count(), high.count())};
 }
 

@@ -4,12 +4,16 @@
 #include "storage/fs/file_system.hpp"
 
 #include <any>
+#include <caf/actor_control_block.hpp>
 #include <caf/fwd.hpp>
+#include <caf/message_id.hpp>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <troupe/lab/history.hpp>
+#include <typeinfo>
 #include <vector>
 
 namespace troupe::lab::detail {
@@ -27,6 +31,14 @@ struct packet {
   std::vector<char> payload = {};
 };
 
+/// A timer of `node::set_timer` or `node::every`. An error in response to `id` fires it.
+struct named_timer {
+  caf::strong_actor_ptr actor;
+  caf::message_id id;
+  const std::type_info* callback = nullptr;
+  bool repeats = false;
+};
+
 /// What a node runs on: a simulated machine, or a process on a real network. The node's actors run
 /// on one thread, and call these functions there. CAF's clock thread may call `send` and `fail`
 /// too.
@@ -42,6 +54,24 @@ public:
 
   /// Records an event of the kind `note` or `timer`.
   virtual void record(sim::trace_event::type kind, const std::string& text) = 0;
+
+  /// Returns true if the host will fire the timer, in place of CAF's clock.
+  virtual bool take_timer(const std::string& /*name*/, const named_timer& /*timer*/) {
+    return false;
+  }
+
+  /// May choose the result of `node::random`, in place of the generator. @pre low <= high
+  virtual std::optional<int> choose(int /*low*/, int /*high*/) {
+    return std::nullopt;
+  }
+
+  /// If false, a random duration is its lower limit.
+  virtual bool has_time() const {
+    return true;
+  }
+
+  /// Called before the user's code gets the node's generator, or a number from it.
+  virtual void generator_used() {}
 
   /// The node's files are in `directory`, which exists.
   virtual storage::file_system& files() = 0;

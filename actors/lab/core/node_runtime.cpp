@@ -128,6 +128,7 @@ void node_runtime::set_timer(const std::string& name, duration delay, bool repea
   if (actor == nullptr || actor->getf(caf::abstract_actor::is_shutting_down_flag))
     return;
   const auto number = timers_[name] = ++last_timer_;
+  const auto* callback_type = &callback.target_type();
   auto on_timeout = [this, name, delay, repeats, number,
                      callback = std::move(callback)](const caf::error&) {
     const auto found = timers_.find(name);
@@ -142,6 +143,8 @@ void node_runtime::set_timer(const std::string& name, duration delay, bool repea
   // The timeout of a request that is never sent runs code in the actor, whatever its interface.
   const auto id = actor->new_request_id(caf::message_priority::normal).response_id();
   actor->add_multiplexed_response_handler(id, caf::behavior{std::move(on_timeout)});
+  if (host_.take_timer(name, {actor->ctrl(), id, callback_type, repeats}))
+    return;
   auto& clock = system_.clock();
   clock.set_request_timeout(clock.now() + delay, actor, id);
 }

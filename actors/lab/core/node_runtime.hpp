@@ -75,6 +75,10 @@ public:
                  std::function<void()> callback);
   void cancel_timer(const std::string& name);
 
+  bool has_timer(const std::string& name) const {
+    return timers_.contains(name);
+  }
+
   const definition& experiment() const {
     return experiment_;
   }

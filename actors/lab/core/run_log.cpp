@@ -146,11 +146,11 @@ void run_log::check_history() {
       ends.push_back(entry.ended_at.value_or(now_));
     }
   // A copy, since a checker may change itself.
-  for (auto& [name, check] : std::vector{experiment_.history_checks})
-    if (auto found = check(recorded)) {
+  for (const auto& each : std::vector{experiment_.history_checks})
+    if (auto found = each.check(recorded)) {
       const bool is_known = found->operation < recorded.size();
       return violate(
-        {name, std::move(found->explanation), is_known ? ends[found->operation] : now_},
+        {each.name, std::move(found->explanation), is_known ? ends[found->operation] : now_},
         is_known ? recorded[found->operation].client : 0);
     }
 }

@@ -24,6 +24,10 @@ public:
   run_log(const definition& experiment, sim::trace& trace, const duration& now)
       : experiment_{experiment}, trace_{trace}, now_{now} {}
 
+  duration now() const {
+    return now_;
+  }
+
   /// Whether events are kept. Callers skip making their texts otherwise.
   bool is_traced() const {
     return trace_.is_looked_at() && !is_closed_;

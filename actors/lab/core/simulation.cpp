@@ -28,9 +28,6 @@ std::uint64_t seed_of_node(std::uint64_t seed, node_id id) {
   return mixed ^ (mixed >> 29);
 }
 
-/// The search for a linearization is bounded, but can take minutes without optimization.
-constexpr unsigned history_check_timeouts = 30;
-
 /// Tells messages apart by their first atom or type. Never 0.
 std::uint64_t type_hash(const caf::message& content) {
   if (content.empty())
@@ -94,7 +91,7 @@ public:
       std::rethrow_exception(strategy_error_);
     for (node_id id = 1; id <= nodes_.size(); ++id)
       log_.guard([&] { log_.mark(id, node(id).runtime().describe_state()); });
-    step_progress::begin_step(history_check_timeouts);
+    step_progress::begin_step(step_progress::history_check_timeouts);
     if (!log_.found())
       log_.guard([this] { log_.check_history(); });
     step_progress::begin_step();

@@ -27,7 +27,7 @@ public:
     for (const auto& each : always_)
       if (!holds(each, states))
         return log_.violate(
-          {each.name, "must always hold, and is false" + after_step_of(node), states.now()}, node);
+          {each.name, "must always hold, and is false" + after_step_of(node), log_.now()}, node);
     for (std::size_t i = 0; i < sometimes_.size(); ++i)
       reached_[i] = reached_[i] || holds(sometimes_[i], states);
     if (states.now() >= recovery_check_begin())

@@ -6,6 +6,9 @@ namespace troupe::lab::detail {
 
 /// Shows a watchdog that the simulation on a thread is advancing.
 struct step_progress {
+  /// The search for a linearization is bounded, but can take minutes without optimization.
+  static constexpr unsigned history_check_timeouts = 30;
+
   /// The watchdog counts up, and each step resets it.
   std::atomic<unsigned> idle_ticks = 0;
   /// The current step may take this many step timeouts.

@@ -1,4 +1,5 @@
 #include "actors/lab/core/node_runtime.hpp"
+#include "actors/lab/disk/unsynced_writes.hpp"
 #include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
@@ -110,6 +111,17 @@ public:
     });
   }
 
+  std::map<std::string, std::string> unsynced() const {
+    std::map<std::string, std::string> result;
+    for (const auto& [stored, value] : values_)
+      if (value.is_dirty)
+        result[stored] = *value.bytes;
+    for (const auto& [stored, file] : raw_files_)
+      if (file.is_dirty())
+        result[stored] = file.bytes;
+    return result;
+  }
+
 private:
   template <class Function>
   void access(Function io) {
@@ -164,6 +176,10 @@ private:
 };
 
 } // namespace
+
+std::map<std::string, std::string> detail::unsynced_writes(node_runtime& node) {
+  return disk_cache::of(node)->unsynced();
+}
 
 lab::disk node_base::disk() const {
   return lab::disk{*runtime_};

@@ -70,9 +70,9 @@ public:
     // Rules keep a protocol under stress, so they stop early and leave it time to catch up.
     end_ = source_.period - source_.period / 10;
     const auto& kinds = options.faults ? *options.faults : experiment.options.faults;
-    for (const auto& [kind, holds] : experiment.aims)
-      if ((!options.faults || std::ranges::count(kinds, kind) != 0) && chance(50))
-        add_aim(require_fault_kind(experiment, kind), holds);
+    for (const auto& aim : experiment.aims)
+      if ((!options.faults || std::ranges::count(kinds, aim.name) != 0) && chance(50))
+        add_aim(require_fault_kind(experiment, aim.name), aim.check);
     for (const auto& kind : experiment.fault_kinds)
       if (std::ranges::count(kinds, kind.name) != 0)
         kinds_.push_back(&kind);

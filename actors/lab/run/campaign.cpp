@@ -2,6 +2,8 @@
 
 #include "actors/cli/progress_bar.hpp"
 #include "actors/lab/core/simulation.hpp"
+#include "actors/lab/exhaustive/schedule.hpp"
+#include "actors/lab/exhaustive/state_search.hpp"
 #include "actors/lab/faults/script.hpp"
 #include "actors/lab/faults/search.hpp"
 #include "actors/lab/faults/shrink.hpp"
@@ -80,6 +82,79 @@ void check_writable(const run_options& options) {
   for (const auto& path : paths)
     if (!std::ofstream{path, std::ios::app})
       throw_write_error(path);
+}
+
+/// Calls `run` with a trace, and writes the files that the options name.
+sim::timeline record_run(const definition& experiment, const run_options& options,
+                         std::string title, const std::function<void(sim::trace&)>& run) {
+  std::ofstream file;
+  if (!options.trace.empty())
+    file.open(options.trace);
+  sim::trace trace{file.is_open() ? &file : nullptr};
+  run(trace);
+  if (!options.trace.empty()) {
+    file.close();
+    if (!file)
+      throw_write_error(options.trace);
+  }
+  sim::timeline timeline{std::move(title), std::vector<std::string>(experiment.size()),
+                         trace.last_events()};
+  for (node_id id = 1; id <= experiment.size(); ++id)
+    timeline.lanes.at(experiment.machine_of(id) - 1) = experiment.at(id).name;
+  for (const auto& path : options.timelines)
+    sim::write_timeline(timeline, path);
+  return timeline;
+}
+
+/// A write to a pipe may block, which is not a hang.
+activity recording_activity(const run_options& options) {
+  return options.trace.empty() || std::filesystem::is_regular_file(options.trace)
+           ? activity::running
+           : activity::writing_files;
+}
+
+/// Runs `options.schedule`, or the schedule with which an exhaustive search ends.
+report run_without_seeds(const definition& experiment, const run_options& options,
+                         const replay_printer& print_replay) {
+  check_options(experiment, options);
+  if (experiment.store)
+    throw std::invalid_argument{"an experiment with add_troupe has too many states for an "
+                                "exhaustive search; run seeds, or model the store as a node"};
+  if (options.faults || options.script || (options.exhaustive && options.schedule))
+    throw std::invalid_argument{
+      "choose one of an exhaustive search, a schedule, kinds of random faults and a fault script"};
+  check_writable(options);
+  crash_reporter crashes{printable_text(experiment.name),
+                         [&](std::uint64_t) { return print_replay(options); }, 1,
+                         options.step_timeout};
+  std::optional<crash_reporter::scope> watched{std::in_place, crashes, 0, activity::running};
+  const auto searched = options.exhaustive ? search_states(experiment, options)
+                                           : search_result{.schedule = *options.schedule};
+  report replayed;
+  watched.emplace(crashes, 0, recording_activity(options));
+  const auto timeline =
+    record_run(experiment, options, experiment.name + ", one step per ms", [&](sim::trace& trace) {
+      try {
+        replayed = run_schedule(experiment, options.switches, searched.schedule, trace);
+      } catch (const std::invalid_argument&) {
+        if (options.schedule)
+          throw;
+      }
+      watched.reset();
+    });
+  auto result = options.exhaustive ? searched.totals : replayed;
+  result.failure = replayed.failure;
+  if (result.failure) {
+    result.failure->states = states_at(timeline, result.failure->at);
+    result.failure->replay = print_replay({.switches = options.switches,
+                                           .step_timeout = options.step_timeout,
+                                           .schedule = searched.schedule});
+  } else if (searched.is_counterexample || replayed.runs == 0) {
+    result.coverage->incomplete =
+      "a replay did not confirm the search; a node or property is not deterministic, or "
+      "merge_equal_states has merged nodes that differ";
+  }
+  return result;
 }
 
 class campaign {
@@ -237,29 +312,15 @@ private:
 
   /// Traces a run and writes the files.
   recorded_run record(const run_plan& plan) {
-    const bool may_block =
-      !options_.trace.empty() && !std::filesystem::is_regular_file(options_.trace);
-    std::optional<crash_reporter::scope> watched{
-      std::in_place, crashes_, plan.seed, may_block ? activity::writing_files : activity::running};
-    std::ofstream file;
-    if (!options_.trace.empty())
-      file.open(options_.trace);
-    sim::trace trace{file.is_open() ? &file : nullptr};
-    recorded_run recorded{.result = simulate(experiment_, plan, trace)};
-    watched.reset();
-    if (!options_.trace.empty()) {
-      file.close();
-      if (!file)
-        throw_write_error(options_.trace);
-    }
-    auto& timeline = recorded.timeline;
-    timeline.title = fmt::format("{}, seed {}", experiment_.name, plan.seed);
-    timeline.events = trace.last_events();
-    timeline.lanes.resize(experiment_.size());
-    for (node_id id = 1; id <= experiment_.size(); ++id)
-      timeline.lanes.at(experiment_.machine_of(id) - 1) = experiment_.at(id).name;
-    for (const auto& path : options_.timelines)
-      sim::write_timeline(timeline, path);
+    std::optional<crash_reporter::scope> watched{std::in_place, crashes_, plan.seed,
+                                                 recording_activity(options_)};
+    recorded_run recorded;
+    recorded.timeline =
+      record_run(experiment_, options_, fmt::format("{}, seed {}", experiment_.name, plan.seed),
+                 [&](sim::trace& trace) {
+                   recorded.result = simulate(experiment_, plan, trace);
+                   watched.reset();
+                 });
     return recorded;
   }
 
@@ -334,6 +395,8 @@ private:
 
 report run_campaign(const definition& experiment, const run_options& options,
                     const replay_printer& print_replay) {
+  if (options.exhaustive || options.schedule)
+    return run_without_seeds(experiment, options, print_replay);
   return campaign{experiment, options, print_replay}.run();
 }
 

@@ -1,5 +1,6 @@
 #include "actors/cli/flag_parser.hpp"
 #include "actors/lab/core/definition.hpp"
+#include "actors/lab/exhaustive/bounds.hpp"
 #include "actors/lab/network/serve.hpp"
 #include "actors/lab/run/campaign.hpp"
 #include "actors/lab/run/replay.hpp"
@@ -25,6 +26,7 @@ using cli::usage_error;
 
 constexpr int exit_failed = 1;
 constexpr int exit_error = 2;
+constexpr int exit_incomplete = 3;
 
 /// The flags of an experiment, in the groups that --help shows.
 struct flag_groups {
@@ -49,12 +51,19 @@ flag_groups flags_of(const definition& experiment) {
       "timeline", "FILE",
       "Draw that run as an image (FILE.svg) or an interactive page (FILE.html). Repeatable."),
   };
+  static const auto bounds =
+    "Limits of --exhaustive, each a number or 'any'. Defaults: " + print_bounds({}, ", ") + ".";
   // Programs could use these names before they were built in, so their switches take precedence.
   for (const cli::flag& limit :
        {cli::value_flag("time", "DURATION",
-                        "Run seeds for this long, such as 60s or 5m, or until --seeds ends."),
+                        "Search for this long, such as 60s or 5m, or until --seeds ends."),
         cli::value_flag("step-timeout", "DURATION",
-                        "Report a handler that takes longer as a hang. 0: never. Default: 10s.")})
+                        "Report a handler that takes longer as a hang. 0: never. Default: 10s."),
+        cli::switch_flag(
+          "exhaustive",
+          "Instead of seeds, try every order of messages, timers and faults within --bounds."),
+        cli::value_flag("bounds", "NAME=N,...", bounds),
+        cli::value_flag("schedule", "TEXT", "Replay the steps that --exhaustive has reported.")})
     if (!experiment.switches.contains(std::string{limit.name}))
       flags.simulation.push_back(limit);
   static const auto peers =
@@ -108,6 +117,8 @@ Examples:
   {1} --time 60s --faults crash,partition
   # Run one seed with a fault of your choice, and write its trace
   {1} --seed 7 --script '100 crash nodes={2} lasts=500' --trace run.txt
+  # Try every run in which up to two timers fire and one message is lost
+  {1} --exhaustive --bounds timers=2,losses=1,crashes=0
   # Run one node as a real process; start the others in the same way
   {1} --serve {2}
 
@@ -140,7 +151,7 @@ Newlines or ';' separate the faults of a script:
   MILLISECONDS KIND [nodes=NAME,...] [lasts=MILLISECONDS|forever] [amount=N]
 
 Exit status: 0 if all runs passed, 1 if a property or the served node failed, 2 on a usage or I/O
-error.
+error, 3 if an exhaustive search is incomplete.
 )",
                      experiment.options.max_faults, options.fault_period.count(),
                      options.recovery_period.count());
@@ -219,11 +230,25 @@ run_options read_run_options(const definition& experiment, const flag_values& va
   run_options result{.switches = read_switches(experiment, values),
                      .shrink = !values.given("no-shrink"),
                      .trace = flag_text(values, "trace")};
-  if (values.given("time") && !result.switches.contains("time")) {
+  const auto given = [&](const std::string& flag) {
+    return values.given(flag) && !result.switches.contains(flag);
+  };
+  for (const auto* mode : {"exhaustive", "schedule"})
+    for (const auto* other : {"seed", "seeds", "faults", "script", "script-file"})
+      if (given(mode))
+        reject_both(values, mode, other);
+  if (given("exhaustive"))
+    result.exhaustive =
+      given("bounds") ? parse_bounds(flag_list(values, "bounds")) : search_bounds{};
+  else if (given("bounds"))
+    throw usage_error{"--bounds needs --exhaustive"};
+  if (given("schedule"))
+    result.schedule = flag_text(values, "schedule");
+  if (given("time")) {
     result.time = flag_duration(values, "time", duration{1});
     result.last_seed = std::numeric_limits<std::uint64_t>::max();
   }
-  if (values.given("step-timeout") && !result.switches.contains("step-timeout"))
+  if (given("step-timeout"))
     result.step_timeout = flag_duration(values, "step-timeout", duration{0});
   if (values.given("seeds"))
     std::tie(result.first_seed, result.last_seed) = cli::read_range(values, "seeds");
@@ -253,7 +278,9 @@ int simulate_seeds(const definition& experiment, const flag_values& values,
   std::cout << result;
   if (result.failure && !result.failure->unreached && options.timelines.empty())
     std::cout << "Add --timeline run.html to step through the run, or run.svg for an image.\n";
-  return result.passed() ? 0 : exit_failed;
+  if (result.failure)
+    return exit_failed;
+  return result.passed() ? 0 : exit_incomplete;
 }
 
 int serve_node(const definition& experiment, const flag_values& values,

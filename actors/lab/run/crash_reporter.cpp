@@ -222,8 +222,10 @@ void crash_reporter::print(std::string_view verdict, const slot& run, std::strin
     digits.data(),
     std::to_chars(digits.data(), digits.data() + digits.size(), run.seed.load()).ptr};
   // The first line end leaves the line of the progress bar.
-  write_to_stderr(
-    {"\n", verdict, " ", name_, ": \"", property, "\" with seed ", seed, "\n  ", cause});
+  write_to_stderr({"\n", verdict, " ", name_, ": \"", property, "\""});
+  if (replay_.find(placeholder_text) != std::string::npos)
+    write_to_stderr({" with seed ", seed});
+  write_to_stderr({"\n  ", cause});
   if (run.doing == activity::shrinking)
     write_to_stderr(
       {"\n  This happened while shrinking another failure, which --no-shrink shows."});

@@ -1,5 +1,7 @@
 #include "actors/lab/run/replay.hpp"
 
+#include "actors/lab/exhaustive/bounds.hpp"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -46,9 +48,14 @@ std::string replay_command(std::string_view program, const run_options& options)
   auto result = shell_word(program);
   for (const auto& name : options.switches)
     result += " " + shell_word("--" + name);
-  result += options.first_seed == options.last_seed
-              ? fmt::format(" --seed {}", options.first_seed)
-              : fmt::format(" --seeds {}-{}", options.first_seed, options.last_seed);
+  if (options.schedule)
+    result += " --schedule " + shell_word(*options.schedule);
+  else if (options.exhaustive)
+    result += " --exhaustive --bounds " + print_bounds(*options.exhaustive);
+  else
+    result += options.first_seed == options.last_seed
+                ? fmt::format(" --seed {}", options.first_seed)
+                : fmt::format(" --seeds {}-{}", options.first_seed, options.last_seed);
   if (options.script && !options.script->empty())
     result += " --script " + shell_word(*options.script);
   else if (options.script || (options.faults && options.faults->empty()))
@@ -65,6 +72,7 @@ std::string replay_command(std::string_view program, const run_options& options)
 std::string replay_call(const run_options& options) {
   auto fields =
     fmt::format(".first_seed = {}, .last_seed = {}", options.first_seed, options.last_seed);
+  const auto seeds_length = fields.size();
   if (!options.switches.empty())
     fields += ", .switches = " + literal_list(options.switches);
   if (options.faults)
@@ -76,6 +84,18 @@ std::string replay_call(const run_options& options) {
   if (options.step_timeout != run_options{}.step_timeout)
     fields += fmt::format(", .step_timeout = std::chrono::milliseconds{{{}}}",
                           options.step_timeout.count());
+  if (options.exhaustive) {
+    std::vector<std::string> bounds;
+    bounds.reserve(bound_fields.size());
+    for (const auto& [name, field] : bound_fields)
+      bounds.push_back(fmt::format(".{} = {}", name, (*options.exhaustive).*field));
+    fields +=
+      fmt::format(", .exhaustive = troupe::lab::search_bounds{{{}}}", fmt::join(bounds, ", "));
+  }
+  if (options.schedule)
+    fields += ", .schedule = " + string_literal(*options.schedule);
+  if (options.exhaustive || options.schedule)
+    fields.erase(0, seeds_length + 2);
   return "run({" + fields + "})";
 }
 

@@ -1,3 +1,4 @@
+#include "actors/lab/exhaustive/bounds.hpp"
 #include "actors/lab/run/printable_text.hpp"
 
 #include <fmt/format.h>
@@ -53,15 +54,34 @@ void print_passed(std::ostream& out, const report& result) {
                          counted(runs, "run"));
 }
 
+void print_coverage(std::ostream& out, const report& result, const search_coverage& covered) {
+  out << fmt::format("{} {}: {} {}, to depth {}\n", result.passed() ? "PASSED" : "INCOMPLETE",
+                     printable_text(result.name), result.passed() ? "all" : "no violation in",
+                     counted(covered.states, "state"), covered.depth);
+  if (!result.passed())
+    out << "  " << printable_text(covered.incomplete) << '\n';
+  for (const auto& [property, states] : result.reached)
+    out << fmt::format("  {} \"{}\" in {}\n", states != 0 ? "reached" : "did NOT reach",
+                       printable_text(property),
+                       states != 0 ? counted(states, "state") : "any state");
+  print_section(out, "Bounds", {detail::print_bounds(covered.bounds)});
+  print_section(out, "Not covered", covered.not_covered);
+}
+
 void print_failed(std::ostream& out, const report& result, const failure& found) {
   const auto where = found.unreached ? "in " + counted(result.runs, "run")
-                                     : fmt::format("with seed {} at {:.3f} s", found.seed,
-                                                   std::chrono::duration<double>{found.at}.count());
+                     : !found.steps.empty()
+                       ? "after " + counted(found.steps.size(), "step")
+                       : fmt::format("with seed {} at {:.3f} s", found.seed,
+                                     std::chrono::duration<double>{found.at}.count());
   out << fmt::format("FAILED {}: \"{}\" {}\n", printable_text(result.name),
                      printable_text(found.property), where);
   if (!found.explanation.empty())
     out << "  " << printable_text(found.explanation) << '\n';
-  if (!found.unreached) {
+  if (result.coverage)
+    print_section(out, "Bounds", {detail::print_bounds(result.coverage->bounds)});
+  print_section(out, "Steps", found.steps);
+  if (!found.unreached && found.steps.empty()) {
     const auto heading = found.faults.size() < found.original_faults
                            ? fmt::format("Faults (shrunk from {})", found.original_faults)
                            : "Faults";
@@ -79,6 +99,8 @@ void print_failed(std::ostream& out, const report& result, const failure& found)
 std::ostream& operator<<(std::ostream& out, const report& result) {
   if (result.failure)
     print_failed(out, result, *result.failure);
+  else if (result.coverage)
+    print_coverage(out, result, *result.coverage);
   else
     print_passed(out, result);
   return out;

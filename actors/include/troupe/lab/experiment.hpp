@@ -2,15 +2,19 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <troupe/lab/faults.hpp>
 #include <troupe/lab/linearizability.hpp>
 #include <troupe/lab/node_type.hpp>
 #include <troupe/lab/report.hpp>
 #include <troupe/lab/world.hpp>
+#include <typeinfo>
 #include <utility>
 #include <vector>
 
@@ -19,6 +23,12 @@ namespace troupe::lab {
 namespace detail {
 
 struct definition;
+
+/// Returns a lasting copy of a state. Equal states get the same copy.
+using state_interner = std::function<const void*(const void*)>;
+
+/// Checks a property and updates the number of its memory, which starts at 0.
+using memory_checker = std::function<bool(std::uint32_t&, const world&)>;
 
 } // namespace detail
 
@@ -92,6 +102,38 @@ public:
   /// `holds` must be true after every step of every run.
   void always(std::string name, predicate holds);
 
+  /// The same for `bool holds(Memory&, const world&)`, which remembers earlier states in its first
+  /// argument only. An exhaustive search can compare that, unlike the captures of a `mutable`
+  /// lambda. `Memory` must be copyable and have `<`.
+  template <class Memory, class Function>
+  void always(std::string name, Memory initial, Function holds) {
+    always(std::move(name), [holds, memory = initial](const world& w) mutable {
+      return std::as_const(holds)(memory, w);
+    });
+    set_memory_checker([holds, memories = std::vector<Memory>(1, initial),
+                        numbers = std::map<Memory, std::uint32_t>{{initial, 0}}](
+                         std::uint32_t& number, const world& w) mutable {
+      Memory memory = memories[number];
+      const bool result = std::as_const(holds)(memory, w);
+      number =
+        numbers.try_emplace(memory, static_cast<std::uint32_t>(numbers.size())).first->second;
+      if (number == memories.size())
+        memories.push_back(std::move(memory));
+      return result;
+    });
+  }
+
+  /// Declares that nodes with this state keep nothing that changes their behavior outside it, the
+  /// disk and their timers' names. An exhaustive search then merges equal states, whatever inputs
+  /// led to them. `State` must be a self-contained, copyable value with `<`: default its `<=>`.
+  template <class State>
+  void merge_equal_states() {
+    set_interner(typeid(State),
+                 [seen = std::set<State>{}](const void* state) mutable -> const void* {
+                   return &*seen.insert(*static_cast<const State*>(state)).first;
+                 });
+  }
+
   /// `holds` must be true at some step of at least one run. The report counts those runs.
   void sometimes(std::string name, predicate holds);
 
@@ -109,11 +151,13 @@ public:
     check_history(name, [initial](const history& recorded) {
       return check_linearizability(recorded, initial);
     });
+    set_prefix_closed();
     sometimes(std::move(name) + ": an operation completes", &world::has_completed<Model>);
   }
 
   /// Simulates the seeds, and shrinks the first failure. A run that crashes or hangs ends the
   /// process, after its seed is written to standard error.
+  /// `run_options::exhaustive` searches all runs within bounds instead.
   /// @throws std::invalid_argument for bad options, std::runtime_error if a file cannot be written.
   report run(const run_options& options = {}) const;
 
@@ -127,6 +171,10 @@ public:
 
 private:
   void add_group(std::string name, unsigned count, detail::node_type type, node_options options);
+  void set_interner(const std::type_info& state, detail::state_interner intern);
+  /// These apply to the `always` property or the history checker that was added last.
+  void set_memory_checker(detail::memory_checker check);
+  void set_prefix_closed();
 
   std::unique_ptr<detail::definition> definition_;
 };

@@ -12,6 +12,24 @@
 
 namespace troupe::lab {
 
+/// The limits of an exhaustive search.
+struct search_bounds {
+  /// No limit.
+  static constexpr unsigned any = ~0U;
+
+  /// How often each may happen in one run, over all nodes: 0 to 63, or `any`. Request timeouts and
+  /// delayed messages count as timers. A reordering is a message that overtakes others on its link.
+  unsigned timers = 2;
+  unsigned crashes = 1;
+  unsigned losses = 0;
+  unsigned duplicates = 0;
+  unsigned reorderings = 0;
+  /// The steps of one run, including the start of each node.
+  unsigned depth = any;
+  /// Limits the memory. A search that finds more states is incomplete.
+  unsigned states = 20'000'000;
+};
+
 struct run_options {
   /// Each seed of this inclusive range is one run.
   std::uint64_t first_seed = 1;
@@ -36,6 +54,11 @@ struct run_options {
   /// A handler or checker that takes more real time is a hang. The history checkers of a run get 30
   /// times as long. 0: no limit.
   std::chrono::milliseconds step_timeout{10'000};
+  /// Searches all runs within these bounds, on one thread. Ignores the seeds, `jobs` and `shrink`.
+  /// Excludes `faults`, `script` and `schedule`.
+  std::optional<search_bounds> exhaustive = {};
+  /// Replays the steps that an exhaustive search has reported, in place of the seeds.
+  std::optional<std::string> schedule = {};
 };
 
 struct failure {
@@ -60,12 +83,27 @@ struct failure {
   /// No run reached this `sometimes` property. `at`, the faults, events and states are then empty,
   /// and `replay` repeats all runs.
   bool unreached = false;
+  /// Each step of a run from `exhaustive` or `schedule`, which has no seed, faults or events.
+  std::vector<std::string> steps = {};
 };
 
 struct sometimes_count {
   std::string property = {};
   /// The number of runs in which it held.
   std::uint64_t runs = 0;
+};
+
+/// What an exhaustive search has covered.
+struct search_coverage {
+  search_bounds bounds = {};
+  /// The distinct states that were checked.
+  std::uint64_t states = 0;
+  /// Every state within this many steps was checked.
+  unsigned depth = 0;
+  /// Why the search has no verdict, or empty.
+  std::string incomplete = {};
+  /// The behavior and the properties that the search leaves out, also within its bounds.
+  std::vector<std::string> not_covered = {};
 };
 
 /// The result of `experiment::run`. Without a time limit, it does not depend on the number of jobs.
@@ -86,9 +124,13 @@ struct report {
   std::vector<std::string> not_judged = {};
   /// For each `sometimes` property. Empty if a run failed.
   std::vector<sometimes_count> reached = {};
+  /// Set by an exhaustive search. `reached` then counts states, `steps` the transitions between
+  /// them, and `not_judged` has the `sometimes` properties that held in none.
+  std::optional<search_coverage> coverage = {};
 
+  /// False for an incomplete exhaustive search too, which has no `failure`.
   bool passed() const {
-    return !failure;
+    return !failure && (!coverage || coverage->incomplete.empty());
   }
 };
 

@@ -131,6 +131,14 @@ TEST_F(lab_main, usage_and_io_errors_exit_with_2) {
     {"--time 0s", "--time must be a positive duration"},
     {"--step-timeout=-1s", "--step-timeout must be a positive duration"},
     {"--faults rain", "rain"},
+    {"--bounds depth=9", "--bounds needs --exhaustive"},
+    {"--exhaustive --seed 1", "--exhaustive cannot be used with --seed"},
+    {"--exhaustive --bounds rain=1", "invalid bound 'rain=1'"},
+    {"--exhaustive --bounds depth", "invalid bound 'depth'"},
+    {"--exhaustive --bounds depth=1", "one step to start each node"},
+    {"--exhaustive --bounds timers=64", "must be 0 to 63"},
+    {"--schedule 'n9 start'", "expected NODE start|"},
+    {"--schedule 'n1 start; n1 receive from=n2'", "is not possible"},
     {"--faults loss,", "without empty items"},
     {"--faults loss --script ''", "--faults cannot be used with --script"},
     {"--script 'soon crash'", "line 1"},
@@ -149,6 +157,26 @@ TEST_F(lab_main, usage_and_io_errors_exit_with_2) {
     EXPECT_EQ(result.out, "") << flags;
     EXPECT_THAT(result.err, AllOf(StartsWith("t: "), HasSubstr(message))) << flags;
   }
+}
+
+TEST_F(lab_main, exhaustive_search_replays_and_has_a_status_for_each_verdict) {
+  EXPECT_EQ(run_main("t --strict --exhaustive").status, 0);
+  EXPECT_EQ(run_main("t --strict --exhaustive --bounds states=3").status, 3);
+  const auto found =
+    run_main("t --strict --exhaustive --bounds losses=any --timeline " + path("found.svg"));
+  ASSERT_EQ(found.status, 1) << found.err;
+  const auto again = run_main(replay_in(found.out) + " --timeline " + path("again.svg"));
+  EXPECT_EQ(first_line(again.out), "FAILED tickers: \"no gap\" after 6 steps");
+  EXPECT_THAT(contents_of(path("found.svg")), HasSubstr("no gap"));
+  EXPECT_EQ(contents_of(path("found.svg")), contents_of(path("again.svg")));
+}
+
+TEST_F(lab_main, switches_take_precedence_over_the_flags_of_the_exhaustive_search) {
+  auto tickers = make_tickers();
+  for (const char* name : {"exhaustive", "bounds", "schedule"})
+    tickers.add_switch(name, "");
+  EXPECT_THAT(run_main("t --exhaustive --bounds --schedule --seed 1", tickers).out,
+              StartsWith("PASSED tickers: 1 run,"));
 }
 
 TEST_F(lab_main, rejects_a_switch_that_clashes_with_a_flag) {
