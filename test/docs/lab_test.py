@@ -16,7 +16,8 @@ class WalkThrough(unittest.TestCase):
 
     def setUp(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.before, self.after = re.findall(r"(?ms)^\$ (build/vote[^\n]*)\n(.*?)^```", PAGE.read_text())
+        sessions = re.findall(r"(?ms)^\$ (build/vote[^\n]*)\n(.*?)^```", PAGE.read_text())
+        self.before, self.after, self.exhaustive = sessions
 
     def check(self, program, session, status):
         command, output = session
@@ -31,6 +32,11 @@ class WalkThrough(unittest.TestCase):
 
     def test_the_fixed_program_passes_as_shown(self):
         self.check(FIXED, self.after, 0)
+
+    def test_the_exhaustive_search_ends_as_shown(self):
+        self.check(FIXED, self.exhaustive, 0)
+        done = subprocess.run([BROKEN, "--exhaustive"], capture_output=True, text=True, timeout=120, check=False)
+        self.assertIn(re.search(r"fails (after \d+ steps)", PAGE.read_text())[1], done.stdout)
 
 
 if __name__ == "__main__":

@@ -60,6 +60,14 @@ EXAMPLES = {
         Bug("--faults crash_stop", "no participant is in doubt", "crash_stop nodes=coordinator", "inquire"),
     ]),
 }
+# The flags of a short exhaustive search, its exit status and a part of its output. The other examples use Troupe.
+EXHAUSTIVE = {
+    "bully_election": ("", 1, '"at most one leader" after 7 steps'),
+    "paxos": ("--bounds timers=1", 0, "all 79805 states"),
+    "quorum_register": ("--bounds timers=1,crashes=0,depth=13", 0, "PASSED"),
+    "raft": ("--forget-vote", 1, '"one leader per term" after 11 steps'),
+    "two_phase_commit": ("--bounds timers=1,crashes=0,depth=8", 0, "PASSED"),
+}
 
 
 def run(command, status, directory=None):
@@ -128,6 +136,11 @@ class LabExample(unittest.TestCase):
                 else:
                     trace = (self.directory / "trace.txt").read_bytes()
                     self.assertEqual(hashlib.sha256(trace).hexdigest()[:16], digest)
+
+    def test_exhaustive_search(self):
+        default = ("", 2, "add_troupe has too many states")
+        flags, status, output = EXHAUSTIVE.get(PROGRAM.name, default)
+        self.assertIn(output, run(f"{shlex.quote(str(PROGRAM))} --exhaustive {flags} 2>&1", status))
 
     def test_loads_rocksdb_only_for_a_store(self):
         self.assertEqual("rocksdb" in run(f"ldd {shlex.quote(str(PROGRAM))}", 0), PROGRAM.name == "lease_lock")

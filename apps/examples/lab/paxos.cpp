@@ -19,6 +19,7 @@ struct prepare {
 struct proposal {
   unsigned ballot = 0;
   std::string value;
+  auto operator<=>(const proposal&) const = default;
   TROUPE_LAB_FIELDS(proposal, ballot, value);
 };
 
@@ -26,6 +27,7 @@ struct proposal {
 struct promise {
   unsigned ballot = 0;
   proposal accepted;
+  auto operator<=>(const promise&) const = default;
   TROUPE_LAB_FIELDS(promise, ballot, accepted);
 };
 
@@ -39,6 +41,7 @@ struct synod {
   std::map<lab::node_id, proposal> promises;
   std::map<unsigned, std::set<lab::node_id>> accepted_by;
   std::string decided;
+  auto operator<=>(const synod&) const = default;
   TROUPE_LAB_FIELDS(synod, acceptor, decided);
 };
 
@@ -108,9 +111,10 @@ paxos::behavior_type member(paxos::stateful_pointer<synod> self, lab::node<paxos
 int main(int argc, char** argv) {
   lab::experiment e{"paxos", {.fault_period = 1s}};
   e.add_nodes("n", 3, member);
+  e.merge_equal_states<synod>();
   e.add_switch("ignore-promised-value", "Propose one's own value whatever the promises report.");
   e.add_switch("no-sync", "Reply without syncing the acceptor's state.");
-  e.always("agreement", [ever = std::set<std::string>{}](const lab::world& w) mutable {
+  e.always("agreement", std::set<std::string>{}, [](auto& ever, const lab::world& w) {
     ever.merge(w.values(&synod::decided)); // Remembers the decisions of nodes that crash.
     return ever.size() - ever.count("") <= 1;
   });

@@ -12,7 +12,7 @@ constexpr std::size_t max_batch = 4;
 struct entry {
   unsigned term = 0;
   int command = 0;
-  bool operator==(const entry&) const = default;
+  auto operator<=>(const entry&) const = default;
   TROUPE_LAB_FIELDS(entry, term, command);
 };
 
@@ -48,6 +48,7 @@ struct durable {
   unsigned term = 0;
   lab::node_id voted_for = 0;
   std::vector<entry> log{entry{}}; // Index 0 is a placeholder.
+  auto operator<=>(const durable&) const = default;
   TROUPE_LAB_FIELDS(durable, term, voted_for, log);
 };
 
@@ -57,6 +58,7 @@ struct server : durable {
   std::set<lab::node_id> votes; // Empty unless it is a candidate.
   std::map<lab::node_id, unsigned> next_index, match_index;
   bool has_truncated = false;
+  auto operator<=>(const server&) const = default;
   // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): traces show other fields.
   TROUPE_LAB_FIELDS(server, term, voted_for, leading, commit);
 
@@ -204,6 +206,7 @@ raft::behavior_type member(raft::stateful_pointer<server> self, node me) {
 int main(int argc, char** argv) {
   lab::experiment e{"raft", {.recovery_period = 2s}};
   e.add_nodes("n", 3, member);
+  e.merge_equal_states<server>();
   e.add_switch("commit-old-term", "Commit an earlier term's entry by counting copies (Figure 8).");
   e.add_switch("forget-vote", "Do not save the vote.");
   e.add_switch("longest-log-wins", "Vote by the length of the log, whatever its last term.");
@@ -212,15 +215,15 @@ int main(int argc, char** argv) {
   e.add_switch("always-truncate", "Drop the uncommitted entries after those of a request.");
   e.add_switch("ack-before-sync", "Acknowledge entries without syncing them.");
   e.add_switch("commit-unverified", "Commit entries that were not compared with the leader's.");
-  e.always("one leader per term",
-           [leaders = std::map<unsigned, lab::node_id>{}](const lab::world& w) mutable {
+  e.always("one leader per term", std::map<unsigned, lab::node_id>{},
+           [](auto& leaders, const lab::world& w) {
              for (const auto& [id, s] : w.states<server>())
                if (s.leading && leaders.try_emplace(s.term, id).first->second != id)
                  return false;
              return true;
            });
-  e.always("committed entries never change",
-           [committed = std::vector<entry>{}](const lab::world& w) mutable {
+  e.always("committed entries never change", std::vector<entry>{},
+           [](auto& committed, const lab::world& w) {
              for (const auto& [id, s] : w.states<server>()) {
                if (s.commit > s.last_index())
                  return false;
