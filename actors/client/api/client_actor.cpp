@@ -34,7 +34,7 @@ namespace troupe::clients {
 namespace {
 
 using progress_sink = caf::typed_actor<caf::reacts_to<operation_progress>>;
-using client_service = client_actor::extend_with<progress_sink>;
+using client_service = recipe_actor::extend_with<progress_sink>;
 
 /// The event loop's way to the actor. It has a handle only while the actor has operations. So the
 /// loop never uses an actor system that has ended, and never drops the actor's last reference.
@@ -404,6 +404,10 @@ kv::error kv::to_error(const caf::error& failure) {
     return error{error_code::other, caf::to_string(failure), outcome::unknown};
   return error{static_cast<error_code>(failure.code()), context.get_as<std::string>(0),
                context.get_as<bool>(1) ? outcome::unknown : outcome::not_executed};
+}
+
+recipe_actor with_recipes(const client_actor& store) {
+  return caf::actor_cast<recipe_actor>(store);
 }
 
 client_actor spawn_client(caf::actor_system& system, const client& store) {

@@ -68,8 +68,12 @@ using client_actor = caf::typed_actor<
   // Members.
   kv::call_signature<kv::get_cluster>, kv::call_signature<kv::add_member>,
   kv::call_signature<kv::remove_member>, kv::call_signature<kv::promote_member>,
-  kv::call_signature<kv::move_leader>,
-  // Recipes. After the response, the sender may get `kv::lease_lost`.
+  kv::call_signature<kv::move_leader>>;
+
+/// A client actor with the requests of <troupe/recipes.hpp>. It is a separate type because programs
+/// may implement `client_actor`, which therefore cannot grow.
+using recipe_actor = client_actor::extend<
+  // After the response, the sender may get `kv::lease_lost`.
   kv::call_signature<kv::semaphore>, kv::call_signature<kv::read_lock>,
   kv::call_signature<kv::write_lock>, kv::call_signature<kv::enter_barrier>,
   kv::call_signature<kv::claim>,
@@ -80,6 +84,9 @@ using client_actor = caf::typed_actor<
 /// Spawns an actor that shares the connection of `store`. `system` needs no configuration for it.
 /// The actor ends when it has no handles, requests, subscriptions or leases.
 client_actor spawn_client(caf::actor_system& system, const client& store);
+
+/// Returns the same actor, which must be from `spawn_client` or `lab::connect`.
+recipe_actor with_recipes(const client_actor& store);
 
 } // namespace troupe
 

@@ -12,7 +12,7 @@ template <class Result, class Request>
 Result ask(caf::scoped_actor& self, const client_actor& store, Request request) {
   std::optional<Result> result;
   caf::error failure;
-  self->request(store, deadline, std::move(request))
+  self->request(with_recipes(store), deadline, std::move(request))
     .receive([&](Result& response) { result = std::move(response); },
              [&](caf::error& error) { failure = std::move(error); });
   if (!result)
@@ -131,7 +131,7 @@ TEST_F(actors, exit_returns_a_claimed_item_unless_an_acknowledgement_was_sent) {
     const auto job = ask<kv::claimed>(worker, handle, kv::claim{key("jobs"), 600s});
     EXPECT_EQ(job.item.key, added.key);
     if (acknowledges)
-      worker->send(handle, kv::acknowledge{job});
+      worker->send(with_recipes(handle), kv::acknowledge{job});
   }
   await_deletion(added.key);
 }

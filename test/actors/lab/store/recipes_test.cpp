@@ -22,7 +22,7 @@ struct progress {
 struct worker {
   contender::stateful_pointer<progress> self;
   node<contender> me;
-  client_actor store;
+  recipe_actor store;
   void (*body)(const worker&);
 
   void enter(const std::string& phase) const {
@@ -59,7 +59,7 @@ struct worker {
 auto running(void (*body)(const worker&)) {
   return [body](contender::stateful_pointer<progress> self,
                 node<contender> me) -> contender::behavior_type {
-    const worker it{self, me, connect(me), body};
+    const worker it{self, me, with_recipes(connect(me)), body};
     it.repeat();
     return {[it](const kv::lease_lost&) {
       // A slow consumer acknowledges regardless, which the claim must fence.
