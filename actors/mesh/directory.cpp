@@ -25,11 +25,11 @@ std::optional<mesh_key> parse_key(std::string_view key) {
                   std::string{key.substr(last + 1)}};
 }
 
-troupepb::MeshRecord parse_record(const std::string& value) {
+troupepb::MeshRecord parse_record(const kv::entry& stored) {
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;
   troupepb::MeshRecord record;
-  if (!JsonStringToMessage(value, &record, options).ok())
+  if (stored.lease == lease_id{} || !JsonStringToMessage(stored.value, &record, options).ok())
     record.Clear();
   return record;
 }
@@ -49,7 +49,7 @@ std::vector<mesh_key> directory::apply(const kv::changes& update) {
     if (event.deleted)
       entries_.erase(*key);
     else
-      entries_[*key] = {parse_record(stored.value), stored.lease, stored.create_revision};
+      entries_[*key] = {parse_record(stored), stored.lease, stored.create_revision};
     changed.push_back(std::move(*key));
   }
   revision_ = update.revision;
@@ -81,7 +81,8 @@ const mesh_entry* directory::owner_of(const std::string& name, const std::string
     ++any;
   if (any == entries_.end())
     return nullptr;
-  return find(mesh_key::of_owner(name, shard_of(entity, any->second.record.shards())));
+  const auto* owner = find(mesh_key::of_owner(name, shard_of(entity, any->second.record.shards())));
+  return owner != nullptr && owner->record.run() != 0 ? owner : nullptr;
 }
 
 std::string directory::stored_key(const mesh_key& key) const {

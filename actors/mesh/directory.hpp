@@ -33,7 +33,12 @@ struct mesh_key {
 };
 
 struct mesh_entry {
-  /// Empty if the value cannot be read.
+  /// A key without one is a copy, such as from `make-mirror`, and would never expire.
+  bool has_lease() const {
+    return lease != lease_id{};
+  }
+
+  /// Empty if the value cannot be read, or the key has no lease.
   troupepb::MeshRecord record;
   lease_id lease;
   std::int64_t create_revision = 0;

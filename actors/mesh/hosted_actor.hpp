@@ -3,12 +3,14 @@
 #include "actors/mesh/router.hpp"
 #include "messages/clock.hpp"
 
+#include <atomic>
 #include <caf/response_promise.hpp>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace troupe::meshes {
 
@@ -26,7 +28,7 @@ struct hosted_shard {
     stopped,
   };
 
-  const caf::strong_actor_ptr router;
+  const std::shared_ptr<router_inbox> inbox;
   const std::string service;
   const std::string key;
   const std::int64_t token;
@@ -44,13 +46,19 @@ struct hosted_shard {
 
 /// A user's actor that this process passes requests to. Shared like `hosted_shard`.
 struct hosted_actor {
+  hosted_actor(std::shared_ptr<hosted_shard> in, std::string entity)
+      : shard{std::move(in)}, id{std::move(entity)} {}
+
   /// Null for a published actor.
   const std::shared_ptr<hosted_shard> shard;
   const std::string id;
+  /// The actor has asked for its guard or token, so it may write without `ownership::commit`.
+  std::atomic<bool> has_own_writes = false;
 
   /// Null once the actor has ended.
   caf::strong_actor_ptr handle = {};
   /// In progress.
+  std::size_t request_bytes = 0;
   std::uint32_t requests = 0;
   std::uint32_t commits = 0;
   /// Since the last request ended.

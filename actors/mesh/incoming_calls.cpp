@@ -1,5 +1,6 @@
 #include "actors/mesh/incoming_calls.hpp"
 
+#include "actors/client/api/caf_error.hpp"
 #include "actors/mesh/codec.hpp"
 
 #include <algorithm>
@@ -33,13 +34,17 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
   if (!content)
     return refuse(link, request, wrong_interface, "the fields differ in " + describe(*type));
   const auto actor = receiver();
-  if (std::size_t{2} * actor->requests >= limits.max_requests)
+  if (!actor)
+    return refuse(link, request, other, "the actor could not be started; see the log there");
+  if (std::size_t{2} * actor->requests >= limits.max_requests
+      || 2 * actor->request_bytes >= limits.max_buffered_bytes)
     return refuse(link, request, overloaded, "the actor has too many requests in progress");
 
   const call_id id{actor->handle->id(), ++last_call_};
   calls_.emplace(id, call{link, request.id(), &*type, bytes, actor});
   payload_bytes_ += bytes;
   ++actor->requests;
+  actor->request_bytes += bytes;
   context_.request(actor->handle, std::move(*content),
                    [this, id](const caf::message& response) { finish(id, response); });
 }
@@ -77,14 +82,21 @@ void incoming_calls::finish(call_id id, const caf::message& response) {
     send_error(done.link, done.frame_id, failure);
   auto& actor = *done.actor;
   actor.idle_sweeps = 0;
+  actor.request_bytes -= done.payload_bytes;
   if (--actor.requests == 0 && actor.is_stopping)
     context_.self->send_exit(actor.handle, caf::exit_reason::user_shutdown);
 }
 
 caf::error incoming_calls::send_result(const call& done, const caf::message& response) const {
   using enum kv::error_code;
-  if (response.match_elements<caf::error>() && response.get_as<caf::error>(0))
-    return response.get_as<caf::error>(0);
+  if (response.match_elements<caf::error>() && response.get_as<caf::error>(0)) {
+    const auto& failure = response.get_as<caf::error>(0);
+    if (failure.category() != clients::error_category)
+      return failure;
+    // Its outcome is that of a call which the actor made. This request has run.
+    const auto nested = kv::to_error(failure);
+    return unknown_outcome(nested.code(), nested.what());
+  }
   auto payload = done.type->response.matches(response) ? encode(response) : std::nullopt;
   if (!payload)
     return unknown_outcome(invalid_argument,

@@ -22,7 +22,8 @@ public:
     return calls_.empty();
   }
 
-  /// Refuses a request, or passes it to the actor that `receiver` returns.
+  /// Refuses a request, or passes it to the actor that `receiver` returns. That is null if the
+  /// actor cannot be started.
   void serve(link_id link, const frame& request, const interface_type& interface,
              const std::function<std::shared_ptr<hosted_actor>()>& receiver);
 

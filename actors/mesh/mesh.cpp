@@ -1,6 +1,7 @@
 // Implements <troupe/mesh.hpp>.
 
 #include "actors/mesh/hosted_actor.hpp"
+#include "actors/mesh/router_inbox.hpp"
 #include "actors/mesh/tcp_transport.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -27,24 +28,26 @@ const std::string& ownership::id() const {
 }
 
 std::int64_t ownership::fencing_token() const {
+  actor_->has_own_writes = true;
   return actor_->shard->token;
 }
 
 kv::condition ownership::guard() const {
+  actor_->has_own_writes = true;
   return actor_->shard->guard;
 }
 
 mesh ownership::mesh() const {
-  return troupe::mesh{router()};
+  return troupe::mesh{actor_->shard->inbox};
 }
 
 const caf::strong_actor_ptr& ownership::router() const {
-  return actor_->shard->router;
+  return actor_->shard->inbox->router;
 }
 
 const caf::strong_actor_ptr& mesh::router() const {
-  meshes::require(router_ != nullptr, "this mesh is empty or has been moved from");
-  return router_;
+  meshes::require(inbox_ != nullptr, "this mesh is empty or has been moved from");
+  return inbox_->router;
 }
 
 const caf::strong_actor_ptr& mesh::router_for(const std::string& name) const {
@@ -83,18 +86,19 @@ void mesh::offer(const std::string& name, const std::optional<shard_options>& op
 
 caf::strong_actor_ptr mesh::proxy(const std::string& name, std::optional<std::string> entity,
                                   const meshes::interface_type* interface) const {
-  return meshes::make_proxy(router_for(name), {name, std::move(entity)}, interface);
+  router_for(name);
+  return meshes::make_proxy(inbox_, {name, std::move(entity)}, interface);
 }
 
 mesh_membership& mesh_membership::operator=(mesh_membership&& other) noexcept {
   mesh_membership previous{std::move(other)};
-  router_.swap(previous.router_);
+  inbox_.swap(previous.inbox_);
   return *this;
 }
 
 mesh_membership::~mesh_membership() {
-  if (router_)
-    send_to_router(router_, meshes::leave_mesh{});
+  if (inbox_)
+    send_to_router(inbox_->router, meshes::leave_mesh{});
 }
 
 mesh_membership join_mesh(caf::actor_system& system, const client& store,

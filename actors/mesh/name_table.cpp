@@ -11,7 +11,8 @@ void name_table::publish(const publish_actor& request) {
   const auto number = ++last_number_;
   const mesh_key key{mesh_key::section::names, request.name,
                      fmt::format("{}-{}", context_.run, number)};
-  const auto actor = std::make_shared<hosted_actor>(hosted_actor{nullptr, {}, request.actor});
+  const auto actor = std::make_shared<hosted_actor>(nullptr, "");
+  actor->handle = request.actor;
   published_.emplace(number, publication{key, request.interface, actor});
   auto record = context_.own_record();
   record.set_actor(number);
@@ -41,7 +42,7 @@ void name_table::unpublish_all() {
 }
 
 void name_table::resolve(const resolve_name& request, caf::response_promise promise) {
-  if (lookups_.size() >= context_.options.max_requests)
+  if (lookups_.size() - subscriptions_ >= context_.options.max_requests)
     return promise.deliver(refusal(kv::error_code::overloaded, "too many lookups are in progress"));
   const lookup_id id{request.name, ++last_number_};
   lookups_[id] = {.interface = request.interface, .promise = std::move(promise)};
@@ -62,7 +63,9 @@ void name_table::resolve(const resolve_name& request, caf::response_promise prom
 void name_table::subscribe(const subscribe_to_name& request) {
   const lookup_id id{request.name, ++last_number_};
   lookups_[id] = {.interface = request.interface, .subscriber = request.subscriber};
-  context_.on_exit(request.subscriber, [this, id](const caf::error&) { lookups_.erase(id); });
+  ++subscriptions_;
+  context_.on_exit(request.subscriber,
+                   [this, id](const caf::error&) { subscriptions_ -= lookups_.erase(id); });
   update(id);
 }
 
@@ -79,6 +82,8 @@ void name_table::cancel() {
 
 name_table::matches name_table::find(const std::string& name,
                                      const interface_type& interface) const {
+  if (interface.signatures.empty())
+    return {{}, "each message of the interface has an unsafe message type"};
   matches result;
   for (const auto* entry : context_.keys.list(mesh_key::section::names, name)) {
     const auto& record = entry->record;
@@ -103,7 +108,7 @@ void name_table::update(const lookup_id& id) {
     return send_listing(id, asked, found);
   if (!found.actors.empty())
     asked.promise.deliver(asked.interface->make_handle(
-      make_proxy(context_.self->ctrl(), found.actors.back(), asked.interface)));
+      make_proxy(context_.inbox, found.actors.back(), asked.interface)));
   else if (!found.mismatch.empty())
     asked.promise.deliver(refusal(kv::error_code::wrong_interface, found.mismatch));
   else
@@ -120,7 +125,7 @@ void name_table::send_listing(const lookup_id& id, lookup& subscription, const m
   for (const auto& to : found.actors) {
     current[to] = listed && listed->contains(to)
                     ? listed->at(to)
-                    : make_proxy(context_.self->ctrl(), to, subscription.interface);
+                    : make_proxy(context_.inbox, to, subscription.interface);
     handles.push_back(current[to]);
   }
   if (listed == current)

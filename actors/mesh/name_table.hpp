@@ -72,6 +72,7 @@ private:
   incoming_calls& calls_;
   std::map<std::uint64_t, publication> published_;
   std::map<lookup_id, lookup> lookups_;
+  std::size_t subscriptions_ = 0;
   std::uint64_t last_number_ = 0;
 };
 

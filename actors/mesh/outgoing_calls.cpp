@@ -21,44 +21,47 @@ std::string label_of(const destination& to) {
 void outgoing_calls::add(proxied_message message, caf::response_promise promise) {
   using enum kv::error_code;
   const auto& limits = context_.options;
-  call added{std::move(message.to), message.type, std::move(promise)};
-  if (message.type == nullptr || !message.payload)
-    return fail(
-      std::move(added), invalid_argument,
-      "cannot serialize the message; actor handles and unsafe message types cannot be sent");
-  if (const auto& id = added.to.entity; id && (id->empty() || id->size() > max_name_bytes))
-    return fail(std::move(added), invalid_argument, "an entity's id must have 1 to 1024 bytes");
-  const auto bytes = message.payload->size();
-  if (bytes > limits.max_message_bytes)
-    return fail(std::move(added), too_large, "the message exceeds max_message_bytes");
-  if (calls_.size() >= limits.max_requests || payload_bytes_ + bytes > limits.max_buffered_bytes)
-    return fail(std::move(added), overloaded, "this process has too many requests in progress");
-
   const auto id = ++last_id_;
-  added.deadline = context_.now() + clients::bounded(limits.timeout);
+  auto& added =
+    calls_[id] = {queues_.try_emplace(std::move(message.to)).first, message.type,
+                  std::move(promise), context_.now() + clients::bounded(limits.timeout)};
+  auto& [to, waiting] = *added.to;
   added.request.set_id(id);
-  added.request.set_payload(std::move(*message.payload));
-  added.request.set_actor(added.to.actor);
-  added.request.set_service(added.to.name);
-  added.request.set_entity(added.to.entity.value_or(""));
+  added.request.set_payload(std::move(message.payload));
+  count(added);
+  if (added.type == nullptr)
+    return fail(
+      id, invalid_argument,
+      "cannot serialize the message; actor handles and unsafe message types cannot be sent");
+  if (to.entity && (to.entity->empty() || to.entity->size() > max_name_bytes))
+    return fail(id, invalid_argument, "an entity's id must have 1 to 1024 bytes");
+  if (added.request.payload().size() > limits.max_message_bytes)
+    return fail(id, too_large, "the message exceeds max_message_bytes");
+
+  added.request.set_actor(to.actor);
+  added.request.set_service(to.name);
+  added.request.set_entity(to.entity.value_or(""));
   added.request.set_signature(added.type->hash);
-  payload_bytes_ += bytes;
-  auto& stored = calls_.emplace_hint(calls_.end(), id, std::move(added))->second;
-  if (const auto earlier = waiting_.find(stored.to); earlier != waiting_.end()) {
-    earlier->second.ids.insert(id);
-  } else if (auto reason = try_send(stored)) {
-    waiting_[stored.to] = {{id}, std::move(*reason)};
-    schedule_retry();
-  }
+  send_queue(waiting);
+  if (const auto& unsent = loads_[std::nullopt];
+      !added.sent_on
+      && (unsent.calls > limits.max_requests || unsent.bytes > limits.max_buffered_bytes))
+    fail(id, overloaded, "too many messages are waiting: " + waiting.reason);
   if (!has_expiry_timer_)
     expire();
 }
 
 std::optional<std::string> outgoing_calls::try_send(call& unsent) {
-  const auto* address = &unsent.to.address;
-  unsent.request.set_run(unsent.to.run);
-  if (unsent.to.actor == 0) {
-    const auto* owner = context_.keys.owner_of(unsent.to.name, unsent.request.entity());
+  const auto& limits = context_.options;
+  const auto& [to, waiting] = *unsent.to;
+  if (waiting.is_paused)
+    return "its owner is not running it";
+  if (waiting.sent >= limits.window)
+    return "the actor has not responded to earlier messages";
+  const auto* address = &to.address;
+  unsent.request.set_run(to.run);
+  if (to.actor == 0) {
+    const auto* owner = context_.keys.owner_of(to.name, unsent.request.entity());
     if (owner == nullptr)
       return "no process hosts it" + context_.store_problem;
     address = &owner->record.address();
@@ -74,26 +77,32 @@ std::optional<std::string> outgoing_calls::try_send(call& unsent) {
       return *address + ": " + state.status;
     link = *state.id;
   }
-  if (!context_.send(link, unsent.request, &unsent.type->request))
+  // Half, so that one sender alone stays within the share of one actor at the receiver.
+  const auto sent = loads_.contains(link) ? loads_[link] : load{};
+  if (2 * sent.calls >= limits.max_requests || 2 * sent.bytes >= limits.max_buffered_bytes
+      || !context_.send(link, unsent.request, &unsent.type->request))
     return *address + ": the connection is full";
+  uncount(unsent);
   unsent.sent_on = link;
+  count(unsent);
   return std::nullopt;
 }
 
+void outgoing_calls::send_queue(queue& waiting) {
+  while (!waiting.unsent.empty())
+    if (auto reason = try_send(calls_.at(*waiting.unsent.begin()))) {
+      // The last failure says more than the next attempt.
+      if (waiting.reason.empty() || !reason->ends_with(link_state{}.status))
+        waiting.reason = std::move(*reason);
+      return schedule_retry();
+    }
+}
+
 void outgoing_calls::send_waiting() {
-  for (auto it = waiting_.begin(); it != waiting_.end();) {
-    auto& [ids, last_reason] = it->second;
-    for (; !ids.empty(); ids.erase(ids.begin()))
-      if (auto reason = try_send(calls_.at(*ids.begin()))) {
-        // The last failure says more than the next attempt.
-        if (!reason->ends_with(link_state{}.status))
-          last_reason = std::move(*reason);
-        break;
-      }
-    it = ids.empty() ? waiting_.erase(it) : std::next(it);
+  for (auto& [to, waiting] : queues_) {
+    waiting.is_paused = false;
+    send_queue(waiting);
   }
-  if (!waiting_.empty())
-    schedule_retry();
 }
 
 void outgoing_calls::schedule_retry() {
@@ -131,8 +140,8 @@ void outgoing_calls::on_link_changed(const link_changed& change) {
     const auto& [id, each] = *it++;
     // A published actor does not move, so its caller should choose another one.
     if (each.sent_on ? each.sent_on == lost
-                     : each.to.actor != 0 && each.to.address == change.address)
-      fail(take(id), kv::error_code::unavailable, change.address + ": " + *change.failure);
+                     : each.to->first.actor != 0 && each.to->first.address == change.address)
+      fail(id, kv::error_code::unavailable, change.address + ": " + *change.failure);
   }
   send_waiting();
   schedule_retry();
@@ -142,29 +151,37 @@ void outgoing_calls::on_response(link_id link, const frame& response) {
   const auto found = calls_.find(response.id());
   if (found == calls_.end() || found->second.sent_on != link)
     return;
+  auto& [id, answered] = *found;
+  auto& waiting = answered.to->second;
   if (response.kind() == frame::RETRY) {
-    found->second.sent_on.reset();
-    auto& unsent = waiting_[found->second.to];
-    unsent.ids.insert(response.id());
-    unsent.reason = "its owner is not running it";
-    return schedule_retry();
+    uncount(answered);
+    answered.sent_on.reset();
+    count(answered);
+    waiting.is_paused = true;
+    return send_queue(waiting);
   }
-  auto done = take(response.id());
+  // Under lasting overload, each call would otherwise be sent just before its deadline.
+  while (!waiting.unsent.empty()
+         && calls_.at(*waiting.unsent.begin()).deadline - context_.now()
+              < clients::bounded(context_.options.timeout) / 5)
+    fail(*waiting.unsent.begin(), kv::error_code::overloaded, "waited too long: " + waiting.reason);
+  const bool has_more = !waiting.unsent.empty();
   if (response.kind() != frame::RESULT)
-    return deliver_error(done, decode_error(context_.self->system(), response.payload()));
-  auto result = decode(done.type->response, response.payload());
-  if (!result)
-    fail(std::move(done), kv::error_code::wrong_interface, "cannot read the response");
-  else if (!done.promise.async() || !result->empty())
-    done.promise.deliver(std::move(*result));
+    finish(id, decode_error(context_.self->system(), response.payload()));
+  else if (auto result = decode(answered.type->response, response.payload()))
+    finish(id, std::move(*result));
+  else
+    fail(id, kv::error_code::wrong_interface, "cannot read the response");
+  if (has_more)
+    send_queue(waiting);
 }
 
 void outgoing_calls::expire() {
   const auto now = context_.now();
   while (!calls_.empty() && calls_.begin()->second.deadline <= now) {
     const auto& [id, oldest] = *calls_.begin();
-    const auto reason = oldest.sent_on ? "no response" : waiting_.at(oldest.to).reason;
-    fail(take(id), kv::error_code::timeout, "timed out: " + reason);
+    const auto reason = oldest.sent_on ? "no response" : oldest.to->second.reason;
+    fail(id, kv::error_code::timeout, "timed out: " + reason);
   }
   has_expiry_timer_ = !calls_.empty();
   if (has_expiry_timer_)
@@ -175,33 +192,48 @@ void outgoing_calls::expire() {
 
 void outgoing_calls::cancel() {
   while (!calls_.empty())
-    fail(take(calls_.begin()->first), kv::error_code::canceled, "this process has left the mesh");
+    fail(calls_.begin()->first, kv::error_code::canceled, "this process has left the mesh");
 }
 
-outgoing_calls::call outgoing_calls::take(std::uint64_t id) {
-  auto taken = std::move(calls_.extract(id).mapped());
-  payload_bytes_ -= taken.request.payload().size();
-  if (!taken.sent_on) {
-    const auto unsent = waiting_.find(taken.to);
-    unsent->second.ids.erase(id);
-    if (unsent->second.ids.empty())
-      waiting_.erase(unsent);
-  }
-  return taken;
-}
-
-void outgoing_calls::fail(call failed, kv::error_code code, const std::string& reason) {
-  const auto text = failed.promise.async() ? reason : label_of(failed.to) + ": " + reason;
-  deliver_error(failed, failed.sent_on ? unknown_outcome(code, text) : refusal(code, text));
-}
-
-void outgoing_calls::deliver_error(call& failed, const caf::error& error) {
-  // By default, an error in response to `send` would terminate the sender.
-  if (failed.promise.async())
-    context_.report(fmt::format("a one-way message to {} failed: {}", label_of(failed.to),
-                                describe(context_.self->system(), error)));
+void outgoing_calls::count(const call& added) {
+  auto& total = loads_[added.sent_on];
+  ++total.calls;
+  total.bytes += added.request.payload().size();
+  if (added.sent_on)
+    ++added.to->second.sent;
   else
-    failed.promise.deliver(error);
+    added.to->second.unsent.insert(added.request.id());
+}
+
+void outgoing_calls::uncount(const call& removed) {
+  auto& total = loads_.at(removed.sent_on);
+  total.bytes -= removed.request.payload().size();
+  if (--total.calls == 0 && removed.sent_on)
+    loads_.erase(removed.sent_on);
+  if (removed.sent_on)
+    --removed.to->second.sent;
+  else
+    removed.to->second.unsent.erase(removed.request.id());
+}
+
+void outgoing_calls::fail(std::uint64_t id, kv::error_code code, const std::string& reason) {
+  const auto& failed = calls_.at(id);
+  const auto text = failed.promise.async() ? reason : label_of(failed.to->first) + ": " + reason;
+  finish(id, failed.sent_on ? unknown_outcome(code, text) : refusal(code, text));
+}
+
+void outgoing_calls::finish(std::uint64_t id, caf::expected<caf::message> response) {
+  const auto node = calls_.extract(id);
+  auto& done = node.mapped();
+  // By default, an error in response to `send` would terminate the sender.
+  if (done.promise.async() && !response)
+    context_.report(fmt::format("a one-way message to {} failed: {}", label_of(done.to->first),
+                                describe(context_.self->system(), response.error())));
+  else if (!done.promise.async() || !response->empty())
+    done.promise.deliver(std::move(response));
+  uncount(done);
+  if (const auto& rest = done.to->second; rest.sent == 0 && rest.unsent.empty())
+    queues_.erase(done.to);
 }
 
 } // namespace troupe::meshes

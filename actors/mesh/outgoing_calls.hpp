@@ -2,6 +2,7 @@
 
 #include "actors/mesh/router_context.hpp"
 
+#include <caf/expected.hpp>
 #include <caf/response_promise.hpp>
 #include <chrono>
 #include <cstdint>
@@ -34,21 +35,31 @@ private:
   static constexpr std::chrono::milliseconds min_retry_delay{2};
   static constexpr std::chrono::milliseconds max_retry_delay{200};
 
+  /// The calls of one destination.
+  struct queue {
+    std::set<std::uint64_t> unsent;
+    std::size_t sent = 0;
+    /// Why the unsent ones wait.
+    std::string reason;
+    /// After `frame::RETRY`, until the next retry.
+    bool is_paused = false;
+  };
+
+  using queue_map = std::map<destination, queue>;
+
   struct call {
-    destination to;
+    queue_map::iterator to;
     const signature* type = nullptr;
     caf::response_promise promise;
+    time_point deadline;
     frame request = {};
-    time_point deadline = {};
     /// Set while the request may be running.
     std::optional<link_id> sent_on = {};
   };
 
-  /// The unsent calls of one destination, in order.
-  struct queue {
-    std::set<std::uint64_t> ids;
-    /// Why they wait.
-    std::string reason;
+  struct load {
+    std::size_t calls = 0;
+    std::size_t bytes = 0;
   };
 
   /// A link is being opened unless it has an id. After a failure, the next retry opens another.
@@ -60,20 +71,24 @@ private:
 
   /// Returns the reason if the call must wait.
   std::optional<std::string> try_send(call& unsent);
+  void send_queue(queue& waiting);
   void send_waiting();
   void schedule_retry();
   void expire();
-  call take(std::uint64_t id);
-  void fail(call failed, kv::error_code code, const std::string& reason);
-  void deliver_error(call& failed, const caf::error& error);
+  /// Add a call to its queue and load, or remove it, according to `sent_on`.
+  void count(const call& added);
+  void uncount(const call& removed);
+  void fail(std::uint64_t id, kv::error_code code, const std::string& reason);
+  void finish(std::uint64_t id, caf::expected<caf::message> response);
 
   router_context& context_;
   /// Starts at random, so that a response to an earlier run matches no call.
   std::uint64_t last_id_;
   /// By id, which is also the order of their deadlines.
   std::map<std::uint64_t, call> calls_;
-  std::size_t payload_bytes_ = 0;
-  std::map<destination, queue> waiting_;
+  queue_map queues_;
+  /// By `call::sent_on`. Each has its own limits, so a lost process does not block the others.
+  std::map<std::optional<link_id>, load> loads_;
   std::map<std::string, link_state> links_;
   std::chrono::milliseconds retry_delay_ = min_retry_delay;
   time_point last_retry_;

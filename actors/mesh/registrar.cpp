@@ -13,25 +13,32 @@ constexpr std::size_t keys_per_txn = 32;
 
 void registrar::want(const mesh_key& key, const troupepb::MeshRecord& record) {
   if (wanted_.try_emplace(key, record).second)
-    unchecked_.insert(key);
+    compare(key);
 }
 
 void registrar::drop(const mesh_key& key) {
-  if (wanted_.erase(key) == 0)
-    return;
-  if (owns(context_.keys.find(key)))
-    unchecked_.insert(key);
-  else
-    unchecked_.erase(key);
+  if (wanted_.erase(key) > 0)
+    compare(key);
+}
+
+void registrar::compare(const mesh_key& key) {
+  to_create_.erase(key);
+  to_delete_.erase(key);
+  const auto* entry = context_.keys.find(key);
+  const bool is_wanted = wanted_.contains(key);
+  if (is_wanted && entry == nullptr)
+    to_create_.insert(key);
+  else if (is_wanted ? !entry->has_lease() : owns(entry))
+    to_delete_.insert(key);
 }
 
 void registrar::on_changed(const std::vector<mesh_key>& changed, bool reset) {
   for (const auto& key : changed)
-    if (wanted_.contains(key) || owns(context_.keys.find(key)))
-      unchecked_.insert(key);
-  // A restore can lower the revision.
-  if (reset)
-    awaited_revision_ = 1;
+    compare(key);
+  if (reset) {
+    is_suspended_ = false;
+    awaited_revision_ = 0; // A restore can lower the revision.
+  }
 }
 
 void registrar::abandon_lease() {
@@ -61,12 +68,13 @@ void registrar::step(bool may_revoke) {
     return;
   if (state_ == lease_state::abandoned && may_revoke) {
     call(kv::release{lease_}, [this](kv::done) { state_ = lease_state::none; });
-  } else if (state_ == lease_state::none && !wanted_.empty()) {
+  } else if (state_ == lease_state::none && !wanted_.empty() && !is_suspended_) {
     const auto ttl = context_.options.ttl;
     call(kv::grant{.ttl = ttl, .margin = std::chrono::milliseconds{ttl} / 5},
          [this](const kv::granted& lease) {
            state_ = lease_state::held;
            lease_ = lease.id;
+           awaited_revision_ = 0;
          });
   } else if (state_ == lease_state::held && context_.keys.revision() >= awaited_revision_) {
     write_keys();
@@ -76,19 +84,16 @@ void registrar::step(bool may_revoke) {
 void registrar::write_keys() {
   const auto& keys = context_.keys;
   kv::txn txn;
+  // A full store accepts a transaction that only deletes.
+  const auto& due = to_delete_.empty() ? to_create_ : to_delete_;
   // From the last key, so that shards do not wait behind many names.
-  for (auto it = unchecked_.end();
-       it != unchecked_.begin() && txn.conditions.size() < keys_per_txn;) {
-    const auto* entry = keys.find(*--it);
-    const auto wanted = wanted_.find(*it);
+  for (auto it = due.rbegin(); it != due.rend() && txn.conditions.size() < keys_per_txn; ++it) {
     const auto key = keys.stored_key(*it);
-    if (wanted != wanted_.end() && entry == nullptr)
-      txn.when(kv::missing(key))
-        .then(kv::put{key, directory::stored_value(wanted->second), lease_});
-    else if (wanted == wanted_.end() && owns(entry))
+    if (const auto* entry = keys.find(*it))
       txn.when(kv::create_revision(key) == entry->create_revision).then(kv::erase{key});
     else
-      it = unchecked_.erase(it);
+      txn.when(kv::missing(key))
+        .then(kv::put{key, directory::stored_value(wanted_.at(*it)), lease_});
   }
   if (txn.conditions.empty())
     return;

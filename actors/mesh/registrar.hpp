@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace troupe::meshes {
@@ -42,12 +43,18 @@ public:
   /// Stops using the lease. It is revoked, and replaced if keys are wanted.
   void abandon_lease();
 
+  /// Takes no further lease until the directory is reset. Returns false if that is so already.
+  bool suspend() {
+    return !std::exchange(is_suspended_, true);
+  }
+
   /// Sends the next request, if one is due. An abandoned lease is revoked only if `may_revoke`.
   void step(bool may_revoke);
 
 private:
   enum class lease_state : std::uint8_t { none, held, abandoned };
 
+  void compare(const mesh_key& key);
   void write_keys();
 
   template <class Request, class Handler>
@@ -57,11 +64,13 @@ private:
   lease_state state_ = lease_state::none;
   lease_id lease_;
   std::map<mesh_key, troupepb::MeshRecord> wanted_;
-  /// The keys that may differ from `wanted_`.
-  std::set<mesh_key> unchecked_;
+  /// The keys that differ from `wanted_`.
+  std::set<mesh_key> to_create_;
+  std::set<mesh_key> to_delete_;
   /// The next write waits until the directory has this revision.
-  std::int64_t awaited_revision_ = 1;
+  std::int64_t awaited_revision_ = 0;
   bool is_busy_ = false;
+  bool is_suspended_ = true;
 };
 
 } // namespace troupe::meshes

@@ -5,7 +5,6 @@
 #include "actors/mesh/name_table.hpp"
 #include "actors/mesh/outgoing_calls.hpp"
 #include "actors/mesh/service_table.hpp"
-#include "actors/scheduler/callback_actor.hpp"
 
 #include <algorithm>
 #include <set>
@@ -22,6 +21,10 @@ public:
   router(router_actor::pointer self, router_config config) : context_{self, std::move(config)} {}
 
   ~router() {
+    context_.inbox->is_closed = true;
+    if (!is_leaving() && context_.self->fail_state() != caf::exit_reason::kill)
+      context_.log(true, "the mesh has ended: "
+                           + describe(context_.self->system(), context_.self->fail_state()));
     services_.discard();
     outgoing_.cancel();
     names_.cancel();
@@ -40,7 +43,7 @@ public:
     return {
       [this](const frame_received& received) { on_frame(received.link, *received.content); },
       [this](proxied_message& message) {
-        outgoing_.add(std::move(message), promise());
+        on_proxied(message);
         return caf::delegated<void>{};
       },
       [this](const continuation& next) {
@@ -73,7 +76,10 @@ public:
       },
       [this](const kv::changes& update) { on_changes(update); },
       [this](const kv::subscription_ended& ended) { on_follow_failed(ended.reason); },
-      [this](const kv::lease_lost& lost) { on_lease_lost(lost); },
+      [this](const kv::lease_lost& lost) {
+        if (registrar_.is_own(lost.lease))
+          give_up_lease(lost.reason);
+      },
     };
   }
 
@@ -99,6 +105,16 @@ private:
     registrar_.step(!services_.has_shards());
   }
 
+  void on_proxied(proxied_message& message) {
+    auto& inbox = *context_.inbox;
+    --inbox.messages;
+    inbox.bytes -= message.payload.size();
+    if (const auto count = inbox.dropped.exchange(0))
+      context_.report("a one-way message failed: this process sends faster than its mesh can route",
+                      count);
+    outgoing_.add(std::move(message), promise());
+  }
+
   void on_frame(link_id link, const frame& content) {
     if (content.kind() != frame::REQUEST)
       return outgoing_.on_response(link, content);
@@ -117,6 +133,9 @@ private:
   }
 
   void on_follow_failed(const kv::error& failure) {
+    // The lease could outlast the permission, and other processes would leave shards to this one.
+    if (failure.code() == kv::error_code::permission_denied && registrar_.suspend())
+      give_up_lease(failure);
     context_.retry_store_call("read", failure, [this] { follow_keys(); });
   }
 
@@ -138,12 +157,10 @@ private:
     step();
   }
 
-  void on_lease_lost(const kv::lease_lost& lost) {
-    if (!registrar_.is_own(lost.lease))
-      return;
+  void give_up_lease(const kv::error& reason) {
     registrar_.abandon_lease();
     services_.on_changed(std::nullopt);
-    context_.log(true, std::string{"stopping all singletons and shards: "} + lost.reason.what());
+    context_.log(true, std::string{"stopping all singletons and shards: "} + reason.what());
     step();
   }
 
@@ -198,8 +215,8 @@ void check_options(const mesh_options& options) {
           "mesh_options::ttl must be from a second to a day");
   require(options.timeout.count() > 0 && options.stop_timeout.count() > 0,
           "mesh_options::timeout and stop_timeout must be positive");
-  require(options.max_requests > 0 && options.max_entities > 0,
-          "mesh_options::max_requests and max_entities must be positive");
+  require(options.max_requests > 0 && options.window > 0 && options.max_entities > 0,
+          "mesh_options::max_requests, window and max_entities must be positive");
   require(
     options.max_message_bytes >= std::size_t{64} << 10
       && options.max_message_bytes <= std::min(options.max_buffered_bytes, std::size_t{1} << 30),
@@ -216,23 +233,11 @@ void require(bool holds, const char* rule) {
 mesh_membership spawn_router(caf::actor_system& system, router_config config) {
   check_options(config.options);
   config.run = std::max<std::uint64_t>(config.run, 1);
-  return mesh_membership{caf::actor_cast<caf::strong_actor_ptr>(
-    system.spawn(router_behavior, std::make_shared<router_config>(std::move(config))))};
-}
-
-caf::strong_actor_ptr make_proxy(const caf::strong_actor_ptr& router, destination to,
-                                 const interface_type* interface) {
-  return make_callback_actor(*router->home_system, [router, to = std::move(to), interface](
-                                                     auto& element, caf::execution_unit* unit) {
-    const caf::message content = element.move_content_to_message();
-    const auto& all = interface->signatures;
-    const auto type = std::ranges::find_if(
-      all, [&](const signature& each) { return each.request.matches(content); });
-    auto message =
-      type != all.end() ? proxied_message{to, &*type, encode(content)} : proxied_message{to};
-    router->enqueue(std::move(element.sender), element.mid, caf::make_message(std::move(message)),
-                    unit);
-  });
+  const auto inbox = config.inbox = std::shared_ptr<router_inbox>{
+    new router_inbox{config.options.max_requests, config.options.max_buffered_bytes}};
+  inbox->router = caf::actor_cast<caf::strong_actor_ptr>(
+    system.spawn(router_behavior, std::make_shared<router_config>(std::move(config))));
+  return mesh_membership{inbox};
 }
 
 } // namespace troupe::meshes

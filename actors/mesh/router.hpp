@@ -30,10 +30,9 @@ struct destination {
 /// A message to a proxy, with the original sender and request id.
 struct proxied_message {
   destination to;
-  /// Null if the proxy's interface has none for the message.
+  /// Null if the message cannot be serialized.
   const signature* type = nullptr;
-  /// Empty if the message cannot be serialized.
-  std::optional<std::string> payload = {};
+  std::string payload = {};
 };
 
 struct publish_actor {
@@ -96,6 +95,8 @@ struct router_config {
   std::function<void(bool is_problem, const std::string& text)> log;
   /// If false, every guard holds. See `lab::fencing`.
   bool fencing = true;
+  /// Set by `spawn_router`.
+  std::shared_ptr<router_inbox> inbox = {};
 };
 
 /// @throws kv::error with `rule` as its text, unless `holds`.
@@ -103,9 +104,5 @@ void require(bool holds, const char* rule);
 
 /// @throws kv::error if an option is not valid.
 mesh_membership spawn_router(caf::actor_system& system, router_config config);
-
-/// Returns an actor that serializes each message on its sender's thread, and passes it to `router`.
-caf::strong_actor_ptr make_proxy(const caf::strong_actor_ptr& router, destination to,
-                                 const interface_type* interface);
 
 } // namespace troupe::meshes

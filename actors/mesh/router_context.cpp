@@ -95,9 +95,9 @@ troupepb::MeshRecord router_context::own_record() const {
   return record;
 }
 
-void router_context::report(std::string problem) {
+void router_context::report(std::string problem, std::size_t count) {
   last_problem_ = std::move(problem);
-  ++unreported_;
+  unreported_ += count;
   if (!has_reported_)
     report_next();
 }

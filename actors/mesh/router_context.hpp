@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/mesh/directory.hpp"
-#include "actors/mesh/router.hpp"
+#include "actors/mesh/router_inbox.hpp"
 #include "messages/clock.hpp"
 
 #include <chrono>
@@ -31,7 +31,7 @@ public:
   troupepb::MeshRecord own_record() const;
 
   /// Logs at most one problem per second, and counts the others.
-  void report(std::string problem);
+  void report(std::string problem, std::size_t count = 1);
 
   /// Reports that the mesh's keys could not be read or written, and calls `retry` after a delay.
   void retry_store_call(const char* verb, const kv::error& failure, std::function<void()> retry);

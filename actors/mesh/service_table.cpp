@@ -74,7 +74,8 @@ shard_owners service_table::plan(service& of) {
   const auto& name = of.offered.name;
   shard_owners current(std::max(of.record.shards(), 1U));
   for (std::uint32_t number = 0; number < current.size(); ++number)
-    if (const auto* owner = keys.find(mesh_key::of_owner(name, number)))
+    if (const auto* owner = keys.find(mesh_key::of_owner(name, number));
+        owner != nullptr && owner->has_lease())
       current[number] = owner->lease;
   // With two numbers of shards, an entity would have two owners. So only the oldest offers that
   // agree count, and only after the owners with another number have gone.
@@ -123,7 +124,7 @@ bool service_table::update_shard(service& of, std::uint32_t number, bool is_assi
     const auto stored = context_.keys.stored_key(key);
     const auto created = kv::create_revision(stored);
     shard = of.shards[number] = std::make_shared<hosted_shard>(
-      hosted_shard{context_.self->ctrl(), of.offered.name, stored, token,
+      hosted_shard{context_.inbox, of.offered.name, stored, token,
                    context_.fencing ? created == token : created > -1, context_.now()});
     ++shards_;
   }

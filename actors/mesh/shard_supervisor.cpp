@@ -18,6 +18,11 @@ bool is_write(const kv::operation& operation) {
   return std::holds_alternative<kv::put>(operation) || std::holds_alternative<kv::erase>(operation);
 }
 
+std::string label_of(const hosted_actor& actor) {
+  return actor.id.empty() ? fmt::format("the singleton {:?}", actor.shard->service)
+                          : fmt::format("the entity {:?} of {:?}", actor.id, actor.shard->service);
+}
+
 void send_kill(const hosted_actor& actor) {
   // The first overtakes the mailbox. An actor that awaits a response may never see it.
   for (const auto priority : {caf::message_priority::high, caf::message_priority::normal})
@@ -30,9 +35,17 @@ void send_kill(const hosted_actor& actor) {
 
 void shard_supervisor::start(const shard_ptr& shard, const offer_service& service) {
   if (service.options.shards == 0)
-    spawn(shard, service, {});
+    keep_running(shard, service);
   else if (const auto idle = service.options.idle_timeout; idle != kv::forever)
     sweep_idle(shard, idle - idle / 2);
+}
+
+void shard_supervisor::keep_running(const shard_ptr& shard, const offer_service& service) {
+  if (shard->state != hosted_shard::phase::running)
+    return;
+  if (shard->actors.empty())
+    spawn(shard, service, {});
+  context_.after(min_restart_interval, [=, this, &service] { keep_running(shard, service); });
 }
 
 void shard_supervisor::serve(const shard_ptr& shard, const offer_service& service, link_id link,
@@ -51,8 +64,13 @@ void shard_supervisor::serve(const shard_ptr& shard, const offer_service& servic
 shard_supervisor::actor_ptr shard_supervisor::spawn(const shard_ptr& shard,
                                                     const offer_service& service,
                                                     const std::string& id) {
-  auto actor = std::make_shared<hosted_actor>(hosted_actor{shard, id});
-  actor->handle = service.spawn(context_.self->system(), ownership{actor});
+  auto actor = std::make_shared<hosted_actor>(shard, id);
+  try {
+    actor->handle = service.spawn(context_.self->system(), ownership{actor});
+  } catch (const std::exception& error) {
+    context_.report(fmt::format("cannot start {}: {}", label_of(*actor), error.what()));
+    return nullptr;
+  }
   shard->actors.emplace(actor->id, actor);
   ++actors_;
   context_.on_exit(actor->handle,
@@ -64,10 +82,12 @@ void shard_supervisor::on_exit(const actor_ptr& actor, const caf::error& reason)
   if (!actor->handle)
     return;
   const auto text = reason ? describe(context_.self->system(), reason) : "quit";
-  if (actor->id.empty())
-    restart(actor->shard, "the singleton has ended: " + text);
-  else if (actor->commits > 0 || (reason && reason != caf::exit_reason::user_shutdown))
-    restart(actor->shard, fmt::format("the entity {:?} has ended: {}", actor->id, text));
+  const bool has_crashed = reason && reason != caf::exit_reason::user_shutdown;
+  const auto problem = fmt::format("{} has ended: {}", label_of(*actor), text);
+  if (actor->commits > 0 || ((has_crashed || actor->id.empty()) && actor->has_own_writes))
+    restart(actor->shard, problem);
+  else if (has_crashed && actor->shard->state == hosted_shard::phase::running)
+    context_.report(problem);
   calls_.fail_all(*actor, kv::error_code::other, "the actor has ended: " + text);
   remove(actor);
 }
@@ -93,9 +113,14 @@ void shard_supervisor::sweep_idle(const shard_ptr& shard, std::chrono::milliseco
 
 void shard_supervisor::stop(const actor_ptr& actor) {
   calls_.stop_when_idle(*actor);
-  context_.after(context_.options.stop_timeout, [actor] {
-    if (actor->handle)
-      send_kill(*actor);
+  context_.after(context_.options.stop_timeout, [=, this] {
+    if (!actor->handle)
+      return;
+    send_kill(*actor);
+    context_.after(context_.options.timeout, [=, this] {
+      if (actor->handle)
+        restart(actor->shard, label_of(*actor) + " does not stop");
+    });
   });
 }
 
@@ -117,6 +142,9 @@ void shard_supervisor::commit(commit_guarded request, caf::response_promise prom
     on_commit_failed(actor, kv::to_error(failure));
     respond(failure);
   };
+  if (actor->commits > 1)
+    return on_error(
+      refusal(kv::error_code::invalid_argument, "its previous commit has not finished"));
   if (std::ranges::any_of(txn.on_failure, is_write))
     return on_error(
       refusal(kv::error_code::invalid_argument, "the guard cannot protect a write in `otherwise`"));
@@ -137,12 +165,11 @@ void shard_supervisor::commit(commit_guarded request, caf::response_promise prom
 void shard_supervisor::on_commit_failed(const actor_ptr& actor, const kv::error& failure) {
   if (!actor->handle)
     return;
-  const auto text =
-    fmt::format("a transaction of {:?} failed: {}",
-                actor->id.empty() ? actor->shard->service : actor->id, failure.what());
+  const auto text = fmt::format("a transaction of {} failed: {}", label_of(*actor), failure.what());
   calls_.fail_all(*actor, failure.code(), text);
   stop(actor);
-  if (failure.outcome() == kv::outcome::unknown)
+  // After `no_space` the write is no longer in flight, and the key could not be created again.
+  if (failure.outcome() == kv::outcome::unknown && failure.code() != kv::error_code::no_space)
     restart(actor->shard, text);
   else
     context_.report(text);

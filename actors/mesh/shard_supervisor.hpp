@@ -26,6 +26,7 @@ public:
                    std::function<void(const std::string&)> on_stopped)
       : context_{context}, calls_{calls}, on_stopped_{std::move(on_stopped)} {}
 
+  /// `service` must last as long as this object.
   void start(const shard_ptr& shard, const offer_service& service);
   void serve(const shard_ptr& shard, const offer_service& service, link_id link,
              const frame& request);
@@ -41,7 +42,9 @@ public:
 private:
   using actor_ptr = std::shared_ptr<hosted_actor>;
 
+  /// Returns null if the constructor of the actor's state throws.
   actor_ptr spawn(const shard_ptr& shard, const offer_service& service, const std::string& id);
+  void keep_running(const shard_ptr& shard, const offer_service& service);
   void on_exit(const actor_ptr& actor, const caf::error& reason);
   void stop(const actor_ptr& actor);
   void remove(const actor_ptr& actor);

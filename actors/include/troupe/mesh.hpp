@@ -18,6 +18,7 @@
 namespace troupe {
 
 class mesh;
+class mesh_membership;
 
 template <class Interface>
 class sharded;
@@ -32,15 +33,19 @@ public:
   const std::string& id() const;
 
   /// Greater than the token of every earlier owner of the singleton, or of the entity's shard.
+  /// Only a restore of the store can lower it.
   std::int64_t fencing_token() const;
 
-  /// Returns a condition that holds only while this process is the owner.
+  /// Returns a condition that holds only while this process is the owner. A restarted entity may
+  /// get the same one. So finish such a write before responding, and quit with an error if its
+  /// outcome is unknown.
   kv::condition guard() const;
 
   troupe::mesh mesh() const;
 
   /// Runs a transaction under the guard, and then calls `done(const kv::txn_result&)`. Meanwhile
-  /// `self` handles no other message. `otherwise` may only read.
+  /// `self` handles no other message. Start the next commit from `done` at the earliest.
+  /// `otherwise` may only read.
   ///
   /// If the guard or the request fails, the actor ends instead, and its callers get the error. The
   /// transaction cannot take effect after the actor's successor has started.
@@ -70,7 +75,11 @@ public:
   mesh() = default;
 
   /// Internal.
-  explicit mesh(caf::strong_actor_ptr router) : router_{std::move(router)} {}
+  explicit mesh(std::shared_ptr<meshes::router_inbox> inbox) : inbox_{std::move(inbox)} {}
+
+  /// The temporary would leave the mesh at once.
+  mesh(mesh_membership&&) = delete;
+  mesh& operator=(mesh_membership&&) = delete;
 
   /// Registers an actor until it exits or this process leaves, and keeps it alive meanwhile.
   /// Several actors may have the same name.
@@ -98,7 +107,7 @@ public:
   }
 
   /// Offers to run `spawn(behavior, ownership, arguments...)`, which the oldest process that offers
-  /// it does. Returns the proxy.
+  /// it does. The constructor of the actor's state must not block. Returns the proxy.
   template <class Behavior, class... Arguments>
   auto host_singleton(const std::string& name, Behavior behavior, Arguments... arguments) const {
     host(name, std::nullopt, behavior, arguments...);
@@ -122,7 +131,7 @@ public:
 
   template <class Interface>
   sharded<Interface> entities(const std::string& name) const {
-    return {mesh{router_for(name)}, name};
+    return {*this, name};
   }
 
   /// Hands this process's singletons and shards over, and removes its names. The response, a
@@ -163,7 +172,7 @@ private:
   caf::strong_actor_ptr proxy(const std::string& name, std::optional<std::string> entity,
                               const meshes::interface_type* interface) const;
 
-  caf::strong_actor_ptr router_;
+  std::shared_ptr<meshes::router_inbox> inbox_;
 };
 
 /// The entities of one name.

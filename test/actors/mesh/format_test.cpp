@@ -39,7 +39,7 @@ TEST(mesh_format, reads_stored_keys_and_skips_foreign_ones) {
          {"m/names/a/b/7-2",
           R"({"address":"h:1","run":"7","actor":"2","signatures":["5"],"later":1})"},
          {"m/owners/s/1", R"({"address":"h:2","run":"8","shards":2})"}})
-    update.events.push_back({.current = {key, value}});
+    update.events.push_back({.current = {.key = key, .value = value, .lease = {1}}});
   keys.apply(update);
   EXPECT_TRUE(keys.list(mesh_key::section::names, "a").empty());
   EXPECT_EQ(directory::stored_value(keys.list(mesh_key::section::names, "a/b").at(0)->record),

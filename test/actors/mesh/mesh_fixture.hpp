@@ -53,6 +53,11 @@ inline probe::behavior_type run_probe(probe::stateful_pointer<probe_state> self,
       promise.deliver(process);
     else if (command == "token")
       promise.deliver(std::to_string(owner->fencing_token()));
+    else if (command == "delegate")
+      promise.delegate(owner->mesh().entities<probe>("many")[""], command);
+    else if (command == "write twice")
+      for (int i = 0; i < 2; ++i)
+        owner->commit(self, transactions.at("write"), [promise](const kv::txn_result&) {});
     else if (command == "hold")
       self->state.held.push_back(promise);
     else if (command == "large")

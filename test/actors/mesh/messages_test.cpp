@@ -28,6 +28,7 @@ TEST_F(mesh_messages, each_failure_says_whether_the_request_may_have_run) {
   const auto remote = a.resolve("p");
   EXPECT_THAT(a.failure(remote, std::string(5 << 20, 'x')), fails_as(too_large, not_executed));
   EXPECT_THAT(a.failure(remote, "large"), fails_as(too_large, unknown));
+  EXPECT_THAT(a.failure(a.host_singleton(), "delegate"), fails_as(invalid_argument, unknown));
   EXPECT_THAT(a.failure(remote, "drop"), fails_as(other, unknown, "dropped"));
   a.begin(remote, "error")
     .receive([](const std::string&) { ADD_FAILURE(); },
@@ -50,9 +51,12 @@ TEST_F(mesh_messages, wait_for_an_owner_within_the_bounds) {
   options.max_requests = 4;
   auto& a = join("a");
   const auto proxy = a.mesh.singleton<probe>("one");
-  for (int i = 0; i < 5; ++i)
+  a.publish("healthy");
+  for (int i = 0; i < 5; ++i) {
     a.self->send(proxy, "where");
-  EXPECT_THAT(a.failure(proxy, "where"), fails_as(overloaded, not_executed));
+    EXPECT_EQ(a.ask(a.resolve("healthy"), "x"), "x");
+  }
+  EXPECT_THAT(a.failure(proxy, "where"), fails_as(overloaded, not_executed, "no process"));
   EXPECT_TRUE(logs(R"(a one-way message to "one" failed)"));
   options.max_requests = 100;
   options.timeout = 50ms;
@@ -65,6 +69,40 @@ TEST_F(mesh_messages, wait_for_an_owner_within_the_bounds) {
   EXPECT_EQ(b.counts.handled, 4);
   EXPECT_THAT(b.failure(b.mesh.singleton<probe>("one"), "hold"), fails_as(timeout, unknown));
   a.failure(proxy, "quit");
+}
+
+TEST_F(mesh_messages, beyond_the_window_wait_in_the_sender_and_follow_a_move) {
+  options.window = 1;
+  options.stop_timeout = 50ms;
+  auto& a = join("a");
+  a.ask(a.host_singleton(), "where");
+  auto& b = join("b");
+  const auto proxy = b.host_singleton();
+  b.self->send(proxy, "hold");
+  auto pending = b.begin(proxy, "where");
+  ASSERT_TRUE(eventually([&] { return a.counts.handled >= 2; }));
+  a.leave();
+  EXPECT_EQ(b.await(pending), "b");
+}
+
+TEST_F(mesh_messages, each_request_of_a_flood_runs_once_or_is_refused) {
+  options.max_requests = 50;
+  auto& a = join("a");
+  a.host_singleton();
+  auto& b = join("b");
+  const auto proxy = b.mesh.singleton<probe>("one");
+  std::list<decltype(b.begin(proxy, ""))> pending;
+  while (pending.size() < 2000)
+    pending.push_back(b.begin(proxy, "x"));
+  int responses = 0;
+  for (auto& each : pending)
+    each.receive([&](const std::string&) { ++responses; },
+                 [](const caf::error& failure) {
+                   EXPECT_THAT(kv::to_error(failure), fails_as(overloaded, not_executed));
+                 });
+  EXPECT_GE(responses, 50);
+  EXPECT_EQ(a.counts.handled, responses);
+  EXPECT_EQ(b.ask(proxy, "x"), "x");
 }
 
 TEST_F(mesh_messages, a_stuck_actor_takes_at_most_half_of_the_requests) {

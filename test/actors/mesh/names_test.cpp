@@ -52,10 +52,12 @@ TEST_F(mesh_names, a_registration_ends_with_its_actor_or_its_process) {
   b.leave();
   EXPECT_TRUE(next_listing().empty());
   EXPECT_TRUE(keys("").empty());
+  EXPECT_THAT(b.failure(b.mesh.singleton<probe>("one"), "x"), fails_as(canceled, not_executed));
 }
 
 TEST_F(mesh_names, a_handle_does_not_lead_to_a_restarted_process) {
   auto& a = join("a");
+  options.listen = "127.0.77.1:0"; // No other test takes a port of this address.
   join("old").publish("p");
   const auto old = a.resolve("p");
   options.listen = address_of(keys("names/").at(0));
@@ -87,6 +89,8 @@ TEST_F(mesh_names, joins_while_the_store_is_down) {
   members->restart(0);
   EXPECT_EQ(a.ask(a.resolve("p"), "where"), "a");
 }
+
+static_assert(!std::is_constructible_v<mesh, mesh_membership>);
 
 TEST_F(mesh_names, rejects_bad_options_and_names) {
   auto& a = join("a");

@@ -38,7 +38,7 @@ TEST_F(mesh_singletons, a_request_that_outlasts_the_stop_is_not_sent_again) {
 }
 
 TEST_F(mesh_singletons, stops_without_the_store_even_in_a_commit_and_resumes_with_it) {
-  options.ttl = 3s;
+  options.ttl = 10s;
   auto& a = join("a");
   const auto proxy = a.host_singleton();
   a.ask(proxy, "where");
@@ -61,6 +61,30 @@ TEST_F(mesh_singletons, restarts_with_a_new_token_after_it_quits_or_its_keys_are
   tokens.insert(a.ask(proxy, "token"));
   EXPECT_EQ(tokens.size(), 3U);
   EXPECT_EQ(a.counts.running, 1);
+}
+
+TEST_F(mesh_singletons, ignores_keys_that_were_copied_without_their_lease) {
+  for (const auto* key : {"mesh/offers/one/7", "mesh/owners/one/0"})
+    store().put(key, R"({"address":"gone","run":"7"})");
+  auto& a = join("a");
+  EXPECT_EQ(a.ask(a.host_singleton(), "where"), "a");
+}
+
+TEST_F(mesh_singletons, keeps_running_while_the_store_is_full) {
+  members = cluster::launch({.members = 1, .configure = [](std::size_t, node_config& config) {
+                               config.quota_bytes = 1 << 20;
+                             }});
+  auto& a = join("a");
+  const auto proxy = a.host_singleton();
+  a.ask(proxy, "where");
+  EXPECT_EQ(error_of([&] {
+              for (int i = 0; i < 1000; ++i)
+                store().put(std::to_string(i), std::string(100'000, 'x'));
+            }).code(),
+            no_space);
+  EXPECT_THAT(a.failure(proxy, "write"), fails_as(no_space, unknown));
+  EXPECT_TRUE(eventually([&] { return a.counts.started == 2; }));
+  EXPECT_EQ(a.ask(proxy, "where"), "a");
 }
 
 struct mesh_shards : mesh_fixture {
@@ -128,11 +152,37 @@ TEST_F(mesh_shards, only_an_entity_that_may_have_left_a_write_changes_the_token)
   EXPECT_EQ(a.ask(entities["x"], "write if"), "0");
   EXPECT_THAT(a.failure(entities["x"], "write otherwise"), fails_as(invalid_argument, unknown));
   EXPECT_EQ(store().get("state")->value, "a");
-  a.failure(entities["y"], "quit");
+  a.failure(entities["y"], "crash");
+  EXPECT_TRUE(logs(R"(the entity "y" of "many" has ended)"));
   EXPECT_EQ(a.ask(entities["x"], "token"), token);
   a.failure(entities["x"], "crash");
-  EXPECT_TRUE(logs(R"(the entity "x" has ended)"));
+  EXPECT_TRUE(logs(R"(the entity "x" of "many" has ended)"));
   EXPECT_NE(a.ask(entities["other"], "token"), token);
+}
+
+TEST_F(mesh_shards, a_second_commit_in_one_handler_is_refused) {
+  auto& a = join("a");
+  const auto entity = a.host_entities({.shards = 1})["x"];
+  // The first commit can finish before the second one begins.
+  EXPECT_TRUE(
+    eventually([&] { return a.failure(entity, "write twice").code() == invalid_argument; }));
+}
+
+struct throwing_state {
+  throwing_state() {
+    throw std::runtime_error{"no such file"};
+  }
+};
+
+TEST_F(mesh_shards, a_state_that_cannot_be_constructed_fails_only_its_request) {
+  auto& a = join("a");
+  const auto broken = a.mesh.host_entities(
+    "broken", {.shards = 1}, [](probe::stateful_pointer<throwing_state>, const ownership&) {
+      return probe::behavior_type::make_empty_behavior();
+    });
+  EXPECT_THAT(a.failure(broken["x"], "x"), fails_as(other, not_executed));
+  EXPECT_TRUE(logs("no such file"));
+  EXPECT_EQ(a.ask(a.host_singleton(), "where"), "a");
 }
 
 TEST_F(mesh_shards, another_number_of_shards_waits_for_the_older_processes) {

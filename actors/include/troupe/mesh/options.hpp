@@ -32,11 +32,13 @@ struct mesh_options {
   /// exit. They are then killed.
   std::chrono::milliseconds stop_timeout{1'000};
 
-  /// Limits for the requests in progress, separately for those that this process sends and those
-  /// that it serves. Further ones fail as `overloaded`. One actor gets at most half of
-  /// `max_requests`.
+  /// Limits for the messages that wait to be sent, and for those that this process serves. Further
+  /// ones fail as `overloaded`. One actor, and one connection, gets half.
   std::size_t max_requests = 20'000;
   std::size_t max_buffered_bytes = std::size_t{64} << 20;
+  /// The messages from this process that one actor has not responded to. Further ones wait here,
+  /// where they can follow a move. Raise it for an actor that holds many requests open.
+  std::size_t window = 100;
   /// For a serialized request or response. From 64 KiB to `max_buffered_bytes`, and at most 1 GiB.
   std::size_t max_message_bytes = std::size_t{4} << 20;
   /// A request that would start a further entity in this process fails as `overloaded`.

@@ -12,6 +12,7 @@
 namespace troupe::meshes {
 
 struct hosted_actor;
+struct router_inbox;
 
 struct resolve_name {
   std::string name;
