@@ -26,20 +26,26 @@ private:
     call_ = to_.call(to_proto(kv::put{"__" + request_.name + "/sequence"}), options_,
                      [this](const call_status& status, const pb::PutResponse& response) {
                        if (status.ok())
-                         append(std::to_string(response.header().revision()));
+                         append(response.header().revision());
                        else
                          std::exchange(done_, {})(read_error_of(status));
                      });
   }
 
-  void append(const std::string& id) {
+  void append(std::int64_t revision) {
+    const auto id = std::to_string(revision);
     const auto key = request_.name + "/" + std::string(id_digits - id.size(), '0') + id;
-    const auto create = kv::txn{}.when(kv::missing(key)).then(kv::put{key, request_.value});
+    const auto create =
+      kv::txn{}.when(kv::missing(key)).then(kv::put{key, request_.value}).otherwise(kv::get{key});
     call_ = to_.call(to_proto(create), options_,
-                     [this, key](const call_status& status, const pb::TxnResponse& response) {
+                     [=, this](const call_status& status, const pb::TxnResponse& response) {
+                       // A proxy can make the client repeat a request that was applied.
+                       const auto* found = pair_at(response, 0);
                        if (!status.ok())
                          std::exchange(done_, {})(error_of(status));
-                       else if (response.succeeded())
+                       else if (response.succeeded()
+                                || (found && found->create_revision() > revision
+                                    && found->value() == request_.value))
                          std::exchange(done_, {})(kv::enqueued{key});
                        else // An item that was copied from another cluster has this id.
                          allocate_id();

@@ -12,7 +12,7 @@ inline constexpr grpc_code still_blocked = grpc_code::aborted;
 class limited_wait : public operation {
 public:
   /// From `deadline` on, the wait ends with `still_blocked` when a read shows that it would have to
-  /// continue. So even a wait of zero gets a free lock. It ends with `unavailable` if it has no
+  /// continue. So even a wait of zero gets a free lock. It times out if it has no
   /// result after a further `timeout`.
   virtual void limit(time_point deadline, std::chrono::milliseconds timeout) = 0;
 };

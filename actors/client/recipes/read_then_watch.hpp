@@ -69,7 +69,7 @@ public:
       limit_ = to_.loop().start_timer(to_.loop().now() + timeout, [this] {
         call_.reset();
         backoff_.cancel();
-        finish({.code = grpc_code::unavailable,
+        finish({.code = grpc_code::deadline_exceeded,
                 .message = "max_wait has passed, and the last attempt timed out"});
       });
     });

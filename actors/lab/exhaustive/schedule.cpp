@@ -67,6 +67,8 @@ public:
       if (!log_.found())
         log_.guard([&, effects = take(step)] { record(step.node, effects); });
     });
+    if (!log_.found() && states_.size() != nodes_.size())
+      throw std::invalid_argument{"a schedule must start every node, or no property is checked"};
     step_progress::begin_step(step_progress::history_check_timeouts);
     if (!log_.found())
       log_.guard([this] { log_.check_history(); });
@@ -91,7 +93,7 @@ private:
     };
     now_ += std::chrono::milliseconds{1};
     auto& node = nodes_[step.node - 1];
-    require(node.is_up() != (step.kind == step_kind::start));
+    require(step.kind == step_kind::lose || node.is_up() != (step.kind == step_kind::start));
     auto& text = steps_.emplace_back(experiment_.at(step.node).name);
     packet incoming;
     if (step.kind == step_kind::start) {

@@ -238,8 +238,14 @@ private:
     const auto spent = current[spent_at_];
     // To the others, a node that stays down is like a slow one whose messages are lost.
     for (node_id id = 1; id <= nodes_; ++id)
-      if (!graph_[current[id - 1]].is_up)
+      if (!graph_[current[id - 1]].is_up) {
+        // Only a crash can lose a node's messages to itself.
+        const auto& inbox = inboxes_[current[nodes_ + id - 1]];
+        for (std::uint32_t i = 0; i < inbox.size(); ++i)
+          if (graph_.message(inbox[i]).from == id)
+            attempt({id, step_kind::lose, i}, spend(spent, losses));
         return attempt({id, step_kind::start}, spent);
+      }
     for (node_id id = 1; id <= nodes_; ++id) {
       const auto& inbox = inboxes_[current[nodes_ + id - 1]];
       node_id previous = 0;
@@ -367,6 +373,8 @@ private:
     auto& gaps = coverage_.not_covered;
     gaps = {"time: clocks stand still, and a random duration is its minimum",
             "crashes within a step, torn writes, and nodes that stay down"};
+    if (bounds_.crashes > 0 && bounds_.losses == 0)
+      gaps.emplace_back("messages that a crash loses, which count as losses");
     if (width_ - memories_at_ < experiment_.always.size())
       gaps.emplace_back(
         "if a property is a mutable lambda: all but one of the paths to each state");

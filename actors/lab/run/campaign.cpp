@@ -149,7 +149,8 @@ report run_without_seeds(const definition& experiment, const run_options& option
     result.failure->replay = print_replay({.switches = options.switches,
                                            .step_timeout = options.step_timeout,
                                            .schedule = searched.schedule});
-  } else if (searched.is_counterexample || replayed.runs == 0) {
+  } else if (searched.is_counterexample
+             || (replayed.runs == 0 && result.coverage->incomplete.empty())) {
     result.coverage->incomplete =
       "a replay did not confirm the search; a node or property is not deterministic, or "
       "merge_equal_states has merged nodes that differ";

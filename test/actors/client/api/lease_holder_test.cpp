@@ -134,7 +134,7 @@ TEST_F(holder, gives_up_one_timeout_after_max_wait_if_the_cluster_does_not_respo
   ASSERT_EQ(last_call().headers.method, rpc_method::lease_revoke);
   last_call().respond(pb::LeaseRevokeResponse{});
   cluster.loop->run();
-  EXPECT_EQ(end.value().code(), kv::error_code::unavailable);
+  EXPECT_EQ(end.value().code(), kv::error_code::timeout);
 }
 
 TEST_F(holder, recognizes_its_claim_after_an_unknown_outcome) {

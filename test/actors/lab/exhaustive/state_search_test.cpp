@@ -154,6 +154,23 @@ TEST(lab_exhaustive, finds_a_network_fault_only_within_its_bound) {
               R"(run({.schedule = "n1 start; n2 start; n2 receive from=n1 index=1"}))");
 }
 
+TEST(lab_exhaustive, only_a_crash_loses_a_message_of_a_node_to_itself) {
+  const auto tested = make_peers(
+    [](self_type, me_type me) {
+      me.send(1, 1);
+      me.send(1, 2);
+    },
+    [](int& value, me_type me, int received) {
+      value = received == 2 && !me.disk().load<int>("last") ? 99 : 0;
+      me.disk().save("last", received);
+      me.disk().sync();
+    });
+  EXPECT_TRUE(explore(tested, {.crashes = 0, .losses = 1}).passed());
+  EXPECT_TRUE(explore(tested, {.crashes = 1}).passed());
+  EXPECT_THAT(steps_of(explore(tested, {.crashes = 1, .losses = 1})),
+              Contains("n1 -x n1 message(1)"));
+}
+
 TEST(lab_exhaustive, distinguishes_synced_and_unsynced_writes_and_spares_reliable_nodes) {
   const auto start = [](self_type self, me_type me) {
     self->state.value = me.disk().load<int>("value").value_or(0);

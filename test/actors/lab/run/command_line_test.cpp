@@ -137,6 +137,7 @@ TEST_F(lab_main, usage_and_io_errors_exit_with_2) {
     {"--exhaustive --bounds depth", "invalid bound 'depth'"},
     {"--exhaustive --bounds depth=1", "one step to start each node"},
     {"--exhaustive --bounds timers=64", "must be 0 to 63"},
+    {"--schedule 'n1 start'", "must start every node"},
     {"--schedule 'n9 start'", "expected NODE start|"},
     {"--schedule 'n1 start; n1 receive from=n2'", "is not possible"},
     {"--faults loss,", "without empty items"},
