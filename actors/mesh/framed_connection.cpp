@@ -16,6 +16,7 @@ namespace {
 constexpr std::string_view greeting{"\1\0\0\0\0\0\0\1troupe mesh protocol 1\r\n",
                                     peer::header_bytes};
 constexpr std::size_t size_bytes = 4;
+constexpr std::size_t batch_bytes = 16 << 10;
 
 } // namespace
 
@@ -37,11 +38,13 @@ void framed_connection::expect(part next, std::size_t bytes) {
 
 void framed_connection::send(const frame& content) {
   const auto size = content.ByteSizeLong();
-  std::vector<char> bytes(size_bytes + size);
-  auto* output = reinterpret_cast<unsigned char*>(bytes.data());
+  const auto offset = batch_.size();
+  batch_.resize(offset + size_bytes + size);
+  auto* output = reinterpret_cast<unsigned char*>(batch_.data() + offset);
   boost::endian::store_big_u32(output, static_cast<std::uint32_t>(size));
   content.SerializeWithCachedSizesToArray(output + size_bytes);
-  socket_.send(std::move(bytes));
+  if (batch_.size() >= batch_bytes)
+    send_batch();
 }
 
 std::optional<std::string>

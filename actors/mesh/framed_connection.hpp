@@ -9,11 +9,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace troupe::meshes {
 
 /// A connection between two processes of a mesh. Each side sends a greeting, and then frames that
-/// follow their size. `send` and `backlog` are thread-safe; the rest is for one I/O thread.
+/// follow their size. One thread may call `send`, `send_batch` and `backlog`, and another the rest.
 class framed_connection {
 public:
   /// `on_full` asks for calls of `flush` while there is a backlog.
@@ -33,7 +35,12 @@ public:
     return expected_ != part::greeting;
   }
 
+  /// Adds a frame to the batch, which is sent once it is large.
   void send(const frame& content);
+
+  void send_batch() {
+    socket_.send(std::exchange(batch_, {}));
+  }
 
   void flush() {
     socket_.flush();
@@ -51,6 +58,7 @@ private:
   unique_socket descriptor_;
   std::shared_ptr<peer::wire> wire_;
   peer::peer_socket socket_;
+  std::vector<char> batch_;
   part expected_ = part::greeting;
   /// Has the size of the expected part.
   std::string input_;

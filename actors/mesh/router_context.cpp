@@ -81,11 +81,17 @@ void router_context::request(const caf::strong_actor_ptr& actor, caf::message co
                  std::move(content), self->context());
 }
 
-bool router_context::send(link_id link, const frame& content, const tuple_type* payload) const {
-  if (link != local_link)
-    return network->send(link, content, payload);
-  self->send(router_actor{self}, frame_received{link, std::make_shared<const frame>(content)});
-  return true;
+bool router_context::send(link_id link, const frame& content, const tuple_type* payload) {
+  if (link == local_link) {
+    self->send(router_actor{self}, frame_received{link, std::make_shared<const frame>(content)});
+    return true;
+  }
+  if (!std::exchange(is_flush_scheduled_, true))
+    after({}, [this] {
+      is_flush_scheduled_ = false;
+      network->flush();
+    });
+  return network->send(link, content, payload);
 }
 
 troupepb::MeshRecord router_context::own_record() const {

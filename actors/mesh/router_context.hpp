@@ -24,8 +24,9 @@ public:
   void request(const caf::strong_actor_ptr& actor, caf::message content,
                std::function<void(const caf::message&)> on_response) const;
 
-  /// `transport::send`, also for `local_link`.
-  bool send(link_id link, const frame& content, const tuple_type* payload = nullptr) const;
+  /// `transport::send`, also for `local_link`. Flushes after the messages that are in the mailbox
+  /// now.
+  bool send(link_id link, const frame& content, const tuple_type* payload = nullptr);
 
   /// Returns a record with the address and run of this process.
   troupepb::MeshRecord own_record() const;
@@ -50,6 +51,7 @@ private:
   std::string last_problem_;
   std::size_t unreported_ = 0;
   bool has_reported_ = false;
+  bool is_flush_scheduled_ = false;
 };
 
 } // namespace troupe::meshes

@@ -67,6 +67,7 @@ public:
   }
 
   ~tcp_transport() override {
+    flush();
     acceptor_.stop();
     for (const auto& attempt : dials_)
       attempt.with->cancel();
@@ -114,6 +115,12 @@ public:
       return false;
     found->second.connection->send(content);
     return true;
+  }
+
+  void flush() override {
+    const std::scoped_lock lock{mutex_};
+    for (const auto& [id, each] : links_)
+      each.connection->send_batch();
   }
 
   bool is_flushed() const override {

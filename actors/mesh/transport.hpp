@@ -59,6 +59,9 @@ public:
   /// frame's message, if it has one.
   virtual bool send(link_id link, const frame& content, const tuple_type* payload) = 0;
 
+  /// `send` may hold small frames back until this call, to write several at once.
+  virtual void flush() {}
+
   /// Whether no frame waits to be sent.
   virtual bool is_flushed() const = 0;
 };

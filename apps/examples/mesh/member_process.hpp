@@ -2,6 +2,8 @@
 
 #pragma once
 
+#include <caf/actor_system_config.hpp>
+#include <caf/send.hpp>
 #include <csignal>
 #include <iostream>
 #include <random>

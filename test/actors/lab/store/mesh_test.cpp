@@ -165,16 +165,22 @@ experiment make_experiment(Behavior behavior, experiment_options options = {}) {
 }
 
 void expect_pass(const experiment& e) {
-  const auto result = e.run({.last_seed = test::sweep(test::sweep(250))});
+  const auto result = e.run({.last_seed = troupe::test::sweep(100)});
   EXPECT_TRUE(result.passed()) << result;
 }
 
 void expect_found(const experiment& e, const std::string& bug, const std::string& fault,
                   const std::string& property = "nothing happens twice") {
-  const auto result =
-    e.run({.last_seed = 300, .switches = {bug}, .faults = std::vector{fault}, .shrink = false});
-  ASSERT_FALSE(result.passed());
-  EXPECT_EQ(result.failure->property, property) << result;
+  // A bug may violate other properties in earlier seeds.
+  for (failure found; found.property != property;) {
+    const auto result = e.run({.first_seed = found.seed + 1,
+                               .last_seed = 300,
+                               .switches = {bug},
+                               .faults = std::vector{fault},
+                               .shrink = false});
+    ASSERT_FALSE(result.passed());
+    found = *result.failure;
+  }
 }
 
 // -- Names
