@@ -30,8 +30,10 @@ foreach(example case IN ZIP_LISTS examples cases)
   troupe_python_test(mesh_${example}_sweeps ${script} Lab LABELS long TIMEOUT 1800)
   set_tests_properties(mesh_${example}_sweeps PROPERTIES ENVIRONMENT TROUPE_FULL_SWEEPS=1)
 endforeach()
-troupe_python_test(lab_exhaustive_paxos SCRIPT lab_exhaustive_paxos_test.py ARGUMENTS $<TARGET_FILE:paxos>
-  LABELS long TIMEOUT 1800)
+foreach(example paxos witness)
+  troupe_python_test(lab_exhaustive_${example} SCRIPT lab_exhaustive_test.py ARGUMENTS $<TARGET_FILE:${example}>
+    LABELS long TIMEOUT 1800)
+endforeach()
 
 if(TROUPE_SANITIZE OR NOT TROUPE_INSTALL)
   return()

@@ -59,6 +59,9 @@ EXAMPLES = {
     "two_phase_commit": Example("", [
         Bug("--faults crash_stop", "no participant is in doubt", "crash_stop nodes=coordinator", "inquire"),
     ]),
+    "witness": Example("", [
+        Bug("--stale-vote", "no commit is lost", "", "swap_record"),
+    ]),
 }
 # The flags of a short exhaustive search, its exit status and a part of its output. The other examples use Troupe.
 EXHAUSTIVE = {
@@ -67,6 +70,7 @@ EXHAUSTIVE = {
     "quorum_register": ("--bounds timers=1,crashes=0,depth=13", 0, "PASSED"),
     "raft": ("--forget-vote", 1, '"one leader per term" after 11 steps'),
     "two_phase_commit": ("--bounds timers=1,crashes=0,depth=8", 0, "PASSED"),
+    "witness": ("--bounds timers=2,losses=1", 0, "PASSED"),
 }
 
 
