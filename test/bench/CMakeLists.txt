@@ -50,6 +50,8 @@ troupe_python_test(overload_short SCRIPT overload
   LABELS long)
 troupe_python_test(backup_bench_short SCRIPT backup
   ARGUMENTS ${programs} --ctl $<TARGET_FILE:troupectl> ${on_disk} --sizes 0.01 --puts 20000 --rounds 1 LABELS long)
+troupe_python_test(distance_short SCRIPT distance ARGUMENTS ${programs} ${on_disk} --round-trips 20 --seconds 0.2
+  LABELS long)
 troupe_python_test(idle_short SCRIPT idle ARGUMENTS ${programs} --seconds 2 --connections 500 --calls 2000 LABELS long)
 troupe_python_test(compare_v2_short SCRIPT compare_v2 ARGUMENTS ${programs} --calls 2000 --rounds 1 LABELS long)
 

@@ -1,6 +1,7 @@
 """The rows of compare_etcd: each is a cluster size and a load, as a rule a troupe-bench command line."""
 
 import dataclasses
+import itertools
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
@@ -36,6 +37,7 @@ class Row:
     check: tuple[Step, ...] = ()
     members: int = 1
     at_follower: bool = False  # otherwise the clients connect to the leader
+    round_trip_ms: float = 0  # added between the members
     aged: bool = False  # the load starts once the compactions that `prepare` caused have ended
     long: bool = False  # the same, and the costs include the compactions that the load leaves behind; one round
     api_server: ApiServerLoad | None = None
@@ -126,6 +128,12 @@ def rows(seconds: float, scale: float) -> list[Row]:
     def api_server(name: str, title: str, rate: int) -> Row:
         return Row(name, title, None, prepare=(), members=3, api_server=ApiServerLoad(rate, 10 * seconds))
 
+    def distant(round_trip_ms: int, call: str, at_follower: bool) -> Row:
+        name = f"rtt{round_trip_ms}-{call}{'-follower' * at_follower}"
+        title = f"{round_trip_ms} ms apart: {call}, 8 clients at {'a follower' if at_follower else 'the leader'}"
+        where = {"members": 3, "at_follower": at_follower, "round_trip_ms": round_trip_ms}
+        return (put if call == "put" else get)(name, title, clients(8), **where)
+
     one = clients(1)
     follower = {"members": 3, "at_follower": True}
     other_data = f"put --prefix other/ --total {scaled(25_000)} --key-space 25000 --value-size 4000 --streams 128"
@@ -180,6 +188,7 @@ def rows(seconds: float, scale: float) -> list[Row]:
         renew("cluster-renew-follower", "3 members: lease renewal at a follower", **follower),
         Row("cluster-kubernetes", "3 members: Kubernetes mix", kubernetes, kubernetes_calls, members=3),
         Row("cluster-idle", "3 members: idle, per second", None, members=3),
+        *itertools.starmap(distant, itertools.product((2, 80), ("put", "get"), (False, True))),
         api_server("apiserver-busy", "3 members: kube-apiserver, per second", 50),
         api_server("apiserver-idle", "the same without requests, per second", 0),
         Row("nodes-5000", "model of 5,000 nodes, per second", model, model_seconds, long=True),

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 import api_server_load
 import measure
 from matrix_rows import Calls, Report, Row
+from peer_delay import delayed
 from pki import Authority
 from process_usage import Usage, usage_of, wait_for_compactions
 from server_process import DIE_WITH_PARENT, Cluster, Server, founding
@@ -24,12 +25,19 @@ SERVER_FLAGS = ("--quota-backend-bytes", str(8 << 30))
 
 @contextlib.contextmanager
 def cluster(
-    command: str, size: int, parent: str | None, flags: tuple[str, ...] = (), ca: Authority | None = None
+    command: str,
+    size: int,
+    parent: str | None,
+    flags: tuple[str, ...] = (),
+    ca: Authority | None = None,
+    round_trip_ms: float = 0,
 ) -> Iterator[Cluster]:
     """Starts a cluster on empty directories and yields its members once one of them leads. `ca` enables mutual TLS."""
     with measure.work_directory(parent) as work, contextlib.ExitStack() as stack:
-        members = stack.enter_context(founding(size, shlex.split(command), work, SERVER_FLAGS + flags, authority=ca))
-        members.leader()
+        members = founding(size, shlex.split(command), work, SERVER_FLAGS + flags, authority=ca)
+        if round_trip_ms:
+            stack.enter_context(delayed(members, round_trip_ms))
+        stack.enter_context(members).leader()
         yield members
 
 
@@ -95,7 +103,7 @@ def run_row(row: Row, server: str, load: str, directory: str | None, seconds: fl
         flags, ca = (), None
         if row.api_server:
             flags, ca = kubeadm_flags(server), Authority(stack.enter_context(measure.work_directory(directory)) / "pki")
-        members = stack.enter_context(cluster(server, row.members, directory, flags, ca))
+        members = stack.enter_context(cluster(server, row.members, directory, flags, ca, row.round_trip_ms))
         leader = members.leaders()
         target = next(member for member in members if (member in leader) != row.at_follower)
         snapshots: list[list[Usage]] = []

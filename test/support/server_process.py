@@ -181,6 +181,7 @@ class Server:
         client, peer = free_port(), free_port()
         self.address = f"127.0.0.1:{client}"
         self.peer_address = f"127.0.0.1:{peer}"
+        self.peer_proxy = None  # an address to advertise instead of peer_address
         self.name = "m1"
         self.client_scheme = "http"
         self.peer_scheme = "http"
@@ -214,7 +215,7 @@ class Server:
 
     @property
     def peer_url(self):
-        return f"{self.peer_scheme}://{self.peer_address}"
+        return f"{self.peer_scheme}://{self.peer_proxy or self.peer_address}"
 
     def __enter__(self):
         return Cluster([self]).__enter__()[0]
@@ -242,7 +243,7 @@ class Server:
             "--advertise-client-urls",
             client,
             "--listen-peer-urls",
-            peer,
+            f"{self.peer_scheme}://{self.peer_address}" if self.peer_proxy else peer,
             "--initial-advertise-peer-urls",
             peer,
             "--initial-cluster",

@@ -1,6 +1,7 @@
 """A TCP proxy on loopback, for a slow link or for a server that stands in front of a member."""
 
 import contextlib
+import queue
 import socket
 import socketserver
 import threading
@@ -23,13 +24,32 @@ def _copy(source: socket.socket, to: socket.socket, bytes_per_second: int,
         to.shutdown(socket.SHUT_RDWR)
 
 
+def _copy_delayed(source: socket.socket, to: socket.socket, seconds: float) -> None:
+    in_flight: queue.SimpleQueue[tuple[float, bytes]] = queue.SimpleQueue()
+
+    def receive() -> None:
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 18):
+                in_flight.put((time.monotonic() + seconds, data))
+        in_flight.put((0, b""))
+
+    threading.Thread(target=receive, daemon=True).start()
+    with contextlib.suppress(OSError):
+        for due, data in iter(in_flight.get, (0, b"")):
+            time.sleep(max(0, due - time.monotonic()))
+            to.sendall(data)
+    with contextlib.suppress(OSError):
+        to.shutdown(socket.SHUT_RDWR)
+
+
 @contextlib.contextmanager
 def forwarder(upstream: str, admit: Callable[[socket.socket], bool] = lambda _: True,
-              bytes_per_second: int = 0, loses_response: Callable[[bytes], bool] = lambda _: False) -> Iterator[str]:
+              bytes_per_second: int = 0, loses_response: Callable[[bytes], bool] = lambda _: False,
+              delay_seconds: float = 0) -> Iterator[str]:
     """Yields its address. `admit` may talk to each client first, and returns whether to forward the connection.
 
     `bytes_per_second` limits what each client receives. If `loses_response` is true for bytes of a client, the server
-    gets them, and the client is disconnected.
+    gets them, and the client is disconnected. `delay_seconds` delays each direction, and excludes those two options.
     """
     host, port = upstream.rsplit(":", 1)
 
@@ -37,12 +57,16 @@ def forwarder(upstream: str, admit: Callable[[socket.socket], bool] = lambda _: 
         def handle(self) -> None:
             if not admit(self.request):
                 return
-            with socket.create_connection((host, int(port))) as server:
+            with contextlib.suppress(ConnectionRefusedError), socket.create_connection((host, int(port))) as server:
                 for each in (server, self.request):
                     each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                requests = threading.Thread(target=_copy, args=(self.request, server, 0, loses_response), daemon=True)
+                if delay_seconds:
+                    copy, up, down = _copy_delayed, (delay_seconds,), (delay_seconds,)
+                else:
+                    copy, up, down = _copy, (0, loses_response), (bytes_per_second,)
+                requests = threading.Thread(target=copy, args=(self.request, server, *up), daemon=True)
                 requests.start()
-                _copy(server, self.request, bytes_per_second)
+                copy(server, self.request, *down)
                 requests.join()
 
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as listener:
