@@ -88,8 +88,8 @@ public:
     desk_.on(letter);
   }
 
-  void on(const read_index_reply& reply) {
-    desk_.barrier().on(reply);
+  void on(const read_index_reply& reply, time_point now) {
+    desk_.barrier().on(reply, now);
   }
 
   void on(const renewal_check_reply& reply, time_point now, call_output& out);

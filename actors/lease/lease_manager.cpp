@@ -109,8 +109,9 @@ void lease_manager_host::on(const forward_lease_reply& letter) {
 }
 
 void lease_manager_host::on(const read_index_reply& reply) {
-  calls.on(reply);
-  finish({}, {}, time->now());
+  const auto now = time->now();
+  calls.on(reply, now);
+  finish({}, {}, now);
 }
 
 void lease_manager_host::on(const renewal_check_reply& reply) {

@@ -6,27 +6,27 @@
 namespace troupe::lease {
 
 std::optional<read_index_request> read_barrier::next_round(time_point now) {
-  if (under_way_ || pausing_ || covered_ == entered_)
+  const auto requested = in_flight_.empty() ? covered_ : in_flight_.rounds().back().reads;
+  if (pausing_ || requested == entered_ || !in_flight_.may_begin(now))
     return std::nullopt;
-  under_way_ = round{next_round_++, now, entered_};
-  return read_index_request{under_way_->number};
+  in_flight_.begin(next_round_, entered_, now);
+  return read_index_request{next_round_++};
 }
 
-void read_barrier::on(const read_index_reply& reply) {
-  if (!under_way_ || under_way_->number != reply.round)
+void read_barrier::on(const read_index_reply& reply, time_point now) {
+  if (!in_flight_.contains(reply.round))
     return;
-  auto last_ticket = under_way_->last_ticket;
-  under_way_.reset();
   if (reply.error != errc::none) {
+    in_flight_.remove(reply.round);
     pausing_ = true;
     return;
   }
-  covered_ = last_ticket;
+  in_flight_.confirm(reply.round, now, [&](std::uint64_t last_ticket) { covered_ = last_ticket; });
   // A later round may be answered by somebody whose commit index lags; what was said before holds.
   if (!confirmed_.empty() && reply.index <= confirmed_.back().index)
-    confirmed_.back().last_ticket = last_ticket;
+    confirmed_.back().last_ticket = covered_;
   else
-    confirmed_.push_back({reply.index, last_ticket});
+    confirmed_.push_back({reply.index, covered_});
   on_applied(applied_);
 }
 
@@ -43,8 +43,8 @@ void read_barrier::on_applied(log_index applied) {
 
 void read_barrier::on_tick(time_point now, std::chrono::nanoseconds retry_after) {
   pausing_ = false;
-  if (under_way_ && now - under_way_->started >= retry_after)
-    under_way_.reset();
+  if (in_flight_.is_overdue(now, retry_after))
+    in_flight_.clear();
 }
 
 } // namespace troupe::lease

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admission/fairness/round_pipeline.hpp"
 #include "messages/clock.hpp"
 #include "messages/raft.hpp"
 
@@ -13,7 +14,7 @@ namespace troupe::lease {
 /// Says from when on the state holds everything that was committed when somebody asked: a read
 /// round that began after the question has been answered, by whoever led then (thesis 6.4,
 /// checklist 18), and its index is applied here. Who asks gets a ticket; tickets pass in their
-/// order. At most one round is under way; whoever comes meanwhile shares the next.
+/// order. All tickets issued until `round_pipeline` allows another round share it.
 class read_barrier {
 public:
   /// @param first_round the lowest number of a round.
@@ -27,13 +28,13 @@ public:
   /// The round to ask for, if somebody waits for one. Its number is never used again.
   std::optional<read_index_request> next_round(time_point now);
 
-  /// Answers of earlier rounds are passed over (checklist 20). After a failure the next tick asks
-  /// anew.
-  void on(const read_index_reply& reply);
+  /// Ignores responses to rounds that have ended (checklist 20). After a failure, no round begins
+  /// before the next tick.
+  void on(const read_index_reply& reply, time_point now);
 
   void on_applied(log_index applied);
 
-  /// Gives a round up that got no answer for `retry_after`, and lets the next one begin.
+  /// Abandons all rounds if the oldest got no response for `retry_after`.
   void on_tick(time_point now, std::chrono::nanoseconds retry_after);
 
   /// All tickets up to this one have passed.
@@ -50,12 +51,6 @@ public:
   }
 
 private:
-  struct round {
-    std::uint64_t number = 0;
-    time_point started;
-    std::uint64_t last_ticket = 0;
-  };
-
   struct confirmed {
     log_index index;
     std::uint64_t last_ticket = 0;
@@ -67,7 +62,8 @@ private:
   std::uint64_t passed_ = 0;
   std::uint64_t next_round_;
   log_index applied_;
-  std::optional<round> under_way_;
+  /// The last ticket of each round.
+  round_pipeline<std::uint64_t> in_flight_;
   /// A round has failed since the last tick.
   bool pausing_ = false;
   /// Strictly rising by index and ticket, so the number of unapplied entries bounds it.

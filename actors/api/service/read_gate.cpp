@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 namespace troupe::service {
 
@@ -30,22 +31,20 @@ void read_gate::add_linearizable(gated_read read) {
 }
 
 std::optional<read_index_request> read_gate::next_round(time_point now) {
-  if (in_flight_)
+  if (!in_flight_.may_begin(now))
     return std::nullopt;
   drop_cancelled(unconfirmed_);
   if (unconfirmed_.empty())
     return std::nullopt;
-  in_flight_ = round{++last_round_, now, std::move(unconfirmed_)};
-  unconfirmed_.clear();
+  in_flight_.begin(++last_round_, std::exchange(unconfirmed_, {}), now);
   return read_index_request{last_round_};
 }
 
-std::vector<gated_read> read_gate::on(const read_index_reply& reply) {
-  if (!in_flight_ || in_flight_->number != reply.round)
+std::vector<gated_read> read_gate::on(const read_index_reply& reply, time_point now) {
+  if (!in_flight_.contains(reply.round))
     return {};
-  auto reads = std::move(in_flight_->reads);
-  in_flight_.reset();
   if (reply.error != errc::none) {
+    auto reads = in_flight_.remove(reply.round);
     drop_cancelled(reads);
     for (const auto& read : reads)
       count_out(read);
@@ -53,7 +52,8 @@ std::vector<gated_read> read_gate::on(const read_index_reply& reply) {
   }
   if (confirmed_.empty() || confirmed_.back().index < reply.index)
     confirmed_.push_back({reply.index, {}});
-  append_to(confirmed_.back().reads, std::move(reads));
+  in_flight_.confirm(reply.round, now,
+                     [&](auto& reads) { append_to(confirmed_.back().reads, std::move(reads)); });
   return {};
 }
 
@@ -71,20 +71,22 @@ std::vector<gated_read> read_gate::take_ready() {
 
 std::optional<std::uint64_t> read_gate::abandon_round(time_point now,
                                                       std::chrono::nanoseconds retry_after) {
-  if (!in_flight_ || now - in_flight_->started < retry_after)
+  if (!in_flight_.is_overdue(now, retry_after))
     return std::nullopt;
-  const auto number = in_flight_->number;
-  append_to(in_flight_->reads, std::move(unconfirmed_));
-  unconfirmed_ = std::move(in_flight_->reads);
-  in_flight_.reset();
+  const auto number = in_flight_.rounds().front().number;
+  auto newest = std::exchange(unconfirmed_, {});
+  for (auto& round : in_flight_.rounds())
+    append_to(unconfirmed_, std::move(round.reads));
+  append_to(unconfirmed_, std::move(newest));
+  in_flight_.clear();
   return number;
 }
 
 std::vector<read_gate::expired_read> read_gate::expire(time_point now) {
   std::vector<expired_read> expired;
   drop_expired(unconfirmed_, now, errc::timeout, expired);
-  if (in_flight_)
-    drop_expired(in_flight_->reads, now, errc::timeout, expired);
+  for (auto& round : in_flight_.rounds())
+    drop_expired(round.reads, now, errc::timeout, expired);
   for (auto& group : confirmed_)
     drop_expired(group.reads, now, errc::timeout_waiting_for_apply, expired);
   return expired;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admission/fairness/round_pipeline.hpp"
 #include "messages/service.hpp"
 
 #include <cstddef>
@@ -29,7 +30,7 @@ struct gated_read {
 /// Holds reads until the state is new enough for them. A linearizable read waits for a read round
 /// that started after it came (thesis 6.4, checklist 18), then until the round's index is applied;
 /// a serializable one waits for neither. None runs before the member has caught up with what it was
-/// before it started. At most one round is under way; all reads that come meanwhile share the next.
+/// before it started. All reads that arrive until `round_pipeline` allows another round share it.
 class read_gate {
 public:
   /// @param caught_up see catch_up: false holds all reads back.
@@ -38,13 +39,13 @@ public:
   void add_serializable(gated_read read);
   void add_linearizable(gated_read read);
 
-  /// The next round to ask for, if reads wait for one and none is under way. Its number is never
+  /// The next round to ask for, if reads wait for one and one may begin. Its number is never
   /// used again.
   std::optional<read_index_request> next_round(time_point now);
 
-  /// Answers of earlier rounds are ignored (checklist 20). @returns the reads that fail with the
-  /// reply's error.
-  std::vector<gated_read> on(const read_index_reply& reply);
+  /// Ignores responses to rounds that have ended (checklist 20).
+  /// @returns the reads that fail with the response's error.
+  std::vector<gated_read> on(const read_index_reply& reply, time_point now);
 
   void on_applied(log_index applied, bool caught_up) {
     applied_ = applied;
@@ -59,8 +60,8 @@ public:
     errc reason;
   };
 
-  /// Abandons a round that got no response for `retry_after`, so that `next_round` asks again.
-  /// @returns its number.
+  /// Abandons all rounds if the oldest got no response for `retry_after`, so that `next_round` asks
+  /// again. @returns the number of the oldest.
   std::optional<std::uint64_t> abandon_round(time_point now, std::chrono::nanoseconds retry_after);
 
   /// Drops the reads whose time is over.
@@ -80,12 +81,6 @@ public:
   }
 
 private:
-  struct round {
-    std::uint64_t number = 0;
-    time_point started;
-    std::vector<gated_read> reads;
-  };
-
   struct confirmed_reads {
     log_index index;
     std::vector<gated_read> reads;
@@ -99,7 +94,7 @@ private:
   bool caught_up_;
   std::uint64_t last_round_ = 0;
   std::vector<gated_read> unconfirmed_;
-  std::optional<round> in_flight_;
+  round_pipeline<std::vector<gated_read>> in_flight_;
   /// Rising by index.
   std::deque<confirmed_reads> confirmed_;
   void count_in(const gated_read& read);

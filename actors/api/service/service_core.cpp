@@ -221,7 +221,7 @@ void service_core::note_leaderless(time_point now) {
 
 void service_core::on(const read_index_reply& reply, time_point now, service_output& out) {
   member_->now = now;
-  auto failed = reads_.on(reply);
+  auto failed = reads_.on(reply, now);
   for (auto& read : failed) {
     // Nobody leads just now: the reads wait for the next leader as long as their time allows.
     if (reply.error == errc::not_leader || reply.error == errc::no_leader)

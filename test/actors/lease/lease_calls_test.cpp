@@ -47,7 +47,7 @@ struct lease_calls_test : testing::Test {
 
   void confirm(log_index at) {
     ASSERT_TRUE(out.to_confirm);
-    calls.on(read_index_reply{std::exchange(out.to_confirm, {})->round, errc::none, at});
+    calls.on(read_index_reply{std::exchange(out.to_confirm, {})->round, errc::none, at}, now);
     finish();
   }
 
@@ -328,7 +328,8 @@ TEST_F(lease_calls_test, a_renewal_whose_round_fails_waits_for_the_next) {
   rounds_by_hand = true;
   open(1);
   renew(1, 5);
-  calls.on(read_index_reply{std::exchange(out.to_confirm, {})->round, errc::leader_changed, {}});
+  calls.on(read_index_reply{std::exchange(out.to_confirm, {})->round, errc::leader_changed, {}},
+           now);
   finish();
   EXPECT_FALSE(out.to_confirm) << "not at once";
   pass(100ms);

@@ -74,7 +74,7 @@ TEST_F(lease_cancel_test, cancels_list_calls_that_wait_for_a_read_index) {
   start_all(rpc_method::lease_leases);
   cancel_all_but_one(rpc_method::lease_leases);
   ASSERT_TRUE(out.to_confirm);
-  calls.on(read_index_reply{out.to_confirm->round, errc::none, {}});
+  calls.on(read_index_reply{out.to_confirm->round, errc::none, {}}, now);
   calls.finish(1, now, out);
   expect_only_call_1_ends_with(errc::none, rpc_method::lease_leases);
 }

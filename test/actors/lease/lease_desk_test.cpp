@@ -61,7 +61,7 @@ struct desk_host {
 
   void confirm(errc error, std::uint64_t index) {
     ASSERT_TRUE(out.to_confirm);
-    desk.barrier().on({std::exchange(out.to_confirm, {})->round, error, {index}});
+    desk.barrier().on({std::exchange(out.to_confirm, {})->round, error, {index}}, now);
     finish();
   }
 
@@ -295,7 +295,7 @@ TEST_F(lease_desk_test, a_round_without_an_answer_is_asked_for_anew_under_anothe
   leader.pass(100ms);
   ASSERT_TRUE(leader.out.to_confirm);
   EXPECT_NE(leader.out.to_confirm->round, first);
-  leader.desk.barrier().on({first, errc::none, {2}});
+  leader.desk.barrier().on({first, errc::none, {2}}, leader.now);
   leader.finish();
   EXPECT_THAT(leader.answers(), IsEmpty());
   leader.confirm(errc::none, 2);

@@ -90,7 +90,7 @@ struct lease_member {
       calls->finish(1, now, out);
       core->propose_due(now, decided);
       if (const auto round = std::exchange(out.to_confirm, {}))
-        calls->on(read_index_reply{round->round, errc::none, last.index});
+        calls->on(read_index_reply{round->round, errc::none, last.index}, now);
       else if (const auto check = std::exchange(out.to_check, {}))
         calls->on(reader.on(*check), now, out);
       else if (commits && !uncommitted.empty())

@@ -120,7 +120,8 @@ struct lease_permissions_test : testing::Test {
   }
 
   void confirm() {
-    calls.on(read_index_reply{std::exchange(out.to_confirm, {}).value().round, errc::none, {2}});
+    calls.on(read_index_reply{std::exchange(out.to_confirm, {}).value().round, errc::none, {2}},
+             time_point{});
     finish();
   }
 

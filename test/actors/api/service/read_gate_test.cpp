@@ -33,7 +33,7 @@ TEST(read_gate, linearizable_read_waits_for_a_round_and_then_for_its_index) {
   auto round = gate.next_round(at(0s));
   ASSERT_TRUE(round);
   EXPECT_TRUE(gate.take_ready().empty());
-  EXPECT_TRUE(gate.on({.round = round->round, .index = {7}}).empty());
+  EXPECT_TRUE(gate.on({.round = round->round, .index = {7}}, at(1s)).empty());
   EXPECT_TRUE(gate.take_ready().empty());
   gate.on_applied({6}, true);
   EXPECT_TRUE(gate.take_ready().empty());
@@ -48,12 +48,12 @@ TEST(read_gate, read_that_comes_during_a_round_waits_for_the_next_one) {
   auto first = gate.next_round(at(0s));
   gate.add_linearizable(read(2));
   EXPECT_FALSE(gate.next_round(at(0s)));
-  gate.on({.round = first->round, .index = {5}});
+  gate.on({.round = first->round, .index = {5}}, at(1s));
   EXPECT_EQ(streams(gate.take_ready()), streams_t{1});
   auto second = gate.next_round(at(0s));
   ASSERT_TRUE(second);
   EXPECT_NE(second->round, first->round);
-  gate.on({.round = second->round, .index = {5}});
+  gate.on({.round = second->round, .index = {5}}, at(1s));
   EXPECT_EQ(streams(gate.take_ready()), streams_t{2});
 }
 
@@ -65,9 +65,9 @@ TEST(read_gate, answer_of_an_earlier_round_is_never_matched_to_a_later_one) {
   EXPECT_EQ(gate.abandon_round(at(1s), retry), first->round);
   auto second = gate.next_round(at(1s));
   ASSERT_TRUE(second);
-  EXPECT_TRUE(gate.on({.round = first->round, .index = {5}}).empty());
+  EXPECT_TRUE(gate.on({.round = first->round, .index = {5}}, at(1s)).empty());
   EXPECT_TRUE(gate.take_ready().empty());
-  gate.on({.round = second->round, .index = {5}});
+  gate.on({.round = second->round, .index = {5}}, at(1s));
   EXPECT_EQ(streams(gate.take_ready()), streams_t{1});
 }
 
@@ -76,7 +76,7 @@ TEST(read_gate, failed_round_gives_its_reads_back) {
   gate.add_linearizable(read(1));
   auto round = gate.next_round(at(0s));
   gate.add_linearizable(read(2));
-  auto failed = gate.on({.round = round->round, .error = errc::leader_changed});
+  auto failed = gate.on({.round = round->round, .error = errc::leader_changed}, at(1s));
   EXPECT_EQ(streams(failed), streams_t{1});
   EXPECT_EQ(gate.waiting(), 1u);
 }
@@ -99,7 +99,7 @@ TEST(read_gate, serializable_read_does_not_wait_behind_a_confirmed_one) {
   read_gate gate{{5}, true};
   gate.add_linearizable(read(1));
   auto round = gate.next_round(at(0s));
-  gate.on({.round = round->round, .index = {8}});
+  gate.on({.round = round->round, .index = {8}}, at(1s));
   gate.add_serializable(read(2));
   EXPECT_EQ(streams(gate.take_ready()), streams_t{2});
   EXPECT_EQ(gate.waiting(), 1u);
@@ -109,7 +109,7 @@ TEST(read_gate, round_index_does_not_let_reads_pass_before_the_member_has_caught
   read_gate gate{{5}, false};
   gate.add_linearizable(read(1));
   auto round = gate.next_round(at(0s));
-  gate.on({.round = round->round, .index = {6}});
+  gate.on({.round = round->round, .index = {6}}, at(1s));
   gate.on_applied({8}, false);
   EXPECT_TRUE(gate.take_ready().empty());
   gate.on_applied({9}, true);
@@ -142,7 +142,7 @@ TEST(read_gate, forgotten_read_never_runs_at_any_stage) {
   gate.add_linearizable(read(3));
   auto round = gate.next_round(at(0s));
   EXPECT_TRUE(gate.forget({.stream = 2})) << "during its round";
-  gate.on({.round = round->round, .index = {9}});
+  gate.on({.round = round->round, .index = {9}}, at(1s));
   EXPECT_TRUE(gate.forget({.stream = 3})) << "while it waits for its index";
   EXPECT_FALSE(gate.forget({.stream = 3}));
   gate.on_applied({9}, true);
@@ -158,7 +158,7 @@ TEST(read_gate, cancelled_read_gets_no_error_from_a_failed_round_or_a_timeout) {
   gate.add_linearizable(read(2, at(1s)));
   EXPECT_TRUE(gate.forget({.stream = 1}));
   EXPECT_TRUE(gate.forget({.stream = 2}));
-  EXPECT_TRUE(gate.on({.round = round->round, .error = errc::no_leader}).empty());
+  EXPECT_TRUE(gate.on({.round = round->round, .error = errc::no_leader}, at(1s)).empty());
   EXPECT_TRUE(gate.expire(at(1s)).empty());
   EXPECT_EQ(gate.waiting(), 0u);
 }
@@ -180,7 +180,7 @@ TEST(read_gate, time_runs_out_with_the_reason_of_the_stage) {
   read_gate gate{{5}, true};
   gate.add_linearizable(read(1, at(7s)));
   auto round = gate.next_round(at(0s));
-  gate.on({.round = round->round, .index = {9}});
+  gate.on({.round = round->round, .index = {9}}, at(1s));
   gate.add_linearizable(read(2, at(7s)));
   gate.add_linearizable(read(3, at(8s)));
   auto expired = gate.expire(at(7s));
@@ -190,6 +190,41 @@ TEST(read_gate, time_runs_out_with_the_reason_of_the_stage) {
   EXPECT_EQ(expired[1].call.stream, 1);
   EXPECT_EQ(expired[1].reason, errc::timeout_waiting_for_apply);
   EXPECT_EQ(gate.waiting(), 1u);
+}
+
+/// Returns a gate on a slow link in which reads 2, 3 and 4 wait for the rounds of these numbers.
+read_gate gate_with_overlapping_rounds() {
+  read_gate gate{{5}, true};
+  gate.add_linearizable(read(1));
+  gate.on({.round = gate.next_round(at(0s)).value().round, .index = {5}}, at(1s));
+  gate.take_ready();
+  for (const int stream : {2, 3, 4}) {
+    gate.add_linearizable(read(stream));
+    EXPECT_TRUE(gate.next_round(at(1s)));
+  }
+  return gate;
+}
+
+TEST(read_gate, round_confirms_the_reads_of_earlier_rounds_but_not_of_later_ones) {
+  auto gate = gate_with_overlapping_rounds();
+  gate.on({.round = 3, .index = {5}}, at(2s));
+  EXPECT_EQ(streams(gate.take_ready()), (streams_t{2, 3}));
+  for (const std::uint64_t not_in_flight : {2U, 3U, 5U})
+    gate.on({.round = not_in_flight, .index = {5}}, at(2s));
+  EXPECT_TRUE(gate.take_ready().empty());
+}
+
+TEST(read_gate, overlapping_rounds_fail_singly_and_are_retried_together) {
+  auto gate = gate_with_overlapping_rounds();
+  EXPECT_EQ(streams(gate.on({.round = 3, .error = errc::leader_changed}, at(2s))), streams_t{3});
+  gate.add_linearizable(read(5));
+  EXPECT_EQ(gate.abandon_round(at(2s), retry), 2U);
+  const auto again = gate.next_round(at(2s)).value().round;
+  gate.on({.round = 4, .index = {5}}, at(3s));
+  EXPECT_TRUE(gate.take_ready().empty());
+  gate.on({.round = again, .index = {5}}, at(3s));
+  EXPECT_EQ(streams(gate.take_ready()), (streams_t{2, 4, 5}));
+  EXPECT_EQ(gate.waiting(), 0U);
 }
 
 } // namespace
