@@ -113,8 +113,8 @@ raft_status status_of(const role_state& state) {
   return std::visit([](const auto& core) { return core.status(); }, *state.core);
 }
 
-/// A leader that serves reads from its lease needs the time before each step, because late ticks do
-/// not show how long the process was paused.
+/// A leader needs the time before each step. Ticks are too coarse for round trips, and unsafe for
+/// its lease: late ones do not show how long the process was paused.
 void update_time(role_state& state) {
   if (auto* leader = std::get_if<leader_core>(&*state.core); leader && state.world->time())
     leader->at(state.world->time()->now());

@@ -61,7 +61,7 @@ public:
     return member_;
   }
 
-  /// Null unless a leader serves reads by it.
+  /// See `handles::time`.
   const clock* time() const {
     return out_.time.get();
   }

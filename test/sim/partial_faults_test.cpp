@@ -41,5 +41,13 @@ TEST(partial_faults, equal_slowness_moves_no_leader) {
     }
 }
 
+// On these links ReadIndex rounds overlap.
+TEST(partial_faults, reads_on_slow_links_stay_linearizable_through_losses_and_leader_changes) {
+  const auto* script = "0 delay lasts=9500 amount=80\n2500 drop lasts=1500 amount=10\n"
+                       "4500 strand lasts=2500 amount=500\n8500 transfer\n";
+  for (std::uint64_t seed = 1; seed <= 6; ++seed)
+    EXPECT_EQ(run_script(script, seed, seed % 2 == 0 ? 3 : 5).failure, "") << "seed " << seed;
+}
+
 } // namespace
 } // namespace troupe::sim

@@ -24,11 +24,16 @@ public:
 
   /// Whether more work may start. The last piece may exceed the limit.
   bool is_open() const {
-    return added_ - completed_ < limit_;
+    return cost() < limit_;
   }
 
   std::size_t limit() const {
     return limit_;
+  }
+
+  /// The cost in flight.
+  std::size_t cost() const {
+    return added_ - completed_;
   }
 
   /// The pieces of work in flight.

@@ -12,7 +12,7 @@ namespace troupe::raft {
 leader_core::leader_core(replica state)
     : role_core(std::move(state)), self_(state_.id()),
       limits_{state_.config().appends_in_flight, state_.config().bytes_in_flight,
-              state_.config().time_unit() / 2},
+              state_.config().time_unit() / 2, state_.config().distant_bytes_in_flight},
       pacer_(self_, state_.config().time_unit() / 2, state_.applied_index()) {
   ensure(state_.hard().voted_for == state_.id(), "a leader voted for itself");
   state_.follow(state_.id());
@@ -184,7 +184,7 @@ output leader_core::on(const append_reply& reply) {
   follower.has_answered = true;
   follower.read_round = std::max(follower.read_round, reply.read_round);
   if (reply.success)
-    follower.on_accepted(reply.match, state_.log().before_first().index, tick_time());
+    follower.on_accepted(reply.match, state_.log().before_first().index, step_time());
   else
     follower.on_rejected(reply.match);
   advance_commit(step);
@@ -288,9 +288,9 @@ void leader_core::serve_reads(output& step) {
       answer(read, errc::none, state_.commit_index(), step);
     return;
   }
-  if (!reads_.may_begin())
+  if (!reads_.may_begin(step_time()))
     return;
-  reads_.begin(state_.commit_index());
+  reads_.begin(state_.commit_index(), step_time());
   speak_to_all(step);
   finish_read_round(step);
 }
@@ -298,20 +298,19 @@ void leader_core::serve_reads(output& step) {
 void leader_core::finish_read_round(output& step) {
   if (!reads_.under_way())
     return;
-  const bool confirmed = is_quorum(state_.voters(), [&](member_id id) {
+  const auto confirmed = reached_by_quorum(state_.voters(), [&](member_id id) -> std::uint64_t {
     if (id == state_.id())
-      return true;
+      return reads_.round();
     const auto found = followers_.find(id);
-    return found != followers_.end() && found->second.read_round >= reads_.round();
+    return found == followers_.end() ? 0 : found->second.read_round;
   });
-  if (!confirmed)
-    return;
-  for (const auto& read : reads_.finish())
-    answer(read, errc::none, reads_.index(), step);
+  reads_.finish(confirmed, step_time(), [&](const waiting_read& read, log_index index) {
+    answer(read, errc::none, index, step);
+  });
 }
 
 bool leader_core::is_unrivalled() const {
-  if (!time_ || has_yielded_)
+  if (!uses_lease() || has_yielded_)
     return false;
   return *time_ < reached_by_quorum(
            state_.voters(),
@@ -353,7 +352,7 @@ void leader_core::tell_commit_to(member_id id, progress& follower, output& step)
 
 void leader_core::speak_to_all(output& step) {
   since_heartbeat_ = 0;
-  if (time_) {
+  if (uses_lease()) {
     reads_.count_on();
     lease_.on_sent(reads_.round(), *time_);
   }
@@ -402,7 +401,7 @@ append leader_core::append_of(progress& follower, entry_id prev, std::vector<ent
     std::size_t bytes = 0;
     for (const auto& each : rpc.entries)
       bytes += cost_of(each);
-    follower.on_sent(rpc.entries.back().id, bytes, tick_time());
+    follower.on_sent(rpc.entries.back().id, bytes, step_time());
   }
   rpc.commit = std::min(state_.commit_index(), rpc.prev.index + rpc.entries.size());
   follower.commit_sent = std::max(follower.commit_sent, rpc.commit);

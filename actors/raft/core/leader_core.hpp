@@ -24,8 +24,8 @@ class leader_core final : public role_core {
 public:
   explicit leader_core(replica state);
 
-  /// The time of the step that follows. A leader that is never told serves no reads without a
-  /// round.
+  /// Sets the time of the next step. Without it, the leader uses no lease, and measures round trips
+  /// in ticks.
   void at(time_point now) {
     time_ = now;
   }
@@ -146,8 +146,11 @@ private:
   output make_way(output step, std::string_view reason);
 
   // Time.
-  time_point tick_time() const {
-    return time_point{state_.config().tick_length * now_};
+  time_point step_time() const {
+    return time_.value_or(time_point{state_.config().tick_length * now_});
+  }
+  bool uses_lease() const {
+    return time_ && state_.config().promised.count() > 0;
   }
   bool was_heard(const progress& follower) const;
   bool hears_quorum() const;

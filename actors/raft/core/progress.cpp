@@ -17,11 +17,24 @@ bool progress::may_send_entries() const {
   case mode::probe:
     return !probe_sent_;
   case mode::replicate:
-    return in_flight_.size() < max_appends_ && in_flight_.is_open();
+    return has_room();
   case mode::snapshot:
     return false;
   }
   return false;
+}
+
+// Each limit applies once per period of round trip, so distance does not lower the rate it allows.
+bool progress::has_room() const {
+  const auto scaled = [&](std::size_t limit, std::chrono::milliseconds period) {
+    constexpr std::int64_t max_factor = 16;
+    const auto factor =
+      std::clamp<std::int64_t>(round_trip_.value_or(period) / period, 1, max_factor);
+    return limit * static_cast<std::size_t>(factor);
+  };
+  return in_flight_.is_open()
+         && in_flight_.size() < scaled(limits_.appends, std::chrono::milliseconds{10})
+         && in_flight_.cost() < scaled(limits_.bytes, std::chrono::milliseconds{20});
 }
 
 void progress::on_sent(entry_id last, std::size_t bytes, time_point now) {
@@ -37,7 +50,8 @@ void progress::on_sent(entry_id last, std::size_t bytes, time_point now) {
 void progress::on_accepted(log_index match, log_index before_first, time_point now) {
   match_index = std::max(match_index, match);
   next_index = std::max(next_index, match_index + 1);
-  in_flight_.complete(match_index.value, now);
+  if (in_flight_.complete(match_index.value, now))
+    round_trip_ = std::min(round_trip_.value_or(in_flight_.latency()), in_flight_.latency());
   // An old answer does not end a snapshot on its way; one that shows it has arrived does.
   if (state == mode::snapshot && match_index < before_first)
     return;
@@ -91,6 +105,7 @@ void progress::probe_from(log_index next) {
   state = mode::probe;
   probe_sent_ = false;
   in_flight_.reset();
+  round_trip_.reset();
 }
 
 } // namespace troupe::raft

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 namespace troupe::raft {
 
@@ -19,6 +20,8 @@ struct flight_limits {
   /// Fewer bytes are sent if the follower would take longer than this to acknowledge them.
   /// Heartbeats, read indexes and renewals share the link, and wait behind them.
   std::chrono::nanoseconds delay = std::chrono::milliseconds{500};
+  /// `appends` and `bytes` grow with the round trip, `bytes` up to this.
+  std::size_t distant_bytes = 0;
 };
 
 /// What a leader knows about one follower's log.
@@ -36,7 +39,8 @@ struct progress {
   static constexpr std::size_t min_flight_bytes = 256 << 10;
 
   explicit progress(const flight_limits& limits)
-      : max_appends_(limits.appends), in_flight_(limits.delay, min_flight_bytes, limits.bytes) {}
+      : limits_(limits),
+        in_flight_(limits.delay, min_flight_bytes, std::max(limits.bytes, limits.distant_bytes)) {}
 
   mode state = mode::probe;
   /// The next entry to send (paper figure 2, nextIndex); above `match_index`.
@@ -111,9 +115,13 @@ struct progress {
 
 private:
   void probe_from(log_index next);
+  bool has_room() const;
 
   bool probe_sent_ = false;
-  std::size_t max_appends_;
+  flight_limits limits_;
+  /// The fastest acknowledgement since the last probe. A recent minimum would include a standing
+  /// queue, which a wider window only lengthens.
+  std::optional<std::chrono::nanoseconds> round_trip_;
   /// The appends that have not been answered, by their last index.
   pacing_window in_flight_;
 };

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admission/fairness/round_pipeline.hpp"
 #include "messages/ids.hpp"
 
 #include <cstddef>
@@ -18,15 +19,16 @@ struct waiting_read {
 };
 
 /// The reads that wait at a leader (thesis 6.4). Each round has a number of its own and serves the
-/// reads that came before it began; those that come meanwhile share the next one.
+/// reads that came before it began; `round_pipeline` decides when the next one may begin.
 class read_rounds {
 public:
   void add(waiting_read read) {
     waiting_.push_back(read);
+    ++size_;
   }
 
   std::size_t size() const {
-    return waiting_.size() + in_round_.size();
+    return size_;
   }
 
   /// Number of the newest round; 0 before the first.
@@ -35,48 +37,56 @@ public:
   }
 
   bool under_way() const {
-    return !in_round_.empty();
+    return !in_flight_.empty();
   }
 
-  bool may_begin() const {
-    return !waiting_.empty() && in_round_.empty();
+  bool may_begin(time_point now) const {
+    return !waiting_.empty() && in_flight_.may_begin(now);
   }
 
   /// The next appends are told from those before, though nobody reads.
   void count_on() {
-    if (in_round_.empty())
+    if (in_flight_.empty())
       ++round_;
   }
 
   /// @param commit the leader's commit index now.
-  void begin(log_index commit) {
-    in_round_ = std::exchange(waiting_, {});
-    index_ = commit;
-    ++round_;
+  void begin(log_index commit, time_point now) {
+    in_flight_.begin(++round_, {commit, std::exchange(waiting_, {})}, now);
   }
 
-  /// What the reads of the round under way have to see.
-  log_index index() const {
-    return index_;
+  /// Calls `serve(read, index)` for the reads of all rounds up to `confirmed`, which a quorum has
+  /// acknowledged. The index is the commit index at the start of the read's round.
+  template <class Serve>
+  void finish(std::uint64_t confirmed, time_point now, Serve serve) {
+    in_flight_.confirm(confirmed, now, [&](const batch& done) {
+      size_ -= done.reads.size();
+      for (const auto& read : done.reads)
+        serve(read, done.index);
+    });
   }
 
-  /// A quorum has answered: hands out the reads of the round.
-  std::vector<waiting_read> finish() {
-    return std::exchange(in_round_, {});
-  }
-
-  /// Hands out all reads; nobody will serve them here.
+  /// Removes and returns all reads.
   std::vector<waiting_read> drop() {
-    auto result = std::exchange(in_round_, {});
+    std::vector<waiting_read> result;
+    for (const auto& [number, started, each] : in_flight_.rounds())
+      result.insert(result.end(), each.reads.begin(), each.reads.end());
     result.insert(result.end(), waiting_.begin(), waiting_.end());
+    in_flight_.clear();
     waiting_.clear();
+    size_ = 0;
     return result;
   }
 
 private:
+  struct batch {
+    log_index index;
+    std::vector<waiting_read> reads;
+  };
+
   std::uint64_t round_ = 0;
-  log_index index_;
-  std::vector<waiting_read> in_round_;
+  std::size_t size_ = 0;
+  round_pipeline<batch> in_flight_;
   std::vector<waiting_read> waiting_;
 };
 

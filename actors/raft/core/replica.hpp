@@ -43,6 +43,8 @@ struct core_config {
   /// ... and their bytes, if the link delivers that many in half a `time_unit`; the last one may go
   /// beyond.
   std::size_t bytes_in_flight = 8 << 20;
+  /// Both limits grow with a follower's round trip (see `progress`), the bytes up to this.
+  std::size_t distant_bytes_in_flight = 0;
   /// While more than this waits to be applied, a follower acknowledges only what it has applied, so
   /// that its leader sends no more.
   std::size_t unapplied_bytes = 64 << 20;

@@ -215,6 +215,13 @@ TEST(lead_lease, a_leader_that_does_not_know_the_time_asks) {
   EXPECT_THAT(leader.core.on(read_index_request{5}).reads, IsEmpty());
 }
 
+TEST(lead_lease, leader_without_lease_reads_ignores_promises) {
+  established leader;
+  leader.core.at(time_point{100s});
+  const auto round = leader.round_asked(leader.core.on(read_index_request{5}));
+  EXPECT_THAT(leader.core.on(lead_promise{{1}, second, round, promised.count()}).reads, IsEmpty());
+}
+
 } // namespace
 
 } // namespace troupe::raft

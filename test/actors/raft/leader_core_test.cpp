@@ -336,6 +336,30 @@ TEST(leader_core, a_read_that_comes_during_a_round_waits_for_the_next) {
   EXPECT_EQ(leader.accepted(1, second, next).reads.size(), 2u);
 }
 
+TEST(leader_core, overlapping_rounds_each_need_a_quorum_and_keep_their_index) {
+  established leader;
+  const auto ask = [&](std::uint64_t read) {
+    return leader.round_asked(leader.core.on(read_index_request{read}));
+  };
+  const auto slow = ask(1);
+  leader.core.at(time_point{std::chrono::milliseconds{80}});
+  leader.accepted(1, second, slow);
+  ask(2);
+  leader.written(leader.proposed("a"));
+  EXPECT_THAT(leader.accepted(2, second, slow).reads, IsEmpty());
+  const auto middle = ask(3);
+  ask(4);
+  ask(5);
+  const auto served = leader.accepted(2, third, middle).reads;
+  ASSERT_EQ(served.size(), 2U);
+  EXPECT_EQ(served[0].index, log_index{1});
+  EXPECT_EQ(served[1].index, log_index{2});
+  const auto failed = leader.core.on(append_reply{.term = {3}, .follower = second}).reads;
+  ASSERT_EQ(failed.size(), 2U);
+  for (const auto& reply : failed)
+    EXPECT_EQ(reply.error, errc::leader_changed);
+}
+
 TEST(leader_core, a_refusal_confirms_leadership_too) {
   established leader;
   const auto round = leader.round_asked(leader.core.on(read_index_request{5}));

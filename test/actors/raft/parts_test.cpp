@@ -196,6 +196,29 @@ TEST(progress, what_is_on_its_way_is_bounded_by_number_and_bytes) {
   EXPECT_TRUE(follower.may_send_entries());
 }
 
+TEST(progress, window_grows_with_the_fastest_round_trip_up_to_its_bounds) {
+  const auto appends_sent = [](int round_trip_ms, std::size_t bytes) {
+    progress follower{{.appends = 4, .bytes = 1000, .distant_bytes = 3000}};
+    follower.on_accepted({4}, none, {});
+    time_point now;
+    for (const int took_ms : {round_trip_ms, 400}) {
+      follower.on_sent({{1}, follower.next_index}, 1, now);
+      now += std::chrono::milliseconds{took_ms};
+      follower.on_accepted(follower.last_sent.index, none, now);
+    }
+    int count = 0;
+    for (; follower.may_send_entries(); ++count)
+      follower.on_sent({{1}, follower.next_index}, bytes, now);
+    return count;
+  };
+  EXPECT_EQ(appends_sent(2, 1), 4);
+  EXPECT_EQ(appends_sent(80, 1), 32);
+  EXPECT_EQ(appends_sent(300, 1), 64);
+  EXPECT_EQ(appends_sent(2, 1000), 1);
+  EXPECT_EQ(appends_sent(40, 1000), 2);
+  EXPECT_EQ(appends_sent(300, 1000), 3);
+}
+
 TEST(progress, a_snapshot_on_its_way_ends_when_it_arrives_or_fails) {
   progress follower{wide};
   follower.next_index = {1};
