@@ -86,6 +86,10 @@ void give_up(receiver_pointer self, const storage::storage_error& failure, recei
   }
 }
 
+void update_clock(receiver_host& host) {
+  host.core.at(static_cast<std::uint64_t>(host.time->now().time_since_epoch() / host.tick));
+}
+
 void keep_time(receiver_pointer self) {
   auto& state = self->state;
   if (!state.host->core.busy() || std::exchange(state.ticking, true))
@@ -129,6 +133,7 @@ receiver_actor::behavior_type receiver_behavior(receiver_pointer self,
       if (self->state.received)
         return;
       receiver_output out;
+      update_clock(*self->state.host);
       self->state.host->core.on(offered.what, offered.applied, out);
       carry_out(self, std::move(out));
     },
@@ -136,6 +141,7 @@ receiver_actor::behavior_type receiver_behavior(receiver_pointer self,
       if (self->state.received)
         return;
       receiver_output out;
+      update_clock(*self->state.host);
       self->state.host->core.on(chunk, out);
       carry_out(self, std::move(out));
     },

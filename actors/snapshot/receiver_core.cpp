@@ -37,6 +37,8 @@ void receiver_core::on(const snapshot_offer& offer, log_index applied, receiver_
   window_ = std::min(limits_.chunks_at_first, limits_.chunks_in_flight);
   asked_before_ = 0;
   least_age_ = ~0U;
+  lost_request_ = false;
+  last_answered_ = {};
   silent_ticks_ = 0;
   out.begin = std::move(begin);
   for (std::uint32_t file = 0; file < files_.size(); ++file)
@@ -53,6 +55,7 @@ void receiver_core::on(const snapshot_chunk& chunk, receiver_output& out) {
       || storage::crc32c(std::as_bytes(std::span{chunk.content.view()})) != chunk.checksum)
     return;
   note_answer(asked->second);
+  last_answered_ = asked->first;
   in_flight_.erase(asked);
   silent_ticks_ = 0;
   out.to_write.push_back({chunk.file, chunk.offset, chunk.content});
@@ -97,16 +100,27 @@ void receiver_core::on_tick(receiver_output& out) {
       continue;
     asked.waited = 0;
     asked.patience *= 2;
+    lost_request_ = lost_request_ || where < last_answered_;
     out.requests.push_back(request_for(where));
   }
 }
 
+std::size_t receiver_core::max_window() const {
+  const auto base = limits_.chunks_in_flight;
+  // A sender of an older release queues only this many requests, and drops the others.
+  if (lost_request_)
+    return base;
+  const auto needed = (limits_.chunks_per_tick * least_age_) + (base / 2);
+  return std::max(base, std::min(needed, limits_.distant_chunks_in_flight));
+}
+
 void receiver_core::note_answer(const request_state& asked) {
-  least_age_ = std::min(least_age_, asked.age);
+  const auto elapsed = static_cast<unsigned>(clock_ticks_ - asked.sent_at);
+  least_age_ = std::min(least_age_, std::max(asked.age, elapsed));
   if (asked_before_ > 0) {
     --asked_before_;
   } else if (asked.age < least_age_ + limits_.slow_ticks) {
-    window_ = std::min(window_ + 1, limits_.chunks_in_flight);
+    window_ = std::min(window_ + 1, max_window());
   } else {
     window_ = std::max<std::size_t>(window_ / 2, 1);
     asked_before_ = in_flight_.size() - 1;
@@ -153,7 +167,8 @@ void receiver_core::ask(receiver_output& out) {
       const place where{file, state.asked};
       out.requests.push_back(request_for(where));
       state.asked += out.requests.back().bytes;
-      in_flight_.emplace(where, request_state{.patience = limits_.retry_ticks});
+      in_flight_.emplace(where,
+                         request_state{.patience = limits_.retry_ticks, .sent_at = clock_ticks_});
     }
   }
 }

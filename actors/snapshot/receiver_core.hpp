@@ -15,7 +15,7 @@ namespace troupe::snapshot {
 struct receiver_limits {
   /// Of one request.
   std::uint32_t chunk_bytes = 128 << 10;
-  /// Requests without an answer at a time: at most, and at first.
+  /// Requests without an answer at a time: at most on a fast link, and at first.
   std::size_t chunks_in_flight = 32;
   std::size_t chunks_at_first = 4;
   /// An answer that took so much longer than the fastest waited behind others, and with it whatever
@@ -27,6 +27,10 @@ struct receiver_limits {
   unsigned patience_ticks = 100;
   /// A file that is wrong so often makes the transfer fail.
   unsigned attempts = 3;
+  /// On a link with delay, the window may grow to cover the round trip at this rate, which is the
+  /// sender's, up to `distant_chunks_in_flight`.
+  std::size_t chunks_per_tick = 0;
+  std::size_t distant_chunks_in_flight = 0;
 };
 
 /// What a step asks of its host, to be done from top to bottom.
@@ -64,6 +68,12 @@ struct receiver_output {
 class receiver_core {
 public:
   receiver_core(member_id self, receiver_limits limits = {}) : self_(self), limits_(limits) {}
+
+  /// Sets the clock for the next step, in ticks. `on_tick` is not called while the host waits for
+  /// its disk, so by itself it would underestimate the round trip.
+  void at(std::uint64_t clock_ticks) {
+    clock_ticks_ = clock_ticks;
+  }
 
   /// @param applied what the own state holds: of an offer that is not ahead of it everything is
   /// there already.
@@ -106,8 +116,11 @@ private:
     unsigned age = 0;
     unsigned waited = 0;
     unsigned patience = 0;
+    /// `clock_ticks_` at the first request.
+    std::uint64_t sent_at = 0;
   };
 
+  std::size_t max_window() const;
   void note_answer(const request_state& asked);
   std::set<std::uint32_t> held_of(const snapshot_offer& offer) const;
   bool is_well_formed(const snapshot_offer& offer) const;
@@ -132,6 +145,10 @@ private:
   std::size_t asked_before_ = 0;
   /// Of the fastest answer in this transfer.
   unsigned least_age_ = ~0U;
+  std::uint64_t clock_ticks_ = 0;
+  /// A request of this transfer was repeated after a later one had been answered.
+  bool lost_request_ = false;
+  place last_answered_;
   unsigned silent_ticks_ = 0;
   /// The last transfer that came to an end here, and how: its offer may still be repeated.
   std::optional<std::pair<member_id, snapshot_end>> last_end_;

@@ -19,7 +19,7 @@ struct sender_limits {
   /// Of one answer.
   std::uint32_t chunk_bytes = 128 << 10;
   /// What one receiver may have asked for and not got yet; more is ignored, it asks again.
-  std::size_t waiting_requests = 32;
+  std::size_t waiting_requests = 256;
   /// To all receivers together, between two ticks: leaves disk and network to the log.
   std::uint64_t bytes_per_tick = 4 << 20;
   /// To a receiver that is silent the offer is repeated so often: the offer may have been lost, or

@@ -233,6 +233,47 @@ TEST(snapshot_core, no_queue_grows_on_a_slow_way) {
   EXPECT_GE(longest_queue(1000), 16u);
 }
 
+/// Returns the requests in flight after 20 round trips. `disturb` runs before the tenth, and
+/// returns whether the receiver misses that round trip's ticks.
+std::size_t settled_window(unsigned round_trip_ticks, bool (*disturb)(transfer_pair&) = nullptr) {
+  transfer_pair pair{{{"a", std::string(60'000, 'a')}},
+                     small_sender,
+                     {.chunk_bytes = 100,
+                      .chunks_in_flight = 4,
+                      .chunks_per_tick = 3,
+                      .distant_chunks_in_flight = 16}};
+  pair.want();
+  pair.deliver(0);
+  for (std::uint64_t trip = 1; trip <= 20; ++trip) {
+    const bool stalled = trip == 10 && disturb != nullptr && disturb(pair);
+    for (unsigned i = 0; i < round_trip_ticks && !stalled; ++i)
+      pair.tick();
+    pair.receiver.at(trip * round_trip_ticks);
+    for (int direction = 0; direction < 2; ++direction)
+      for (const auto& message : std::exchange(pair.way, {}))
+        pair.deliver(message);
+  }
+  return pair.way.size();
+}
+
+TEST(snapshot_core, window_covers_the_round_trip_up_to_its_bound) {
+  EXPECT_EQ(settled_window(0), 4U);
+  EXPECT_EQ(settled_window(3), 11U);
+  EXPECT_EQ(settled_window(6), 16U);
+}
+
+TEST(snapshot_core, ticks_missed_during_an_fsync_do_not_shrink_the_window) {
+  EXPECT_EQ(settled_window(3, [](transfer_pair&) { return true; }), 11U);
+}
+
+TEST(snapshot_core, window_falls_back_if_the_sender_drops_a_request) {
+  const auto drop = [](transfer_pair& pair) {
+    pair.way.pop_back();
+    return false;
+  };
+  EXPECT_EQ(settled_window(3, drop), 4U);
+}
+
 TEST(snapshot_core, after_a_failure_to_write_everything_is_sent_again) {
   transfer_pair pair{two_files, small_sender, small_receiver};
   pair.want();
