@@ -194,15 +194,15 @@ snapshot::receiver_actor spawn_receiver(blocking_pool& pool, const node_config& 
     change.decide(at);
     restart();
   };
-  return spawn_host(pool, config.threads.detach_snapshots, snapshot::receiver_behavior,
-                    snapshot::receiver_host{
-                      .core = snapshot::receiver_core{data.identity.member,
-                                                      {.chunk_bytes = config.snapshot_chunk_bytes}},
-                      .incoming = std::move(incoming),
-                      .install = std::move(install),
-                      .tick = raft_tick(config),
-                      .time = std::move(time),
-                      .counters = transfer.counters});
+  return spawn_host(
+    pool, config.threads.detach_snapshots, snapshot::receiver_behavior,
+    snapshot::receiver_host{
+      .core = snapshot::receiver_core{data.identity.member, receiver_limits_of(config)},
+      .incoming = std::move(incoming),
+      .install = std::move(install),
+      .tick = raft_tick(config),
+      .time = std::move(time),
+      .counters = transfer.counters});
 }
 
 compare::comparer_actor spawn_comparer(blocking_pool& pool, const node_config& config,
@@ -424,7 +424,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     .incoming_snapshots = core.incoming_snapshots,
     .leases = core.leases,
     .comparer = core.comparer,
-    .time = config.leader_lease_reads ? time : nullptr,
+    .time = time,
     .report = std::make_shared<raft::reporter>(
       data.identity.member, std::chrono::milliseconds{config.heartbeat_interval_ms}, meter),
     .health = core.service};

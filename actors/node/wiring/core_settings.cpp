@@ -1,8 +1,10 @@
 #include "actors/node/wiring/core_settings.hpp"
 
+#include "actors/admission/memory_plan.hpp"
 #include "actors/api/service/write_cost.hpp"
 #include "actors/node/config/message_limit.hpp"
 #include "actors/node/data/seed.hpp"
+#include "actors/raft/core/apply_pacer.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
 #include "messages/feature_level.hpp"
@@ -92,6 +94,7 @@ raft::member_config member_config_of(const node_config& config, opened_data& dat
   result.core.tick_length = pace.tick;
   result.core.heartbeat_ticks = pace.heartbeat_ticks;
   result.core.log_tail_bytes = config.log_tail_bytes;
+  result.core.distant_bytes_in_flight = peer_window_bytes(config);
   result.core.pre_vote = config.pre_vote;
   if (config.leader_lease_reads)
     result.core.promised = (pace.election_ticks - 1) * pace.tick;
@@ -130,6 +133,21 @@ apply::auto_compaction_policy compaction_policy(const auto_compaction_config& co
   if (config.revisions > 0)
     return {.kind = mode::revision, .retention_revisions = config.revisions};
   return {};
+}
+
+std::size_t peer_window_bytes(const node_config& config) {
+  return std::clamp<std::size_t>(memory_plan::share::unit(config.memory_budget_bytes),
+                                 raft::core_config{}.bytes_in_flight,
+                                 raft::apply_pacer::max_window);
+}
+
+snapshot::receiver_limits receiver_limits_of(const node_config& config) {
+  const auto chunk = config.snapshot_chunk_bytes;
+  const auto tick_ms = static_cast<std::uint64_t>(raft_tick(config).count());
+  return {.chunk_bytes = chunk,
+          .chunks_per_tick = config.snapshot_bytes_per_second * tick_ms / 1000 / chunk,
+          .distant_chunks_in_flight = std::min(peer_window_bytes(config) / chunk,
+                                               snapshot::sender_limits{}.waiting_requests)};
 }
 
 std::chrono::milliseconds sender_tick(const node_config& config) {

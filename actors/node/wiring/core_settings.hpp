@@ -11,6 +11,7 @@
 #include "actors/node/data/opened_data.hpp"
 #include "actors/node/node_config.hpp"
 #include "actors/raft/member.hpp"
+#include "actors/snapshot/receiver_core.hpp"
 #include "actors/snapshot/sender_core.hpp"
 #include "actors/watch/session/watch_service.hpp"
 
@@ -47,6 +48,10 @@ raft::member_config member_config_of(const node_config& config, opened_data& dat
 storage::log_retention log_retention_of(const node_config& config);
 
 apply::auto_compaction_policy compaction_policy(const auto_compaction_config& config);
+
+/// The most that appends, or snapshot chunks, may have in flight to one distant peer.
+std::size_t peer_window_bytes(const node_config& config);
+snapshot::receiver_limits receiver_limits_of(const node_config& config);
 
 /// Between two ticks of who sends snapshots: a step of `node_config::snapshot_steps_per_tick`.
 std::chrono::milliseconds sender_tick(const node_config& config);

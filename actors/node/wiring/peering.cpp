@@ -2,6 +2,7 @@
 
 #include "actors/node/data/seed.hpp"
 #include "actors/node/joining/rejoin_rules.hpp"
+#include "actors/node/wiring/core_settings.hpp"
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>
@@ -71,6 +72,8 @@ peer::peer_config peer_port_of(const node_config& config,
   result.timing.silence = std::max(result.timing.silence, timeout);
   for (auto* span : {&result.timing.greeting, &result.dial_patience})
     *span = std::max(*span, timeout / 2);
+  // The margin covers other messages, and the lag of the confirmations.
+  result.max_unconfirmed_bytes = peer_window_bytes(config) + (std::uint64_t{8} << 20);
   result.inline_actors = config.threads.inline_actors;
   result.seed = draw_seed();
   result.time = std::move(time);
