@@ -43,6 +43,8 @@ struct peer_figures {
   metrics::counter snapshot_receive_success;
   metrics::counter snapshot_receive_failures;
   snapshot_histogram snapshot_receive_duration;
+  /// The shortest round trip of the recent pings; 0 before the first.
+  metrics::gauge round_trip_us;
 };
 
 /// Of all other members that are or were configured since the start. Any thread.

@@ -242,8 +242,13 @@ void on_hello(link_pointer self, const hello_v1& said) {
 void on_pong(link_pointer self, const pong_v1& pong) {
   if (!from_other_end(self))
     return;
-  if (auto took = self->state.core->pong(now(self), pong.number))
-    self->state.figures->round_trip.observe(*took);
+  auto& state = self->state;
+  const auto arrived = now(self);
+  if (const auto took = state.core->pong(arrived, pong.number)) {
+    state.figures->round_trip.observe(*took);
+    state.round_trip.add(*took, arrived);
+    state.figures->round_trip_us.set(state.round_trip.value() / std::chrono::microseconds{1});
+  }
 }
 
 void offer_status_requests(link_pointer self) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/admission/fairness/recent_minimum.hpp"
 #include "actors/net/connector.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/link_core.hpp"
@@ -82,6 +83,7 @@ struct link_state {
   std::optional<link_core> core;
   connector_actor connector;
   std::shared_ptr<peer_figures> figures;
+  recent_minimum round_trip;
   /// Of the present connection; null while there is none.
   std::shared_ptr<peer::wire> wire;
   std::shared_ptr<peer_socket> socket;

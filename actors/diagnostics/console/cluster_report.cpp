@@ -95,6 +95,7 @@ json member_json(const etcdserverpb::Member& member, const cluster_report& repor
           {"clientURLs", urls(member.clienturls())},
           {"isLearner", member.islearner()},
           {"state", state},
+          {"roundTripUs", local.round_trip_us(id)},
           {"status", responded ? figures_json(found->second, report) : json()}};
 }
 
@@ -189,6 +190,13 @@ json slow_requests_json(const metrics::node_metrics& node, const wall_time& time
 bool local_sources::is_connected(member_id peer) const {
   const auto figures = peers->find(peer);
   return figures && figures->active.value() != 0;
+}
+
+std::uint64_t local_sources::round_trip_us(member_id peer) const {
+  const auto figures = peers->find(peer);
+  return figures && figures->active.value() != 0
+           ? static_cast<std::uint64_t>(figures->round_trip_us.value())
+           : 0;
 }
 
 std::string to_json(const cluster_report& report, const local_sources& local) {

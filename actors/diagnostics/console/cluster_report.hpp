@@ -8,6 +8,7 @@
 #include "messages/proto/rpc.pb.h"
 
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -27,8 +28,11 @@ struct local_sources {
   cluster_id cluster = {};
   std::string name = {};
   bool auto_compaction = false;
+  unsigned election_timeout_ms = 0;
 
   bool is_connected(member_id peer) const;
+  /// 0 if it is not known, or the peer is not connected.
+  std::uint64_t round_trip_us(member_id peer) const;
 };
 
 /// What one poll has collected.

@@ -61,6 +61,7 @@ members_of(const diagnostics_call& call, const cluster_report& report, const loc
       member.set_state(MemberStatus::SILENT);
     if (report.details.contains(id))
       member.MergeFrom(report.details.at(id).status());
+    member.set_round_trip_us(local.round_trip_us(id));
   }
   return members;
 }
@@ -77,6 +78,7 @@ troupepb::ClusterStatus cluster_status(const diagnostics_call& call, const clust
   troupepb::ClusterStatus cluster;
   *cluster.mutable_header() = report.status.header();
   cluster.set_time(local.time->unix_seconds());
+  cluster.set_election_timeout_ms(local.election_timeout_ms);
   cluster.set_restricted(call.granted == unverified ? !auth_disabled : call.granted == restricted);
   for (auto& [id, member] : members_of(call, report, local)) {
     if (cluster.restricted()) {

@@ -24,6 +24,7 @@ constexpr std::int64_t minute = 60, hour = 60 * minute, day = 24 * hour;
 constexpr std::uint64_t max_lag = 5000;
 constexpr std::uint64_t max_fsync_us = 50'000, min_fsyncs = 10;
 constexpr std::uint32_t max_elections = 3;
+constexpr std::uint64_t min_round_trips_per_timeout = 10;
 constexpr std::uint64_t quota_warning_percent = 80;
 constexpr std::int64_t max_history = 100'000;
 constexpr std::int64_t certificate_warning = 14 * day;
@@ -129,6 +130,29 @@ void check_quorum(ClusterStatus& cluster) {
         fmt::format("{} elections in the last 10 minutes", elections),
         {"Unless you restarted members, look for slow disks, a lossy network or starved CPUs, or "
          "raise --election-timeout."});
+}
+
+/// Only the links between voters matter for elections.
+void check_election_timeout(ClusterStatus& cluster) {
+  for (const auto& member : cluster.members())
+    if (member.id() == cluster.header().member_id() && member.learner())
+      return;
+  const auto round_trip_ms = [](const MemberStatus& to) {
+    return to.learner() ? 0 : to.round_trip_us() / 1000;
+  };
+  const auto& farthest = highest(cluster, round_trip_ms);
+  const auto needed_ms = min_round_trips_per_timeout * round_trip_ms(farthest);
+  if (cluster.election_timeout_ms() == 0 || cluster.election_timeout_ms() >= needed_ms)
+    return;
+  // Rounded up with a margin, so that jitter does not bring the warning back.
+  constexpr std::uint64_t step_ms = 500, max_timeout_ms = 50'000;
+  const auto advised_ms = std::min((needed_ms * 11 / 10 / step_ms + 1) * step_ms, max_timeout_ms);
+  add(cluster, "short_election_timeout", Finding::WARNING, farthest,
+      fmt::format("has a round-trip time of {} ms, too long for an election timeout of {} ms",
+                  round_trip_ms(farthest), cluster.election_timeout_ms()),
+      {"The timeout should be at least 10 round trips. Unless the link is only congested, restart "
+       "the members one at a time with:",
+       {fmt::format("troupe ITS_OTHER_FLAGS --election-timeout={}", advised_ms)}});
 }
 
 void check_contact(ClusterStatus& cluster, const MemberStatus& member) {
@@ -341,6 +365,7 @@ void assess(ClusterStatus& cluster) {
     return cluster.set_degraded(true);
   }
   check_quorum(cluster);
+  check_election_timeout(cluster);
   for (const auto& member : cluster.members()) {
     if (member.state() == MemberStatus::OK)
       check_progress(cluster, member);

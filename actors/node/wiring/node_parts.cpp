@@ -236,11 +236,11 @@ void node::parts::start() {
     for (auto& actor : network->vital())
       caf::anon_send(actors.supervisor, vital_actor{"peer network", std::move(actor)});
   }
-  start_console(
-    config, actors,
-    {metrics, peer_counters, time, time->now(), config.warning_unary_request_duration,
-     identity.cluster, config.name,
-     config.auto_compaction.period.count() > 0 || config.auto_compaction.revisions > 0});
+  start_console(config, actors,
+                {metrics, peer_counters, time, time->now(), config.warning_unary_request_duration,
+                 identity.cluster, config.name,
+                 config.auto_compaction.period.count() > 0 || config.auto_compaction.revisions > 0,
+                 config.election_timeout_ms});
   actors.start_ticking(*core);
   failures->connect(actors.supervisor);
   if (!data.quarantine)

@@ -13,6 +13,8 @@ export interface Member {
   clientURLs: string[];
   isLearner: boolean;
   state: "ok" | "unreachable" | "silent" | "unstarted";
+  /** From the serving member; 0 if it is not known. */
+  roundTripUs: number;
   status: {
     role: "leader" | "follower" | "candidate" | "learner";
     term: number;

@@ -21,7 +21,7 @@ function sizeCell({ dbSize, quota }: NonNullable<Member["status"]>): Child {
     h("span", {}, formatSize(dbSize), h("span", { class: "muted" }, ` of ${formatSize(quota)}`)));
 }
 
-function memberRow(report: Report, { id, state, status, clientURLs }: Member): Child[] {
+function memberRow(report: Report, { id, state, status, clientURLs, roundTripUs }: Member): Child[] {
   const alarms = report.alarms.filter((alarm) => alarm.member === id).map((alarm) => alarm.type);
   if (status?.quarantined) alarms.push("Quarantined");
   const none = () => h("span", { class: "muted" }, "–");
@@ -37,6 +37,7 @@ function memberRow(report: Report, { id, state, status, clientURLs }: Member): C
     clientURLs.map((url) => h("div", { class: "id muted" }, nameLabel(url))),
     status ? `${status.term}` : none(),
     status ? formatNumber(status.lag) : none(),
+    roundTripUs > 0 ? formatMs(roundTripUs / 1000) : none(),
     status ? sizeCell(status) : none(),
     alarms.length > 0 ? alarms.map((alarm) => badge("bad", alarm)) : h("span", { class: "muted" }, "None"),
   ];
@@ -95,7 +96,7 @@ export function clusterView(signal: AbortSignal): View {
     patch(header, pageHeader("Cluster", ["ID ", id, ` · revision ${report.revision}`]));
     patch(health, healthNotices());
     patch(members, card("Members", null, table("members",
-      ["Name", "Role", "ID", "Client URL", ">Term", ">Lag", "Size", "Alarms"],
+      ["Name", "Role", "ID", "Client URL", ">Term", ">Lag", ">Round trip", "Size", "Alarms"],
       sorted.map((member) => memberRow(report, member)))));
     patch(caption, `Activity on ${memberName(report, report.memberId)}`);
     patch(events, card("Recent elections", null, elections(report)), card("Slow requests", null, slowRequests(report)));

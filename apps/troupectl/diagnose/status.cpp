@@ -19,7 +19,11 @@ namespace troupe::ctl {
 
 namespace {
 
-using member_row = std::array<std::string, 8>;
+using member_row = std::array<std::string, 9>;
+
+std::string milliseconds_cell(std::uint64_t us) {
+  return us > 0 ? fmt::format("{:.1f} ms", static_cast<double>(us) / 1000) : "-";
+}
 
 std::string size_against_quota(const troupepb::MemberStatus& member) {
   const auto quota = static_cast<std::uint64_t>(member.quota_bytes());
@@ -35,20 +39,20 @@ member_row member_row_of(const troupepb::MemberStatus& member, std::uint64_t lea
   auto state = boost::to_lower_copy(troupepb::MemberStatus::State_Name(member.state()));
   if (member.quarantined() || !member.degradation().empty())
     state = member.quarantined() ? "quarantined" : "sick";
-  const auto fsync_ms = static_cast<double>(member.fsync_us()) / 1000;
   return {member.name().empty() ? "-" : safe_line(member.name()),
           go::hex(member.id()),
           member.learner() ? "learner" : voter,
           state,
           reports ? std::to_string(member.lag()) : "-",
-          fsync_ms > 0 ? fmt::format("{:.1f} ms", fsync_ms) : "-",
+          milliseconds_cell(member.fsync_us()),
+          milliseconds_cell(member.round_trip_us()),
           reports ? size_against_quota(member) : "-",
           reports ? safe_line(member.version()) : "-"};
 }
 
 void print_member_rows(std::ostream& out, const troupepb::ClusterStatus& cluster) {
   std::vector<member_row> rows{
-    member_row{"NAME", "ID", "ROLE", "STATE", "LAG", "FSYNC", "SIZE", "VERSION"}};
+    member_row{"NAME", "ID", "ROLE", "STATE", "LAG", "FSYNC", "RTT", "SIZE", "VERSION"}};
   for (const auto& member : cluster.members())
     rows.push_back(member_row_of(member, cluster.leader()));
   for (const auto& row : rows) {

@@ -105,6 +105,14 @@ TEST_F(console_poll, asks_no_peer_for_a_caller_that_status_refuses) {
   EXPECT_EQ(core.next_deadline(), time_point::max());
 }
 
+TEST_F(console_poll, shows_round_trips_of_connected_peers_only) {
+  peers->of({2})->round_trip_us.set(80'000);
+  peers->of({3})->round_trip_us.set(80'000);
+  auto members = view_of({})["members"];
+  EXPECT_EQ(members[1]["roundTripUs"], 80'000);
+  EXPECT_EQ(members[2]["roundTripUs"], 0);
+}
+
 TEST_F(console_poll, waits_only_for_connected_members_and_measures_lag_against_the_newest) {
   admit();
   list_members();

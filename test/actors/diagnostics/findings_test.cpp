@@ -124,5 +124,20 @@ TEST_F(cluster_findings, the_fix_for_nospace_does_not_clear_a_corrupt_alarm) {
   EXPECT_EQ(cluster.findings(1).DebugString().find("disarm"), std::string::npos);
 }
 
+TEST_F(cluster_findings, election_timeout_must_cover_ten_round_trips_between_voters) {
+  change(2, "round_trip_us: 200000");
+  EXPECT_EQ(kinds(), "") << "the timeout is not known";
+  cluster.set_election_timeout_ms(2000);
+  EXPECT_EQ(kinds(), "");
+  cluster.set_election_timeout_ms(1000);
+  ASSERT_EQ(kinds(), "short_election_timeout");
+  EXPECT_EQ(cluster.findings(0).commands(0), "troupe ITS_OTHER_FLAGS --election-timeout=2500");
+  change(2, "learner: true awaits_promotion: true");
+  EXPECT_EQ(kinds(), "");
+  cluster.mutable_header()->set_member_id(2);
+  change(1, "round_trip_us: 200000");
+  EXPECT_EQ(kinds(), "");
+}
+
 } // namespace
 } // namespace troupe::diagnostics

@@ -14,12 +14,13 @@ from command_case import ENVIRONMENT, TIMEOUT_SECONDS, CommandCase, main
 
 # isort: split
 from auth_client import CHEAP_HASHES, NO_USER, OK, Caller, password_of
+from peer_delay import delayed
 from pki import Authority
 from relay_process import Relay
 from server_process import ETCD, Server, founding, wait_until
 
 # A loaded machine can cause these at any time.
-NOISE = {"slow_disk", "frequent_elections"}
+NOISE = {"slow_disk", "frequent_elections", "short_election_timeout"}
 
 
 class StatusCase(CommandCase):
@@ -79,6 +80,13 @@ class Members(StatusCase):
         second.kill()
         second.arguments += self.commands("no_quorum")[0][2:]
         self.expect(self.enterContext(second))
+
+    def test_distant_members_need_a_longer_election_timeout(self):
+        with delayed(founding(2, sys.argv[2], self.directory), 110) as members, members:
+            own, other = self.expect(members[0], "short_election_timeout")["members"]
+            self.assertEqual(int(own["round_trip_us"]), 0)
+            self.assertGreaterEqual(int(other["round_trip_us"]), 110_000)
+            self.assertRegex(self.run_ctl(members[0], "status").stdout, r"\nm2 .* \d{3,}\.\d ms ")
 
     def test_a_learner_is_unstarted_and_then_forgotten(self):
         (leader,) = self.cluster(1)
