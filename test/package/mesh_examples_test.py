@@ -106,7 +106,8 @@ class Processes(unittest.TestCase):
         with self.store("1") as store:
             last = store.call("KV/Range", key=b"any").header.revision
             watch = new_request("Watch/Watch", create_request={"key": b"\0", "range_end": b"\0", "start_revision": 1})
-            responses = map(new_response("Watch/Watch").FromString, store.begin("Watch/Watch", watch.SerializeToString()))
+            stream = store.begin("Watch/Watch", watch.SerializeToString())
+            responses = map(new_response("Watch/Watch").FromString, stream)
             keys = {}
             for revision, group in itertools.groupby((event for response in responses for event in response.events),
                                                      lambda event: event.kv.mod_revision):
@@ -147,7 +148,8 @@ class Accounts(Processes):
             self.assertEqual(sum(int(kv.value.split()[0]) for key, kv in keys.items() if key.startswith(b"bank/")), 0)
             for written in (event.kv for event in events if event.kv.key.endswith(b"/balance")):
                 writers.append(int(written.value.split()[-1]))
-                held = {key for key, kv in keys.items() if key.startswith(b"mesh/owners/") and kv.create_revision == writers[-1]}
+                held = {key for key, kv in keys.items()
+                        if key.startswith(b"mesh/owners/") and kv.create_revision == writers[-1]}
                 shards[written.key] = shards.get(written.key, held) & held
                 self.assertTrue(shards[written.key], f"a former owner wrote {written}")
         self.assertGreaterEqual(len(writers), acknowledged)
@@ -162,7 +164,8 @@ class JobScheduler(Processes):
 
     def test_no_two_jobs_have_the_same_number(self):
         self.inject_faults()
-        stored = [int(event.kv.value) for events, _ in self.history() for event in events if event.kv.key == b"jobs/last"]
+        stored = [int(event.kv.value) for events, _ in self.history() for event in events
+                  if event.kv.key == b"jobs/last"]
         self.assertEqual(stored, list(range(1, stored[-1] + 1)))
         ran = re.findall(r"runs job (\d+)\n", self.all_output())
         self.assertCountEqual(ran, set(ran))
