@@ -233,8 +233,7 @@ void require(bool holds, const char* rule) {
 mesh_membership spawn_router(caf::actor_system& system, router_config config) {
   check_options(config.options);
   config.run = std::max<std::uint64_t>(config.run, 1);
-  const auto inbox = config.inbox = std::shared_ptr<router_inbox>{
-    new router_inbox{config.options.max_requests, config.options.max_buffered_bytes}};
+  const auto inbox = config.inbox = std::make_shared<router_inbox>(config.options);
   inbox->router = caf::actor_cast<caf::strong_actor_ptr>(
     system.spawn(router_behavior, std::make_shared<router_config>(std::move(config))));
   return mesh_membership{inbox};

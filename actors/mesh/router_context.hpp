@@ -40,7 +40,7 @@ public:
   /// Logs the last problem that `report` has held back. Returns false if there is none.
   bool flush_problems();
 
-  const router_actor::pointer self;
+  router_actor::pointer self;
   directory keys;
   /// "; " and the last error of the store, for the text of a timeout. Empty after a success.
   std::string store_problem;

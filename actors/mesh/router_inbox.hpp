@@ -10,6 +10,9 @@ namespace troupe::meshes {
 
 /// A router as its handles and proxies see it. Thread-safe.
 struct router_inbox {
+  explicit router_inbox(const mesh_options& options)
+      : max_messages{options.max_requests}, max_bytes{options.max_buffered_bytes} {}
+
   /// Limits for the proxied messages in the router's mailbox. A proxy fails further ones, so that
   /// a flood can neither exhaust the memory nor delay the notice of a lost lease.
   const std::size_t max_messages;

@@ -199,6 +199,7 @@ class mesh_membership : public mesh {
 public:
   using mesh::mesh;
   mesh_membership(mesh_membership&&) noexcept = default;
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): that one is deleted.
   mesh_membership& operator=(mesh_membership&& other) noexcept;
   ~mesh_membership();
 };

@@ -94,7 +94,7 @@ struct retrying_transport final : meshes::transport {
 };
 
 const std::map<std::string, std::function<void(meshes::router_config&)>> bugs{
-  {"same-run", [](auto& config) { config.run = config.network->address().back(); }},
+  {"same-run", [](auto& config) { config.run = std::stoul(config.network->address().substr(1)); }},
   {"no-guard", [](auto& config) { config.fencing = false; }},
   {"resend",
    [](auto& config) {
