@@ -20,7 +20,7 @@ struct job {
 
 using worker = caf::typed_actor<caf::replies_to<job>::with<std::uint64_t>>;
 using scheduler = worker::extend<caf::reacts_to<troupe::actor_listing<worker>>>;
-using submitter = caf::typed_actor<caf::reacts_to<caf::tick_atom>>;
+using ticking = caf::typed_actor<caf::reacts_to<caf::tick_atom>>;
 
 struct schedule {
   std::uint64_t last_number = 0;
@@ -58,7 +58,7 @@ worker::behavior_type run_worker(const environment& here) {
 }
 
 // Offers to run the scheduler, registers a worker, and submits jobs.
-submitter::behavior_type run_site(submitter::pointer self, const environment& here) {
+ticking::behavior_type run_site(ticking::pointer self, const environment& here) {
   here.mesh.publish("workers", self->spawn(run_worker, here));
   const auto jobs = here.mesh.host_singleton("scheduler", run_scheduler);
   self->send(self, caf::tick_atom_v);
@@ -70,28 +70,28 @@ submitter::behavior_type run_site(submitter::pointer self, const environment& he
   }};
 }
 
-// For the lab: a model whose operation returns whether its input is new.
-struct first_use {
-  using input = std::string;
-  using output = bool;
-
-  output apply(const input& used) {
-    return seen.insert(used).second;
-  }
-
-  auto operator<=>(const first_use&) const = default;
-  std::set<input> seen;
+struct audit {
+  std::int64_t jobs = 0; // Each write of the counter numbers one job.
+  std::int64_t last_number = 0;
+  TROUPE_LAB_FIELDS(audit, jobs, last_number);
 };
 
-submitter::behavior_type run_node(submitter::stateful_pointer<troupe::mesh_membership> self,
-                                  lab::node<submitter> me) {
+ticking::behavior_type run_auditor(ticking::stateful_pointer<audit> self, lab::node<ticking> me) {
+  const auto record = [=](const kv::get_result& counter) {
+    if (counter.found)
+      self->state = {counter.found->version, std::stoll(counter.found->value)};
+  };
+  me.every("audit", 1s, [=, store = lab::connect(me)] {
+    self->request(store, caf::infinite, kv::get{"jobs/last"}).then(record, [](caf::error&) {});
+  });
+  return {[](caf::tick_atom) {}};
+}
+
+ticking::behavior_type run_node(ticking::stateful_pointer<troupe::mesh_membership> self,
+                                lab::node<ticking> me) {
   const auto guards = me.enabled("no-guard") ? lab::fencing::off : lab::fencing::on;
   self->state = lab::join_mesh(me, {.ttl = 1s}, guards);
-  const auto record = [me](const std::string& line) {
-    if (line.starts_with("runs"))
-      me.invoke<first_use>(line).complete(true);
-  };
-  return run_site(self, {self->state, {}, record});
+  return run_site(self, {self->state, {}, [](const auto&) {}});
 }
 
 int main(int argc, char** argv) {
@@ -99,8 +99,13 @@ int main(int argc, char** argv) {
     return run_member(argc, argv, run_site);
   lab::experiment e{"job scheduler", {.recovery_period = 2s}};
   e.add_nodes("site", 3, run_node);
+  e.add_nodes("auditor", 1, run_auditor, {.reliable = true});
   e.add_troupe();
   e.add_switch("no-guard", "Writes are not fenced.");
-  e.linearizable<first_use>("no two jobs have the same number");
+  e.always("no two jobs have the same number", [](const lab::world& w) {
+    return w.values(&audit::jobs) == w.values(&audit::last_number);
+  });
+  e.sometimes("jobs are numbered",
+              [](const lab::world& w) { return w.count(&audit::jobs, 0) == 0; });
   return e.main(argc, argv);
 }
