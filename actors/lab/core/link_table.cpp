@@ -1,12 +1,12 @@
 #include "actors/lab/core/link_table.hpp"
 
+#include "actors/scheduler/callback_actor.hpp"
+
 #include <algorithm>
 #include <caf/actor_system.hpp>
 #include <caf/binary_deserializer.hpp>
 #include <caf/binary_serializer.hpp>
 #include <caf/detail/pretty_type_name.hpp>
-#include <caf/make_actor.hpp>
-#include <caf/monitorable_actor.hpp>
 #include <caf/uniform_type_info_map.hpp>
 #include <stdexcept>
 #include <string_view>
@@ -15,20 +15,6 @@
 namespace troupe::lab::detail {
 
 namespace {
-
-class link_actor final : public caf::monitorable_actor {
-public:
-  link_actor(caf::actor_config& config, link_table* table, node_id remote)
-      : monitorable_actor{config}, table_{table}, remote_{remote} {}
-
-  void enqueue(caf::mailbox_element_ptr element, caf::execution_unit*) override {
-    table_->send(remote_, *element);
-  }
-
-private:
-  link_table* table_;
-  node_id remote_;
-};
 
 /// Returns the name of a user's type without its namespaces and template arguments.
 std::string short_name(const std::type_info& type) {
@@ -76,11 +62,9 @@ std::string label_of(const caf::actor_system& system, packet_kind kind,
 link_table::link_table(caf::actor_system& system, node_host& host, node_id local, node_id nodes,
                        std::uint64_t first_request)
     : system_{system}, host_{host}, local_{local}, next_request_{first_request} {
-  for (node_id remote = 1; remote <= nodes; ++remote) {
-    caf::actor_config config;
-    links_.push_back(caf::make_actor<link_actor, caf::strong_actor_ptr>(
-      system.next_actor_id(), system.node(), &system, config, this, remote));
-  }
+  for (node_id remote = 1; remote <= nodes; ++remote)
+    links_.push_back(make_callback_actor(
+      system, [this, remote](auto& element, caf::execution_unit*) { send(remote, element); }));
 }
 
 void link_table::set_receiver(caf::strong_actor_ptr receiver) {
