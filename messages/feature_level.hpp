@@ -5,12 +5,15 @@
 namespace troupe {
 
 /// The highest cluster feature level that this release supports. Every cluster starts at level 0.
-inline constexpr std::uint32_t supported_feature_level = 5;
+inline constexpr std::uint32_t supported_feature_level = 6;
 
 /// The level from which users, roles and authentication may be used.
 inline constexpr std::uint32_t auth_feature_level = 2;
 
 /// The level from which v2 keys may be written.
 inline constexpr std::uint32_t v2_feature_level = 3;
+
+/// The level from which a configuration may have leader priorities and a witness epoch.
+inline constexpr std::uint32_t topology_feature_level = 6;
 
 } // namespace troupe

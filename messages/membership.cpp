@@ -2,6 +2,7 @@
 
 #include "messages/proto/record.pb.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe {
@@ -18,6 +19,10 @@ void write(const members_by_id& members, member_records& to) {
     each.set_name(member.name);
     each.set_is_learner(member.is_learner);
     each.set_awaits_vote(member.awaits_vote);
+    if (member.leader_priority != default_leader_priority)
+      each.set_leader_priority(member.leader_priority);
+    if (member.announced_priority != default_leader_priority)
+      each.set_announced_priority(member.announced_priority);
     each.mutable_peer_urls()->Add(member.peer_urls.begin(), member.peer_urls.end());
   }
 }
@@ -29,6 +34,10 @@ bool read(const member_records& from, members_by_id& members) {
                              .peer_urls = {each.peer_urls().begin(), each.peer_urls().end()},
                              .name = each.name(),
                              .awaits_vote = each.awaits_vote()};
+    if (each.has_leader_priority())
+      member.leader_priority = each.leader_priority();
+    if (each.has_announced_priority())
+      member.announced_priority = each.announced_priority();
     if (each.id() == 0 || !members.emplace(member_id{each.id()}, std::move(member)).second)
       return false;
   }
@@ -65,6 +74,17 @@ std::set<member_id> configuration::coming_voters() const {
   return result;
 }
 
+bool configuration::has_priorities() const {
+  return std::ranges::any_of(members, [&](const auto& each) {
+    return each.second.leader_priority != members.begin()->second.leader_priority;
+  });
+}
+
+std::uint32_t configuration::priority_of(member_id id) const {
+  const auto found = members.find(id);
+  return found == members.end() ? 0 : found->second.leader_priority;
+}
+
 bool configuration::is_voter(member_id id) const {
   auto found = members.find(id);
   return outgoing.contains(id) || (found != members.end() && !found->second.is_learner);
@@ -83,6 +103,10 @@ blob encode(const configuration& what) {
   write(what.outgoing, *bytes.mutable_outgoing());
   for (auto id : what.removed)
     bytes.add_removed(id.value);
+  bytes.set_witness_epoch_term(what.witness_epoch.term.value);
+  bytes.set_witness_epoch_index(what.witness_epoch.index.value);
+  bytes.set_pinned_leader(what.pinned_leader.value);
+  bytes.set_pinned_term(what.pinned_term.value);
   return blob{bytes.SerializeAsString()};
 }
 
@@ -95,6 +119,9 @@ std::optional<configuration> decode_configuration(const blob& payload) {
   result.cluster = {bytes.cluster_id()};
   for (auto id : bytes.removed())
     result.removed.insert({id});
+  result.witness_epoch = {{bytes.witness_epoch_term()}, {bytes.witness_epoch_index()}};
+  result.pinned_leader = {bytes.pinned_leader()};
+  result.pinned_term = {bytes.pinned_term()};
   if (result.voters().empty())
     return std::nullopt;
   return result;
@@ -108,6 +135,7 @@ blob encode(const configuration_change& what) {
     each.set_id(step.id.value);
     each.mutable_peer_urls()->Add(step.peer_urls.begin(), step.peer_urls.end());
     each.set_name(step.name);
+    each.set_priority(step.priority);
   }
   for (auto id : what.started)
     bytes.add_started(id.value);
@@ -127,7 +155,8 @@ std::optional<configuration_change> decode_configuration_change(const blob& payl
     result.steps.push_back({.kind = static_cast<configuration_step::what>(step.kind()),
                             .id = {step.id()},
                             .peer_urls = {step.peer_urls().begin(), step.peer_urls().end()},
-                            .name = step.name()});
+                            .name = step.name(),
+                            .priority = step.priority()});
   }
   for (auto id : bytes.started())
     result.started.push_back({id});

@@ -12,6 +12,8 @@
 
 namespace troupe {
 
+inline constexpr std::uint32_t default_leader_priority = 100;
+
 /// A member as a configuration names it.
 struct configured_member {
   /// Receives the log but has no vote.
@@ -23,6 +25,11 @@ struct configured_member {
   std::string name;
   /// Of a learner: it gets its vote as soon as it has caught up.
   bool awaits_vote = false;
+  /// A leader transfers leadership to a voter with a higher value.
+  std::uint32_t leader_priority = default_leader_priority;
+  /// The member's own setting. It replaces `leader_priority` only when it changes, so that an
+  /// operator's value survives restarts.
+  std::uint32_t announced_priority = default_leader_priority;
 
   friend bool operator==(const configured_member&, const configured_member&) = default;
 };
@@ -41,6 +48,26 @@ struct configuration {
   std::map<member_id, configured_member> outgoing;
   /// Once members; these ids are never used again.
   std::set<member_id> removed;
+  /// The entry with which two voters began to use their witness record; 0 if they have none. In a
+  /// joint configuration, the two are `outgoing`.
+  entry_id witness_epoch = {};
+  /// The target of an operator's transfer. If it leads in `pinned_term`, it ignores priorities.
+  member_id pinned_leader = {};
+  term_t pinned_term = {};
+
+  bool has_witness() const {
+    return witness_epoch != entry_id{};
+  }
+
+  /// Whether the members differ in their leader priorities.
+  bool has_priorities() const;
+
+  /// Returns 0 for an id that is not in `members`.
+  std::uint32_t priority_of(member_id id) const;
+
+  bool is_pinned(member_id leader, term_t term) const {
+    return leader != member_id{} && leader == pinned_leader && term == pinned_term;
+  }
 
   /// Of `members`.
   std::set<member_id> voters() const;
@@ -84,6 +111,10 @@ struct configuration_step {
     /// As a learner first, which the leader promotes as soon as it has caught up: a vote that
     /// nobody casts yet would take part in every quorum, the one that decides on it included.
     add_coming_voter = 6,
+    /// Sets `configured_member::leader_priority`.
+    set_priority = 7,
+    /// Sets `configured_member::announced_priority`.
+    announce_priority = 8,
   };
 
   what kind = what::add_voter;
@@ -92,6 +123,7 @@ struct configuration_step {
   std::vector<std::string> peer_urls;
   /// Of what is added, if it is known.
   std::string name;
+  std::uint32_t priority = 0;
 
   friend bool operator==(const configuration_step&, const configuration_step&) = default;
 };

@@ -63,6 +63,7 @@ enum class rpc_method : std::uint8_t {
   changes_read,
   diagnostics_status,
   diagnostics_load,
+  members_set_leader_priority,
   relay_keep_alive,
   relay_check_watch,
   health_check,

@@ -13,6 +13,7 @@
 #include "messages/service.hpp"
 #include "messages/snapshot.hpp"
 #include "messages/state_mark.hpp"
+#include "messages/witness.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/error.hpp>
@@ -128,6 +129,9 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer_features)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::feature_status)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::raft_status)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::member_health)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::witness_record)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::witness_request)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::witness_response)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::get_raft_status)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::call_batch)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::rpc_answers)

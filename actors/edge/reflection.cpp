@@ -6,6 +6,7 @@
 #include "messages/proto/diagnostics.pb.h"
 #include "messages/proto/health.pb.h"
 #include "messages/proto/keys.pb.h"
+#include "messages/proto/members.pb.h"
 #include "messages/proto/reflection.pb.h"
 #include "messages/proto/relay.pb.h"
 #include "messages/proto/v3election.pb.h"
@@ -75,6 +76,7 @@ public:
     copy(troupepb::ListRequest::descriptor()->file());
     copy(troupepb::ChangesRequest::descriptor()->file());
     copy(troupepb::ClusterStatus::descriptor()->file());
+    copy(troupepb::SetLeaderPriorityRequest::descriptor()->file());
     copy(troupepb::RenewalRequest::descriptor()->file());
     copy(grpc::health::v1::HealthCheckRequest::descriptor()->file());
     add(reflection_schema("v1"));

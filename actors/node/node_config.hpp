@@ -114,6 +114,21 @@ inline thread_config thread_config::none() {
 /// Which client listeners serve the web console.
 enum class console_mode : std::uint8_t { loopback, on, off };
 
+/// A key in another Troupe or etcd cluster, with which two voters survive the loss of either. See
+/// docs/topologies.md.
+struct witness_config {
+  /// "https://host:port/key" or "http://host:port/key", for one or more members of that cluster.
+  /// Empty: no witness.
+  std::vector<std::string> urls = {};
+  std::string user = {};
+  /// Holds the user's password, in its first line.
+  std::filesystem::path password_file = {};
+  /// PEM files. Without `ca_file`, the system's CAs apply.
+  std::filesystem::path ca_file = {};
+  std::filesystem::path cert_file = {};
+  std::filesystem::path key_file = {};
+};
+
 /// All that a node is told at launch. The daemon fills it from flags; a test or a program of its
 /// own fills it directly. Every default is the daemon's.
 struct node_config {
@@ -325,6 +340,12 @@ struct node_config {
 
   /// Shown to every client as `cmdline` in /debug/vars, so it must hold no credentials.
   std::vector<std::string> command_line = {};
+
+  /// Leadership moves to the healthy voter with the highest priority. A member with 0 leads only
+  /// until it can hand over. It replaces a priority set at run time only when it changes.
+  std::uint32_t leader_priority = 100;
+
+  witness_config witness = {};
 };
 
 } // namespace troupe

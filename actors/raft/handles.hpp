@@ -98,6 +98,16 @@ using comparer_handle = caf::typed_actor<
   // The ways to them from now on.
   caf::reacts_to<peer_table>>;
 
+/// Sends requests to the witness, and each `witness_response` to the member.
+using witness_handle = caf::typed_actor<
+  // A newer request supersedes this one.
+  caf::reacts_to<witness_request>>;
+
+/// Stores the newest witness record for the next start.
+using witness_file_handle = caf::typed_actor<
+  // Sent whenever the record changes.
+  caf::reacts_to<witness_record>>;
+
 class reporter;
 
 /// Whom a member talks to. A null handle gets nothing.
@@ -119,6 +129,8 @@ struct handles {
   caf::typed_actor<caf::reacts_to<member_health>> health;
   /// Called at each tick; must not block. Null: the member does not judge its health.
   std::function<store_sample()> sample_store;
+  witness_handle witness;
+  witness_file_handle witness_file;
 };
 
 } // namespace troupe::raft

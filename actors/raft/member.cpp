@@ -140,6 +140,7 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
     [=](const link_lost&) { pass_to_role(self); },
     [=](const link_found&) { pass_to_role(self); },
     [=](const snapshot_result&) { pass_to_role(self); },
+    [=](const witness_response&) { pass_to_role(self); },
     [=](const persisted&) { pass_to_role(self); },
     [=](const log_read&) { pass_to_role(self); },
     [=](const applied& done) {

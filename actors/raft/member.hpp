@@ -49,6 +49,8 @@ using member_actor = caf::typed_actor<
   caf::reacts_to<link_lost>, caf::reacts_to<link_found>,
   // From who sends snapshots.
   caf::reacts_to<snapshot_result>,
+  // From the witness of a pair.
+  caf::reacts_to<witness_response>,
   // From storage: everything up to this batch is on disk, and what the leader role asked for.
   caf::reacts_to<persisted>, caf::reacts_to<log_read>,
   // From the applier.

@@ -35,6 +35,8 @@ std::string_view name_of(configuration_step::what kind) {
   case configuration_step::what::remove:
     return "remove";
   case configuration_step::what::update_urls:
+  case configuration_step::what::set_priority:
+  case configuration_step::what::announce_priority:
     return "update";
   default:
     return "add";
@@ -69,6 +71,11 @@ void reporter::on_step(const output& step) {
     log::warn("transferring leadership because this member is degraded",
               {{"local-member-id", hex(self_)}, {"transferee-member-id", hex(*step.handover)}});
   }
+  if (step.preferred != member_id{})
+    log::info("transferring leadership to a member with a higher priority",
+              {{"local-member-id", hex(self_)}, {"transferee-member-id", hex(step.preferred)}});
+  if (step.witness)
+    report_witness(*step.witness);
   if (step.configured)
     last_append_.reset();
   const auto sent = std::ranges::find_if(step.to_send_now, [](const envelope& letter) {
@@ -113,6 +120,28 @@ void reporter::report_health(const member_health& health) const {
                                    {"reason", explanation_of(health.cause)},
                                    {"serves-reads", health.serving},
                                    {"serves-writes", health.writable}});
+}
+
+void reporter::report_witness(const witness_output& news) const {
+  if (news.request && news.request->next)
+    meter_->witness.writes.add();
+  if (const auto state = news.state) {
+    meter_->witness.state.set(static_cast<std::int64_t>(*state));
+    if (*state < witness_state::held_by_peer)
+      log::info("witness state changed",
+                {{"state", label_of(*state)}, {"reason", explanation_of(*state)}});
+    else
+      log::warn("cannot take the witness's lock",
+                {{"state", label_of(*state)},
+                 {"reason", news.error.empty() ? explanation_of(*state) : news.error}});
+  }
+  if (!news.is_alone)
+    return;
+  meter_->witness.alone.set(*news.is_alone ? 1 : 0);
+  if (*news.is_alone)
+    log::warn("committing without the peer; new writes are on one disk until it has caught up");
+  else
+    log::info("stopped committing without the peer");
 }
 
 void reporter::check_heartbeat(member_id to) {

@@ -32,6 +32,7 @@ private:
   void report_vote(member_id candidate, const request_vote_reply& reply) const;
   void report_rejection(const rejected_change& rejected) const;
   void report_health(const member_health& health) const;
+  void report_witness(const witness_output& news) const;
   void check_heartbeat(member_id to);
 
   member_id self_;

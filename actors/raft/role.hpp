@@ -44,6 +44,8 @@ using role_actor = caf::typed_actor<
   caf::reacts_to<link_lost>, caf::reacts_to<link_found>,
   // From who sends snapshots.
   caf::reacts_to<snapshot_result>,
+  // From the witness of a pair.
+  caf::reacts_to<witness_response>,
   // Entries from our own disk, for a follower.
   caf::reacts_to<log_read>,
   // The ways to the other members from now on.

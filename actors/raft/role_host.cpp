@@ -89,6 +89,13 @@ void role_effects::show(const member_health& health) {
     self_->send(out_.health, health);
 }
 
+void role_effects::send(const witness_output& news) {
+  if (news.request && out_.witness)
+    self_->send(out_.witness, *news.request);
+  if (news.seen && out_.witness_file)
+    self_->send(out_.witness_file, *news.seen);
+}
+
 namespace {
 
 using role_pointer = role_actor::stateful_pointer<role_state>;
@@ -125,6 +132,8 @@ void execute(role_state& state, output&& step) {
     state.report->on_step(step);
   if (step.health)
     state.world->show(*step.health);
+  if (step.witness)
+    state.world->send(*step.witness);
   state.ended = step.next_role != nullptr;
   state.out.carry_out(std::move(step), *state.world);
   if (!state.ended)
@@ -212,6 +221,7 @@ role_actor::behavior_type role_behavior(role_pointer self,
     [=](const link_lost& link) { step_link(self, link, false); },
     [=](const link_found& link) { step_link(self, link, true); },
     [=](const snapshot_result& result) { step(self, result); },
+    [=](const witness_response& response) { step(self, response); },
     [=](const log_read& found) { step(self, found); },
     // Member has it already, for the roles to come.
     [=](const peer_table& peers) { self->state.world->reach_by(peers); },

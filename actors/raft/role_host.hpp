@@ -53,6 +53,8 @@ public:
 
   void show(const member_health& health);
 
+  void send(const witness_output& news);
+
   const std::function<store_sample()>& store_sampler() const {
     return out_.sample_store;
   }

@@ -7,6 +7,7 @@
 #include "messages/proto/diagnostics.pb.h"
 #include "messages/proto/health.pb.h"
 #include "messages/proto/keys.pb.h"
+#include "messages/proto/members.pb.h"
 #include "messages/proto/relay.pb.h"
 #include "messages/proto/rpc.pb.h"
 #include "messages/proto/v3election.pb.h"
@@ -36,6 +37,8 @@ const google::protobuf::DescriptorPool& schemas() {
   ensure(troupepb::ListRequest::descriptor() != nullptr, "the schema of Keys is linked");
   ensure(troupepb::ChangesRequest::descriptor() != nullptr, "the schema of Changes is linked");
   ensure(troupepb::ClusterStatus::descriptor() != nullptr, "the schema of Diagnostics is linked");
+  ensure(troupepb::SetLeaderPriorityRequest::descriptor() != nullptr,
+         "the schema of Members is linked");
   ensure(troupepb::RenewalRequest::descriptor() != nullptr, "the schema of Relay is linked");
   ensure(grpc::health::v1::HealthCheckRequest::descriptor() != nullptr,
          "the schema of Health is linked");

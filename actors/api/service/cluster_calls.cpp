@@ -3,6 +3,7 @@
 #include "actors/net/port/host_and_port.hpp"
 #include "actors/net/port/url_parts.hpp"
 #include "messages/ensure.hpp"
+#include "messages/proto/members.pb.h"
 #include "messages/proto/rpc.pb.h"
 #include "storage/requests/request_parser.hpp"
 
@@ -84,6 +85,14 @@ member_change change_of(rpc_method method, const blob& body, member_id added) {
       auto result = read(request, body);
       step.kind = what::promote;
       step.id = {request.id()};
+      return result;
+    }
+    case rpc_method::members_set_leader_priority: {
+      troupepb::SetLeaderPriorityRequest request;
+      auto result = read(request, body);
+      step.kind = what::set_priority;
+      step.id = {request.id()};
+      step.priority = request.priority();
       return result;
     }
     default:

@@ -55,6 +55,9 @@ public:
       return waiting("no running member answers");
     if (auto mismatch = cluster_mismatch(); !mismatch.empty())
       return refusal(std::move(mismatch));
+    // The old and the new member have the same peer URLs until the change is complete.
+    if (now_.is_joint() && now_.has_witness())
+      return waiting("a membership change is in progress");
     if (now_.contains(attempt_.new_id))
       return join_as(attempt_.new_id);
     const bool removed = now_.removed.contains(attempt_.new_id);
@@ -175,10 +178,19 @@ private:
               });
   }
 
+  /// Returns the voters that decide about the replacement of `old_id`. The survivor of a pair may
+  /// be asked alone: its change is committed only if it gets the witness's lock.
+  raft::electorate voters_for(member_id old_id) const {
+    auto voters = raft::electorate_of(now_);
+    if (now_.has_witness())
+      std::erase(voters.incoming, old_id);
+    return voters;
+  }
+
   /// A process that the cluster cannot reach would take the place of `id` and never receive the
   /// log.
   std::string reachability_problem(member_id id) const {
-    if (raft::is_quorum(raft::electorate_of(now_), [&](member_id peer) {
+    if (raft::is_quorum(voters_for(id), [&](member_id peer) {
           const auto dialed = attempt_.dialed_by.find(peer);
           return dialed != attempt_.dialed_by.end() && dialed->second == id;
         }))
@@ -191,7 +203,7 @@ private:
 
   /// Takes the place of `old_id`.
   rejoin_decision succeed(member_id old_id) const {
-    const auto voters = raft::electorate_of(now_);
+    const auto voters = voters_for(old_id);
     if (!raft::is_quorum(voters, [&](member_id id) { return running_.contains(id); }))
       return waiting(fmt::format(
         "rejoining needs a quorum: {} of the {} voters must run with their data. If that data is "

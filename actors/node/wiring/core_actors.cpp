@@ -6,6 +6,7 @@
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/installation.hpp"
 #include "actors/node/data/quarantine.hpp"
+#include "actors/node/data/witness_file.hpp"
 #include "actors/node/wiring/core_settings.hpp"
 #include "actors/node/wiring/v2_handler.hpp"
 #include "actors/raft/reporter.hpp"
@@ -242,6 +243,18 @@ compare::comparer_actor spawn_comparer(blocking_pool& pool, const node_config& c
                       .meter = std::move(meter)});
 }
 
+struct witness_file_host {
+  storage::file_system& disk;
+  std::string directory;
+};
+
+raft::witness_file_handle::behavior_type
+witness_file_behavior(raft::witness_file_handle::pointer,
+                      const std::shared_ptr<witness_file_host>& host) {
+  return {
+    [host](const witness_record& seen) { write_witness_file(host->disk, host->directory, seen); }};
+}
+
 std::function<void(const node_failed&)> disowner(storage::file_system& disk,
                                                  const std::string& directory) {
   return [&disk, directory](const node_failed& what) {
@@ -314,7 +327,7 @@ private:
 
 core_actors spawn_core(caf::actor_system& system, const node_config& config, opened_data& data,
                        core_surroundings around) {
-  auto& [time, metrics, join, seams, transfer, jwt] = around;
+  auto& [time, metrics, join, seams, transfer, jwt, connect_witness] = around;
   core_actors core;
   launch_guard guard{core};
   const auto budget = config.memory_budget_bytes;
@@ -332,6 +345,14 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
 
   auto member = member_config_of(config, data);
   member.core.unapplied_bytes = seams.unapplied_bytes.value_or(member.core.unapplied_bytes);
+  member.core.transfer_wait_ticks =
+    seams.transfer_wait_ticks.value_or(member.core.transfer_wait_ticks);
+  if (connect_witness) {
+    member.core.has_witness = true;
+    member.found.witness = read_witness_file(transfer->disk, data.directory);
+    core.witness_file = spawn_host(*pool, threads.detach_storage, witness_file_behavior,
+                                   witness_file_host{transfer->disk, data.directory});
+  }
   core.member = raft::spawn_member(system, std::move(member));
   core.log_keeper = storage::spawn_log_keeper(system, threads.detach_storage);
   core.storage = storage::spawn_storage(system, {.log = data.log,
@@ -439,6 +460,10 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     known.snapshots = raft::snapshot_sender_handle{};
     known.leases = raft::lease_handle{};
   }
+  meter->witness.alone.set(0);
+  known.witness_file = core.witness_file;
+  if (connect_witness)
+    known.witness = connect_witness(core.member);
   if (join)
     known.peers = join(core.member);
   if (seams.around_member)
@@ -527,6 +552,7 @@ std::vector<caf::strong_actor_ptr> core_actors::all() const {
   add(snapshots);
   add(incoming_snapshots);
   add(comparer);
+  add(witness_file);
   add(storage);
   add(log_keeper);
   for (const auto& reader : readers.all())

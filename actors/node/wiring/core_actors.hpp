@@ -59,6 +59,8 @@ struct core_actors {
   snapshot::receiver_actor incoming_snapshots;
   /// None if no states come and go.
   compare::comparer_actor comparer;
+  /// Null without a witness.
+  raft::witness_file_handle witness_file;
   watch::history_actor history;
   watch::history_actor hub_history;
   watch::hub_actor hub;
@@ -105,6 +107,8 @@ struct core_seams {
   std::function<void(const core_actors&, lease::manager_peers&)> around_leases;
   /// Replaces the limit in `raft::core_config`.
   std::optional<std::size_t> unapplied_bytes;
+  /// Replaces the time in `raft::core_config`.
+  std::optional<unsigned> transfer_wait_ticks;
 };
 
 /// How whole states come from other members, and go to them.
@@ -132,6 +136,9 @@ struct core_surroundings {
   std::optional<state_transfer> transfer;
   /// Null for simple tokens.
   std::shared_ptr<const auth::jwt_codec> jwt;
+  /// Returns the actor that reaches the witness and responds to this member; called once. Absent:
+  /// the member has no witness. It needs `transfer`.
+  std::function<raft::witness_handle(const raft::member_actor&)> connect_witness = {};
 };
 
 /// Starts the core of a node on what it found on its disk. `data` outlives the actors.

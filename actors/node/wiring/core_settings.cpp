@@ -100,6 +100,8 @@ raft::member_config member_config_of(const node_config& config, opened_data& dat
     result.core.promised = (pace.election_ticks - 1) * pace.tick;
   result.core.max_learners = config.max_learners;
   result.core.strict_reconfig_check = config.strict_reconfig_check;
+  result.core.leader_priority = config.leader_priority;
+  result.core.transfer_wait_ticks = 10 * result.core.time_unit_ticks();
   result.core.write_cost = service::write_cost;
   if (config.prioritize_revocations)
     result.core.has_priority = is_lease_revocation;
@@ -207,6 +209,7 @@ service::service_core service_core_of(const node_config& config, const opened_da
     if (rule.path == rpc_path::auth && rule.method != rpc_method::auth_authenticate)
       limits.required_levels[rule.method] = auth_feature_level;
   limits.required_levels[rpc_method::v2_write] = v2_feature_level;
+  limits.required_levels[rpc_method::members_set_leader_priority] = topology_feature_level;
   limits.max_txn_ops = config.max_txn_ops;
   limits.max_request_bytes = config.max_request_bytes;
   limits.txn_reads = {config.max_txn_read_keys, config.max_txn_read_bytes};

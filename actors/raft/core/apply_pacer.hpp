@@ -48,6 +48,11 @@ public:
   /// The last index that this member is known to have applied.
   log_index applied_by(member_id id) const;
 
+  /// Whether this member has reported, and is not quarantined.
+  bool has_state(member_id id) const {
+    return stores_.contains(id) && stores_.at(id).is_sound();
+  }
+
   /// Whether this member's window is half full, so that a new report may soon be needed.
   bool wants_report(member_id id);
 

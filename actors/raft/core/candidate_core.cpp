@@ -30,6 +30,7 @@ output candidate_core::on(const request_vote& rpc) {
 }
 
 output candidate_core::on(const request_vote_reply& reply) {
+  state_.witness().on_contact(reply.voter);
   if (reply.pre && reply.granted)
     return finish({});
   switch (compare(reply.term, state_.term())) {
@@ -68,6 +69,9 @@ output candidate_core::on(const persisted& done) {
 }
 
 output candidate_core::on(const tick&) {
+  state_.witness().on_tick();
+  if (state_.campaigns_alone(waited_) && is_elected())
+    return lead_if_elected({});
   // An only voter waits for nothing but its own disk, and a new term would not make that faster.
   if (state_.is_only_voter() || ++waited_ < election_timeout_ + state_.campaign_delay())
     return finish({});
@@ -108,11 +112,15 @@ output candidate_core::campaign() {
   return finish(std::move(step));
 }
 
+// Our own vote has to be on disk even if the others suffice: else a crash could undo it.
+bool candidate_core::is_elected() const {
+  return votes_.contains(state_.id())
+         && is_quorum(state_.voters(), [&](member_id id) { return votes_.contains(id); });
+}
+
 output candidate_core::lead_if_elected(output step) {
   step = finish(std::move(step));
-  // Our own vote has to be on disk even if the others suffice: else a crash could undo it.
-  if (votes_.contains(state_.id())
-      && is_quorum(state_.voters(), [&](member_id id) { return votes_.contains(id); }))
+  if (is_elected())
     step.end_role({.role = raft_role::leader,
                    .state = std::move(state_),
                    .reason = "received votes from a quorum"});

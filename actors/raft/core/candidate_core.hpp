@@ -34,6 +34,7 @@ private:
   output follow();
   output campaign();
   output lead_if_elected(output step);
+  bool is_elected() const;
   void hurry_if_split();
 
   bool transfer_;

@@ -51,6 +51,19 @@ errc promote(configuration_step step, configuration& now, const change_condition
   return errc::none;
 }
 
+errc set_priority(const configuration_step& step, configuration& now) {
+  const auto found = now.members.find(step.id);
+  if (found == now.members.end())
+    return errc::member_not_found;
+  if (step.kind == what::announce_priority
+      && std::exchange(found->second.announced_priority, step.priority) == step.priority)
+    return errc::none;
+  found->second.leader_priority = step.priority;
+  now.pinned_leader = {};
+  now.pinned_term = {};
+  return errc::none;
+}
+
 errc apply(const configuration_step& step, configuration& now,
            const change_conditions& conditions) {
   auto found = now.members.find(step.id);
@@ -67,6 +80,9 @@ errc apply(const configuration_step& step, configuration& now,
     now.members.erase(found);
     now.removed.insert(step.id);
     return errc::none;
+  case what::set_priority:
+  case what::announce_priority:
+    return set_priority(step, now);
   case what::update_urls:
     if (found == now.members.end())
       return errc::member_not_found;
@@ -153,11 +169,13 @@ std::variant<configuration, errc> judge_change(const configuration& now,
   const auto after = next.voters();
   if (after.empty())
     return errc::not_enough_started_members;
+  // A pair replaces a member by way of a single voter, which may always add a second one.
+  const bool leaves_pair = now.has_witness() && before != after;
+  const auto coming = leaves_pair && after.size() == 1 ? after : next.coming_voters();
   if (conditions.strict)
-    if (auto refusal = judge_health(now.coming_voters(), next.coming_voters(), conditions);
-        refusal != errc::none)
+    if (auto refusal = judge_health(now.coming_voters(), coming, conditions); refusal != errc::none)
       return refusal;
-  if (votes_that_change(before, after) > 1)
+  if (leaves_pair || votes_that_change(before, after) > 1)
     for (auto id : before) {
       next.outgoing[id] = now.members.at(id);
       // Its vote is needed until the joint configuration is left: it must not end before.
@@ -170,6 +188,7 @@ configuration leave_joint(configuration now) {
   for (const auto& [id, member] : std::exchange(now.outgoing, {}))
     if (!now.members.contains(id))
       now.removed.insert(id);
+  now.witness_epoch = {};
   return now;
 }
 

@@ -32,7 +32,8 @@ struct change_conditions {
 
 /// The configuration that follows `now`, which is not joint, by this change: joint if the votes of
 /// more than one member change, since then two majorities of the old and the new one need not share
-/// a member (thesis 4.3). Or why there is none:
+/// a member (thesis 4.3). A pair with a witness has quorums of one, so for it any change of the
+/// voters is joint. Or why there is none:
 ///   member_exists, peer_url_exists    what is added is there already, or its URL
 ///   member_not_found                  who is meant is no member, or was removed for good
 ///   member_not_learner                only learners are promoted

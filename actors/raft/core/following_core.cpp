@@ -227,6 +227,11 @@ bool following_core::hears_leader() const {
 void following_core::wait(output& step) {
   ++waited_;
   state_.on_tick();
+  // A leader has every committed entry.
+  if (hears_leader() && state_.leader() == state_.witness().peer())
+    state_.witness().release();
+  if (const auto announcement = state_.priority_announcement())
+    forward(*announcement, step);
   const auto timeout = state_.config().election_timeout_ticks;
   // On a busy link, the response of a working leader waits behind its appends.
   const auto patience = hears_leader() ? 4 * timeout : timeout;
@@ -256,6 +261,7 @@ void following_core::adopt_if_newer(term_t theirs, output& step) {
 
 void following_core::hear_from(member_id leader) {
   state_.follow(leader);
+  state_.witness().on_contact(leader);
   state_.bind();
   waited_ = 0;
   election_timeout_ = state_.draw_election_timeout();

@@ -75,6 +75,11 @@ public:
   /// Whether the other members should get the first chance in an election.
   bool defers_campaign() const;
 
+  /// Whether this member could serve writes without any other.
+  bool can_write() const {
+    return verdict_.writable && log_.stalled_for() < election_timeout_;
+  }
+
   /// Whether `peer` follows this member, and waits for its log about as long or longer.
   bool waits_for_log(member_id peer) const;
 

@@ -3,6 +3,7 @@
 #include "actors/raft/core/invariants.hpp"
 #include "actors/raft/core/term_rules.hpp"
 #include "messages/ensure.hpp"
+#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -101,11 +102,15 @@ output leader_core::on(const tick&) {
   output step;
   ++now_;
   state_.on_tick();
+  measure_followers();
+  update_witness(step);
   if (!state_.is_only_voter()) {
-    if (!hears_quorum() && !quorum_waits_for_logs())
-      return end(role_core::finish({}), false, false, "stepped down since quorum is not active");
+    if (!hears_quorum() && !quorum_waits_for_logs() && !awaits_witness())
+      return end(role_core::finish(std::move(step)), false, false,
+                 "stepped down since quorum is not active");
     if (disk_hangs() && !quorum_waits_for_logs())
-      return make_way({}, "stepped down since an fsync of the Raft log took two election timeouts");
+      return make_way(std::move(step),
+                      "stepped down since an fsync of the Raft log took two election timeouts");
   }
   if (transfer_ && now_ - transfer_->since >= state_.config().election_timeout_ticks)
     step.transfers.push_back({std::exchange(transfer_, std::nullopt)->request, errc::timeout});
@@ -115,6 +120,9 @@ output leader_core::on(const tick&) {
   expire_delayed(step);
   compare_stores();
   hand_over_if_degraded(step);
+  hand_over_if_outranked(step);
+  if (const auto announcement = state_.priority_announcement())
+    take(announcement->proposals, self_, state_.hard().boot, step);
   drop_who_left();
   begin_waiting_change(step);
   promote_who_caught_up(step);
@@ -138,6 +146,23 @@ output leader_core::on(const tick&) {
 
 bool leader_core::was_heard(const progress& follower) const {
   return now_ - follower.heard_at < state_.config().election_timeout_ticks;
+}
+
+void leader_core::measure_followers() {
+  for (auto& [id, follower] : followers_) {
+    follower.log_lag.sample(state_.durable_index(), follower.match_index);
+    follower.store_lag.sample(state_.applied_index(), pacer_.applied_by(id));
+    const bool is_steady = keeps_up(follower) && pacer_.has_state(id)
+                           && follower.store_lag.lag() / 2 < state_.config().time_unit_ticks()
+                           && !state_.health().is_degraded(id);
+    follower.steady_for = is_steady ? follower.steady_for + 1 : 0;
+  }
+}
+
+bool leader_core::keeps_up(const progress& follower) const {
+  return follower.has_answered && was_heard(follower) && !follower.is_disconnected
+         && follower.log_lag.lag() < state_.config().election_timeout_ticks
+         && follower.store_lag.stalled_for() < state_.config().time_unit_ticks();
 }
 
 bool leader_core::hears_quorum() const {
@@ -165,6 +190,55 @@ bool leader_core::disk_hangs() {
   disk_answered_ = state_.durable_batch();
   disk_silent_ = 0;
   return false;
+}
+
+// --- the witness
+
+output leader_core::on(const witness_response& response) {
+  output step;
+  auto& witness = state_.witness();
+  witness.on(response);
+  if (witness.needs_epoch() && may_change() && keeps_up(followers_.at(witness.peer()))
+      && state_.store().feature_level >= topology_feature_level) {
+    auto next = state_.membership().what;
+    next.witness_epoch = {state_.term(), state_.log().last().index + 1};
+    amend_configuration(next, step);
+    witness.on_epoch_started();
+  }
+  update_witness(step);
+  return finish(std::move(step));
+}
+
+void leader_core::update_witness(output& step) {
+  auto& witness = state_.witness();
+  if (witness.peer() == member_id{})
+    return;
+  if (state_.membership().what.witness_epoch.index <= state_.commit_index())
+    witness.create_record();
+  const auto& peer = followers_.at(witness.peer());
+  if (keeps_up(peer)) {
+    // Commits wait for the peer from now on, so it reaches the commit index under load too.
+    witness.suspend();
+    if (has_committed_in_term() && peer.match_index >= state_.commit_index())
+      witness.release();
+    return;
+  }
+  const std::uint64_t unit = state_.config().time_unit_ticks();
+  const bool has_failed = (!was_heard(peer) && !state_.health().waits_for_log(witness.peer()))
+                          || peer.log_lag.stalled_for() >= 2 * unit
+                          || peer.store_lag.stalled_for() >= 4 * unit;
+  if (!has_failed && !witness.is_holder())
+    return;
+  state_.try_to_act_alone();
+  advance_commit(step);
+  serve_reads(step);
+}
+
+bool leader_core::awaits_witness() const {
+  const auto& witness = state_.witness();
+  return witness.is_writing()
+         && (now_ - followers_.at(witness.peer()).heard_at) / 3
+              < state_.config().election_timeout_ticks;
 }
 
 // --- the log

@@ -53,6 +53,7 @@ public:
   output on(const link_found& link);
   output on(const snapshot_result& result);
   output on(const log_read& found);
+  output on(const witness_response& response);
 
   /// The other members, and those that left and have yet to hear so.
   const std::map<member_id, progress>& followers() const {
@@ -128,6 +129,8 @@ private:
   bool may_change() const;
   /// Begins the next change that waits, if it may; those that cannot be made are turned down.
   void begin_waiting_change(output& step);
+  /// Appends and sends a configuration that has the same members as the one in force.
+  void amend_configuration(const configuration& next, output& step);
   /// Appends the same configuration with a bootstrap id, if it has none.
   void record_bootstrap_id(output& step);
   /// Gives those their vote that wait for it and hold most of the log, one after the other.
@@ -145,6 +148,12 @@ private:
   /// Ends the role, and asks whoever has most of the log to go on at once.
   output make_way(output step, std::string_view reason);
 
+  // The witness.
+  /// Takes the lock if the peer has failed, and releases it when the peer has caught up.
+  void update_witness(output& step);
+  /// Whether the lock was requested, and is worth staying the leader for.
+  bool awaits_witness() const;
+
   // Time.
   time_point step_time() const {
     return time_.value_or(time_point{state_.config().tick_length * now_});
@@ -153,6 +162,9 @@ private:
     return time_ && state_.config().promised.count() > 0;
   }
   bool was_heard(const progress& follower) const;
+  void measure_followers();
+  /// Whether a commit that needs this follower would not wait long.
+  bool keeps_up(const progress& follower) const;
   bool hears_quorum() const;
   /// Whether a quorum still follows, and so many of its members wait for their fsyncs that no other
   /// leader could commit sooner. A follower responds to appends only after its fsync.
@@ -175,6 +187,7 @@ private:
   // Transfer.
   void hand_over_if_ready(output& step);
   void hand_over_if_degraded(output& step);
+  void hand_over_if_outranked(output& step);
   /// Turns a transfer without a named target to another voter if its own is gone, or has never
   /// responded. Ends the transfer if there is no candidate.
   void replace_lost_target(output& step);
@@ -182,8 +195,8 @@ private:
   void choose_successor();
   /// Whether `id` is another voter that is connected and has responded recently.
   bool can_take_over(member_id id) const;
-  /// The voter with most of the log among those that can take over, a healthy one if possible; 0
-  /// if there is none.
+  /// The voter with most of the log among those that can take over, a healthy one with a high
+  /// priority if possible; 0 if there is none.
   member_id heir(fallback among = fallback::any) const;
 
   // Replication.
@@ -228,6 +241,9 @@ private:
   bool has_yielded_ = false;
   /// In order; at most `max_waiting_changes`.
   std::deque<waiting_change> changes_;
+  /// The origin of the entry that ends a pair's joint configuration. The client gets its response
+  /// with that entry, because a removed member is listed until then.
+  std::optional<entry_origin> joint_origin_;
   std::optional<transfer> transfer_;
   /// The newest write that the disk has answered, and since when it has not answered the next.
   std::uint64_t disk_answered_ = 0;

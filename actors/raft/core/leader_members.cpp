@@ -62,10 +62,12 @@ void leader_core::begin_waiting_change(output& step) {
 void leader_core::record_bootstrap_id(output& step) {
   const auto& now = state_.membership().what;
   const auto drawn = state_.config().drawn_bootstrap_id;
-  if (!drawn || bootstrap_id_of(now) || !may_change())
-    return;
-  append_to_log(entry_kind::configuration, {self_, state_.hard().boot, 0},
-                encode(with_bootstrap_id(now, drawn)));
+  if (drawn && !bootstrap_id_of(now) && may_change())
+    amend_configuration(with_bootstrap_id(now, drawn), step);
+}
+
+void leader_core::amend_configuration(const configuration& next, output& step) {
+  append_to_log(entry_kind::configuration, {self_, state_.hard().boot, 0}, encode(next));
   for (auto& [id, follower] : followers_)
     replicate_to(id, follower, step);
 }
@@ -102,7 +104,14 @@ errc leader_core::begin_change(const configuration_change& change, const entry_o
   auto judged = judge_change(state_.membership().what, change, conditions);
   if (const auto* refusal = std::get_if<errc>(&judged))
     return *refusal;
-  append_to_log(entry_kind::configuration, origin, encode(std::get<configuration>(judged)));
+  const auto& next = std::get<configuration>(judged);
+  // A member repeats the announcement of its priority until it has the entry.
+  if (origin.counter == 0 && next == state_.membership().what)
+    return errc::none;
+  if (next.is_joint() && next.has_witness())
+    joint_origin_ = origin;
+  append_to_log(entry_kind::configuration,
+                joint_origin_ ? entry_origin{self_, state_.hard().boot, 0} : origin, encode(next));
   // Who is new begins with the entry that names it.
   meet_followers(last + 1);
   return errc::none;
@@ -160,8 +169,9 @@ void leader_core::leave_joint_if_ready(output& step) {
   const auto& now = state_.membership();
   if (!now.what.is_joint() || now.at > state_.applied_index() || !has_committed_in_term())
     return;
-  append_to_log(entry_kind::configuration, {self_, state_.hard().boot, 0},
-                encode(leave_joint(now.what)));
+  const auto origin =
+    std::exchange(joint_origin_, std::nullopt).value_or(entry_origin{self_, state_.hard().boot, 0});
+  append_to_log(entry_kind::configuration, origin, encode(leave_joint(now.what)));
   meet_followers(state_.log().last().index);
   for (auto& [id, follower] : followers_)
     replicate_to(id, follower, step);
@@ -188,7 +198,7 @@ output leader_core::on(const transfer_leadership& request) {
   const auto to = is_named ? request.to : heir();
   if (to == self_)
     refuse_it(errc::none);
-  else if (!std::ranges::binary_search(state_.voters().incoming, to))
+  else if (!std::ranges::binary_search(state_.membership().voters.incoming, to))
     refuse_it(errc::bad_leader_transferee);
   else if (transfer_)
     refuse_it(errc::too_many_requests);
@@ -200,6 +210,12 @@ output leader_core::on(const transfer_leadership& request) {
                  .since = now_,
                  .asked = false,
                  .alternatives = is_named ? fallback::none : fallback::any};
+  if (is_named && step.transfers.empty() && state_.membership().what.has_priorities()) {
+    auto next = state_.membership().what;
+    next.pinned_leader = to;
+    next.pinned_term = state_.term() + 1;
+    amend_configuration(next, step);
+  }
   hand_over_if_ready(step);
   return finish(std::move(step));
 }
@@ -236,6 +252,26 @@ void leader_core::hand_over_if_degraded(output& step) {
   hand_over_if_ready(step);
 }
 
+void leader_core::hand_over_if_outranked(output& step) {
+  const auto& members = state_.membership().what;
+  if (!may_change() || members.is_pinned(self_, state_.term()))
+    return;
+  const bool is_urgent = members.priority_of(self_) == 0;
+  auto best = self_;
+  for (const auto& [id, follower] : followers_)
+    if (members.priority_of(id) > members.priority_of(best) && can_take_over(id)
+        && follower.steady_for >= state_.backoff().wait_for(id, is_urgent))
+      best = id;
+  if (best == self_)
+    return;
+  state_.backoff().on_transfer(best);
+  followers_.at(best).steady_for = 0;
+  transfer_ = {
+    .request = 0, .to = best, .since = now_, .asked = false, .alternatives = fallback::none};
+  step.preferred = best;
+  hand_over_if_ready(step);
+}
+
 // Among those that lack nothing another one each time: one of them may have no state either.
 void leader_core::choose_successor() {
   std::vector<member_id> ready;
@@ -260,7 +296,10 @@ member_id leader_core::heir(fallback among) const {
   const auto is_healthy = [&](member_id id) { return !state_.health().is_degraded(id); };
   // A voter that has not responded in this term may have been gone before it began.
   const auto rank = [&](const auto& follower) {
+    const auto& members = state_.membership().what;
+    const bool is_proven = members.has_priorities() && follower.second.steady_for > 0;
     return std::tuple{follower.second.has_answered, is_healthy(follower.first),
+                      is_proven ? members.priority_of(follower.first) : 0,
                       follower.second.match_index};
   };
   const std::pair<const member_id, progress>* best = nullptr;
@@ -277,6 +316,7 @@ output leader_core::on(const link_lost& link) {
   output step;
   if (auto found = followers_.find(link.peer); found != followers_.end()) {
     found->second.is_disconnected = true;
+    found->second.steady_for = 0;
     found->second.on_link_lost();
   }
   hand_over_if_ready(step);

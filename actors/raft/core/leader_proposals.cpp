@@ -141,6 +141,11 @@ output leader_core::on(const apply_progress_v1& report) {
 void leader_core::update_pace() {
   pacer_.update(state_.voters(), state_.store().feature_level >= apply_progress_level);
   state_.health().on_quorum_applied(pacer_.quorum_applied());
+  // With the witness, the peer could continue without this member's store.
+  if (const auto peer = state_.witness().peer(); peer != member_id{}
+                                                 && state_.witness().state() == witness_state::ready
+                                                 && pacer_.has_state(peer))
+    state_.health().on_quorum_applied(pacer_.applied_by(peer));
 }
 
 void leader_core::request_progress(output& step) {

@@ -67,6 +67,10 @@ struct output {
   std::optional<member_health> health;
   /// For the log and the metrics: this degraded leader begins a transfer to that member.
   std::optional<member_id> handover;
+  /// For the log: this leader begins a transfer to that member, which has a higher priority.
+  member_id preferred;
+  /// Null in most steps.
+  std::unique_ptr<witness_output> witness;
   /// To the reader.
   std::vector<read_index_reply> reads;
   /// To who asked for a transfer.

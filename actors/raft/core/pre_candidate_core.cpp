@@ -29,15 +29,23 @@ output pre_candidate_core::on(const request_vote& rpc) {
 }
 
 output pre_candidate_core::on(const request_vote_reply& reply) {
+  state_.witness().on_contact(reply.voter);
   if (!reply.pre || !reply.granted)
     return compare(reply.term, state_.term()) == term_order::newer ? follow(true) : finish({});
   if (reply.term == state_.term() + 1)
     votes_.insert(reply.voter);
+  return has_quorum() ? campaign() : finish({});
+}
+
+bool pre_candidate_core::has_quorum() const {
+  return is_quorum(state_.voters(), [&](member_id id) { return votes_.contains(id); });
+}
+
+output pre_candidate_core::campaign() {
   auto step = finish({});
-  if (is_quorum(state_.voters(), [&](member_id id) { return votes_.contains(id); }))
-    step.end_role({.role = raft_role::candidate,
-                   .state = std::move(state_),
-                   .reason = "received pre-votes from a quorum"});
+  step.end_role({.role = raft_role::candidate,
+                 .state = std::move(state_),
+                 .reason = "received pre-votes from a quorum"});
   return step;
 }
 
@@ -61,6 +69,9 @@ output pre_candidate_core::on(const persisted& done) {
 }
 
 output pre_candidate_core::on(const tick&) {
+  state_.witness().on_tick();
+  if (state_.campaigns_alone(waited_) && has_quorum())
+    return campaign();
   return ++waited_ < election_timeout_ + state_.campaign_delay() ? finish({}) : ask();
 }
 

@@ -30,6 +30,8 @@ public:
 
 private:
   output ask();
+  bool has_quorum() const;
+  output campaign();
   bool comes_before(const request_vote& rival) const;
   output follow(bool repeat);
 

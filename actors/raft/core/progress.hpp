@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/admission/fairness/pacing_window.hpp"
+#include "actors/raft/core/follower_lag.hpp"
 #include "messages/clock.hpp"
 #include "messages/ids.hpp"
 
@@ -77,6 +78,10 @@ struct progress {
   /// A request for its store's progress has had no response. The next is due in this tick.
   bool awaits_progress = false;
   std::uint64_t progress_due_at = 0;
+  follower_lag log_lag;
+  follower_lag store_lag;
+  /// The ticks for which it has been connected, caught up and healthy without a break.
+  std::uint64_t steady_for = 0;
 
   /// Whether an append with entries may leave now.
   bool may_send_entries() const;

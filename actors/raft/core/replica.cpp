@@ -3,6 +3,7 @@
 #include "actors/raft/core/invariants.hpp"
 #include "actors/raft/core/output.hpp"
 #include "messages/ensure.hpp"
+#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -33,6 +34,9 @@ replica::replica(core_config config, recovered_state found, std::uint64_t seed)
   if (!hard_.settled)
     maybe_applied_ = log_.last();
   recover_memberships(std::move(found.membership));
+  if (config_.has_witness)
+    witness_ = {config_.id, config_.election_timeout_ticks, found.witness};
+  witness_.configure(membership().what);
   // Whoever is alone for sure has nobody to have promised anything to.
   if (!is_only_voter() || membership().at > commit_)
     bind();
@@ -79,7 +83,36 @@ void replica::vote_for(member_id candidate) {
   hard_changed_ = true;
 }
 
+void replica::try_to_act_alone() {
+  if (!config_.lacks_state && (witness_.is_holder() || health_.can_write()))
+    witness_.acquire();
+}
+
+bool replica::campaigns_alone(unsigned waited) {
+  // A leader waits for one timeout, so it keeps the lead if only the link between the two fails.
+  const auto timeout = config_.election_timeout_ticks;
+  if (witness_.is_holder()
+      || (waited >= timeout / 4 && witness_.ticks_without_contact() >= timeout * 3 / 2))
+    try_to_act_alone();
+  return witness_.is_alone();
+}
+
+std::optional<propose> replica::priority_announcement() {
+  const auto own = membership().what.members.find(config_.id);
+  if (own == membership().what.members.end()
+      || own->second.announced_priority == config_.leader_priority
+      || store_.feature_level < topology_feature_level || leader_ == member_id{}
+      || unannounced_ticks_++ % config_.election_timeout_ticks != 0)
+    return std::nullopt;
+  const configuration_step step{.kind = configuration_step::what::announce_priority,
+                                .id = config_.id,
+                                .priority = config_.leader_priority};
+  return propose{{{0, entry_kind::configuration, encode(configuration_change{{step}})}}};
+}
+
 void replica::on_tick() {
+  witness_.on_tick();
+  backoff_.on_tick(leader_ == config_.id ? member_id{} : leader_);
   if (bound_ticks_ > 0)
     --bound_ticks_;
   // Where the hint is the log's end there was nothing behind it.
@@ -118,6 +151,7 @@ void replica::learn(const entry& next) {
   ensure(what.has_value(), "a configuration in the log is well formed");
   auto voters = electorate_of(*what);
   memberships_.push_back({next.id.index, std::move(*what), std::move(voters)});
+  witness_.configure(membership().what);
   ++membership_changes_;
 }
 
@@ -130,6 +164,7 @@ void replica::cut_from(log_index first) {
   cut_batch_ = batch_ + 1;
   while (memberships_.back().at >= first) {
     memberships_.pop_back();
+    witness_.configure(membership().what);
     ++membership_changes_;
   }
 }
@@ -209,6 +244,7 @@ void replica::finish(output& step) {
   while (memberships_.size() > 1 && memberships_[1].at <= commit_)
     memberships_.erase(memberships_.begin());
   announce(step);
+  step.witness = witness_.take_output();
   step.batch = batch_;
   step.durable_batch = durable_batch_;
   step.term = hard_.term;

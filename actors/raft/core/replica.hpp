@@ -3,6 +3,8 @@
 #include "actors/raft/core/health_monitor.hpp"
 #include "actors/raft/core/log_view.hpp"
 #include "actors/raft/core/quorum.hpp"
+#include "actors/raft/core/transfer_backoff.hpp"
+#include "actors/raft/core/witness_lock.hpp"
 #include "messages/features.hpp"
 #include "messages/membership.hpp"
 #include "messages/raft.hpp"
@@ -64,11 +66,20 @@ struct core_config {
   bool (*has_priority)(const blob& command) = nullptr;
   /// If set, estimates the work of a command. Else that is its size plus `operation_cost`.
   std::size_t (*write_cost)(const blob& command) = nullptr;
+  /// See `configured_member::announced_priority`.
+  std::uint32_t leader_priority = default_leader_priority;
+  /// The first wait of `transfer_backoff`.
+  unsigned transfer_wait_ticks = 100;
+  bool has_witness = false;
 
   /// The unit of the targets of pacing and of the health monitor's thresholds.
   std::chrono::milliseconds time_unit() const {
     return std::max<std::chrono::milliseconds>(tick_length * election_timeout_ticks,
                                                std::chrono::seconds{1});
+  }
+
+  unsigned time_unit_ticks() const {
+    return static_cast<unsigned>(time_unit() / tick_length);
   }
 };
 
@@ -84,6 +95,7 @@ struct recovered_state {
   /// As of `applied`; without members if there is none yet, then every entry that the log still
   /// holds is asked for one.
   configuration membership;
+  std::optional<witness_record> witness = {};
 };
 
 /// A configuration, and the entry that brought it.
@@ -180,8 +192,9 @@ public:
     return memberships_.back();
   }
 
+  /// The voters that decide now: without the peer, while this member of a pair acts alone.
   const electorate& voters() const {
-    return membership().voters;
+    return witness_.is_alone() ? witness_.lone_voters() : membership().voters;
   }
 
   bool is_voter() const {
@@ -207,6 +220,29 @@ public:
   const health_monitor& health() const {
     return health_;
   }
+
+  witness_lock& witness() {
+    return witness_;
+  }
+
+  const witness_lock& witness() const {
+    return witness_;
+  }
+
+  /// Tries to continue without the peer. A member that cannot serve leaves the lock to its peer.
+  void try_to_act_alone();
+
+  /// Returns whether a candidate or pre-candidate acts alone, and tries to if its peer is silent.
+  /// @param waited the ticks since it asked for votes.
+  bool campaigns_alone(unsigned waited);
+
+  transfer_backoff& backoff() {
+    return backoff_;
+  }
+
+  /// Returns a proposal with this member's own priority setting, once per election timeout while
+  /// the configuration lacks it. Call it once per tick.
+  std::optional<propose> priority_announcement();
 
   /// Ticks until this member may elect somebody: it has promised so, or may have before it started.
   unsigned bound_ticks() const {
@@ -300,6 +336,9 @@ private:
   core_config config_;
   health_monitor health_{config_.id, config_.tick_length, config_.election_timeout_ticks,
                          config_.time_unit()};
+  witness_lock witness_;
+  transfer_backoff backoff_{config_.transfer_wait_ticks};
+  unsigned unannounced_ticks_ = 0;
   hard_state hard_;
   log_view log_;
   /// Ascending, never empty: the newest committed configuration and those of the log behind it.

@@ -83,12 +83,17 @@ output role_core::on(const log_read&) {
   return finish({});
 }
 
+output role_core::on(const witness_response& response) {
+  state_.witness().on(response);
+  return finish({});
+}
+
 output role_core::on(const store_sample& store) {
   output step;
   auto& health = state_.health();
   const auto before = health.verdict();
   const auto report = health.on_tick({.leader = state_.leader(),
-                                      .voters = state_.voters(),
+                                      .voters = state_.membership().voters,
                                       .batch = state_.batch(),
                                       .durable_batch = state_.durable_batch(),
                                       .commit = state_.commit_index(),
@@ -96,7 +101,7 @@ output role_core::on(const store_sample& store) {
                                       .applied = state_.applied_index(),
                                       .quarantined = state_.config().lacks_state,
                                       .store = store});
-  for (const auto voter : state_.voters().incoming)
+  for (const auto voter : state_.membership().voters.incoming)
     if (report && voter != state_.id())
       step.to_send_now.push_back({voter, *report});
   if (health.verdict() != before)

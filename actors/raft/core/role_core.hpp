@@ -34,6 +34,8 @@ public:
   output on(const link_found& link);
   output on(const snapshot_result& result);
   output on(const log_read& found);
+  /// A role acts on the result at its next tick.
+  output on(const witness_response& response);
 
   /// Precedes each tick.
   output on(const store_sample& store);

@@ -17,6 +17,7 @@ raft_role passive_role(const replica& state) {
 
 role_change step_down(replica state, bool repeat, std::string_view reason) {
   state.forget_leader();
+  state.witness().suspend();
   const auto role = passive_role(state);
   return {.role = role, .state = std::move(state), .repeat_message = repeat, .reason = reason};
 }

@@ -352,6 +352,15 @@ struct health_counters {
   }
 };
 
+struct witness_counters {
+  /// A `witness_state`.
+  gauge state;
+  /// 1 while this member commits without its peer.
+  gauge alone;
+  /// Compare-and-swap requests that were sent.
+  counter writes;
+};
+
 /// Everything that actors count while they work. One per node, shared by those who count and those
 /// who show it.
 struct node_counters {
@@ -364,6 +373,7 @@ struct node_counters {
   alarm_gauges alarms;
   maintenance_counters maintenance;
   health_counters health;
+  witness_counters witness;
   /// Never null.
   std::shared_ptr<load_tracker> load = std::make_shared<load_tracker>();
 };
