@@ -289,6 +289,23 @@ constexpr server_flag own[] = {
   {"leader-lease-reads", boolean, field<&node_config::leader_lease_reads>,
    "Let the leader serve linearizable reads under a lease, without a ReadIndex round trip. Set it "
    "on every member. Reads can be stale if a member's clock runs more than 10% fast or slow."},
+  {"leader-priority", count, field<&node_config::leader_priority>,
+   "Leadership moves to the healthy voter with the highest priority. A member with 0 leads only "
+   "until it can hand over."},
+  {"witness", list, field<&node_config::witness, &witness_config::urls>,
+   "Comma-separated URLs of one key in another Troupe or etcd cluster, such as "
+   "https://host:2379/pairs/a for the key /pairs/a. With it, a cluster of two voters survives the "
+   "loss of either. Set it on both."},
+  {"witness-user", text, field<&node_config::witness, &witness_config::user>,
+   "User to log in as at the witness. It must be allowed to read and write the key."},
+  {"witness-password-file", text, field<&node_config::witness, &witness_config::password_file>,
+   "Path to a file whose first line is the password of --witness-user."},
+  {"witness-trusted-ca-file", text, field<&node_config::witness, &witness_config::ca_file>,
+   "Path to the CA certificates that verify the witness. If empty, the system's CAs."},
+  {"witness-cert-file", text, field<&node_config::witness, &witness_config::cert_file>,
+   "Path to the client certificate for the witness."},
+  {"witness-key-file", text, field<&node_config::witness, &witness_config::key_file>,
+   "Path to the private key for --witness-cert-file."},
   {"memory-budget-bytes", bytes, field<&node_config::memory_budget_bytes>,
    "Memory for caches, write buffers and unsent responses, at least 64M. If the flag is not set, "
    "the default is lowered until three times the budget plus 256 MiB fits the cgroup limit."},

@@ -8,6 +8,7 @@
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
+#include "actors/node/witness/witness_target.hpp"
 #include "actors/runtime/log/log_sink.hpp"
 #include "apps/console/embedded_files.hpp"
 
@@ -146,6 +147,7 @@ findings examine(const options::server_options& wanted) {
     }
   }
   found.attempt("--auth-token: ", [&] { auth::make_jwt_codec(node.auth_token); });
+  found.attempt("", [&] { load_witness_target(node.witness); });
   for (const auto& output : wanted.log.outputs)
     found.attempt("--log-outputs: ", [&] { check_log_output(output); });
   if (!node.data_dir.empty())

@@ -54,4 +54,8 @@ cluster_id derive_cluster_id(std::vector<member_id> members) {
   return {first_bytes_of_sha1(bytes)};
 }
 
+std::uint64_t derive_witness_location(cluster_id witness, const std::string& key) {
+  return first_bytes_of_sha1(std::to_string(witness.value) + key);
+}
+
 } // namespace troupe

@@ -22,4 +22,7 @@ const std::vector<std::string>& listed_peer_urls(const node_config& config);
 /// The id of the cluster that these members found: the same over their sorted ids, 8 bytes each.
 cluster_id derive_cluster_id(std::vector<member_id> members);
 
+/// Returns `witness_response::location`. Witness records store it, so it must never change.
+std::uint64_t derive_witness_location(cluster_id witness, const std::string& key);
+
 } // namespace troupe

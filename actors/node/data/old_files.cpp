@@ -118,7 +118,8 @@ void old_files::move_all() {
     fs::remove(guard);
   for (const auto& name : names_in(root_))
     if (storage::is_staging_name(name) || name == "installation" || name == "quarantine"
-        || name == "bootstrap-id" || name == "members" || name == data_directory::identity_name)
+        || name == "bootstrap-id" || name == "members" || name == "witness"
+        || name == data_directory::identity_name)
       move_into(draft_, root_ / name);
   if (fs::exists(draft_)) {
     auto kept = draft_;

@@ -134,6 +134,7 @@ void node_internals::launch(node_config config, node_attachments attachments,
   parts->files = metrics::measure(parts->files, {parts->time, parts->counters});
   parts->states = std::make_shared<storage::directory_state_files>(*parts->files);
   parts->jwt = load_jwt_codec(config.auth_token);
+  parts->witness_settings = load_witness_target(config.witness);
   parts->config = std::move(config);
   parts->queue_callbacks();
   try {

@@ -14,6 +14,7 @@
 #include "actors/node/wiring/peering.hpp"
 #include "actors/node/wiring/v2_handler.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/scheduler/callback_actor.hpp"
 #include "actors/scheduler/scheduler.hpp"
 #include "messages/type_ids.hpp"
 #include "messages/version.hpp"
@@ -26,6 +27,7 @@
 #include <exception>
 #include <filesystem>
 #include <fmt/format.h>
+#include <functional>
 #include <optional>
 #include <string>
 #include <thread>
@@ -37,6 +39,14 @@ namespace {
 
 /// Keeps a deadline from overflowing.
 constexpr std::chrono::years longest_drain{1};
+
+/// Together with the drain, it fits into the 30 s that Kubernetes gives a pod to stop.
+constexpr std::chrono::seconds witness_release_timeout{10};
+
+bool holds_witness_lock(const metrics::witness_counters& witness) {
+  return witness.state.value() == static_cast<std::int64_t>(witness_state::held)
+         || witness.alone.value() != 0;
+}
 
 struct core_system_config : caf::actor_system_config {
   explicit core_system_config(const thread_config& threads) {
@@ -222,6 +232,8 @@ void node::parts::start() {
     };
   }
   around.jwt = jwt;
+  if (witness_settings)
+    around.connect_witness = std::bind_front(&parts::connect_witness, this, *witness_settings);
   may_replay = is_launch && data.hard.boot > boot_count{1}
                && data.store->applied().index < data.log->last().index;
   actors = spawn_core(*core, config, data, std::move(around));
@@ -323,6 +335,19 @@ void node::parts::take_subscriptions() {
     address.port = subscriptions->listen(address.host, address.port);
 }
 
+raft::witness_handle node::parts::connect_witness(const witness_target& target,
+                                                  const raft::member_actor& member) {
+  log::info("using a witness", {{"witness", config.witness.urls}});
+  witness = std::make_shared<witness_client>(
+    target, data.identity.cluster, std::chrono::milliseconds{config.election_timeout_ms},
+    [member](witness_response response) { caf::anon_send(member, std::move(response)); });
+  return caf::actor_cast<raft::witness_handle>(
+    make_callback_actor(*core, [client = witness](auto& element, caf::execution_unit*) {
+      if (element.content().template match_elements<witness_request>())
+        client->submit(element.content().template get_as<witness_request>(0));
+    }));
+}
+
 void node::parts::hand_over() {
   const std::scoped_lock lock{mutex};
   if (!actors.member || !peers)
@@ -330,12 +355,11 @@ void node::parts::hand_over() {
   const std::chrono::milliseconds patience{config.election_timeout_ms};
   const visit short_one;
   caf::scoped_actor self{*core};
-  bool alone = true;
+  configuration members;
   self->request(peers, patience, describe_v1{})
     .receive(
       [&](const description_v1& said) {
-        const auto now = decode_configuration(said.configuration);
-        alone = !now || now->voters().size() < 2;
+        members = decode_configuration(said.configuration).value_or(configuration{});
       },
       [](const caf::error&) {});
   auto leads = [&] {
@@ -345,14 +369,26 @@ void node::parts::hand_over() {
                [](const caf::error&) {});
     return result;
   };
-  if (alone || !leads())
+  const auto wait_while = [&](const auto& condition, std::chrono::milliseconds limit) {
+    for (const auto until = time->now() + limit; condition() && time->now() < until;)
+      std::this_thread::sleep_for(std::chrono::milliseconds{5});
+  };
+  const auto voters = members.voters();
+  const auto can_release = [&] {
+    return holds_witness_lock(counters->witness) && std::ranges::any_of(voters, [&](member_id id) {
+             const auto link = peer_counters->find(id);
+             return link && link->active.value() != 0;
+           });
+  };
+  if (can_release())
+    log::info("waiting for the peer to catch up, to release the witness's lock");
+  wait_while(can_release, witness_release_timeout);
+  if (voters.size() < 2 || !leads())
     return;
   log::info("leadership transfer starting");
   // Nobody waits for the answer of this number.
   caf::anon_send(actors.member, transfer_leadership{});
-  const auto until = time->now() + patience;
-  while (leads() && time->now() < until)
-    std::this_thread::sleep_for(std::chrono::milliseconds{5});
+  wait_while(leads, patience);
 }
 
 void node::parts::restart() {
@@ -397,6 +433,9 @@ void node::parts::end(std::chrono::milliseconds drain) {
     attachments.embedded_port->refuse(embedded::outage::stopped);
     end_v2_waits(actors.v2, v2_http::wait_ending::shutdown);
     end_core(drain);
+    if (holds_witness_lock(counters->witness))
+      log::warn("stopped while holding the witness's lock; the peer cannot continue until this "
+                "member runs again");
   });
 }
 
@@ -421,6 +460,9 @@ void node::parts::end_core(std::chrono::milliseconds drain) {
     data.engine->cancel_compactions();
   if (core)
     actors.end(*core);
+  // It holds a handle of the member, which must not outlive the actor system.
+  if (witness)
+    std::exchange(witness, nullptr)->stop();
   subscribers->suspend();
   clients.release();
   peers = peer::peer_manager_actor{};

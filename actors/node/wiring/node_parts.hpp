@@ -11,6 +11,7 @@
 #include "actors/node/wiring/node_internals.hpp"
 #include "actors/node/wiring/restarter.hpp"
 #include "actors/node/wiring/supervisor.hpp"
+#include "actors/node/witness/witness_client.hpp"
 #include "actors/peer/peer_counters.hpp"
 #include "actors/peer/peer_network.hpp"
 #include "actors/runtime/callbacks/lifecycle_callbacks.hpp"
@@ -88,7 +89,12 @@ struct node::parts {
   /// Opens the ports for programs that watch as remote actors, if there are to be any.
   void take_subscriptions();
 
-  /// If this member leads others, gives them time to elect one of them.
+  /// Starts `witness`; see `core_surroundings::connect_witness`.
+  raft::witness_handle connect_witness(const witness_target& target,
+                                       const raft::member_actor& member);
+
+  /// Waits a bounded time until the others can continue without this member: for the release of
+  /// the witness's lock, and for the transfer of leadership.
   void hand_over();
 
   /// A newer state has come, or the own one is not to be used: starts anew with that. Watches of
@@ -144,6 +150,9 @@ struct node::parts {
   std::shared_ptr<tls::tls_context> peer_certificates;
   /// Null for simple tokens. Its keys are read once, at launch.
   std::shared_ptr<const auth::jwt_codec> jwt;
+  /// Empty without a witness. The password is read once, at launch.
+  std::optional<witness_target> witness_settings;
+  std::shared_ptr<witness_client> witness;
   std::unique_ptr<peer::peer_network> network;
   peer::peer_manager_actor peers;
   client_port clients;

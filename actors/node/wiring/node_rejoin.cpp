@@ -27,7 +27,7 @@ constexpr std::chrono::milliseconds rejoin_interval{200};
 
 /// How long a start waits for peers that are slow to resolve, or that do not yet find this
 /// member's address under the name in its certificate.
-constexpr std::chrono::seconds witness_timeout{5};
+constexpr std::chrono::seconds survey_timeout{5};
 
 /// An unchanged reason for waiting is logged again after this many rounds.
 constexpr std::size_t rounds_per_reminder = 150;
@@ -99,7 +99,7 @@ void node::parts::check_with_peers() {
   const directory_summary own{data.identity, data.features.bootstrap, data.hard.boot,
                               data.log->last().index, data.hard.term};
   std::optional<storage::storage_error> failure;
-  for (const auto deadline = time->now() + witness_timeout;;) {
+  for (const auto deadline = time->now() + survey_timeout;;) {
     const auto replies = survey.ask_all(false);
     failure = check_directory(config, own, replies);
     if (failure || time->now() >= deadline || std::ranges::none_of(replies, [](const auto& reply) {

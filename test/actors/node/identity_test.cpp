@@ -23,5 +23,9 @@ TEST(identity, token_keeps_clusters_apart) {
   EXPECT_NE(derive_member_id({"http://a:1"}, "t"), derive_member_id({"http://a:1"}, "u"));
 }
 
+TEST(identity, witness_location_is_stable) {
+  EXPECT_EQ(derive_witness_location({7}, "/pairs/a"), 0x65b7592d8b1fc43dU);
+}
+
 } // namespace
 } // namespace troupe
