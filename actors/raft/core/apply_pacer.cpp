@@ -109,8 +109,11 @@ bool apply_pacer::end_period(const electorate& voters, duration length) {
                       return each.is_sound() && each.applied > period_start_
                              && slow_ratio * each.period_busy <= own.period_busy;
                     });
-  for (auto& [id, each] : stores_)
+  for (auto& [id, each] : stores_) {
+    each.is_slow =
+      2 * each.period_busy >= length && slow_ratio * own.period_busy <= each.period_busy;
     each.period_busy = {};
+  }
   period_start_ = own.applied;
   slow_periods_ = slow ? slow_periods_ + 1 : 0;
   // One period is not enough: members can finish the same large request in different ones.

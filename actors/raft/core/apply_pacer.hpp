@@ -53,6 +53,12 @@ public:
     return stores_.contains(id) && stores_.at(id).is_sound();
   }
 
+  /// Whether this member's store was so slow in the last period that, as the leader, it would hand
+  /// over; see `end_period`.
+  bool is_slow(member_id id) const {
+    return stores_.contains(id) && stores_.at(id).is_slow;
+  }
+
   /// Whether this member's window is half full, so that a new report may soon be needed.
   bool wants_report(member_id id);
 
@@ -72,6 +78,7 @@ private:
     duration busy{0};
     bool has_reported = false;
     bool quarantined = false;
+    bool is_slow = false;
     /// The cost that it applies in the target time.
     std::int64_t window = initial_window;
     /// The `total_` up to which it has room.

@@ -154,7 +154,7 @@ void leader_core::measure_followers() {
     follower.store_lag.sample(state_.applied_index(), pacer_.applied_by(id));
     const bool is_steady = keeps_up(follower) && pacer_.has_state(id)
                            && follower.store_lag.lag() / 2 < state_.config().time_unit_ticks()
-                           && !state_.health().is_degraded(id);
+                           && !pacer_.is_slow(id) && !state_.health().is_degraded(id);
     follower.steady_for = is_steady ? follower.steady_for + 1 : 0;
   }
 }
@@ -256,6 +256,7 @@ output leader_core::on(const append_reply& reply) {
   auto& follower = found->second;
   follower.heard_at = now_;
   follower.has_answered = true;
+  state_.witness().on_contact(reply.follower);
   follower.read_round = std::max(follower.read_round, reply.read_round);
   if (reply.success)
     follower.on_accepted(reply.match, state_.log().before_first().index, step_time());
@@ -408,7 +409,7 @@ void leader_core::answer(const waiting_read& read, errc error, log_index index,
 // --- replication
 
 void leader_core::replicate_to(member_id id, progress& follower, output& step) {
-  const auto last = state_.log().last().index;
+  const auto last = last_to_send(follower);
   while (follower.next_index <= last && follower.may_send_entries()) {
     if (lacks_entries_for(follower))
       return read_for(id, follower, step);
@@ -446,6 +447,17 @@ std::optional<entry_id> leader_core::known_before_next(const progress& follower)
   return std::nullopt;
 }
 
+// If the leader of a pair fails in a joint configuration, only its peer can succeed it. A new voter
+// with a longer log would deny the peer its vote.
+log_index leader_core::last_to_send(const progress& follower) const {
+  const auto& members = state_.membership().what;
+  if (members.is_joint() && members.has_witness() && !state_.witness().is_alone())
+    if (const auto peer = followers_.find(state_.witness().peer());
+        peer != followers_.end() && &peer->second != &follower)
+      return peer->second.match_index;
+  return state_.log().last().index;
+}
+
 append leader_core::append_for(progress& follower) {
   const auto& log = state_.log();
   // Without entries an append still keeps the follower from campaigning, and shows whether what was
@@ -454,8 +466,9 @@ append leader_core::append_for(progress& follower) {
     return append_of(follower, log.before_first(), {});
   const auto before = known_before_next(follower).value_or(entry_id{});
   std::vector<entry> entries;
-  if (!lacks_entries_for(follower) && follower.may_send_entries())
-    entries = log.slice(follower.next_index, log.last().index, append_bytes_for(follower));
+  if (const auto last = last_to_send(follower);
+      follower.next_index <= last && !lacks_entries_for(follower) && follower.may_send_entries())
+    entries = log.slice(follower.next_index, last, append_bytes_for(follower));
   return append_of(follower, before, std::move(entries));
 }
 

@@ -206,6 +206,7 @@ private:
   void tell_commit_to(member_id id, progress& follower, output& step);
   /// Sends an append to everyone, with entries where it may carry some.
   void speak_to_all(output& step);
+  log_index last_to_send(const progress& follower) const;
   append append_for(progress& follower);
   std::size_t append_bytes_for(const progress& follower) const;
   /// The entry right before the next one to send, if its term is known without the disk.

@@ -33,6 +33,10 @@ void leader_core::take_change(const proposal& change, const entry_origin& origin
   if (!wanted || changes_.size() >= max_waiting_changes)
     return turn_down(origin, {origin.counter},
                      wanted ? errc::too_many_requests : errc::malformed_message, step);
+  // Repeated announcements must not fill the queue.
+  if (wanted->steps.front().kind == configuration_step::what::announce_priority
+      && std::ranges::count(changes_, *wanted, &waiting_change::change) > 0)
+    return;
   changes_.push_back({std::move(*wanted), origin});
   begin_waiting_change(step);
 }
@@ -210,10 +214,11 @@ output leader_core::on(const transfer_leadership& request) {
                  .since = now_,
                  .asked = false,
                  .alternatives = is_named ? fallback::none : fallback::any};
-  if (is_named && step.transfers.empty() && state_.membership().what.has_priorities()) {
+  const bool is_accepted = step.transfers.empty() || (to == self_ && !transfer_);
+  if (is_named && is_accepted && state_.membership().what.has_priorities()) {
     auto next = state_.membership().what;
     next.pinned_leader = to;
-    next.pinned_term = state_.term() + 1;
+    next.pinned_term = state_.term() + (to == self_ ? 0 : 1);
     amend_configuration(next, step);
   }
   hand_over_if_ready(step);
@@ -257,10 +262,15 @@ void leader_core::hand_over_if_outranked(output& step) {
   if (!may_change() || members.is_pinned(self_, state_.term()))
     return;
   const bool is_urgent = members.priority_of(self_) == 0;
+  // Writes pause until the target has the whole log.
+  const auto is_close = [&](const progress& follower) {
+    return follower.log_lag.lag() <= state_.config().election_timeout_ticks / 2
+           && follower.store_lag.lag() <= state_.config().time_unit_ticks();
+  };
   auto best = self_;
   for (const auto& [id, follower] : followers_)
     if (members.priority_of(id) > members.priority_of(best) && can_take_over(id)
-        && follower.steady_for >= state_.backoff().wait_for(id, is_urgent))
+        && follower.steady_for >= state_.backoff().wait_for(id, is_urgent) && is_close(follower))
       best = id;
   if (best == self_)
     return;
@@ -297,7 +307,8 @@ member_id leader_core::heir(fallback among) const {
   // A voter that has not responded in this term may have been gone before it began.
   const auto rank = [&](const auto& follower) {
     const auto& members = state_.membership().what;
-    const bool is_proven = members.has_priorities() && follower.second.steady_for > 0;
+    const bool is_proven =
+      members.has_priorities() && follower.second.steady_for >= state_.config().transfer_wait_ticks;
     return std::tuple{follower.second.has_answered, is_healthy(follower.first),
                       is_proven ? members.priority_of(follower.first) : 0,
                       follower.second.match_index};

@@ -139,12 +139,19 @@ output leader_core::on(const apply_progress_v1& report) {
 }
 
 void leader_core::update_pace() {
-  pacer_.update(state_.voters(), state_.store().feature_level >= apply_progress_level);
+  // At a lone leader's full speed, its peer might never catch up.
+  const auto peer = state_.witness().peer();
+  const auto advances = [&](const progress& follower) {
+    return was_heard(follower) && follower.state == progress::mode::replicate
+           && std::max(follower.log_lag.stalled_for(), follower.store_lag.stalled_for())
+                < state_.config().election_timeout_ticks / 2;
+  };
+  const bool waits_for_peer = state_.witness().is_alone() && advances(followers_.at(peer));
+  pacer_.update(waits_for_peer ? state_.membership().voters : state_.voters(),
+                state_.store().feature_level >= apply_progress_level);
   state_.health().on_quorum_applied(pacer_.quorum_applied());
   // With the witness, the peer could continue without this member's store.
-  if (const auto peer = state_.witness().peer(); peer != member_id{}
-                                                 && state_.witness().state() == witness_state::ready
-                                                 && pacer_.has_state(peer))
+  if (state_.witness().state() == witness_state::ready && pacer_.has_state(peer))
     state_.health().on_quorum_applied(pacer_.applied_by(peer));
 }
 

@@ -1,0 +1,270 @@
+#include "actors/raft/core/config_change.hpp"
+#include "actors/raft/core/follower_core.hpp"
+#include "actors/raft/core/leader_core.hpp"
+#include "actors/raft/core/pre_candidate_core.hpp"
+#include "messages/bootstrap_record.hpp"
+#include "messages/feature_level.hpp"
+#include "test/actors/raft/following.hpp"
+
+#include <gtest/gtest.h>
+
+namespace troupe::raft::witness_tests {
+
+witness_record record_of(std::uint64_t generation, member_id holder = {}) {
+  return {{1}, make_bootstrap_id(7), at(1, 1), 9, generation, holder};
+}
+
+configuration pair_members() {
+  auto members = with_bootstrap_id(members_of({us, second}), make_bootstrap_id(7));
+  members.witness_epoch = at(1, 1);
+  return members;
+}
+
+/// One member of a pair, whose disk, store and witness respond within the tick.
+template <class Core>
+struct paired {
+  explicit paired(const witness_record& stored = record_of(4), bool lacks_state = false)
+      : value{encode(stored)},
+        core{replica{{.id = us, .lacks_state = lacks_state, .has_witness = true},
+                     {.hard = {.term = {2}, .voted_for = us},
+                      .entries = log_of({1}),
+                      .applied = at(1, 1),
+                      .membership = pair_members(),
+                      .witness = stored},
+                     1}} {
+    take(core.start());
+  }
+
+  void take(output step) {
+    if (step.next_role)
+      next_role = step.next_role->role;
+    if (step.witness && step.witness->request)
+      requests.push_back(*step.witness->request);
+  }
+
+  void serve(const witness_request& request) {
+    const auto expected =
+      request.expected ? std::optional{encode(*request.expected)} : std::nullopt;
+    const bool swaps = request.next && expected == value;
+    if (swaps)
+      value = encode(*request.next);
+    if (!request.next || responds_to_writes)
+      take(core.on(witness_response{request.id, {}, 9, swaps, value}));
+  }
+
+  void run(int ticks) {
+    const auto& state = core.state();
+    for (int i = 0; i < ticks && !next_role; ++i) {
+      take(core.on(persisted{state.batch(), state.log().last()}));
+      take(core.on(applied{.upto = {state.term(), state.delivered_index()},
+                           .feature_level = topology_feature_level}));
+      const auto match = std::min(peer_match, state.log().last().index);
+      if (is_peer_up) {
+        take(core.on(append_reply{state.term(), second, true, match}));
+        take(core.on(apply_progress_v1{.from = second, .applied = std::min(match, peer_applied)}));
+      }
+      for (const auto& request : std::exchange(requests, {}))
+        if (is_witness_up)
+          serve(request);
+      take(core.on(tick{}));
+    }
+  }
+
+  bool commits_within(int ticks) {
+    take(core.on(propose{{{.counter = 1}}}));
+    const auto index = core.state().log().last().index;
+    run(ticks);
+    return !next_role && core.state().commit_index() >= index;
+  }
+
+  witness_state state() const {
+    return core.state().witness().state();
+  }
+
+  std::optional<std::string> value;
+  Core core;
+  std::vector<witness_request> requests;
+  std::optional<raft_role> next_role;
+  bool is_peer_up = false;
+  bool is_witness_up = true;
+  bool responds_to_writes = true;
+  log_index peer_match{1000};
+  log_index peer_applied{1000};
+};
+
+TEST(witness, healthy_pair_commits_without_the_witness_and_never_writes_to_it) {
+  for (const bool is_up : {true, false}) {
+    paired<leader_core> leader;
+    leader.is_peer_up = true;
+    leader.is_witness_up = is_up;
+    for (int i = 0; i < 200; ++i)
+      ASSERT_TRUE(leader.commits_within(1));
+    EXPECT_EQ(leader.value, encode(record_of(4)));
+    EXPECT_EQ(leader.state(), is_up ? witness_state::ready : witness_state::unavailable);
+  }
+}
+
+TEST(witness, leader_takes_the_lock_after_an_election_timeout_and_releases_it_after_catch_up) {
+  paired<leader_core> leader;
+  EXPECT_FALSE(leader.commits_within(9));
+  EXPECT_TRUE(leader.commits_within(3));
+  EXPECT_EQ(leader.core.on(read_index_request{1}).reads.size(), 1U);
+  leader.is_peer_up = true;
+  leader.peer_match = {2};
+  EXPECT_TRUE(leader.commits_within(50));
+  EXPECT_EQ(leader.value, encode(record_of(5, us)));
+  leader.peer_match = {1000};
+  leader.run(3);
+  EXPECT_EQ(leader.value, encode(record_of(6)));
+}
+
+TEST(witness, leader_does_not_commit_alone_while_a_release_is_unconfirmed) {
+  paired<leader_core> leader;
+  ASSERT_TRUE(leader.commits_within(15));
+  leader.responds_to_writes = false;
+  leader.is_peer_up = true;
+  leader.run(3);
+  leader.is_peer_up = false;
+  EXPECT_FALSE(leader.commits_within(25));
+  EXPECT_EQ(leader.value, encode(record_of(6)));
+}
+
+TEST(witness, leader_leaves_a_peer_with_a_hung_log_or_store_behind) {
+  for (const auto stuck : {&paired<leader_core>::peer_match, &paired<leader_core>::peer_applied}) {
+    paired<leader_core> leader;
+    leader.is_peer_up = true;
+    leader.*stuck = {1};
+    EXPECT_TRUE(leader.commits_within(200));
+    EXPECT_EQ(leader.value, encode(record_of(5, us)));
+  }
+}
+
+TEST(witness, lone_leader_outlasts_the_witness_but_stops_at_a_rollback) {
+  paired<leader_core> leader;
+  ASSERT_TRUE(leader.commits_within(15));
+  leader.is_witness_up = false;
+  leader.run(200);
+  EXPECT_TRUE(leader.commits_within(1));
+  leader.is_witness_up = true;
+  leader.value = encode(record_of(4));
+  leader.run(70);
+  EXPECT_EQ(leader.next_role, raft_role::follower);
+}
+
+TEST(witness, missing_record_is_created_only_after_both_members_have_a_new_epoch) {
+  paired<leader_core> leader;
+  leader.is_peer_up = true;
+  leader.peer_match = {2};
+  leader.value.reset();
+  leader.run(50);
+  EXPECT_EQ(leader.core.state().membership().what.witness_epoch, at(2, 3));
+  EXPECT_FALSE(leader.value);
+  leader.peer_match = {3};
+  leader.run(3);
+  auto created = record_of(0);
+  created.epoch = at(2, 3);
+  EXPECT_EQ(leader.value, encode(created));
+}
+
+TEST(witness, leader_never_overwrites_a_foreign_value) {
+  paired<leader_core> leader;
+  leader.is_peer_up = true;
+  leader.value = "a user's data";
+  EXPECT_TRUE(leader.commits_within(200));
+  EXPECT_EQ(leader.value, "a user's data");
+}
+
+TEST(witness, pre_candidate_wins_with_a_free_lock_but_later_than_a_leader_would) {
+  paired<pre_candidate_core> member;
+  member.run(14);
+  EXPECT_EQ(member.value, encode(record_of(4)));
+  member.run(3);
+  EXPECT_EQ(member.next_role, raft_role::candidate);
+}
+
+TEST(witness, pre_candidate_does_not_win_with_any_other_record) {
+  using enum witness_state;
+  const auto changed = [](auto change) {
+    auto record = record_of(8);
+    change(record);
+    return encode(record);
+  };
+  const std::vector<std::pair<std::optional<std::string>, witness_state>> cases{
+    {encode(record_of(5, second)), held_by_peer},
+    {std::nullopt, missing},
+    {encode(record_of(2)), outdated},
+    {encode(record_of(4, us)), outdated},
+    {changed([](auto& x) { x.location = 8; }), outdated},
+    {changed([](auto& x) { x.epoch = at(0, 1); }), outdated},
+    {changed([](auto& x) { x.epoch = at(1, 2); }), foreign},
+    {changed([](auto& x) { x.cluster = {2}; }), foreign},
+    {changed([](auto& x) { x.bootstrap = make_bootstrap_id(8); }), foreign},
+    {"", foreign}};
+  for (const auto& [value, state] : cases) {
+    SCOPED_TRACE(value.value_or("no value"));
+    paired<pre_candidate_core> member;
+    member.value = value;
+    member.run(200);
+    ASSERT_FALSE(member.next_role);
+    EXPECT_EQ(member.state(), state);
+    EXPECT_EQ(member.value, value);
+  }
+}
+
+TEST(witness, restarted_holder_needs_a_confirmed_write) {
+  paired<pre_candidate_core> member{record_of(5, us)};
+  member.responds_to_writes = false;
+  member.run(200);
+  ASSERT_FALSE(member.next_role);
+  member.responds_to_writes = true;
+  member.run(70);
+  EXPECT_EQ(member.next_role, raft_role::candidate);
+}
+
+TEST(witness, quarantined_member_leaves_the_lock_to_its_peer) {
+  paired<pre_candidate_core> member{record_of(4), true};
+  member.run(200);
+  EXPECT_EQ(member.value, encode(record_of(4)));
+}
+
+TEST(witness, follower_releases_the_lock_once_its_peer_leads) {
+  paired<follower_core> member{record_of(5, us)};
+  member.run(5);
+  EXPECT_EQ(member.value, encode(record_of(5, us)));
+  member.take(member.core.on(append_of(3, at(1, 1), {})));
+  member.run(3);
+  EXPECT_EQ(member.value, encode(record_of(6)));
+}
+
+TEST(witness, replacing_a_member_of_a_pair_is_joint_and_ends_the_epoch) {
+  using enum configuration_step::what;
+  const auto next = std::get<configuration>(
+    judge_change(pair_members(), {{{remove, second}, {add_coming_voter, third}}},
+                 {.health = {{us, {.started = true, .active = true}}}}));
+  EXPECT_EQ(next.outgoing, pair_members().members);
+  EXPECT_TRUE(next.has_witness());
+  EXPECT_FALSE(leave_joint(next).has_witness());
+}
+
+TEST(witness, record_format_1_is_stable) {
+  const std::string text = "troupe-witness-1 cluster=1 bootstrap=b007570000000007 term=1 index=1 "
+                           "location=9 generation=1f holder=2";
+  EXPECT_EQ(decode_witness_record(text), record_of(31, second));
+  EXPECT_FALSE(decode_witness_record(text + " "));
+  for (std::size_t size = 0; size < text.size(); ++size)
+    EXPECT_FALSE(decode_witness_record(text.substr(0, size)));
+}
+
+TEST(witness, configuration_of_feature_level_6_is_stable) {
+  using namespace std::string_literals;
+  const blob bytes{"\x12\x0d\x09\1\0\0\0\0\0\0\0\x48\0\x50\7"
+                   "\x28\2\x30\3\x39\1\0\0\0\0\0\0\0\x40\4"s};
+  const configuration members{.members = {{us, {.leader_priority = 0, .announced_priority = 7}}},
+                              .witness_epoch = at(2, 3),
+                              .pinned_leader = us,
+                              .pinned_term = {4}};
+  EXPECT_EQ(decode_configuration(bytes), members);
+  EXPECT_EQ(encode(members), bytes);
+}
+
+} // namespace troupe::raft::witness_tests
