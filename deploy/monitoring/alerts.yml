@@ -63,6 +63,35 @@ groups:
           description: A disk of {{ $labels.instance }} hangs, or it cannot reach its leader.
           action: Its log says what to check, under "member is degraded". It recovers without a restart.
 
+  - name: troupe-witness
+    rules:
+      # The second part finds a voter without --witness whose peer has the flag.
+      - alert: TroupeWitnessUnusable
+        expr: >-
+          max by (job, instance) (troupe_witness_state{state=~"starting|unavailable|missing|outdated|foreign"}) == 1
+          or (max by (job, instance) (troupe_witness_state{state="none"}) == 1
+          and on (job) troupe_witness_state{state!~"none|unused"} == 1
+          unless on (job, instance) etcd_server_is_learner == 1)
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A Troupe pair cannot use its witness, so the next failure will stop the cluster.
+          description: The member {{ $labels.instance }} cannot take over if its peer fails.
+          action: Run "troupectl status" for the cause and the fix.
+
+      - alert: TroupeWritesOnOneDisk
+        expr: troupe_witness_alone == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: New writes to a Troupe pair exist on one disk.
+          description: >-
+            {{ $labels.instance }} commits without its peer. If it fails, the cluster stops. If its disk is lost, so are
+            those writes.
+          action: Start, repair or replace the other member. Do not restart this one until that has caught up.
+
   - name: troupe-write-stalls
     rules:
       - alert: TroupeWritesStopped

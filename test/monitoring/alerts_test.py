@@ -49,6 +49,10 @@ def unsent(used):
     return {"troupe_client_unsent_bytes": used, "troupe_client_unsent_limit_bytes": 100}
 
 
+def witness(state, values=1):
+    return {f'troupe_witness_state{{state="{state}"}}': values}
+
+
 def lagging(lag, revisions_per_minute):
     return {
         "troupe_relay_upstream_revision": f"{lag}+{revisions_per_minute}x20",
@@ -84,6 +88,20 @@ CASES = {
         {CORRUPT: "1x19 0", **BUDGET},
         {CORRUPT.replace("CORRUPT", "NOSPACE"): 1, **BUDGET},
         {CORRUPT: 1},  # etcd
+    ],
+    "TroupeWitnessUnusable": [
+        *(Firing(witness(state)) for state in ("starting", "unavailable", "missing", "outdated", "foreign")),
+        *(witness(state) | witness("missing", 0) for state in ("none", "unused", "ready", "held", "held_by_peer")),
+        Firing(witness("unavailable", "1x19 0") | witness("missing", JUST_NOW)),
+        Firing(witness("none") | witness("ready")),  # as if from two members of one job
+        witness("none") | witness("ready") | {"etcd_server_is_learner": 1},
+        witness("none") | witness("unused"),
+        witness("unavailable", JUST_NOW),
+    ],
+    "TroupeWritesOnOneDisk": [
+        Firing({"troupe_witness_alone": 1}),
+        {"troupe_witness_alone": 0},
+        {"troupe_witness_alone": JUST_NOW},
     ],
     "TroupeWritesStopped": [
         Firing({"troupe_rocksdb_writes_stopped": "0x18 1 1"}),

@@ -1,6 +1,7 @@
 #include "actors/diagnostics/metrics/families.hpp"
 
 #include "messages/peer.hpp"
+#include "messages/witness.hpp"
 
 #include <string>
 
@@ -273,6 +274,18 @@ void write_degradation(const health_counters& from, family_writer& to) {
   to.counter("troupe_degraded_leader_transfers_total",
              "The number of leadership transfers that this member began because it was degraded.",
              from.handovers.value());
+}
+
+void write_witness(const witness_counters& from, family_writer& to) {
+  to.begin("troupe_witness_state", "1 for the state of the witness as this member sees it, else 0.",
+           prometheus::MetricType::Gauge);
+  const auto current = from.state.value();
+  for (std::uint8_t state = 0; state < witness_state_count; ++state)
+    to.sample({{"state", label_of(static_cast<witness_state>(state))}}, state == current ? 1 : 0);
+  to.gauge("troupe_witness_alone", "1 while this member commits without its peer.",
+           number(from.alone));
+  to.counter("troupe_witness_writes_total",
+             "The number of compare-and-swap requests sent to the witness.", from.writes.value());
 }
 
 void write_process(const process_stats& from, family_writer& to) {

@@ -37,6 +37,7 @@ void write_alarms(const alarm_gauges& from, family_writer& to);
 void write_maintenance(const maintenance_counters& from, family_writer& to);
 
 void write_degradation(const health_counters& from, family_writer& to);
+void write_witness(const witness_counters& from, family_writer& to);
 void write_process(const process_stats& from, family_writer& to);
 void write_edges(const std::vector<edge_source>& from, family_writer& to);
 /// `grpc_server_*` and `etcd_server_client_requests_total`, summed over all edges.
