@@ -31,6 +31,7 @@ std::map<member_id, MemberStatus> configured_members(const diagnostics_call& cal
     member.set_name(configured.name);
     member.set_learner(configured.is_learner);
     member.set_awaits_promotion(configured.awaits_vote);
+    member.set_leader_priority(configured.leader_priority);
     if (const auto found = call.members.published.find(id); found != call.members.published.end()) {
       const auto& urls = found->second.client_urls;
       member.set_name(found->second.name);
@@ -95,6 +96,11 @@ troupepb::ClusterStatus cluster_status(const diagnostics_call& call, const clust
     }
   }
   diagnostics::assess(cluster);
+  term_t led_term;
+  for (const auto& [id, figures] : report.reports)
+    if (figures.leader.value == cluster.leader())
+      led_term = std::max(led_term, figures.term);
+  cluster.set_leader_pinned(call.members.now.is_pinned({cluster.leader()}, led_term));
   return cluster;
 }
 

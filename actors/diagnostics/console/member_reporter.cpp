@@ -58,6 +58,8 @@ troupepb::MemberDetails member_reporter::details(bool with_load) const {
   status.set_backup_time(counters.maintenance.backup_stored_until.value());
   status.set_backup_base_failing(counters.maintenance.backup_base_failing.value() != 0);
   status.set_backup_expiry_failing(counters.maintenance.backup_expiry_failing.value() != 0);
+  status.set_witness(static_cast<troupepb::MemberStatus::Witness>(counters.witness.state.value()));
+  status.set_alone(counters.witness.alone.value() != 0);
   add_recent_figures(status);
   for (const auto& [port, context] : local_.metrics->certificates()) {
     for (const auto& expiry : context->expiries()) {

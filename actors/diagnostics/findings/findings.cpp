@@ -1,5 +1,7 @@
 #include "actors/diagnostics/findings/findings.hpp"
 
+#include "actors/diagnostics/findings/witness_pair.hpp"
+
 #include <algorithm>
 #include <cstdint>
 #include <fmt/format.h>
@@ -67,8 +69,13 @@ bool is_working(const MemberStatus& member) {
          && member.degradation().empty() && !member.quarantined();
 }
 
-/// Returns by how many the voters that satisfy `counts` exceed a majority.
+/// Returns by how many the voters that satisfy `counts` exceed a quorum.
 int spare_voters(const ClusterStatus& cluster, bool (*counts)(const MemberStatus&)) {
+  int survivors = 0;
+  for (const auto& member : witness_pair(cluster))
+    survivors += counts(member.self) && member.survives_peer() ? 1 : 0;
+  if (survivors > 0)
+    return survivors - 1;
   int voters = 0, counted = 0;
   for (const auto& member : cluster.members()) {
     voters += member.learner() ? 0 : 1;
@@ -113,9 +120,56 @@ remedy relieve(const ClusterStatus& cluster, const MemberStatus& slow, const std
   return {advice + " To see whether a client overloads it:", {"troupectl top --once"}};
 }
 
+/// @pre Of a pair, `member` is the only one that is connected, and it cannot commit alone.
+void report_stopped_pair(ClusterStatus& cluster, const pair_member& member) {
+  const auto peer = display_name(member.peer);
+  const remedy fix{
+    fmt::format(
+      "Start {0} or repair the network. Check its status first: it may still be serving. "
+      "Only if it is lost for good, restart {1} as below, which loses all writes that {0} "
+      "committed alone and splits the cluster if it returns:",
+      peer, display_name(member.self)),
+    {"troupe ITS_USUAL_FLAGS --force-new-cluster"}};
+  if (member.self.witness() == MemberStatus::WITNESS_HELD_BY_PEER)
+    add(cluster, "locked_out", Finding::CRITICAL, member.self,
+        "refuses writes: " + peer + " holds the witness's lock and may have newer writes", fix);
+  else
+    add(cluster, "no_quorum", Finding::CRITICAL, member.self,
+        "has no quorum: it needs " + peer + " or a usable witness", fix);
+}
+
+void check_witness(ClusterStatus& cluster) {
+  const auto pair = witness_pair(cluster);
+  for (const auto& [self, peer] : pair)
+    if (self.alone())
+      add(cluster, "single_copy", Finding::DEGRADED, self,
+          "commits without " + display_name(peer) + ", so new writes are on one disk",
+          {"If it fails before its peer has caught up, the cluster stops until it returns. If its "
+           "disk is lost, so are those writes."});
+  for (const auto& [self, peer] : pair) {
+    const auto problem = witness_problem_of(self);
+    if (!problem)
+      continue;
+    const bool is_shared = self.witness() == peer.witness();
+    auto title = is_shared ? "Neither member can use the witness"
+                           : display_name(self) + " cannot use the witness";
+    if (cluster.failures_tolerated() >= 0)
+      title += ", so the next failure will stop the cluster";
+    if (is_working(peer) && pair_member{peer, self}.survives_peer())
+      title += " if it hits " + display_name(peer);
+    add(cluster, problem->kind, Finding::WARNING, title, {problem->advice})
+      .set_member(is_shared ? 0 : self.id());
+    if (is_shared)
+      break;
+  }
+}
+
 void check_quorum(ClusterStatus& cluster) {
   const auto elections = highest(cluster, &MemberStatus::recent_elections).recent_elections();
-  if (spare_voters(cluster, is_connected) < 0)
+  const bool lacks_quorum = spare_voters(cluster, is_connected) < 0;
+  if (const auto pair = witness_pair(cluster); lacks_quorum && !pair.empty())
+    report_stopped_pair(cluster, pair[is_connected(pair[0].self) ? 0 : 1]);
+  else if (lacks_quorum)
     add(cluster, "no_quorum", Finding::CRITICAL,
         "No quorum: this member cannot reach a majority of the voters",
         {"Start the others or repair the network. Check their status first: they may have a "
@@ -374,6 +428,7 @@ void assess(ClusterStatus& cluster) {
     for (const auto& expiry : member.certificates())
       check_certificate(cluster, member, expiry);
   }
+  check_witness(cluster);
   check_compaction(cluster);
   check_alarms_and_quota(cluster);
   check_versions(cluster);

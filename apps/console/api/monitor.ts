@@ -67,12 +67,22 @@ export interface Finding {
   commands?: string[];
 }
 
+export interface MemberHealth {
+  /** Decimal. */
+  id: string;
+  leader_priority?: number;
+  /** For example "WITNESS_READY". Omitted without a witness. */
+  witness?: string;
+}
+
 /** A part of the response to Diagnostics.Status, or why there is none. */
 interface Health {
   /** The most severe first. */
   findings?: Finding[];
   degraded?: boolean;
   failures_tolerated?: number;
+  leader_pinned?: boolean;
+  members?: MemberHealth[];
   error?: unknown;
 }
 

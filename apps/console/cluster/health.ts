@@ -30,7 +30,7 @@ export function healthNotices(): Child {
   if (findings.length === 0) {
     return notice("good", "The cluster is healthy", spare > 0
       ? `It tolerates the failure of ${plural(spare, "member")}.`
-      : "It tolerates no failure. Use three voting members in production.");
+      : "It tolerates no failure. Production needs three voting members, or two and a ready witness.");
   }
   return [
     findings.map((finding) => notice(toneOf(finding), visibleText(finding.title), visibleText(finding.advice ?? ""),

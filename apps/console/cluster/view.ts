@@ -1,7 +1,7 @@
 // The Cluster view: health, members, charts, elections and slow requests.
 
 import { codeName } from "../api/http";
-import { type Member, memberName, monitor, type Report } from "../api/monitor";
+import { type Member, type MemberHealth, memberName, monitor, type Report } from "../api/monitor";
 import type { View } from "../route";
 import { nameLabel } from "../text/bytes";
 import { formatMs, formatNumber, formatSeconds, formatSize } from "../text/format";
@@ -11,6 +11,7 @@ import { createCharts } from "./charts";
 import { healthNotices } from "./health";
 
 const QUOTA_WARNING_SHARE = 0.8;
+const DEFAULT_PRIORITY = 100;
 const STATES = { ok: "", unreachable: "Unreachable", silent: "Not reporting", unstarted: "Not started" };
 const ROLES = { leader: "Leader", follower: "Follower", candidate: "Candidate", learner: "Learner" };
 
@@ -20,6 +21,16 @@ function sizeCell({ dbSize, quota }: NonNullable<Member["status"]>): Child {
     meter(dbSize, quota, "Share of the quota", dbSize > QUOTA_WARNING_SHARE * quota ? "warn" : "info"),
     h("span", {}, formatSize(dbSize), h("span", { class: "muted" }, ` of ${formatSize(quota)}`)));
 }
+
+interface OptionalColumn {
+  title: string;
+  text: (member?: MemberHealth) => string;
+}
+
+const OPTIONAL_COLUMNS: OptionalColumn[] = [
+  { title: ">Priority", text: (member) => `${member?.leader_priority ?? DEFAULT_PRIORITY}` },
+  { title: "Witness", text: (member) => member?.witness?.replace("WITNESS_", "").toLowerCase() ?? "–" },
+];
 
 function memberRow(report: Report, { id, state, status, clientURLs, roundTripUs }: Member): Child[] {
   const alarms = report.alarms.filter((alarm) => alarm.member === id).map((alarm) => alarm.type);
@@ -41,6 +52,18 @@ function memberRow(report: Report, { id, state, status, clientURLs, roundTripUs 
     status ? sizeCell(status) : none(),
     alarms.length > 0 ? alarms.map((alarm) => badge("bad", alarm)) : h("span", { class: "muted" }, "None"),
   ];
+}
+
+/** An optional column appears unless all members have its default value. */
+function memberTable(report: Report): Child {
+  const details = monitor.health?.members ?? [];
+  const columns = OPTIONAL_COLUMNS.filter(({ text }) => details.some((member) => text(member) !== text()));
+  const sorted = [...report.members].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+  const titles = ["Name", "Role", "ID", "Client URL", ">Term", ">Lag", ">Round trip", "Size", "Alarms"];
+  return table("members", [...titles, ...columns.map(({ title }) => title)], sorted.map((member) => {
+    const own = details.find(({ id }) => BigInt(id) === BigInt(`0x${member.id}`));
+    return [...memberRow(report, member), ...columns.map(({ text }) => text(own))];
+  }));
 }
 
 function ago(report: Report, time: number): Child {
@@ -91,13 +114,12 @@ export function clusterView(signal: AbortSignal): View {
   monitor.subscribe(signal, () => {
     const { report } = monitor;
     if (!report) return;
-    const sorted = [...report.members].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
     const id = h("span", { class: "id" }, report.clusterId);
     patch(header, pageHeader("Cluster", ["ID ", id, ` · revision ${report.revision}`]));
     patch(health, healthNotices());
-    patch(members, card("Members", null, table("members",
-      ["Name", "Role", "ID", "Client URL", ">Term", ">Lag", ">Round trip", "Size", "Alarms"],
-      sorted.map((member) => memberRow(report, member)))));
+    const pinned = monitor.health?.leader_pinned && h("span", { class: "muted" },
+      "The leader is pinned by move-leader, until the next election or change of a priority.");
+    patch(members, card("Members", pinned, memberTable(report)));
     patch(caption, `Activity on ${memberName(report, report.memberId)}`);
     patch(events, card("Recent elections", null, elections(report)), card("Slow requests", null, slowRequests(report)));
     charts.update();

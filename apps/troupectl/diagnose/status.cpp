@@ -4,9 +4,9 @@
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/safe_text.hpp"
 #include "apps/troupectl/size_text.hpp"
+#include "messages/membership.hpp"
 
 #include <algorithm>
-#include <array>
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/erase.hpp>
 #include <cstdlib>
@@ -19,7 +19,7 @@ namespace troupe::ctl {
 
 namespace {
 
-using member_row = std::array<std::string, 9>;
+using member_row = std::vector<std::string>;
 
 std::string milliseconds_cell(std::uint64_t us) {
   return us > 0 ? fmt::format("{:.1f} ms", static_cast<double>(us) / 1000) : "-";
@@ -50,11 +50,38 @@ member_row member_row_of(const troupepb::MemberStatus& member, std::uint64_t lea
           reports ? safe_line(member.version()) : "-"};
 }
 
+std::string priority_cell(const troupepb::MemberStatus& member) {
+  return std::to_string(member.has_leader_priority() ? member.leader_priority()
+                                                     : default_leader_priority);
+}
+
+std::string witness_cell(const troupepb::MemberStatus& member) {
+  const auto name = boost::to_lower_copy(troupepb::MemberStatus::Witness_Name(member.witness()));
+  return member.witness() == troupepb::MemberStatus::WITNESS_NONE
+           ? "-"
+           : boost::erase_first_copy(name, "witness_");
+}
+
+/// Inserts a column before LAG, unless all members have the default value.
+void add_optional_column(std::vector<member_row>& rows, const troupepb::ClusterStatus& cluster,
+                         const char* title, std::string (*cell)(const troupepb::MemberStatus&)) {
+  std::vector<std::string> cells{title};
+  for (const auto& member : cluster.members())
+    cells.push_back(cell(member));
+  if (std::ranges::count(cells, cell({})) == cluster.members_size())
+    return;
+  const auto position = std::ranges::find(rows[0], "LAG") - rows[0].begin();
+  for (std::size_t i = 0; i < rows.size(); ++i)
+    rows[i].insert(rows[i].begin() + position, cells[i]);
+}
+
 void print_member_rows(std::ostream& out, const troupepb::ClusterStatus& cluster) {
   std::vector<member_row> rows{
     member_row{"NAME", "ID", "ROLE", "STATE", "LAG", "FSYNC", "RTT", "SIZE", "VERSION"}};
   for (const auto& member : cluster.members())
     rows.push_back(member_row_of(member, cluster.leader()));
+  add_optional_column(rows, cluster, "PRIORITY", priority_cell);
+  add_optional_column(rows, cluster, "WITNESS", witness_cell);
   for (const auto& row : rows) {
     for (std::size_t i = 0; i + 1 < row.size(); ++i) {
       const auto width = [i](const member_row& of) { return of[i].size(); };
@@ -75,6 +102,9 @@ void print_verdict(std::ostream& out, const troupepb::ClusterStatus& cluster) {
   else
     out << (spare == 0 ? "It cannot tolerate a member failure.\n"
                        : "Too few voters are working.\n");
+  if (cluster.leader_pinned())
+    out
+      << "The leader is pinned by move-leader, until the next election or change of a priority.\n";
   if (cluster.restricted())
     out << "Names are hidden, because this member cannot check credentials now.\n";
   out << '\n';

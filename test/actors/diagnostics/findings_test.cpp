@@ -139,5 +139,55 @@ TEST_F(cluster_findings, election_timeout_must_cover_ten_round_trips_between_vot
   EXPECT_EQ(kinds(), "");
 }
 
+class pair_findings : public cluster_findings {
+protected:
+  /// Returns the failures tolerated and the findings for two voters, each given as its witness
+  /// state and further fields. An empty text means that the member is unreachable.
+  std::string judge(const std::string& first, const std::string& second) {
+    cluster.clear_members();
+    for (const auto& fields : {first, second}) {
+      cluster.add_members();
+      const auto id = cluster.members_size();
+      change(id, "id: " + std::to_string(id));
+      if (!fields.empty())
+        change(id, "state: OK leader: 1 term: 2 witness: WITNESS_" + fields);
+    }
+    const auto found = kinds();
+    return std::to_string(cluster.failures_tolerated()) + (found.empty() ? "" : " ") + found;
+  }
+};
+
+TEST_F(pair_findings, a_failure_is_tolerated_only_if_both_can_take_the_lock) {
+  EXPECT_EQ(judge("READY", "READY"), "1");
+  EXPECT_EQ(judge("NONE", "NONE"), "0");
+  EXPECT_EQ(judge("STARTING", "NONE"), "0 witness_starting witness_unset");
+  EXPECT_EQ(judge("MISSING", "OUTDATED"), "0 witness_missing witness_outdated");
+  ASSERT_EQ(judge("FOREIGN", "FOREIGN"), "0 witness_foreign");
+  EXPECT_TRUE(cluster.findings(0).title().ends_with("the next failure will stop the cluster"));
+  ASSERT_EQ(judge("READY", "UNAVAILABLE"), "0 witness_unavailable");
+  EXPECT_TRUE(cluster.findings(0).title().ends_with("will stop the cluster if it hits 1"));
+  EXPECT_FALSE(cluster.degraded());
+}
+
+TEST_F(pair_findings, the_holders_report_overrides_the_followers_older_view) {
+  EXPECT_EQ(judge("READY", "HELD_BY_PEER"), "1");
+  EXPECT_EQ(judge("HELD", "READY"), "0");
+  EXPECT_EQ(judge("HELD alone: true degradation: 'slow'", "READY"), "-1 member_sick single_copy");
+}
+
+TEST_F(pair_findings, a_member_that_has_or_can_take_the_lock_is_a_quorum) {
+  EXPECT_EQ(judge("", "READY leader: 0"), "0 no_leader member_down");
+  ASSERT_EQ(judge("HELD alone: true", ""), "0 member_down single_copy");
+  EXPECT_EQ(cluster.findings(0).commands(0), "troupectl member replace 2");
+  EXPECT_EQ(judge("UNAVAILABLE alone: true", ""), "0 member_down single_copy witness_unavailable");
+}
+
+TEST_F(pair_findings, a_member_that_cannot_take_the_lock_says_why_writes_stop) {
+  EXPECT_EQ(judge("MISSING leader: 0", ""), "-1 no_quorum member_down witness_missing");
+  ASSERT_EQ(judge("", "HELD_BY_PEER leader: 0"), "-1 locked_out member_down");
+  EXPECT_EQ(cluster.findings(0).member(), 2U);
+  EXPECT_NE(cluster.findings(0).advice().find("loses all writes that 1"), std::string::npos);
+}
+
 } // namespace
 } // namespace troupe::diagnostics

@@ -11,7 +11,7 @@ from selenium.webdriver.common.keys import Keys
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from browser import start_browser  # noqa: E402
-from server_process import founding  # noqa: E402
+from server_process import founding, wait_until  # noqa: E402
 
 MARKUP = "<img src=x onerror=alert(1)><script>alert(2)&amp;"
 MEMBER_MARKUP = "<i>m3<img>"
@@ -332,6 +332,20 @@ class Console(unittest.TestCase):
             Gateway(self.members[0]).put("/failed", "v", lease=1)
         self.page.see(".slow .badge", "Not found")
         self.assertNotIn("Diagnostics/Status", self.page.texts(".slow td"))
+
+    def test_shows_priorities_and_the_witness_of_a_pair(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        (witness,) = self.enterContext(founding(1, sys.argv[1], Path(directory, "witness")))
+        pair = founding(2, sys.argv[1], directory, [f"--witness={witness.url}/pair"])
+        pair[1].arguments.append("--leader-priority=0")
+        page = Page(self.browser, self.enterContext(pair)[0])
+        self.addCleanup(self.page.open, "cluster")
+        page.open("cluster")
+        page.see_all(".members td:nth-child(n+10)", ["100", "ready", "0", "ready"])
+        wait_until(pair[0].is_leader, pair.log_tail)
+        target = Gateway(pair[1]).call("maintenance/status")["header"]["member_id"]
+        Gateway(pair[0]).call("maintenance/transfer-leadership", targetID=target)
+        page.see(".card header", "pinned by move-leader")
 
     def test_shows_a_leader_change_and_a_failed_member(self):
         self.page.open("cluster")

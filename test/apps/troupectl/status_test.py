@@ -124,6 +124,57 @@ class Members(StatusCase):
         self.assertEqual(anonymous.status("Diagnostics/Load"), NO_USER)
 
 
+class Pair(StatusCase):
+    def setUp(self):
+        super().setUp()
+        self.witness = self.enterContext(Server(sys.argv[2], self.directory / "witness"))
+        self.leader, self.follower = self.cluster(2, f"--witness={self.witness.url}/pair")
+        self.expect_healthy()
+
+    def expect_healthy(self):
+        wait_until(lambda: self.expect(self.follower)["failures_tolerated"] == 1, lambda: self.last)
+
+    def test_a_member_commits_alone_and_locks_out_its_peer(self):
+        self.assertRegex(self.run_ctl(self.leader, "status").stdout, r"STATE +WITNESS +LAG.*\n.* ok +ready ")
+        self.follower.kill()
+        self.assertEqual(self.expect(self.leader, "member_down", "single_copy", code=1)["failures_tolerated"], 0)
+        self.assertEqual(self.leader.metric("troupe_witness_alone"), 1)
+        self.assertGreater(self.leader.metric("troupe_witness_writes_total"), 0)
+        self.leader.kill()
+        self.follower.start()
+        self.assertEqual(self.expect(self.follower, "member_down", "locked_out", code=1)["failures_tolerated"], -1)
+        self.leader.start()
+        self.expect_healthy()
+
+    def test_the_witness_fails_and_then_a_member(self):
+        self.witness.kill()
+        self.assertEqual(self.expect(self.leader, "witness_unavailable")["failures_tolerated"], 0)
+        self.assertIn("the next failure will stop the cluster", self.last.stdout)
+        self.follower.kill()
+        self.expect(self.leader, "no_quorum", "member_down", "witness_unavailable", code=1)
+        shutil.rmtree(self.witness.data_dir)
+        self.witness.start()
+        self.expect(self.leader, "no_quorum", "member_down", "witness_missing", code=1)
+        self.follower.start()
+        self.expect_healthy()
+
+    def test_a_foreign_value_stays_until_it_is_deleted(self):
+        (key,) = self.run_ctl(self.witness, "get", "", "--prefix", "--keys-only").stdout.split()
+        self.run_ctl(self.witness, "put", key, "other")
+        self.expect(self.leader, "witness_foreign")
+        self.assertIn("other", self.run_ctl(self.witness, "del", "--prev-kv", key).stdout)
+        self.expect_healthy()
+
+    def test_a_replaced_member_lacks_the_flag(self):
+        self.follower.kill()
+        self.expect(self.leader, "member_down", "single_copy", code=1)
+        self.fix(self.leader, "member_down")
+        shutil.rmtree(self.follower.data_dir)
+        self.follower.arguments = ["--initial-cluster-state=existing"]
+        self.follower.start()
+        self.assertEqual(self.expect(self.leader, "witness_unset")["failures_tolerated"], 0)
+
+
 class Store(StatusCase):
     def test_history_fills_the_quota(self):
         (member,) = self.cluster(1, "--quota-backend-bytes=4000000")
