@@ -119,6 +119,7 @@ CASES = [
     Case("Changes/Read", ROOT),
     Case("Diagnostics/Status", IDENTITY),
     Case("Diagnostics/Load", ROOT),
+    Case("Members/SetLeaderPriority", ROOT, lambda s: {"id": s.member_id, "priority": 7}),
     Case("Relay/CheckWatch", KEYS, lambda _: {"ranges": [{"key": KEY}]}),
     Case("Relay/CheckWatch", IDENTITY),
     Case("Relay/KeepAlive", KEYS, lambda s: {"lease": s.lease_with_key()}),

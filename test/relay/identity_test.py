@@ -24,6 +24,7 @@ REQUESTS = {
     "Lease/LeaseTimeToLive": {"ID": 1, "keys": True},
     "Cluster/MemberAdd": {"peerURLs": ["http://127.0.0.1:1"], "isLearner": True},
     "Cluster/MemberUpdate": {"ID": 1, "peerURLs": ["http://127.0.0.1:1"]},
+    "Members/SetLeaderPriority": {"id": 1},
     "Auth/UserAdd": {"name": "new", "password": "p"},
     "Auth/UserGet": {"name": "root"},
     "Auth/UserChangePassword": {"name": "root", "password": "changed"},

@@ -49,7 +49,7 @@ class EtcdApi:
         schemas = [
             SOURCE_ROOT / "messages/proto" / f"{name}.proto"
             for name in ("kv", "auth", "rpc", "v3lock", "v3election", "keys", "changes", "relay", "health",
-                         "load", "diagnostics")
+                         "load", "diagnostics", "members")
         ]
         reflection = (SOURCE_ROOT / "messages/proto/reflection.proto").read_text()
         for version in REFLECTION_VERSIONS:  # renamed as the server does it
@@ -67,9 +67,11 @@ class EtcdApi:
         relay = importlib.import_module("messages.proto.relay_pb2")
         health = importlib.import_module("messages.proto.health_pb2")
         diagnostics = importlib.import_module("messages.proto.diagnostics_pb2")
+        members = importlib.import_module("messages.proto.members_pb2")
         self.methods = {
             f"{service.name}/{method.name}": method
-            for module in (self._rpc, self.v3lockpb, self.v3electionpb, keys, changes, relay, health, diagnostics)
+            for module in (self._rpc, self.v3lockpb, self.v3electionpb, keys, changes, relay, health, diagnostics,
+                           members)
             for service in module.DESCRIPTOR.services_by_name.values()
             for method in service.methods
         }

@@ -5,11 +5,13 @@
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
+#include "messages/proto/members.pb.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <ostream>
 #include <set>
+#include <utility>
 
 namespace troupe::ctl {
 
@@ -21,6 +23,11 @@ const std::vector<flag> member_add_flags{
 
 const std::vector<flag> member_update_flags{
   {"peer-urls", flag_kind::text, "", "Comma-separated new peer URLs of the member"},
+  {.name = "leader-priority",
+   .kind = flag_kind::text,
+   .preset = "",
+   .help = "New leader priority: the healthy voter with the highest number leads",
+   .added = true},
 };
 
 const std::vector<flag> member_list_flags{
@@ -100,6 +107,26 @@ void refuse_if_running(context& it, const pb::Member& member) {
                                                    member.id(), endpoint));
 }
 
+pb::MemberUpdateResponse set_leader_priority(context& it, std::uint64_t id) try {
+  const auto& text = it.flags().text("leader-priority");
+  const auto priority = go::parse_uint(text, 10);
+  if (!priority.problem.empty() || !std::in_range<std::uint32_t>(priority.value))
+    refuse("--leader-priority must be a whole number from 0 to 4294967295, not " + go::quote(text));
+  troupepb::SetLeaderPriorityRequest request;
+  request.set_id(id);
+  request.set_priority(static_cast<std::uint32_t>(priority.value));
+  pb::MemberUpdateResponse response;
+  it.client().call(rpc_method::members_set_leader_priority, request, response,
+                   it.connection().command_timeout);
+  return response;
+} catch (const call_failed& failure) {
+  if (static_cast<grpc_code>(failure.status) != grpc_code::unimplemented)
+    throw;
+  throw command_failed(
+    exit_bad_feature,
+    "this endpoint has no leader priorities: it is etcd or an older release of Troupe");
+}
+
 } // namespace
 
 int member_add(context& it) {
@@ -166,8 +193,17 @@ int member_update(context& it) {
   auto id = only_member(it);
   pb::MemberUpdateRequest request;
   request.set_id(id);
-  add_urls(peer_urls(it), request);
-  it.display().member_update(id, it.client().call(request));
+  const bool sets_priority = it.flags().given("leader-priority");
+  const bool sets_urls = !sets_priority || it.flags().given("peer-urls");
+  if (sets_urls)
+    add_urls(peer_urls(it), request);
+  // The priority goes first, so that a cluster without priorities stays unchanged.
+  pb::MemberUpdateResponse response;
+  if (sets_priority)
+    response = set_leader_priority(it, id);
+  if (sets_urls)
+    response = it.client().call(request);
+  it.display().member_update(id, response);
   return exit_success;
 }
 

@@ -6,7 +6,7 @@ from command_case import CommandCase, main
 
 # isort: split
 from auth_client import Caller
-from server_process import ETCD, Server, free_port, wait_until
+from server_process import ETCD, Cluster, Server, founding, free_port, wait_until
 
 
 class Members(CommandCase):
@@ -35,6 +35,27 @@ class Members(CommandCase):
         self.assertIn("member not found", self.ctl("member", "remove", "db2", program=self.etcdctl, code=1)[1])
         self.ctl("member", "remove", "db2")
         self.assertNotIn(added, self.members())
+
+    def test_update_sets_a_priority_and_peer_urls(self):
+        learner, added = self.add_learner("m2")
+        self.assertNotIn("PRIORITY", self.ctl("status")[0])
+        self.assertIn('"name":"m2"', self.ctl("member", "update", f"{added:x}", "--leader-priority=7", "-w", "json")[0])
+        urls = {learner.peer_url, f"http://127.0.0.1:{free_port()}"}
+        self.ctl("member", "update", "m2", "--leader-priority=0", f"--peer-urls={','.join(urls)}")
+        self.assertEqual(set(self.members()[added].peerURLs), urls)
+        self.ctl("member", "update", "m2", "--leader-priority=1", "--peer-urls=bad", code=1)
+        for bad in ("", "-1", "high", "1.5", str(2**32)):
+            self.assertIn("whole number", self.ctl("member", "update", "m2", f"--leader-priority={bad}", code=128)[1])
+        self.assertIn("member not found", self.ctl("member", "update", "abc", "--leader-priority=1", code=1)[1])
+        self.assertRegex(self.ctl("status")[0], r"PRIORITY.*\nm1 .* ok +100 .*\nm2 .* ok +0 ")
+
+    def test_a_priority_needs_troupe_at_its_feature_level(self):
+        update = ("member", "update", "m1", "--leader-priority=1")
+        with Server(ETCD, self.home / "etcd") as etcd:
+            self.assertIn("it is etcd or an older", self.ctl(*update, endpoints=etcd.address, code=4)[1])
+        # The level does not rise until every founder has run.
+        with Cluster(founding(3, sys.argv[2], self.home / "incomplete")[:2]) as members:
+            self.assertIn("feature level", self.ctl(*update, endpoints=members[0].address, code=1)[1])
 
     def test_a_duplicate_name_needs_the_id(self):
         learner, added = self.add_learner("m1", ETCD)  # Troupe refuses a duplicate name
