@@ -1,6 +1,9 @@
 """Renders the Helm chart, without a cluster. Usage: chart_test.py"""
 
 import json
+import pathlib
+import re
+import shutil
 import subprocess
 import tempfile
 import unittest
@@ -14,6 +17,7 @@ EVERYTHING = {
     "spread": {"zones": "required", "nodes": "required"},
     **{key: value for text in ("backup:", "relay:", "networkPolicy:", "monitoring:")
        for key, value in yaml.safe_load(block("helm.md", text)).items()}}
+PAIR = yaml.safe_load(block("helm.md", "witness:"))
 
 
 def helm(*arguments, values=None):
@@ -49,9 +53,52 @@ class Chart(unittest.TestCase):
         del three["StatefulSet", "db"]["spec"]["replicas"]
         self.assertEqual(three, five)
 
+    def test_a_pair_has_two_founders_and_mounts_the_witnesss_secrets(self):
+        for values in (PAIR, EVERYTHING | PAIR):
+            pods = pod_templates(render(values))
+            self.assertEqual(pods, pod_templates(render(values | {"replicas": 3})))
+            pod, control = pods["db"]["spec"], pods["db-controller"]["spec"]["containers"][0]["command"]
+            (server,) = pod["containers"]
+            flags = dict(each.split("=", 1) for each in server["args"])
+            self.assertEqual([flags["--witness"], flags["--witness-user"]], [*PAIR["witness"]["urls"], "shop-17"])
+            secrets = {each["name"]: each["secret"]["secretName"] for each in pod["volumes"]}
+            mounts = {each["mountPath"]: secrets.get(each["name"]) for each in server["volumeMounts"]}
+            self.assertEqual([mounts[flags[f"--witness-{kind}-file"].rpartition("/")[0]]
+                              for kind in ("password", "trusted-ca", "cert", "key")],
+                             ["witness-login", *["witness-tls"] * 3])
+            founders = next(each["value"] for each in server["env"] if each["name"] == "ETCD_INITIAL_CLUSTER")
+            self.assertEqual((founders.count("://"), control[-1].count("://")), (2, 3))
+            for command in (control, pod["initContainers"][0]["command"], server["lifecycle"]["preStop"]):
+                self.assertIn("--pair", str(command))
+
+    def test_the_witness_changes_only_with_three_members(self):
+        # In this copy, the checks read the existing objects from the values.
+        chart = shutil.copytree(CHART, pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "troupe"))
+        checks = chart / "templates/checks.yaml"
+        checks.write_text(re.sub(r'lookup \S+ ("\w+") \S+', r'index $.Values.global \1', checks.read_text()))
+        three, other = PAIR | {"replicas": 3}, {"replicas": 2, "witness": {"urls": ["http://w:2379/k"]}}
+        for before, voters, after, refused in (
+                ({}, "0 1 2", three, False), (three, "0 1 2", PAIR, False), (PAIR, "0 1", three, False),
+                (three, "0 1 2", {}, False), ({}, "0 1 2 3", {}, False), ({}, "0 1 2", PAIR, True),
+                (PAIR, "0 1", {}, True), (PAIR, "0 1", other, True), (three, "0 1 2 3", three, True)):
+            existing = {"StatefulSet": {"db": render(before)["StatefulSet", "db"]},
+                        "ConfigMap": {"db-bootstrap": {"data": {"voters": voters}}}}
+            done = helm("template", "db", chart, values=after | {"global": existing})
+            self.assertEqual((done.returncode != 0, "three members" in done.stderr), (refused, refused), done.stderr)
+
+    def test_each_pod_gets_its_own_priority(self):
+        pod = pod_templates(render({"leaderPriorities": [4_000_000_000, 0], "witness": None}))["db"]
+        command = [each.replace("exec troupe", "echo") for each in pod["spec"]["containers"][0]["command"]]
+        flags = [subprocess.check_output([*command, "--x"], env={"ETCD_NAME": f"db-{n}"}, text=True) for n in range(3)]
+        self.assertEqual(flags, ["--x --leader-priority=4000000000\n", "--x --leader-priority=0\n", "--x\n"])
+
     def test_refuses_bad_values(self):
         for values, text in (
                 ({"replicas": 1}, "replicas"), ({"replicas": 7}, "replicas"), ({"replicas": None}, "replicas"),
+                ({"replicas": 2}, "needs witness.urls"), (PAIR | {"replicas": 4}, "must be 2 or 3"),
+                ({"witness": {"urls": ["https://w:2379"]}}, "urls"), ({"witness": {"caSecret": "x"}}, "witness.urls"),
+                ({"witness": PAIR["witness"] | {"user": ""}}, "or neither"), ({"leaderPriorities": [-1]}, "Priorities"),
+                ({"flags": {"witness": "x"}}, "cannot be set"), ({"flags": {"leader-priority": 1}}, "cannot be set"),
                 ({"replicaCount": 5}, "replicaCount"), ({"tls": {"enable": True}}, "enable"),
                 ({"auth": {"enabled": "false"}}, "enabled"), ({"image": {"tag": 0.5}}, "tag"),
                 ({"image": {"repository": "troupe:next"}}, "repository"), ({"storage": {"size": "8GB"}}, "size"),

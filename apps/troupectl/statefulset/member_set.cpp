@@ -24,8 +24,8 @@ std::set<std::size_t> parse_ordinals(const std::string& text) {
 
 } // namespace
 
-member_set::member_set(kubernetes_api api, std::string name)
-    : api_(std::move(api)), name_(std::move(name)) {}
+member_set::member_set(kubernetes_api api, std::string name, std::size_t founding_pods)
+    : api_(std::move(api)), name_(std::move(name)), founding_pods_(founding_pods) {}
 
 std::optional<std::size_t> member_set::wanted_size() const {
   const auto object = api_.get("apis/apps/v1", "/statefulsets/" + name_);
@@ -33,7 +33,7 @@ std::optional<std::size_t> member_set::wanted_size() const {
   // A deleted namespace keeps its StatefulSet until the pods are gone.
   if (replicas == 0 || is_terminating(object) || is_terminating(api_.get("api/v1", "")))
     return std::nullopt;
-  return std::max(replicas, founding_pods);
+  return std::max(replicas, founding_pods_);
 }
 
 member_pod member_set::pod(std::size_t ordinal) const {

@@ -9,9 +9,6 @@
 
 namespace troupe::ctl {
 
-/// The pods with a lower ordinal found the cluster, and are never removed from it.
-inline constexpr std::size_t founding_pods = 3;
-
 /// The members of a cluster, by the ordinals of their pods.
 struct member_ordinals {
   std::set<std::size_t> voters;
@@ -33,7 +30,12 @@ struct member_pod {
 /// membership without a login. All methods throw as `kubernetes_api` does.
 class member_set {
 public:
-  member_set(kubernetes_api api, std::string name);
+  member_set(kubernetes_api api, std::string name, std::size_t founding_pods);
+
+  /// The pods with a lower ordinal found the cluster, and are never removed from it.
+  std::size_t founding_pods() const {
+    return founding_pods_;
+  }
 
   /// Returns the replica count, but at least `founding_pods`. Returns nothing if the whole cluster
   /// is to stop, because the StatefulSet is scaled to 0, or it or its namespace is deleted.
@@ -54,6 +56,7 @@ private:
 
   kubernetes_api api_;
   std::string name_;
+  std::size_t founding_pods_;
 };
 
 } // namespace troupe::ctl

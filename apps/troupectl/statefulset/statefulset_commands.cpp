@@ -24,6 +24,8 @@ namespace {
 constexpr flag account_dir_flag{"service-account-dir", flag_kind::text,
                                 "/var/run/secrets/kubernetes.io/serviceaccount",
                                 "Directory with the pod's token, ca.crt and namespace"};
+constexpr flag pair_flag{"pair", flag_kind::boolean, "false",
+                         "The members have a witness, so two pods found the cluster, not three"};
 constexpr flag poll_interval_flag{"interval", flag_kind::duration, "1s", "Time between checks"};
 
 /// The result of one check.
@@ -63,7 +65,9 @@ bool poll_until_done(context& it, const std::function<poll_result()>& check) {
 }
 
 member_set open_member_set(context& it, const std::string& name) try {
-  return {{it.flags().text("service-account-dir"), it.connection().command_timeout}, name};
+  return {{it.flags().text("service-account-dir"), it.connection().command_timeout},
+          name,
+          it.flags().boolean("pair") ? 2U : 3U};
 } catch (const std::runtime_error& failure) {
   throw command_failed(exit_error, failure.what());
 }
@@ -227,6 +231,11 @@ public:
     });
     const auto count = fmt::format("{} of {} voters stay ready", staying, voters.size());
     had_quorum_ = std::cmp_greater(staying, voters.size() / 2);
+    if (voters.size() == 2 && staying == 1) {
+      had_quorum_ = can_commit_alone(own_ == *voters.begin() ? *voters.rbegin() : *voters.begin());
+      if (!had_quorum_)
+        return {"waiting to keep the quorum: the other member cannot take the witness's lock"};
+    }
     if (!had_quorum_)
       return {"waiting to keep the quorum: " + count};
     // A pod that passed its gate just before this one began to terminate is still ready.
@@ -239,14 +248,30 @@ public:
 private:
   /// The pod's Ready condition lags behind /readyz, by many seconds if its node is down.
   bool is_ready(const member_pod& pod) const {
+    return http_status(page_of(pod, "/readyz")) == 200;
+  }
+
+  /// `other` may not have seen yet that this member holds the lock, so both are asked.
+  bool can_commit_alone(std::size_t other) const {
+    const auto holds_lock = [](const std::string& page) {
+      return metric_value(page, R"(troupe_witness_state{state="held"})") > 0
+             || metric_value(page, "troupe_witness_alone") > 0;
+    };
+    const auto page = page_of(objects_.pod(other), "/metrics");
+    return holds_lock(page)
+           || (metric_value(page, R"(troupe_witness_state{state="ready"})") > 0
+               && !holds_lock(page_of(objects_.pod(own_), "/metrics")));
+  }
+
+  /// Returns the HTTP response from the pod's metrics port, or an empty string.
+  std::string page_of(const member_pod& pod, const std::string& path) const {
     const dial::address metrics{.host = pod.ip,
                                 .port = std::to_string(it_.flags().count("metrics-port"))};
     const auto timeout = it_.connection().dial_timeout;
     try {
-      return !pod.ip.empty()
-             && http_status(fetch_page(metrics, nullptr, timeout, "GET /readyz")) == 200;
+      return pod.ip.empty() ? "" : fetch_page(metrics, nullptr, timeout, "GET " + path);
     } catch (const std::runtime_error&) {
-      return false;
+      return {};
     }
   }
 
@@ -259,15 +284,18 @@ private:
 
 const std::vector<flag> statefulset_control_flags{
   poll_interval_flag,
+  pair_flag,
   {"peer-urls", flag_kind::list, "", "Peer URL of each pod that may be a member, from pod 0 on"},
   account_dir_flag,
 };
 
-const std::vector<flag> statefulset_before_start_flags{poll_interval_flag, account_dir_flag};
+const std::vector<flag> statefulset_before_start_flags{poll_interval_flag, pair_flag,
+                                                       account_dir_flag};
 
 const std::vector<flag> statefulset_before_stop_flags{
   poll_interval_flag,
   {"metrics-port", flag_kind::count, "2381", "Port on which each pod serves /readyz over HTTP"},
+  pair_flag,
   account_dir_flag,
   {"unready-timeout", flag_kind::duration, "10s",
    "Let the member stop anyway once it has not been ready for this long"},
@@ -276,10 +304,11 @@ const std::vector<flag> statefulset_before_stop_flags{
 int statefulset_control(context& it) {
   const auto name = object_name(it, "the name of a StatefulSet");
   auto peer_urls = it.flags().list("peer-urls");
-  if (peer_urls.size() < founding_pods)
-    throw command_failed(exit_bad_arguments,
-                         fmt::format("--peer-urls needs at least {} URLs", founding_pods));
-  membership_controller controller{it, open_member_set(it, name), std::move(peer_urls)};
+  auto objects = open_member_set(it, name);
+  if (peer_urls.size() < objects.founding_pods())
+    throw command_failed(exit_bad_arguments, fmt::format("--peer-urls needs at least {} URLs",
+                                                         objects.founding_pods()));
+  membership_controller controller{it, std::move(objects), std::move(peer_urls)};
   poll_until_done(it, [&] { return poll_result{controller.step()}; });
   return exit_success;
 }
@@ -287,7 +316,7 @@ int statefulset_control(context& it) {
 int statefulset_before_start(context& it) {
   const auto own = open_own_pod(it);
   const auto check = [&]() -> poll_result {
-    if (own.second < founding_pods || own.first.recorded_members().contains(own.second))
+    if (own.second < own.first.founding_pods() || own.first.recorded_members().contains(own.second))
       return {"starting: this pod is a member", true};
     return {"waiting for the controller to add this member"};
   };
@@ -310,7 +339,7 @@ std::vector<command> statefulset_commands() {
      statefulset_control_flags,
      "statefulset control troupe --peer-urls=http://a:2380,http://b:2380,http://c:2380",
      "Adds one learner at a time and promotes it, and removes the members of surplus pods. The\n"
-     "first three pods always stay members. Records the members in the ConfigMap NAME-bootstrap."},
+     "founding pods always stay members. Records the members in the ConfigMap NAME-bootstrap."},
     {"statefulset before-start", "[options] <pod>", "Waits until a pod has been added as a member",
      statefulset_before_start, statefulset_before_start_flags, "statefulset before-start troupe-3"},
     {"statefulset before-stop", "[options] <pod>",

@@ -1,7 +1,20 @@
 # The values of the chart, with their defaults. See docs/helm.md.
 
-# The number of members, from 3 to 5. Three survive one failure, and five survive two.
+# The number of members, from 3 to 5. Three survive one failure, and five survive two. With a witness, 2 or 3.
 replicas: 3
+
+# The leader priority of each pod, from pod 0 on. The others have 100.
+leaderPriorities: []
+
+# A key in another Troupe or etcd cluster, with which two members survive one failure.
+witness:
+  # https://HOST:2379/KEY, for one or more members of that cluster.
+  urls: []
+  user: ""
+  # Names of secrets. They have the keys password; ca.crt; and tls.crt and tls.key.
+  passwordSecret: ""
+  caSecret: ""
+  clientSecret: ""
 
 image:
   repository: troupe

@@ -58,12 +58,15 @@ class Api(Handler):
 class Readiness(Handler):
     def do_GET(self):
         self.respond(200 if self.path == "/readyz" and self.server.ordinal in self.server.case.ready else 503, {})
+        if self.path == "/metrics":
+            state = self.server.case.witness_states[self.server.ordinal]
+            self.wfile.write(f'\ntroupe_witness_state{{state="{state}"}} 1\n'.encode())
 
 
 class Case(Running):
     def setUp(self):
         super().setUp()
-        self.objects, self.history = {}, []
+        self.objects, self.history, self.flags = {}, [], []
         self.token, self.failing, self.writable = "first", False, True
         authority = pki.Authority(self.directory / "pki")
         own = authority.issue("api")
@@ -93,7 +96,7 @@ class Case(Running):
         with log.open("w") as output:
             process = subprocess.Popen(
                 [*DIE_WITH_PARENT, TROUPECTL, "statefulset", *arguments, f"--service-account-dir={self.directory}",
-                 "--interval=50ms"], env=self.environment, stdout=output, stderr=output)
+                 "--interval=50ms", *self.flags], env=self.environment, stdout=output, stderr=output)
         process.log = log.read_text
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
@@ -186,6 +189,20 @@ class Hooks(Case):
             stop()
             self.assert_ends(hook, text)
 
+    def test_a_member_of_a_pair_stays_until_its_peer_can_take_the_lock(self):
+        self.flags = ["--pair"]
+        self.scale(2)
+        self.record("0 1")
+        self.assert_waits(self.command("before-start", "db-2"), "to add this member")
+        for before, after in ((["unavailable", "ready"], ["ready", "unavailable"]),
+                              (["ready", "held"], ["held", "held_by_peer"])):
+            self.witness_states = before
+            first, second = self.terminate(0, 1)
+            self.assert_waits(second, "cannot take the witness's lock")
+            self.witness_states = after
+            self.assert_ends(second, "stopping: 1 of 2")
+            self.assert_waits(first, "0 of 2")
+
     def test_rejects_bad_arguments(self):
         for name in ("db", "3", "-", "db-x", "db/x-1", "db-1 HTTP/1.0"):
             self.assert_ends(self.command("before-stop", name), "the name of a StatefulSet's pod", 128)
@@ -245,6 +262,30 @@ class Scaling(Controlled):
         self.assertTrue((self.pods[3].data_dir / "set-aside-1").exists())
         controller.terminate()
         self.assertEqual(controller.wait(60), 0)
+
+
+class Pair(Case):
+    def test_scales_to_three_members_and_back(self):
+        witness = self.enterContext(Server(self.program, self.directory / "witness"))
+        flags, self.flags = ["--auto-rejoin", f"--witness={witness.url}/pair"], ["--pair"]
+        pair = self.enterContext(founding(2, self.program, self.directory, flags))
+        third = Server(self.program, self.directory / "m3", [*flags, "--initial-cluster-state=existing"])
+        third.name, third.initial_cluster = "m3", f"{pair[0].initial_cluster},m3={third.peer_url}"
+
+        def wait_for_witness():
+            until(lambda: all(each.metric('troupe_witness_state{state="ready"}') for each in pair), pair.log_tail)
+
+        wait_for_witness()
+        self.scale(3)
+        controller = self.command("control", "db", f"--peer-urls={','.join(each.peer_url for each in [*pair, third])}",
+                                  f"--endpoints={','.join(each.address for each in pair)}")
+        self.assert_ends(self.command("before-start", "db-2"), "starting")
+        self.enterContext(third)
+        self.assert_waits(controller, "has 3 members")
+        self.scale(1)
+        self.assert_waits(controller, "has 2 members")
+        self.assertEqual(self.history, [("0 1", ""), ("0 1", "2"), ("0 1 2", ""), ("0 1", "")])
+        wait_for_witness()
 
 
 class Outages(Controlled):

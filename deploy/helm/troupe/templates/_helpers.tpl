@@ -1,5 +1,6 @@
-{{/* The pods 0 to 2 found the cluster. With at most five members, they are always a majority. */}}
-{{- define "troupe.founders" }}3{{ end }}
+{{/* The pods 0 to 2 found the cluster. With at most five members, they are always a majority. With a witness, two
+pods found it, and it has at most three members. */}}
+{{- define "troupe.founders" }}{{ if (.Values.witness).urls }}2{{ else }}3{{ end }}{{ end }}
 {{- define "troupe.maxMembers" }}5{{ end }}
 
 {{- define "troupe.scheme" }}{{ ternary "https" "http" .Values.tls.enabled }}{{ end }}
@@ -90,6 +91,20 @@ expand $(NAME). */}}
 {{- $arguments = printf "--%s=%s" $name $text | replace "$" "$$" | append $arguments }}
 {{- end }}
 {{- toJson $arguments }}
+{{- end }}
+
+{{- define "troupe.serverArguments" }}
+{{- $flags := deepCopy (.Values.flags | default dict) }}
+{{- with .Values.witness }}
+{{- range $name, $value := dict "witness" (join "," .urls) "witness-user" .user
+  "witness-password-file" (and .passwordSecret "/etc/troupe/witness-password/password")
+  "witness-trusted-ca-file" (and .caSecret "/etc/troupe/witness-ca/ca.crt")
+  "witness-cert-file" (and .clientSecret "/etc/troupe/witness-client/tls.crt")
+  "witness-key-file" (and .clientSecret "/etc/troupe/witness-client/tls.key") }}
+{{- if $value }}{{ $_ := set $flags $name $value }}{{ end }}
+{{- end }}
+{{- end }}
+{{- include "troupe.arguments" $flags }}
 {{- end }}
 
 {{/* (list $ KIND): the name of the TLS secret of the kind server, peer or client. */}}

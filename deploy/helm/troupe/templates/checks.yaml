@@ -5,7 +5,7 @@
 {{- end }}
 
 {{- $reserved := dict
-  "flags" "name|data-dir|wal-dir|config-file|force-new-cluster|auto-rejoin|strict-reconfig-check|max-learners|(initial-(cluster|advertise)|listen|advertise|discovery).*|(peer-)?(cert-file|key-file|trusted-ca-file|client-cert-auth|auto-tls)"
+  "flags" "name|data-dir|wal-dir|config-file|force-new-cluster|auto-rejoin|strict-reconfig-check|max-learners|leader-priority|witness.*|(initial-(cluster|advertise)|listen|advertise|discovery).*|(peer-)?(cert-file|key-file|trusted-ca-file|client-cert-auth|auto-tls)"
   "backup.flags" "to|endpoints|listen-metrics"
   "relay.flags" "endpoints|listen-(client|metrics)-urls|user|password.*|cacert|cert|key|cert-file|key-file|trusted-ca-file" }}
 {{- range $key, $flags := dict "flags" .Values.flags "backup.flags" .Values.backup.flags "relay.flags" .Values.relay.flags }}
@@ -27,12 +27,37 @@
 {{- end }}
 {{- end }}
 
+{{- $witness := .Values.witness | default dict }}
+{{- $replicas := int .Values.replicas }}
+{{- if and (not $witness.urls) (eq $replicas 2) }}
+{{- fail "replicas=2 needs witness.urls: without a witness, two members survive no failure" }}
+{{- else if and (not $witness.urls) (values $witness | compact) }}
+{{- fail "the witness's user and secrets need witness.urls" }}
+{{- else if and $witness.urls (gt $replicas 3) }}
+{{- fail "with witness.urls, replicas must be 2 or 3" }}
+{{- else if ne (empty $witness.user) (empty $witness.passwordSecret) }}
+{{- fail "set both witness.user and witness.passwordSecret, or neither" }}
+{{- end }}
+
 {{- /* `lookup` finds nothing under `helm template`. The pods then wait or exit instead, and change no data. */}}
 {{- $record := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-bootstrap")).data | default dict }}
 {{- with get $record "first-peer-url" }}
 {{- if ne . (include "troupe.urls" (list $ 1 2380)) }}
 {{- fail (printf "tls.enabled cannot change: the members have peer URLs such as %s. Restore a backup into another release" .) }}
 {{- end }}
+{{- end }}
+
+{{- /* The rolling restart needs a third member, because only one of a pair would have the new witness. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $pattern := `"--witness=[^"]*` }}
+{{- $before := (first .spec.template.spec.containers).args | toJson | regexFind $pattern }}
+{{- $after := include "troupe.serverArguments" $ | regexFind $pattern }}
+{{- if and (ne $before $after) $record (or (ne $replicas 3) (ne (get $record "voters") "0 1 2")) }}
+{{- fail "witness.urls can change only while the cluster has three members. Upgrade to replicas=3 first, or uninstall and reinstall" }}
+{{- end }}
+{{- end }}
+{{- if and $witness.urls (regexMatch "[34]" (print $record.voters $record.learners)) }}
+{{- fail "the cluster has more than three members. Scale it to 3 before you set witness.urls" }}
 {{- end }}
 
 {{- if and .Release.IsInstall (eq (get $record "state") "existing") }}

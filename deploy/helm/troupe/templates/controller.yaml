@@ -30,7 +30,12 @@ spec:
             - statefulset
             - control
             - {{ quote .Release.Name }}
+            {{- if (.Values.witness).urls }}
+            - --pair
+            - --peer-urls={{ include "troupe.urls" (list . 3 2380) }}
+            {{- else }}
             - --peer-urls={{ include "troupe.urls" (list . (include "troupe.maxMembers" .) 2380) }}
+            {{- end }}
           env:
             {{- include "troupe.clientEnv" . | nindent 12 }}
           resources: {{ include "troupe.smallResources" . }}

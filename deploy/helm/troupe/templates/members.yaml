@@ -1,3 +1,5 @@
+{{- $witness := .Values.witness | default dict }}
+{{- $witnessSecrets := dict "password" $witness.passwordSecret "ca" $witness.caSecret "client" $witness.clientSecret }}
 {{- $labels := include "troupe.labels" (list . "server") -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -31,7 +33,7 @@ spec:
       initContainers:
         - name: before-start
           {{- include "troupe.container" . | nindent 10 }}
-          command: [troupectl, statefulset, before-start, $(POD)]
+          command: [troupectl, statefulset, before-start, $(POD){{ if $witness.urls }}, --pair{{ end }}]
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           # The pod's QoS class also depends on this container.
@@ -47,9 +49,12 @@ spec:
                 export ETCD_INITIAL_CLUSTER="$ETCD_INITIAL_CLUSTER,$ETCD_NAME=$ETCD_INITIAL_ADVERTISE_PEER_URLS"
                 export ETCD_INITIAL_CLUSTER_STATE=existing
               fi
+              {{- range $n, $priority := .Values.leaderPriorities }}
+              [ "${ETCD_NAME##*-}" != {{ $n }} ] || set -- "$@" --leader-priority={{ int64 $priority }}
+              {{- end }}
               exec troupe "$@"
             - sh
-          args: {{ include "troupe.arguments" .Values.flags }}
+          args: {{ include "troupe.serverArguments" . }}
           env:
             - {name: ETCD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: ETCD_DATA_DIR, value: /var/lib/troupe/data}
@@ -79,7 +84,7 @@ spec:
           lifecycle:
             preStop:
               # The kubelet drops a hook's output, so this copies it to the container's log.
-              exec: {command: [sh, -c, 'troupectl statefulset before-stop "$ETCD_NAME" 2>&1 | tee /proc/1/fd/1']}
+              exec: {command: [sh, -c, 'troupectl statefulset before-stop "$ETCD_NAME"{{ if $witness.urls }} --pair{{ end }} 2>&1 | tee /proc/1/fd/1']}
           # A restarted member may have to wait for a leader before it passes /livez.
           startupProbe:
             httpGet: {path: /livez, port: metrics}
@@ -101,7 +106,13 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/troupe}
             {{- include "troupe.tlsMounts" (list . "server" "peer") | indent 12 }}
+            {{- range $kind, $secret := $witnessSecrets }}{{ if $secret }}
+            - {name: witness-{{ $kind }}, mountPath: /etc/troupe/witness-{{ $kind }}, readOnly: true}
+            {{- end }}{{ end }}
       volumes: {{- include "troupe.tlsVolumes" (list . "server" "peer") | indent 8 }}
+        {{- range $kind, $secret := $witnessSecrets }}{{ if $secret }}
+        - {name: witness-{{ $kind }}, secret: {secretName: {{ quote $secret }}, defaultMode: 288}}
+        {{- end }}{{ end }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

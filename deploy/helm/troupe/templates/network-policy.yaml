@@ -18,7 +18,7 @@ spec:
     - ports: [{port: 2380}]
       from:
         - podSelector: {matchLabels: {{ $members }}}
-    # A terminating member reads /readyz of the others.
+    # A terminating member reads /readyz and /metrics of the others.
     - ports: [{port: 2381}]
       from:
         - podSelector: {matchLabels: {{ $members }}}
