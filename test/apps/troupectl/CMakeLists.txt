@@ -30,13 +30,18 @@ endforeach()
 troupe_python_test(troupectl_statefulset SCRIPT statefulset_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Hooks Scaling WAITS COST 10)
 troupe_python_test(troupectl_statefulset_outages SCRIPT statefulset_test.py
-  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Outages LABELS long)
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Outages Pair LABELS long)
 troupe_python_test(troupectl_undo_beside_etcd SCRIPT undo_test.py ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM}
   LABELS long)
 troupe_python_test(troupectl_status SCRIPT status_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Members Store WAITS COST 12)
 troupe_python_test(troupectl_status_outages SCRIPT status_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Outages LABELS long)
+set(programs $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>)
+troupe_python_test(troupectl_status_pair SCRIPT status_test.py ARGUMENTS ${programs} -k commits_alone WAITS COST 10)
+troupe_python_test(troupectl_status_pair_long SCRIPT status_test.py ARGUMENTS ${programs} Pair LABELS long)
+troupe_python_test(leader_priority SCRIPT priority_test.py ARGUMENTS ${programs} Settings WAITS COST 10)
+troupe_python_test(leader_priority_long SCRIPT priority_test.py ARGUMENTS ${programs} Preferred LABELS long TIMEOUT 1800)
 if(NOT TROUPE_SANITIZE)
   set_property(TEST troupectl_status_outages APPEND PROPERTY ENVIRONMENT LIBUNSYNCED=$<TARGET_FILE:unsynced>)
 endif()
