@@ -36,6 +36,17 @@ if(NOT TROUPE_SANITIZE)
     LABELS long TIMEOUT 1800)
 endif()
 
+set(pair SCRIPT pair_test.py ARGUMENTS
+  $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:check_history> $<TARGET_FILE:unsynced>)
+troupe_python_test(faults_pair ${pair} sample stale_member COST 15)
+troupe_python_test(faults_pair_long ${pair}
+  single_faults double_faults member_and_witness damaged_record damaged_record_and_stale_member
+  slow_or_absent_witness leases LABELS long TIMEOUT 1800)
+troupe_python_test(kube_apiserver_pair ${pair} kubernetes LABELS long TIMEOUT 1800)
+if(NOT TROUPE_SANITIZE)
+  troupe_python_test(faults_pair_disks ${pair} hung_log hung_store LABELS long TIMEOUT 600)
+endif()
+
 # They check that the history stays linearizable; the failover times are only printed.
 troupe_python_test(leader_kill_default SCRIPT leader_kill ARGUMENTS ${troupe} LABELS long TIMEOUT 1800)
 troupe_python_test(leader_kill_fast SCRIPT leader_kill

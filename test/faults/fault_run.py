@@ -46,6 +46,7 @@ class Settings(NamedTuple):
     unsynced: dict = {}
     ttl_flaw: bool = False
     seed: int = 1
+    write_pause: float = 0  # seconds between the calls of each writer
 
 
 class FaultRun:
@@ -185,7 +186,8 @@ class FaultRun:
             watcher.start()
         try:
             load = Load(
-                self.cluster, self.recorder, self.settings.seed, planted_reads=planted_reads
+                self.cluster, self.recorder, self.settings.seed, planted_reads=planted_reads,
+                write_pause=self.settings.write_pause,
             )
             with load:
                 time.sleep(WARM_UP)

@@ -200,7 +200,8 @@ class Session:
 class Load:
     """Writers that go from member to member as they fail, and a reader that stays with each."""
 
-    def __init__(self, cluster, recorder, seed, writers=4, planted_reads=None):
+    def __init__(self, cluster, recorder, seed, writers=4, planted_reads=None, write_pause=0):
+        self._write_pause = write_pause
         self._cluster = cluster
         self._recorder = recorder
         self._planted_reads = planted_reads
@@ -250,7 +251,7 @@ class Load:
     def _write(self, client, choose):
         sessions, at, number = self._sessions(client), choose.choice(self._cluster.names), 0
         known = {}  # key -> mod revision this client saw last
-        while not self._stop.is_set():
+        while not self._stop.wait(self._write_pause):
             number += 1
             call = self._next_call(choose, f"{client}-{number}", known)
             result = sessions[at].call(call)

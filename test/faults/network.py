@@ -83,13 +83,14 @@ class Network:
         self._blocks.append((name, field, str(port)))
         _ip("-n", name, "rule", "add", field, str(port), "blackhole")
 
-    def heal(self):
+    def heal(self, keep=()):
+        """`keep`: the cuts that stay, as (source, target)."""
         for name, *rule in self._blocks:
             _ip("-n", name, "rule", "del", *rule, "blackhole")
         self._blocks.clear()
-        for source, target in sorted(self._cuts):
+        for source, target in sorted(self._cuts.difference(keep)):
             self._neighbour("del", source, target)
-        self._cuts.clear()
+        self._cuts.intersection_update(keep)
         for name in self._relays:
             self.slow(name, 0, 0, 0)
 

@@ -36,6 +36,17 @@ DISK_FAULTS = {
 CAUSES = {"hung_log": "log_stalled", "hung_store": "apply_stalled", "slow_log": "log_slow"}
 
 
+def prepare_disk(fault, member, preload):
+    member.data_dir.mkdir(mode=0o700)
+    member.environment = {
+        "LD_PRELOAD": preload,
+        "UNSYNCED_ROOT": member.data_dir / DISK_FAULTS[fault][0],
+        "UNSYNCED_HOLD": member.directory / "hold",
+        "UNSYNCED_DELAY": "sync:200000" if fault == "slow_log" else "sync:3000000",
+        "UNSYNCED_DELAY_IF": member.directory / "slow",
+    }
+
+
 def inject(fault, member, network):
     """Returns the function that ends the fault."""
     if fault in DISK_FAULTS:
@@ -61,14 +72,7 @@ def run(fault, role, programs, directory, stack):
     cluster = Cluster(EtcdApi(), command, network, directory, Timing(100, 1000))
     members = list(cluster.members.values())
     for member in members if fault in DISK_FAULTS else []:
-        member.data_dir.mkdir(mode=0o700)
-        member.environment = {
-            "LD_PRELOAD": preload,
-            "UNSYNCED_ROOT": member.data_dir / DISK_FAULTS[fault][0],
-            "UNSYNCED_HOLD": member.directory / "hold",
-            "UNSYNCED_DELAY": "sync:200000" if fault == "slow_log" else "sync:3000000",
-            "UNSYNCED_DELAY_IF": member.directory / "slow",
-        }
+        prepare_disk(fault, member, preload)
     stack.enter_context(cluster)
     wait_until(lambda: all(each.metric("troupe_cluster_feature_level") >= 4 for each in members), cluster.log_tails)
     leader, (follower, healthy) = cluster.leader(), cluster.followers()

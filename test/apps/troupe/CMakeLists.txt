@@ -20,6 +20,10 @@ troupe_python_test(troupe_rejoin SCRIPT rejoin_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Basic WAITS COST 15)
 troupe_python_test(troupe_rejoin_long SCRIPT rejoin_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Long LABELS long TIMEOUT 600)
+troupe_python_test(troupe_witness SCRIPT witness_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Basic WAITS COST 20)
+troupe_python_test(troupe_witness_long SCRIPT witness_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Client Procedures LABELS long TIMEOUT 1200)
 troupe_python_test(troupe_tls_cluster SCRIPT tls_cluster_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
 troupe_python_test(troupe_v3_discovery SCRIPT v3_discovery_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
 troupe_python_test(troupe_srv_discovery SCRIPT srv_discovery_test.py
