@@ -19,10 +19,20 @@ struct awaited_call {
   blob response_tail;
   /// It is part of the window of writes in flight, whose writes do not overtake each other.
   bool paced = false;
+  /// If not empty, the command. If a change of leader keeps it out of the log, the call returns to
+  /// the service instead of failing.
+  blob repeatable = {};
+  /// The term in which it was proposed.
+  term_t term = {};
 };
 
 /// To the applier, before the proposals of these counters go to member: it alone answers for them.
 struct await_applied {
+  std::vector<awaited_call> calls;
+};
+
+/// From the applier to the service: calls whose `repeatable` commands were refused before the log.
+struct refused_writes {
   std::vector<awaited_call> calls;
 };
 

@@ -68,6 +68,8 @@ void applier_host::carry_out(apply_output&& out) {
   report();
   out.encode_answers();
   edges.send(std::move(out.answers));
+  if (!out.to_repeat.calls.empty())
+    caf::anon_send(repeater, std::move(out.to_repeat));
   if (out.flush)
     caf::anon_send(keeper, flush_wanted{});
   if (out.floor_raised || out.make_room)
@@ -294,7 +296,10 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       self->state.host->features.on(std::move(announced));
       self->state.host->carry_out({});
     },
-    [=](const propose_to& introduction) { self->state.host->member = introduction.member; },
+    [=](const propose_to& introduction) {
+      self->state.host->member = introduction.member;
+      self->state.host->repeater = introduction.service;
+    },
     [=](const watched_by& introduction) {
       auto& host = *self->state.host;
       host.hub = introduction.hub;

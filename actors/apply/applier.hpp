@@ -52,9 +52,13 @@ struct follow_auth {
   auth_sink listener;
 };
 
-/// Introduces member, to whom compactions are proposed.
+using refused_writes_sink = caf::typed_actor<caf::reacts_to<refused_writes>>;
+
+/// Introduces the member, to which compactions are proposed, and the service, which proposes
+/// refused writes again.
 struct propose_to {
   compaction_sink member;
+  refused_writes_sink service = {};
 };
 
 /// Introduces who is told of every change from now on, and at once of the state there is.
@@ -160,6 +164,7 @@ struct applier_host {
   std::vector<auth_sink> auth_listeners;
   v2_sink v2_listener;
   compaction_sink member;
+  refused_writes_sink repeater;
   publish_sink hub;
   std::shared_ptr<watch::publish_gate> gate;
   entry_id ready;

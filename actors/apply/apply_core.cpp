@@ -54,10 +54,17 @@ void apply_core::await(const await_applied& calls) {
 }
 
 void apply_core::refuse(const propose_refused& refused, apply_output& out) {
-  meter_->apply.proposals_failed.add(refused.counters.size());
-  for (auto counter : refused.counters)
+  const bool may_repeat =
+    refused.reason == errc::leader_changed || refused.reason == errc::no_leader;
+  for (auto counter : refused.counters) {
+    if (auto repeatable = may_repeat ? pending_.take_repeatable(counter) : std::nullopt) {
+      out.to_repeat.calls.push_back(std::move(*repeatable));
+      continue;
+    }
+    meter_->apply.proposals_failed.add();
     if (auto call = pending_.take(counter))
       out.answers.push_back(refuse_with(*call, refused.reason));
+  }
 }
 
 void apply_core::enqueue(std::vector<entry> entries) {

@@ -27,6 +27,7 @@ struct apply_output {
   bool members_changed = false;
   /// To the service.
   std::optional<auth_update> auth;
+  refused_writes to_repeat;
   /// To the watch hub: all changes, in revision order.
   std::vector<mvcc::event> events;
   /// To the v2 watches; null if the step had no v2 entries.

@@ -29,6 +29,15 @@ std::optional<call_id> pending_calls::take(std::uint64_t counter) {
   return place ? std::optional{take_at(*place)} : std::nullopt;
 }
 
+std::optional<awaited_call> pending_calls::take_repeatable(std::uint64_t counter) {
+  const auto place = place_of(counter);
+  if (!place || calls_[*place].awaited.repeatable.empty())
+    return std::nullopt;
+  auto call = calls_[*place].awaited;
+  take_at(*place);
+  return call;
+}
+
 std::vector<call_id> pending_calls::give_up(std::uint64_t upto) {
   std::vector<call_id> given_up;
   while (!calls_.empty() && calls_.front().awaited.counter <= upto)
@@ -60,6 +69,7 @@ std::optional<std::size_t> pending_calls::place_of(std::uint64_t counter) const 
 call_id pending_calls::take_at(std::size_t place) {
   const auto call = calls_[place].awaited.call;
   calls_[place].taken = true;
+  calls_[place].awaited.repeatable = {};
   --waiting_;
   if (const auto& awaited = calls_[place].awaited; awaited.paced)
     answered_counter_ = std::max(answered_counter_, awaited.counter);

@@ -25,6 +25,9 @@ public:
   /// Takes the call that waits for `counter` out; empty if its time was over.
   std::optional<call_id> take(std::uint64_t counter);
 
+  /// The same, but only if the call has a `repeatable` command.
+  std::optional<awaited_call> take_repeatable(std::uint64_t counter);
+
   /// Takes out all calls whose deadline is at or before `now`.
   std::vector<call_id> expire(time_point now);
 

@@ -171,6 +171,9 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     [=](const applied& done) {
       step([&](service_core& core, service_output& out) { core.on(done, out); });
     },
+    [=](const refused_writes& refused) {
+      step([&](service_core& core, service_output& out) { core.on(refused, out); });
+    },
     [=](const raft_status& status) {
       self->state.host->meter->raft.note(status, self->state.host->time->now());
       log_leader(self->state.host->core.raft(), status);

@@ -249,6 +249,10 @@ void service_core::on(const applied& done, service_output& out) {
   release(out);
 }
 
+void service_core::on(const refused_writes& refused, service_output& out) {
+  writes_.on(refused, out);
+}
+
 void service_core::on(const raft_status& status, time_point now, service_output& out) {
   bool known = status.leader != member_id{};
   bool news = known && status.leader != member_->raft.leader;

@@ -35,6 +35,7 @@ public:
   void on(const call_batch& batch, time_point now, service_output& out);
   void on(const read_index_reply& reply, time_point now, service_output& out);
   void on(const applied& done, service_output& out);
+  void on(const refused_writes& refused, service_output& out);
   void on(const raft_status& status, time_point now, service_output& out);
   void on(const transfer_reply& reply, service_output& out);
   void on(const members_applied& news);

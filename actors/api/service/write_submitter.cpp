@@ -116,7 +116,10 @@ void write_submitter::submit(call_id call, const call_metadata* metadata, const 
                      .cost = cost,
                      .overdue_at = now + ((std::min(timeout, client_deadline) - now) * 3 / 4),
                      .client_deadline = client_deadline};
-  if (has_leader && (!paced || writes_.is_open()))
+  // Priorities move the leader of a healthy cluster, which clients should not notice.
+  if (is_command && member_.members.now.has_priorities())
+    next.caller.repeatable = next.write.payload;
+  if (has_leader && refused_.empty() && (!paced || writes_.is_open()))
     return send_write(std::move(next), out);
   writes_.add(flow_of(call, metadata, sender), std::move(next));
   if (has_leader)
@@ -131,6 +134,7 @@ void write_submitter::submit(blob command, service_output& out) {
 
 void write_submitter::send_write(pending_write next, service_output& out) {
   next.write.counter = next.caller.counter = ++counter_;
+  next.caller.term = member_.raft.term;
   // A write that has waited long must not end with an unknown outcome for that reason. And the
   // applier needs deadlines in order, so a write that was overtaken gets more time.
   next.caller.deadline = write_deadline_ = std::max(
@@ -146,8 +150,32 @@ void write_submitter::on(const applied& done, service_output& out) {
   admit_writes(out);
 }
 
+void write_submitter::on(const refused_writes& refused, service_output& out) {
+  if (refused_.empty())
+    repeat_at_ = member_.now + 2 * member_.limits.leader_wait;
+  refused_.insert(refused_.end(), refused.calls.begin(), refused.calls.end());
+  admit_writes(out);
+}
+
+// The new counter keeps a duplicate of the refusal from ending the second attempt.
+void write_submitter::repeat_refused(service_output& out) {
+  if (refused_.empty())
+    return;
+  const bool has_new_leader = member_.has_leader() && member_.raft.term > refused_.back().term;
+  if (!has_new_leader && member_.now < repeat_at_)
+    return;
+  for (auto& each : std::exchange(refused_, {})) {
+    const auto command = std::exchange(each.repeatable, {});
+    if (member_.has_leader() && member_.health.writable)
+      send_write({.write = {.payload = command}, .caller = each, .cost = write_cost(command)}, out);
+    else
+      out.answers.push_back(refuse_with(each.call, errc::leader_changed));
+  }
+}
+
 void write_submitter::admit_writes(service_output& out) {
-  if (member_.has_leader())
+  repeat_refused(out);
+  if (member_.has_leader() && refused_.empty())
     while (auto next = writes_.take(member_.now))
       send_write(std::move(*next), out);
 }
@@ -157,6 +185,7 @@ void write_submitter::expire_writes(time_point now, service_output& out) {
     writes_.drop_overdue(now);
     admit_writes(out);
   } else {
+    repeat_refused(out);
     // As in etcd. clientv3 repeats a write after this status, so no proposed write may get it.
     for (const auto& call : writes_.expire(now)) {
       out.answers.push_back(refuse_with(call, errc::deadline_exceeded));

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <random>
+#include <vector>
 
 namespace troupe::service {
 
@@ -30,6 +31,7 @@ public:
   void submit(blob command, service_output& out);
 
   void on(const applied& done, service_output& out);
+  void on(const refused_writes& refused, service_output& out);
   /// Proposes the queued writes that fit into the window.
   void admit_writes(service_output& out);
   void expire_writes(time_point now, service_output& out);
@@ -38,11 +40,17 @@ public:
 
 private:
   void send_write(pending_write next, service_output& out);
+  /// Ends the wait of `refused_`, if there is a new leader or the transfer has run out of time.
+  void repeat_refused(service_output& out);
   /// Returns whether the log entry of a client's command must name its caller.
   bool names_caller(const caller_ptr& sender, rpc_guard guard) const;
 
   const member_view& member_;
   write_queue writes_;
+  /// Writes that get a second attempt after a leadership transfer. Later writes stay in `writes_`
+  /// meanwhile, so its window bounds these.
+  std::vector<awaited_call> refused_;
+  time_point repeat_at_;
   /// Counter of the newest proposal of this boot.
   std::uint64_t counter_ = 0;
   /// Of the write that was proposed last.

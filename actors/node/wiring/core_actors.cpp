@@ -473,7 +473,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   caf::anon_send(core.supervisor, removal_watch{data.identity.member, config.on_removed});
   caf::anon_send(core.applier, apply::follow_members{core.supervisor});
   caf::anon_send(core.recipes, recipe::call_through{core.service});
-  caf::anon_send(core.applier, apply::propose_to{core.member});
+  caf::anon_send(core.applier, apply::propose_to{core.member, core.service});
   caf::anon_send(core.applier,
                  apply::watched_by{core.hub, data.last_applied_before(), core.hub_gate});
   caf::anon_send(core.applier, apply::leases_managed_by{core.leases});

@@ -137,16 +137,15 @@ class Preferred(PriorityCase):
             self.wait_for_leader("m3")
             self.assertNotIn("pinned", self.ctl("status"))
 
-    def test_a_transfer_under_load_lasts_and_leaves_no_outcome_unknown(self):
+    def test_a_transfer_under_load_lasts_and_fails_no_write(self):
         put = API.TxnRequest(success=[{"request_put": {"key": b"k", "value": b"v" * 256}}])
         with writing(Load(self.addresses, put.SerializeToString(), clients=12)) as writes:
             self.set_priority("m1", 300)
             self.wait_for_leader("m1")
             self.assert_no_election()
-        # A leader refuses the writes that reach it during a transfer.
         errors = Counter(write.error or "ok" for write in writes)
         print(errors)
-        self.assertEqual(errors.keys() - {"etcdserver: leader changed"}, {"ok"})
+        self.assertEqual(errors.keys(), {"ok"})
 
 
 if __name__ == "__main__":

@@ -180,5 +180,36 @@ TEST_F(service_writes_test, what_an_alarm_forbids_is_not_proposed) {
   EXPECT_EQ(call(rpc_method::kv_delete_range, erase).to_propose.size(), 1u);
 }
 
+struct with_priorities : service_fixture {
+  with_priorities() {
+    members_applied members;
+    members.now.members = {{{7}, {}}, {{8}, {.leader_priority = 200}}};
+    service_output out;
+    core.on(members);
+    first = call(rpc_method::kv_put, put("a"));
+    core.on(refused_writes{first.to_await}, out);
+    EXPECT_TRUE(out.to_propose.empty());
+  }
+
+  service_output first;
+};
+
+TEST_F(with_priorities, write_refused_during_a_transfer_is_proposed_once_more_to_the_next_leader) {
+  EXPECT_TRUE(call(rpc_method::kv_put, put("b")).to_propose.empty());
+  const auto out = hear({.term = {3}, .leader = {8}});
+  ASSERT_EQ(out.to_propose.size(), 2U);
+  EXPECT_EQ(out.to_propose[0].payload, first.to_propose.at(0).payload);
+  EXPECT_GT(out.to_propose[0].counter, first.to_propose[0].counter);
+  EXPECT_TRUE(out.to_await[0].repeatable.empty());
+}
+
+TEST_F(with_priorities, refused_write_fails_if_no_leader_follows) {
+  hear({.term = {3}});
+  service_output out;
+  core.on_tick(start + std::chrono::seconds{3}, out);
+  ASSERT_EQ(out.answers.size(), 1U);
+  EXPECT_EQ(out.answers[0].error, errc::leader_changed);
+}
+
 } // namespace
 } // namespace troupe::service
