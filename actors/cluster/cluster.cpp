@@ -113,6 +113,9 @@ struct cluster::impl {
       for (std::size_t other = 0; other < members.size(); ++other)
         if (members[other]->running() == nullptr || are_partitioned(index, other))
           unreachable.insert(members[other]->id());
+      // The leader of a pair may do without its peer. The probe's linearizable read decides.
+      if (members.size() == 2 && members[index]->has_witness())
+        unreachable.clear();
     }
     return clusters::is_confirmed_leader(probe_loop, members[index]->attachments().embedded_port,
                                          unreachable);

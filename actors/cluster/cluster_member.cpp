@@ -74,6 +74,7 @@ void cluster_member::launch(node_config config,
   check_unchanged(config);
   const bool peer_tls = config.peer_tls.has_value();
   client_url_ = client_port_.url(config.listen_client.front().tls);
+  has_witness_ = !config.witness.urls.empty();
   config.advertise_client_urls = {client_url_};
   config.advertise_peer_urls = {peer_port_.url(peer_tls)};
   config.initial_cluster.clear();

@@ -59,13 +59,17 @@ public:
   /// Returns the reason if the running node has had a fatal failure.
   std::optional<std::string> failure() const;
 
-  /// These two are known from the first launch on.
+  /// These three are known from the first launch on.
   member_id id() const {
     return id_;
   }
 
   const std::string& client_url() const {
     return client_url_;
+  }
+
+  bool has_witness() const {
+    return has_witness_;
   }
 
   const node_attachments& attachments() const {
@@ -83,6 +87,7 @@ private:
   node_attachments attachments_{.link_filter = std::make_shared<peer::link_filter>()};
   member_id id_;
   std::string client_url_;
+  bool has_witness_ = false;
   /// The node's threads set `failure_`.
   mutable std::mutex failure_mutex_;
   std::optional<std::string> failure_;

@@ -48,6 +48,25 @@ TEST(in_process_cluster, serves_embedded_and_grpc_clients_and_removes_its_direct
   EXPECT_EQ(error_of([&] { survivor.get("key"); }).code(), kv::error_code::unavailable);
 }
 
+TEST(in_process_cluster, pair_with_a_witness_continues_without_either_member) {
+  const auto witness = cluster::launch(1);
+  const auto pair =
+    cluster::launch({.members = 2, .configure = [&](std::size_t, node_config& config) {
+                       config.witness.urls = {witness->endpoints().front() + "/pair"};
+                     }});
+  const auto is_ready = [&](std::size_t index) {
+    return metric_of(pair->member(index), R"(troupe_witness_state{state="ready"})") == 1;
+  };
+  for (const std::size_t stopped : {0U, 1U}) {
+    ASSERT_TRUE(eventually([&] { return is_ready(0) && is_ready(1); }));
+    pair->stop(stopped);
+    EXPECT_EQ(pair->leader(), 1 - stopped);
+    put_surely(pair->connect(1 - stopped), "key", std::to_string(stopped));
+    pair->restart(stopped);
+    EXPECT_EQ(pair->connect(stopped, patient).get("key")->value, std::to_string(stopped));
+  }
+}
+
 // Logs that start with different names would give different state hashes.
 TEST(in_process_cluster, every_log_lists_the_configured_names_only) {
   std::vector<std::filesystem::path> logs;
