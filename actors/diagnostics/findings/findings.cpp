@@ -126,8 +126,8 @@ void report_stopped_pair(ClusterStatus& cluster, const pair_member& member) {
   const remedy fix{
     fmt::format(
       "Start {0} or repair the network. Check its status first: it may still be serving. "
-      "Only if it is lost for good, restart {1} as below, which loses all writes that {0} "
-      "committed alone and splits the cluster if it returns:",
+      "Only if it is lost for good, delete the witness's key and restart {1} as below, which "
+      "loses all writes that {0} committed alone:",
       peer, display_name(member.self)),
     {"troupe ITS_USUAL_FLAGS --force-new-cluster"}};
   if (member.self.witness() == MemberStatus::WITNESS_HELD_BY_PEER)
