@@ -172,7 +172,10 @@ std::variant<configuration, errc> judge_change(const configuration& now,
   // A pair replaces a member by way of a single voter, which may always add a second one.
   const bool leaves_pair = now.has_witness() && before != after;
   const auto coming = leaves_pair && after.size() == 1 ? after : next.coming_voters();
-  if (conditions.strict)
+  // That voter may also replace a second one that has not received its vote yet.
+  const bool awaits_second =
+    before == after && after.size() == 1 && coming.size() == 2 && now.coming_voters().size() == 2;
+  if (conditions.strict && !awaits_second)
     if (auto refusal = judge_health(now.coming_voters(), coming, conditions); refusal != errc::none)
       return refusal;
   if (leaves_pair || votes_that_change(before, after) > 1)
