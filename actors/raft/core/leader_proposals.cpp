@@ -150,8 +150,9 @@ void leader_core::update_pace() {
   pacer_.update(waits_for_peer ? state_.membership().voters : state_.voters(),
                 state_.store().feature_level >= apply_progress_level);
   state_.health().on_quorum_applied(pacer_.quorum_applied());
-  // With the witness, the peer could continue without this member's store.
-  if (state_.witness().state() == witness_state::ready && pacer_.has_state(peer))
+  // With the witness, the peer could continue without this member's store. That also counts while
+  // the witness is unavailable: a comparison that begins late takes a hang for a large request.
+  if (state_.membership().what.has_witness() && pacer_.has_state(peer))
     state_.health().on_quorum_applied(pacer_.applied_by(peer));
 }
 
@@ -167,10 +168,13 @@ void leader_core::request_progress(output& step) {
       continue;
     follower.awaits_progress = true;
     follower.progress_due_at = now_ + interval;
-    step.to_send_now.push_back({id, apply_progress_v1{.from = self_,
-                                                      .is_request = true,
-                                                      .applied = known,
-                                                      .quorum_applied = pacer_.quorum_applied()}});
+    // As in `update_pace`, each member of a pair is compared with the other.
+    const bool is_peer = state_.membership().what.has_witness() && id == state_.witness().peer();
+    const auto reference =
+      is_peer && pacer_.has_state(self_) ? state_.applied_index() : pacer_.quorum_applied();
+    step.to_send_now.push_back(
+      {id, apply_progress_v1{
+             .from = self_, .is_request = true, .applied = known, .quorum_applied = reference}});
   }
 }
 
