@@ -32,19 +32,26 @@ void count(campaign& into, const sim::simulation_report& report) {
   into.changes += report.configurations - std::min<std::uint64_t>(report.configurations, 1);
   into.calls += report.writes + report.reads;
   into.watch_events += report.watch_events;
+  into.witness_writes += report.witness_writes;
+  into.witness_restores += report.witness_restores;
+  into.beyond_help += report.beyond_help ? 1 : 0;
 }
 
 } // namespace
 
 sim::simulation_plan plan_of(const settings& chosen, std::uint64_t seed) {
-  return {.nodes = chosen.nodes,
-          .seed = seed,
-          .span = chosen.span,
-          .faults = chosen.script,
-          .kinds = chosen.kinds,
-          .bug = chosen.bug,
-          .leader_lease_reads = chosen.leader_lease_reads,
-          .overload = chosen.overload};
+  sim::simulation_plan plan{.nodes = chosen.nodes,
+                            .seed = seed,
+                            .span = chosen.span,
+                            .faults = chosen.script,
+                            .kinds = chosen.kinds,
+                            .bug = chosen.bug,
+                            .leader_lease_reads = chosen.leader_lease_reads,
+                            .overload = chosen.overload};
+  sim::draw_topology(plan);
+  plan.has_witness = chosen.has_witness.value_or(plan.has_witness);
+  plan.priorities = chosen.priorities.value_or(plan.priorities);
+  return plan;
 }
 
 campaign run_all(const settings& chosen, const campaign_progress& progress) {
@@ -121,6 +128,12 @@ std::string summary(const settings& chosen, const campaign& done) {
                       "{} watch events\n",
                       done.runs, chosen.nodes, done.findings.size(), done.steps, done.elections,
                       done.restarts, done.committed, done.changes, done.calls, done.watch_events);
+  if (done.witness_writes > 0)
+    text += fmt::format("{} writes to the witness, {} restores of it\n", done.witness_writes,
+                        done.witness_restores);
+  if (done.beyond_help > 0)
+    text += fmt::format("{} runs lost too much data to recover, and were checked for safety only\n",
+                        done.beyond_help);
   return text;
 }
 

@@ -33,6 +33,10 @@ struct campaign {
   std::uint64_t changes = 0;
   std::uint64_t calls = 0;
   std::uint64_t watch_events = 0;
+  std::uint64_t witness_writes = 0;
+  std::uint64_t witness_restores = 0;
+  /// See `simulation_report`.
+  std::uint64_t beyond_help = 0;
 };
 
 /// The plan of one seed.

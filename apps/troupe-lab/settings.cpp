@@ -1,6 +1,7 @@
 #include "apps/troupe-lab/settings.hpp"
 
 #include "actors/cli/flag_parser.hpp"
+#include "actors/cli/value_text.hpp"
 #include "actors/sim/core/timeline.hpp"
 
 #include <algorithm>
@@ -53,6 +54,15 @@ std::span<const cli::flag> run_flags() {
                     "none"),
     cli::switch_flag("leader-lease-reads",
                      "Simulate members started with troupe --leader-lease-reads."),
+    cli::value_flag(
+      "witness", "auto|on|off",
+      "Give the members a witness. With 'auto', 2 members always have one, and 1 or 3 "
+      "members in a quarter of the runs. Not used with --overload.",
+      "auto"),
+    cli::value_flag("priorities", "N[,...]",
+                    "Leader priority of each member, 'none', or 'auto' for random ones in a third "
+                    "of the runs. Not used with --overload.",
+                    "auto"),
     cli::switch_flag(
       "shrink", "Reduce the faults of the first failed run to a smaller set that still fails."),
     cli::switch_flag("keep-going", "Continue with the remaining seeds after a failed run."),
@@ -78,6 +88,8 @@ Examples:
   troupe-lab run --seeds 1-20
   # 5 members, with power cuts, partitions and reordered messages only
   troupe-lab run --nodes 5 --seeds 1-10 --faults power_cut,cut,reorder
+  # 2 members with a witness
+  troupe-lab run --nodes 2 --seeds 1-10
   # Replay one seed and draw it
   troupe-lab run --seeds 17 --timeline run.svg
   # Plant a bug, find it and minimize the faults that expose it (exit status 1)
@@ -131,6 +143,18 @@ sim::fault_script read_script(const std::string& path) {
   return sim::parse_faults(text);
 }
 
+std::vector<std::uint32_t> read_priorities(const std::string& text) {
+  std::vector<std::uint32_t> result;
+  std::istringstream parts{text == "none" ? "" : text};
+  for (std::string part; std::getline(parts, part, ',');) {
+    if (const auto priority = cli::parse_number<std::uint32_t>(part))
+      result.push_back(*priority);
+    else
+      refuse("--priorities must be auto, none or a list such as 200,100,0, not '" + text + "'");
+  }
+  return result;
+}
+
 void read_run(const cli::flag_values& values, settings& to) {
   to.nodes = static_cast<unsigned>(cli::read_integer(values, "nodes", 1, 9));
   std::tie(to.first_seed, to.last_seed) = cli::read_range(values, "seeds");
@@ -150,6 +174,12 @@ void read_run(const cli::flag_values& values, settings& to) {
     refuse(error.what());
   }
   to.leader_lease_reads = values.given("leader-lease-reads");
+  if (const auto& witness = values.text("witness"); witness == "on" || witness == "off")
+    to.has_witness = witness == "on";
+  else if (witness != "auto")
+    refuse("--witness must be auto, on or off, not '" + witness + "'");
+  if (values.text("priorities") != "auto")
+    to.priorities = read_priorities(values.text("priorities"));
   to.overload = values.given("overload");
   to.shrink = values.given("shrink");
   to.keep_going = values.given("keep-going");

@@ -32,6 +32,9 @@ struct settings {
   std::optional<sim::fault_script> script;
   sim::planted_bug bug = sim::planted_bug::none;
   bool leader_lease_reads = false;
+  /// Absent: drawn from each seed.
+  std::optional<bool> has_witness;
+  std::optional<std::vector<std::uint32_t>> priorities;
   bool overload = false;
   bool shrink = false;
   bool keep_going = false;

@@ -19,7 +19,8 @@ std::string refusal(std::string_view text) {
 
 TEST(fault_script, what_is_printed_is_read_again) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
-    auto script = generate_faults(seed, {.nodes = 5, .kinds = all_fault_kinds()});
+    auto script =
+      generate_faults(seed, {.nodes = 5, .kinds = all_fault_kinds(), .has_witness = true});
     EXPECT_FALSE(script.empty());
     EXPECT_EQ(parse_faults(print(script)), script) << print(script);
   }
@@ -35,8 +36,9 @@ TEST(fault_script, every_kind_is_drawn_within_the_plan) {
   std::set<fault_kind> drawn;
   node_number last = 0;
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
-    const auto script =
-      generate_faults(seed, {.nodes = 3, .begin = 500ms, .end = 800ms, .kinds = all_fault_kinds()});
+    const auto script = generate_faults(
+      seed,
+      {.nodes = 3, .begin = 500ms, .end = 800ms, .kinds = all_fault_kinds(), .has_witness = true});
     last = std::max(last, last_added(script));
     for (const auto& each : script) {
       drawn.insert(each.kind);

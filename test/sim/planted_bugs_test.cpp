@@ -46,6 +46,8 @@ std::set<fault_kind> faults_for(planted_bug bug) {
     return {disk_error, torn_write, power_cut};
   case planted_bug::ignore_health:
     return {stall_apply};
+  case planted_bug::recreate_record:
+    return {strand, witness_delete};
   default:
     return all_fault_kinds();
   }
@@ -63,6 +65,7 @@ std::uint64_t first_found(const bug_entry& bug, std::uint64_t last, std::string&
     }
     if (bug.section == 'J')
       plan.span = 20s;
+    draw_topology(plan);
     failure = simulate(plan).failure;
     if (!failure.empty())
       return seed;
@@ -115,7 +118,7 @@ TEST(planted_bugs, stand_for_every_section) {
   std::set<char> sections;
   for (const auto& each : planted_bugs())
     sections.insert(each.section);
-  EXPECT_EQ(sections, (std::set<char>{'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'I', 'J'}));
+  EXPECT_EQ(sections, (std::set<char>{'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'I', 'J', 'K'}));
 }
 
 TEST(planted_bugs, are_found_by_their_names) {

@@ -66,13 +66,11 @@ TEST_P(long_simulation, keeps_every_promise) {
   EXPECT_TRUE(done.findings.empty());
 }
 
-INSTANTIATE_TEST_SUITE_P(clusters, long_simulation,
-                         ::testing::Values(range_of_seeds{3, 10'001, 80'000},
-                                           range_of_seeds{5, 10'001, 40'000},
-                                           range_of_seeds{1, 10'001, 15'000}),
-                         [](const auto& info) {
-                           return std::to_string(info.param.nodes) + "_members";
-                         });
+INSTANTIATE_TEST_SUITE_P(
+  clusters, long_simulation,
+  ::testing::Values(range_of_seeds{3, 10'001, 80'000}, range_of_seeds{5, 10'001, 40'000},
+                    range_of_seeds{2, 10'001, 20'000}, range_of_seeds{1, 10'001, 15'000}),
+  [](const auto& info) { return std::to_string(info.param.nodes) + "_members"; });
 
 /// The next leader writes within twice the election timeout, two round trips and a sync after the
 /// old one has died; one that is asked to hand over has done so within two round trips and a sync.

@@ -28,6 +28,7 @@ struct range_of_seeds {
 std::string explain(simulation_plan plan, const simulation_report& failed) {
   const auto command = "troupe-lab run --seconds " + std::to_string(plan.span / 1s) + " --nodes "
                        + std::to_string(plan.nodes) + " --seeds " + std::to_string(plan.seed)
+                       + " --witness off --priorities none"
                        + (plan.leader_lease_reads ? " --leader-lease-reads" : "");
   plan.faults = shrink(plan, failed.faults, nullptr);
   const auto drawing = std::filesystem::absolute("simulation-" + std::to_string(plan.nodes) + "-"

@@ -45,6 +45,8 @@ node_config config_of(const cluster_config& config, node_number number) {
   result.snapshot_chunk_bytes = 400;
   result.snapshot_steps_per_tick = 1; // more would only be more events
   result.leader_lease_reads = config.leader_lease_reads || config.bug == planted_bug::stretch_lease;
+  if (number <= config.priorities.size())
+    result.leader_priority = config.priorities[number - 1];
   result.threads = thread_config::none();
   result.random_seed = config.seed * 0x9e3779b97f4a7c15 + 1;
   return result;
@@ -78,8 +80,16 @@ cluster::cluster(const cluster_config& config, trace& log, sim::stage* on, netwo
   for (node_number number = 1; number <= config.nodes + config.spares; ++number)
     nodes_.push_back(std::make_unique<sim_node>(stage_, number, config_of(config, number),
                                                 config.seed * 31 + number, config.bug));
-  for (auto& each : nodes_)
+  for (auto& each : nodes_) {
     each->cpu.per_put = config.cpu_per_put;
+    each->transfer_wait = config.transfer_wait;
+  }
+  witness_.on_write = [this](node_number by, const witness_record& record) {
+    trace_.line(now(), [&] { return fmt::format("n{} writes {}", by, encode(record)); });
+    recorder_.note(by, record.holder == member_id{} ? "freed the witness's lock"
+                                                    : "took the witness's lock");
+    guard([&] { oracle_.witnessed(record); });
+  };
   if (config.way)
     for_links({},
               [&](link_weather& link) { link = {.delay = *config.way, .jitter = sim_time{0}}; });
@@ -169,7 +179,7 @@ void cluster::tick_later(node_number number, std::size_t plan) {
 }
 
 sim_node::doors cluster::doors_of(node_number number) {
-  return {
+  sim_node::doors result{
     .letters = [this, number](member_id to, letter what) { send(number, to, std::move(what)); },
     .answers = [this, number, life = node(number).life() + 1](
                  const rpc_answers& x) { answers_.push_back({number, life, x}); },
@@ -180,6 +190,9 @@ sim_node::doors cluster::doors_of(node_number number) {
           throw launch_error{judged.why};
         return std::move(*judged.invited);
       }};
+  if (config_.has_witness)
+    result.witness = [this, number](const witness_request& x) { send_to_witness(number, x); };
+  return result;
 }
 
 std::string cluster::join(node_number number) {
@@ -256,7 +269,7 @@ void cluster::stop(node_number number, const std::optional<crash_options>& optio
   if (!node.is_up())
     return;
   if (const auto view = node.role(); view.state)
-    left_with_[number] = view.state->voters();
+    left_with_[number] = view.state->membership().what;
   stage_.resume(number);
   node.crash(options, lost);
   recorder_.stopped(number, options ? "lost power" : "stopped");

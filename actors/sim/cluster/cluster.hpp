@@ -6,6 +6,7 @@
 #include "actors/sim/cluster/letters.hpp"
 #include "actors/sim/cluster/raft_oracle.hpp"
 #include "actors/sim/cluster/sim_node.hpp"
+#include "actors/sim/cluster/sim_witness.hpp"
 #include "actors/sim/core/stage.hpp"
 #include "actors/sim/core/trace.hpp"
 #include "messages/rpc.hpp"
@@ -46,6 +47,12 @@ struct cluster_config {
   bool client_certificates = false;
   /// See `store_cpu`. Applies while no fault changes it.
   sim_time cpu_per_put{0};
+  /// Every member has the witness, and uses it while it is one of two voters.
+  bool has_witness = false;
+  /// The leader priority of each machine, from the first. The others have the default.
+  std::vector<std::uint32_t> priorities = {};
+  /// Replaces the first wait of `raft::transfer_backoff`.
+  std::optional<sim_time> transfer_wait = {};
 };
 
 /// Who lives on a cluster: simulated clients. Called between steps, never from within an actor.
@@ -172,6 +179,18 @@ public:
   /// them. @param lost another one whose log is taken for lost.
   bool can_decide(member_id lost = {});
 
+  /// Whether the members that take part are a quorum, if necessary with the witness's lock.
+  /// @param needs_link the lock counts only for a member that reaches the witness now.
+  bool is_quorum(const configuration& members, const std::function<bool(member_id)>& takes_part,
+                 bool needs_link);
+
+  /// Whether a fault has changed the state of one of two voters. Two hashes have no majority.
+  bool is_spoiled_pair() const {
+    return spoiled_ && oracle_.members().voters().size() == 2;
+  }
+
+  bool has_corrupt_alarm() const;
+
   /// What keeps the members from being at one: all of the newest configuration run and have come to
   /// its last entry, and nobody else runs. Empty if nothing does.
   std::string unsettled();
@@ -197,6 +216,10 @@ public:
 
   raft_oracle& oracle() {
     return oracle_;
+  }
+
+  const sim_witness& witness() const {
+    return witness_;
   }
 
   trace& log() {
@@ -260,6 +283,7 @@ private:
   // Letters.
   void note_reread(const sim_node& by, const std::vector<entry>& entries);
   void send(node_number from, member_id to, letter what);
+  void send_to_witness(node_number from, const witness_request& request);
   void deliver(const route& way, sim_time sent, const letter& what);
   void hand_over(const route& way, const raft::peer_message& message);
   judged_answer ask(const sim_node& who, const std::optional<data_identity>& known);
@@ -301,6 +325,8 @@ private:
   cluster_recorder recorder_{trace_, stage_.now()};
   bug_ways ways_;
   raft_oracle oracle_;
+  sim_witness witness_{stage_, config_.nodes + config_.spares, config_.seed ^ 0x7769746e657373,
+                       config_.bug};
   std::vector<std::unique_ptr<sim_node>> nodes_;
   /// What was crashed in the middle of a write, and how.
   std::map<node_number, fault> torn_;
@@ -308,7 +334,7 @@ private:
   std::map<node_number, caf::actor_id> role_actors_;
   std::map<node_number, entry_id> seen_applied_;
   /// By whom a member that does not run now would decide.
-  std::map<node_number, raft::electorate> left_with_;
+  std::map<node_number, configuration> left_with_;
   /// Ended since they were removed.
   std::set<member_id> departed_;
   /// By applied index: the digest of the state, and who had it first.

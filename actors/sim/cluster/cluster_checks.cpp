@@ -38,6 +38,8 @@ sim_time cluster::delay_of_write(node_number number, caf::scheduled_actor& actor
         ready = std::max(ready, due);
   } else if (actor.id() == core.store.id()) {
     ready = std::max(node(number).store_ready, slowed(node(number).slow_store));
+  } else if (core.witness_file && actor.id() == core.witness_file.id()) {
+    ready = std::max(node(number).disk_ready, slowed(node(number).slow_log));
   }
   return std::max(ready - now(), sim_time{0});
 }
@@ -117,20 +119,41 @@ bool cluster::is_healthy(node_number a, node_number b) {
   return works(network_.link(a, b)) && works(network_.link(b, a));
 }
 
+bool cluster::is_quorum(const configuration& members,
+                        const std::function<bool(member_id)>& takes_part, bool needs_link) {
+  const auto voters = raft::electorate_of(members);
+  if (raft::is_quorum(voters, takes_part))
+    return true;
+  const auto holder = witness_.holder_in(members.witness_epoch);
+  return std::ranges::any_of(nodes_, [&](const auto& node) {
+    return (holder == member_id{} || holder == node->id())
+           && (!needs_link || witness_.is_reachable(node->number()))
+           && raft::is_quorum(with_lock(voters, node->id()), takes_part);
+  });
+}
+
+bool cluster::has_corrupt_alarm() const {
+  return std::ranges::any_of(nodes_, [](const auto& node) {
+    const auto* state = node->is_up() ? node->role().state : nullptr;
+    return state != nullptr && state->store().alarms.corrupt;
+  });
+}
+
 bool cluster::can_decide(member_id lost) {
   std::set<member_id> gone{lost};
   for (const auto& node : nodes_)
     if (node->rotten)
       gone.insert(node->id());
-  auto can = [&](const raft::electorate& voters) {
-    return raft::is_quorum(voters, [&](member_id id) { return !gone.contains(id); });
+  auto can = [&](const configuration& members) {
+    return is_quorum(members, [&](member_id id) { return !gone.contains(id); }, false);
   };
   return std::ranges::all_of(nodes_, [&](const auto& node) {
     if ((node->rotten && node->id() != lost) || is_removed(node->id()))
       return true;
     const auto view = node->is_up() ? node->role() : role_view{};
     const auto left = left_with_.find(node->number());
-    return view.state ? can(view.state->voters()) : left == left_with_.end() || can(left->second);
+    return view.state ? can(view.state->membership().what)
+                      : left == left_with_.end() || can(left->second);
   });
 }
 

@@ -134,6 +134,13 @@ void cluster::inflict(const fault& what) {
   announce(what);
   if (what.node > size() || what.peer > size())
     return;
+  if (affects_witness(what.kind))
+    return witness_.inflict(what, [this](const witness_record& record) {
+      // A removed member counts as long as it may start.
+      return std::ranges::all_of(nodes_, [&](const auto& each) {
+        return !each->in_service || each->detects_rollback_to(record);
+      });
+    });
   if (what.kind == fault_kind::strand)
     return strand(what);
   if (what.node == 0)
@@ -206,6 +213,7 @@ void cluster::heal() {
   recorder_.healed();
   healed_ = true;
   network_.heal();
+  witness_.heal();
   torn_.clear();
   for (auto& node : nodes_) {
     node->clock.set_rate(node_clock::true_rate);

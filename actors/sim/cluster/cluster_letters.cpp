@@ -73,6 +73,23 @@ void cluster::send(node_number from, member_id to, letter what) {
     stage_.at(when, [this, way, sent = now(), shared] { deliver(way, sent, *shared); });
 }
 
+void cluster::send_to_witness(node_number from, const witness_request& request) {
+  trace_.line(now(), [&] {
+    return fmt::format("n{} sends witness {} {}", from, request.next ? "swap" : "read", request.id);
+  });
+  const auto respond = [this, from, life = node(from).life()](const witness_response& response) {
+    if (!node(from).is_up() || node(from).life() != life)
+      return;
+    trace_.line(now(), [&] {
+      return fmt::format("witness -> n{} response {}: {}", from, response.id,
+                         response.error.empty() ? response.value.value_or("no key")
+                                                : response.error);
+    });
+    caf::anon_send(node(from).core().member, response);
+  };
+  witness_.send(from, node(from).id(), request, respond);
+}
+
 void cluster::deliver(const route& way, sim_time sent, const letter& what) {
   auto& node = this->node(way.to);
   const auto* peers = node.is_up() ? node.peers() : nullptr;

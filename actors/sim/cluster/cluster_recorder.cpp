@@ -13,6 +13,10 @@ std::string lane_or(node_number node, const char* if_none) {
 }
 
 std::string fault_label(const fault& what) {
+  if (affects_witness(what.kind))
+    return fmt::format("{}{}{}", name(what.kind),
+                       what.node == 0 ? "" : " from " + lane_or(what.node, ""),
+                       what.peer == 0 ? "" : " to " + lane_or(what.peer, ""));
   const auto links =
     what.node == 0 && what.peer == 0
       ? std::string{"on all links"}

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <fmt/format.h>
+#include <iterator>
 #include <optional>
 #include <random>
 
@@ -49,6 +50,13 @@ constexpr std::array names{
   kind_name{fault_kind::promote, "promote"},
   kind_name{fault_kind::remove, "remove"},
   kind_name{fault_kind::regroup, "regroup"},
+  kind_name{fault_kind::witness_down, "witness_down"},
+  kind_name{fault_kind::witness_cut, "witness_cut"},
+  kind_name{fault_kind::witness_slow, "witness_slow"},
+  kind_name{fault_kind::witness_delete, "witness_delete"},
+  kind_name{fault_kind::witness_foreign, "witness_foreign"},
+  kind_name{fault_kind::witness_copy, "witness_copy"},
+  kind_name{fault_kind::witness_restore, "witness_restore"},
   kind_name{fault_kind::slow_cpu, "slow_cpu"},
   kind_name{fault_kind::bandwidth, "bandwidth"},
   kind_name{fault_kind::open_load, "open_load"},
@@ -64,7 +72,7 @@ public:
     std::vector<fault_kind> changes;
     for (auto kind : plan_.kinds)
       if (kind != fault_kind::bit_rot && kind != fault_kind::spoil
-          && kind != fault_kind::lost_volume)
+          && kind != fault_kind::lost_volume && !affects_witness(kind))
         (changes_members(kind) ? changes : weather).push_back(kind);
     auto script = draw(weather);
     if (!changes.empty() && (below(3) == 0 || script.empty()))
@@ -73,11 +81,16 @@ public:
       script.push_back(one(fault_kind::bit_rot));
     if (plan_.kinds.contains(fault_kind::lost_volume) && (below(6) == 0 || script.empty()))
       script.push_back(one(fault_kind::lost_volume));
+    // In a pair it ends the run with an alarm.
     if (plan_.kinds.contains(fault_kind::spoil) && may_spoil(script)
-        && (below(4) == 0 || script.empty()))
+        && (below(plan_.nodes == 2 ? 16 : 4) == 0 || script.empty()))
       script.push_back(one(fault_kind::spoil));
     if (below(4) == 0)
       add_lasting_fault(script);
+    if (plan_.has_witness) {
+      make_pair(script);
+      add_witness_faults(script);
+    }
     std::ranges::stable_sort(script, {}, &fault::at);
     return script;
   }
@@ -86,12 +99,43 @@ private:
   /// Machines on which nobody founds the cluster.
   static constexpr unsigned spares = 2;
 
-  /// Two have no majority to tell who is right: the others must be there, and stay.
+  /// A comparison needs the other members to be there, and to stay.
   bool may_spoil(const fault_script& script) const {
-    return plan_.nodes > 2 && std::ranges::none_of(script, [](const fault& x) {
-             return changes_members(x.kind) || x.kind == fault_kind::bit_rot
-                    || x.kind == fault_kind::lost_volume;
-           });
+    return plan_.nodes > (plan_.has_witness ? 1 : 2)
+           && std::ranges::none_of(script, [](const fault& x) {
+                return changes_members(x.kind) || x.kind == fault_kind::bit_rot
+                       || x.kind == fault_kind::lost_volume;
+              });
+  }
+
+  /// Turns one or three members into two early in the run, and often back.
+  void make_pair(fault_script& script) {
+    using enum fault_kind;
+    if ((plan_.nodes != 1 && plan_.nodes != 3) || !plan_.kinds.contains(remove)
+        || !plan_.kinds.contains(add_voter) || std::ranges::count(script, spoil, &fault::kind) > 0)
+      return;
+    const bool grows = plan_.nodes == 1;
+    const auto number = grows ? 2 : node();
+    script.push_back({.at = plan_.begin, .kind = grows ? add_voter : remove, .node = number});
+    if (below(2) == 0) {
+      script.push_back(one(grows ? remove : add_voter));
+      script.back().node = number;
+    }
+  }
+
+  /// The witness matters when a member fails, so half of its faults begin around another fault.
+  void add_witness_faults(fault_script& script) {
+    std::vector<fault_kind> kinds;
+    std::ranges::copy_if(plan_.kinds, std::back_inserter(kinds), affects_witness);
+    for (auto count = kinds.empty() ? 0 : below(5); count > 0; --count) {
+      auto next = one(kinds[below(kinds.size())]);
+      if (!script.empty() && below(2) == 0) {
+        const auto& other = script[below(script.size())];
+        const std::chrono::milliseconds offset{between(-100, other.lasts.count() + 500)};
+        next.at = std::clamp(other.at + offset, plan_.begin, plan_.end);
+      }
+      script.push_back(next);
+    }
   }
 
   /// Adds a partial failure that the other members cannot wait out.
@@ -248,6 +292,24 @@ private:
     case fault_kind::pause:
       f.node = below(5) == 0 ? 0 : f.node;
       break;
+    case fault_kind::witness_slow:
+      f.amount = while_().count();
+      [[fallthrough]];
+    case fault_kind::witness_cut:
+      f.node = static_cast<node_number>(below(plan_.nodes + 1));
+      f.peer = static_cast<node_number>(below(plan_.nodes + 1));
+      return f;
+    case fault_kind::witness_delete:
+      return {.at = f.at, .kind = kind};
+    case fault_kind::witness_copy:
+    case fault_kind::witness_restore:
+      return {.at = f.at, .kind = kind, .amount = between(0, 2)};
+    case fault_kind::witness_foreign:
+      f.amount = between(0, 2);
+      [[fallthrough]];
+    case fault_kind::witness_down:
+      f.node = 0;
+      break;
     case fault_kind::kill:
     case fault_kind::stall_disk:
     case fault_kind::stall_apply:
@@ -348,6 +410,10 @@ bool changes_members(fault_kind kind) {
 
 bool is_load(fault_kind kind) {
   return kind == fault_kind::open_load || kind == fault_kind::closed_load;
+}
+
+bool affects_witness(fault_kind kind) {
+  return kind >= fault_kind::witness_down && kind <= fault_kind::witness_restore;
 }
 
 bool can_affect_all_machines(fault_kind kind) {

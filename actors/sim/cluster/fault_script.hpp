@@ -80,6 +80,24 @@ enum class fault_kind : std::uint8_t {
   /// promoted, the member on `node` leaves, and the one on `peer`.
   regroup,
 
+  // Faults of the witness. Only runs that have one draw these.
+  /// It refuses all requests for a while.
+  witness_down,
+  /// The requests of `node` and the responses to `peer` are lost; everything if both are 0.
+  witness_cut,
+  /// They take up to `amount` milliseconds instead.
+  witness_slow,
+  witness_delete,
+  /// The key gets a record with another cluster id (`amount` 0) or bootstrap id (1), or a value
+  /// that
+  /// is no record (2). An operator deletes it after `lasts`.
+  witness_foreign,
+  /// The members reach another location from now on, which has the record of `amount` writes ago.
+  witness_copy,
+  /// The key returns to a record that is older than what every member has stored, if there is one;
+  /// `amount` selects it. The members cannot detect any other restore.
+  witness_restore,
+
   // Capacity and load. Only overload runs draw these.
   /// Each put takes the store `amount` milliseconds of CPU time; see `store_cpu`.
   slow_cpu,
@@ -124,6 +142,7 @@ struct fault_plan {
   std::chrono::milliseconds end{9000};
   unsigned most = 10;
   std::set<fault_kind> kinds;
+  bool has_witness = false;
 };
 
 /// Every kind that `generate_faults` can draw, which excludes capacity and load.
@@ -133,6 +152,8 @@ std::set<fault_kind> all_fault_kinds();
 bool changes_members(fault_kind kind);
 
 bool is_load(fault_kind kind);
+
+bool affects_witness(fault_kind kind);
 
 /// Whether `fault::node` may be 0, for every machine.
 bool can_affect_all_machines(fault_kind kind);

@@ -110,6 +110,12 @@ constexpr std::array bugs{
             "a leader assumes that its followers have applied every committed entry"},
   bug_entry{planted_bug::stay_throttled, "stay_throttled", 'J',
             "after the first refused write, a leader ignores most of its followers' progress"},
+  bug_entry{planted_bug::stale_takes_lock, "stale_takes_lock", 'K',
+            "a stale member of a pair wins the witness's lock although its peer holds it", 2},
+  bug_entry{planted_bug::release_early, "release_early", 'K',
+            "a member of a pair releases the witness's lock before its peer has caught up", 2},
+  bug_entry{planted_bug::recreate_record, "recreate_record", 'K',
+            "a member of a pair recreates a missing witness record without its peer", 2},
 };
 
 } // namespace

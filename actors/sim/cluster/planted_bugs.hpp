@@ -65,13 +65,16 @@ enum class planted_bug : std::uint8_t {
   ignore_health,
   pace_by_leader,
   stay_throttled,
+  stale_takes_lock,
+  release_early,
+  recreate_record,
 };
 
 struct bug_entry {
   planted_bug bug = planted_bug::none;
   std::string_view name;
   /// Of the checklist: A Raft, B reads, C membership, D snapshots, E durability, F leases, G
-  /// watches, H transactions, I authorization, J overload.
+  /// watches, H transactions, I authorization, J overload, K witness.
   char section = 'A';
   std::string_view what;
   /// Members it needs to show.

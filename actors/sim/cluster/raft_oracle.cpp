@@ -36,6 +36,13 @@ bool on_disk(const storage::raft_log& disk, entry_id id) {
 
 } // namespace
 
+raft::electorate with_lock(raft::electorate voters, member_id holder) {
+  auto& pair = voters.outgoing.empty() ? voters.incoming : voters.outgoing;
+  if (pair.size() == 2 && std::ranges::binary_search(pair, holder))
+    pair = {holder};
+  return voters;
+}
+
 void raft_oracle::started(member_id id, const raft::recovered_state& found) {
   auto& member = members_[id];
   const auto before = std::exchange(member, {});
@@ -56,7 +63,8 @@ void raft_oracle::started(member_id id, const raft::recovered_state& found) {
   check_log(member, log);
   // What a leader committed with its last step the others show; here there are none.
   const auto& [voters, outgoing] = before.voters;
-  if (before.role == raft_role::leader && voters == std::vector{id} && outgoing.empty()) {
+  if (before.role == raft_role::leader && voters == std::vector{id}
+      && (outgoing.empty() || outgoing == voters)) {
     const auto last = std::min(found.applied.index, log.last().index);
     take_commits(log, before.commit, last, found.hard.term);
     decided(found.applied.index);
@@ -84,15 +92,37 @@ void raft_oracle::stepped(member_id id, const raft::replica& state, raft_role ro
   });
   bool elected =
     role == raft_role::leader && (member.role != raft_role::leader || member.term != state.term());
+  const auto holder = check_lock(id, state);
   if (role == raft_role::leader) {
+    auto voters = with_lock(state.membership().voters, holder);
     if (!elected && state.commit_index() > committed)
-      check_quorum(id, member, state);
-    member.voters = state.voters();
+      check_quorum(id, member, state, voters);
+    member.voters = std::move(voters);
   }
   member.role = role;
   member.term = state.term();
   if (elected)
     check_leader(id, state);
+}
+
+member_id raft_oracle::check_lock(member_id id, const raft::replica& state) {
+  auto& lock = locks_[state.membership().what.witness_epoch];
+  if (state.witness().is_alone()) {
+    demand(lock.holder == id, [&] { return show(id) + " acts alone without the witness's lock"; });
+    lock.left_behind = state.witness().peer();
+    lock.commit = state.commit_index();
+  }
+  return lock.holder == id ? id : member_id{};
+}
+
+void raft_oracle::witnessed(const witness_record& record) {
+  auto& lock = locks_[record.epoch];
+  lock.holder = record.holder;
+  demand(lock.holder != member_id{} || members_[lock.left_behind].log.size() >= lock.commit.value,
+         [&] {
+           return "the witness's lock is free while " + show(lock.left_behind)
+                  + " lacks the committed entry " + std::to_string(lock.commit.value);
+         });
 }
 
 // Log matching (figure 3): one entry per term and index, and the entry before it is the same in
@@ -171,7 +201,8 @@ void raft_oracle::note_commit(const entry& what) {
 }
 
 // The configuration in force decides: that from before the step, or one that the step brought.
-void raft_oracle::check_quorum(member_id id, const observed& by, const raft::replica& state) const {
+void raft_oracle::check_quorum(member_id id, const observed& by, const raft::replica& state,
+                               const raft::electorate& voters) const {
   auto has = [&](member_id voter) {
     const auto known = acknowledged_.find({state.term(), voter});
     return voter == id ? state.durable_index() >= state.commit_index()
@@ -181,7 +212,7 @@ void raft_oracle::check_quorum(member_id id, const observed& by, const raft::rep
     return half.empty() || 2 * std::ranges::count_if(half, has) > std::ssize(half);
   };
   demand((agrees(by.voters.incoming) && agrees(by.voters.outgoing))
-           || (agrees(state.voters().incoming) && agrees(state.voters().outgoing)),
+           || (agrees(voters.incoming) && agrees(voters.outgoing)),
          [&] {
            return show(id) + " commits " + std::to_string(state.commit_index().value)
                   + ", which no majority has acknowledged";

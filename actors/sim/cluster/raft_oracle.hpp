@@ -25,6 +25,10 @@ public:
   using std::runtime_error::runtime_error;
 };
 
+/// Returns the voters while `holder` has the witness's lock: it stands for the pair, if it is in
+/// one.
+raft::electorate with_lock(raft::electorate voters, member_id holder);
+
 /// Sees every member of a cluster from the outside, remembers all that ever happened, and checks
 /// each step against Raft's five properties (paper figure 3) and against what a member may promise
 /// (checklist 1-8, 28, 45). Everything throws `violation`.
@@ -39,6 +43,10 @@ public:
   /// A message leaves it; what it promises has to be on its disk.
   void sent(member_id from, const storage::raft_log& disk, member_id to,
             const raft::peer_message& message);
+
+  /// The witness has executed a swap. Its holder keeps the lock until the next swap of that epoch,
+  /// whatever a fault does to the key.
+  void witnessed(const witness_record& record);
 
   /// A leader says that this is committed. It may end before anybody sees its step.
   void decided(log_index commit) {
@@ -114,12 +122,22 @@ private:
     term_t acked_in;
   };
 
+  struct epoch_lock {
+    member_id holder;
+    /// This member must have the log up to `commit` before the lock is free again.
+    member_id left_behind;
+    log_index commit;
+  };
+
+  /// Returns `id` if it holds the lock according to the witness, and else 0.
+  member_id check_lock(member_id id, const raft::replica& state);
   void check_log(observed& by, const raft::log_view& log);
   void check_commit(observed& by, const raft::replica& state);
   /// Somebody in term `seen_in` knows that what lies behind `after` up to `last` is committed.
   void take_commits(const raft::log_view& log, log_index after, log_index last, term_t seen_in);
   void note_commit(const entry& what);
-  void check_quorum(member_id id, const observed& by, const raft::replica& state) const;
+  void check_quorum(member_id id, const observed& by, const raft::replica& state,
+                    const raft::electorate& voters) const;
   void check_leader(member_id id, const raft::replica& state);
 
   std::map<term_t, member_id> leaders_;
@@ -138,6 +156,7 @@ private:
   std::map<member_id, promise> promises_;
   /// How much of the log of a term's leader each member has acknowledged to it.
   std::map<std::pair<term_t, member_id>, log_index> acknowledged_;
+  std::map<entry_id, epoch_lock> locks_;
   counts seen_;
 };
 

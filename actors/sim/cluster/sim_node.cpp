@@ -3,6 +3,8 @@
 #include "actors/diagnostics/metrics/node_metrics.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/data/seed.hpp"
+#include "actors/node/data/witness_file.hpp"
+#include "actors/node/wiring/core_settings.hpp"
 #include "actors/raft/role_host.hpp"
 #include "messages/ensure.hpp"
 #include "storage/mvcc/record.hpp"
@@ -143,6 +145,11 @@ void sim_node::spawn(const doors& open, std::map<member_id, configured_member> i
   auto seams = seams_of(bug_, system, seed_of_boot(config_.random_seed, id_, {life_}));
   // The product's ratio. With a short tail, a stalled store reaches this limit within a run.
   seams.unapplied_bytes = 4 * config_.log_tail_bytes;
+  if (transfer_wait)
+    seams.transfer_wait_ticks = static_cast<unsigned>(*transfer_wait / raft_tick(config_));
+  decltype(core_surroundings::connect_witness) connect_witness;
+  if (open.witness)
+    connect_witness = [&](const auto&) { return make_witness_client(system, open.witness); };
   letters_ = open.letters;
   edge_ = spawn_edge(system, open.answers);
   core_ =
@@ -157,7 +164,8 @@ void sim_node::spawn(const doors& open, std::map<member_id, configured_member> i
                   },
                 .seams = std::move(seams),
                 .transfer = state_transfer{disk, states_, std::make_shared<peer::peer_counters>(),
-                                           [this] { wants_restart_ = true; }}});
+                                           [this] { wants_restart_ = true; }},
+                .connect_witness = std::move(connect_witness)});
   caf::anon_send(core_->applier, apply::follow_members{peers_});
   caf::anon_send(core_->applier, apply::follow_features{peers_});
   caf::anon_send(peers_, peer::follow_peer_features{core_->applier});
@@ -237,6 +245,14 @@ bool sim_node::rot(std::uint64_t which) {
       return true;
     }
   return false;
+}
+
+bool sim_node::detects_rollback_to(const witness_record& record) {
+  // With a disk fault the file may not be durable, and this read could consume the fault.
+  const auto stored = may_fail ? std::nullopt : read_witness_file(disk, config_.data_dir.string());
+  return stored
+         && std::pair{record.epoch, record.generation}
+              < std::pair{stored->epoch, stored->generation};
 }
 
 role_view sim_node::role() const {

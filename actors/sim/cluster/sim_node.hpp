@@ -42,6 +42,8 @@ public:
     std::function<void(const rpc_answers&)> answers;
     /// Asks the other members whom this one belongs to, while its own log does not tell. May throw.
     std::function<invitation(const data_identity&)> ask;
+    /// Empty: the member has no witness.
+    std::function<void(const witness_request&)> witness;
   };
 
   /// Starts the core. @throws storage_error, invariant_error, and what `ask` throws.
@@ -151,6 +153,11 @@ public:
   /// was one.
   bool rot(std::uint64_t which);
 
+  /// Whether the member is sure to notice if the witness returns to `record`, after a crash too.
+  bool detects_rollback_to(const witness_record& record);
+
+  /// See `cluster_config`.
+  std::optional<sim_time> transfer_wait;
   simulated_disk disk;
   node_clock clock;
   store_cpu cpu{clock};

@@ -30,6 +30,8 @@ std::vector<liveness_check::majority> liveness_check::healthy_majorities() {
   if (const auto leader = cluster_.leader();
       leader != 0 && cluster_.node(leader).feature_level() < apply_progress_level)
     return {};
+  if (cluster_.is_spoiled_pair() && cluster_.has_corrupt_alarm())
+    return {};
   std::vector<majority> groups{{}};
   for (node_number number = 1; number <= cluster_.size(); ++number) {
     if (!cluster_.is_healthy(number))
@@ -46,10 +48,11 @@ std::vector<liveness_check::majority> liveness_check::healthy_majorities() {
       return std::ranges::any_of(group, [&](auto each) { return cluster_.node(each).id() == id; });
     };
     // During a membership change the members' configurations differ.
-    return !raft::is_quorum(raft::electorate_of(cluster_.oracle().members()), takes_part)
+    return !cluster_.is_quorum(cluster_.oracle().members(), takes_part, true)
            || std::ranges::any_of(group, [&](auto each) {
                 const auto* state = cluster_.node(each).role().state;
-                return state != nullptr && !raft::is_quorum(state->voters(), takes_part);
+                return state != nullptr
+                       && !cluster_.is_quorum(state->membership().what, takes_part, true);
               });
   });
   return groups;

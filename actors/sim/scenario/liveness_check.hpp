@@ -10,7 +10,8 @@
 namespace troupe::sim {
 
 /// Checks that a connected majority of healthy voters applies a new write within a bound, whatever
-/// is wrong with the other members meanwhile. Reports a violation to the cluster.
+/// is wrong with the other members meanwhile. One member of a pair counts as a majority while it
+/// can get the witness's lock. Reports a violation to the cluster.
 class liveness_check {
 public:
   /// Both outlive the check.

@@ -9,6 +9,7 @@
 #include "actors/sim/scenario/clients.hpp"
 #include "actors/sim/scenario/liveness_check.hpp"
 #include "actors/sim/scenario/run_timeline.hpp"
+#include "actors/sim/scenario/topology_check.hpp"
 #include "actors/sim/scenario/watch_clients.hpp"
 
 #include <algorithm>
@@ -46,10 +47,11 @@ std::string title_of(const simulation_plan& plan) {
 }
 
 fault_script faults_of(const simulation_plan& plan) {
-  return plan.faults
-           ? *plan.faults
-           : generate_faults(plan.seed,
-                             {.nodes = plan.nodes, .end = plan.span - 1000ms, .kinds = plan.kinds});
+  return plan.faults ? *plan.faults
+                     : generate_faults(plan.seed, {.nodes = plan.nodes,
+                                                   .end = plan.span - 1000ms,
+                                                   .kinds = plan.kinds,
+                                                   .has_witness = plan.has_witness});
 }
 
 /// Every write takes a block of 4 KiB at least: there are few in a short file, and it goes soon.
@@ -64,7 +66,10 @@ cluster_config config_of(const simulation_plan& plan, const fault_script& faults
           .log_segment_bytes = is_short ? std::uint64_t{16} << 10 : std::uint64_t{16} << 20,
           .catch_up_log_bytes = is_short ? std::uint64_t{256} << 10 : std::uint64_t{1} << 30,
           .leader_lease_reads = plan.leader_lease_reads,
-          .client_certificates = uses_auth(plan)};
+          .client_certificates = uses_auth(plan),
+          .has_witness = plan.has_witness,
+          .priorities = plan.priorities,
+          .transfer_wait = 600ms};
 }
 
 /// @pre `report.history` is set.
@@ -87,6 +92,8 @@ void note_cluster(cluster& ended, const simulation_plan& plan, simulation_report
   report.joint = seen.joint;
   report.departures = ended.departures();
   report.refused_logs = ended.refused_logs();
+  report.witness_writes = ended.witness().history().size();
+  report.witness_restores = ended.witness().restores();
   report.committed = seen.committed;
 }
 
@@ -146,9 +153,18 @@ private:
     administrator_.tidy_up();
     auth_administrator_.end();
     cluster_.heal();
-    if (cluster_.can_decide() && recover())
+    if (!ends_with_alarm() && cluster_.can_decide() && recover())
       return settle();
     return report_.beyond_help = cluster_.failure().empty();
+  }
+
+  /// Without the alarm, a crash or a snapshot must have removed the difference; `settle` checks
+  /// that.
+  bool ends_with_alarm() {
+    if (!cluster_.is_spoiled_pair())
+      return false;
+    cluster_.run_until(cluster_.now() + 8s, [this] { return cluster_.has_corrupt_alarm(); });
+    return cluster_.has_corrupt_alarm();
   }
 
   /// Liveness: after faults have ended a write succeeds within a few election timeouts.
@@ -162,7 +178,8 @@ private:
     cluster_.run_until(healed + cluster_.election_timeout(), written);
     const bool can_decide = cluster_.can_decide();
     const bool lives = cluster_.run_until(healed + bound, written);
-    if (lives && !written_ && can_decide)
+    // A late request may give the witness's lock to a member whose log is lost.
+    if (lives && !written_ && can_decide && (!plan_.has_witness || cluster_.can_decide()))
       cluster_.report(fmt::format("no write is acknowledged within {} ms of healing",
                                   std::chrono::floor<std::chrono::milliseconds>(bound).count()));
     report_.recovered_in = cluster_.now() - healed;
@@ -185,7 +202,9 @@ private:
   bool settle() {
     clients_.end();
     const auto begin = cluster_.now();
-    bool lives = cluster_.run_until(begin + 15s, [this] {
+    // The longest backoff of a transfer, or of a new witness epoch.
+    const auto backoff = plan_.has_witness || !plan_.priorities.empty() ? 20s : 0s;
+    bool lives = cluster_.run_until(begin + 15s + backoff, [this] {
       bool due = clients_.is_quiet() && cluster_.now() - checked_ >= 20ms;
       return due && is_level();
     });
@@ -195,7 +214,7 @@ private:
     if (lives && !clients_.is_quiet())
       cluster_.report("a client is never answered and never gives up");
     if (lives && !is_level())
-      cluster_.report("the members do not come to be at one: " + cluster_.unsettled());
+      cluster_.report("the members do not come to be at one: " + unsettled());
     // Watches hear what is applied a little later; and nobody disturbs whoever leads.
     const auto before = cluster_.oracle().seen();
     cluster_.run_until(cluster_.now() + 1s);
@@ -226,7 +245,12 @@ private:
 
   bool is_level() {
     checked_ = cluster_.now();
-    return cluster_.unsettled().empty();
+    return unsettled().empty();
+  }
+
+  std::string unsettled() {
+    const auto reason = cluster_.unsettled();
+    return reason.empty() ? unsettled_topology(cluster_) : reason;
   }
 
   /// A long pause of all members leaves dozens of writes unanswered, which have too many orders to
@@ -325,6 +349,17 @@ simulation_report run_once(const simulation_plan& plan, sim::trace trace) {
 }
 
 } // namespace
+
+void draw_topology(simulation_plan& plan) {
+  constexpr std::array<std::uint32_t, 4> priorities{0, 50, default_leader_priority, 200};
+  std::mt19937_64 random{plan.seed ^ 0x746f706f6c6f6779};
+  const bool varies = plan.bug == planted_bug::none;
+  plan.has_witness = plan.nodes == 2 || (varies && plan.nodes <= 3 && random() % 4 == 0);
+  // One more than the founders, for a member that is added.
+  plan.priorities.resize(varies && random() % 3 == 0 ? plan.nodes + 1 : 0);
+  for (auto& each : plan.priorities)
+    each = priorities.at(random() % priorities.size());
+}
 
 simulation_report simulate(const simulation_plan& plan) {
   if (plan.trace || plan.with_timeline)

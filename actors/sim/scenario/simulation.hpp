@@ -13,6 +13,7 @@
 #include <ostream>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace troupe::sim {
 
@@ -35,6 +36,9 @@ struct simulation_plan {
   /// Auth is enabled, clients act as limited users, and their permissions change. Absent: in one of
   /// four runs without a planted bug, drawn from the seed, and in all runs with a bug in auth.
   std::optional<bool> auth = {};
+  /// As in `cluster_config`. An overload run uses neither.
+  bool has_witness = false;
+  std::vector<std::uint32_t> priorities = {};
   /// Runs `run_overload` instead, with load and limits in place of `kinds`. A load in `faults` or a
   /// planted bug of section J implies it.
   bool overload = false;
@@ -74,7 +78,10 @@ struct simulation_report {
   std::uint64_t departures = 0;
   /// Starts that were refused since the log is damaged.
   std::uint64_t refused_logs = 0;
-  /// Too many logs are damaged for the others to decide: nothing is judged but what clients saw.
+  std::uint64_t witness_writes = 0;
+  std::uint64_t witness_restores = 0;
+  /// Too many logs are damaged for the others to decide, or a pair has rightly raised the CORRUPT
+  /// alarm: nothing is judged but what clients saw.
   bool beyond_help = false;
   std::uint64_t committed = 0;
   std::uint64_t writes = 0;
@@ -94,6 +101,11 @@ struct simulation_report {
   /// Of an overload run, which records no `history`.
   overload_counts overload;
 };
+
+/// Draws the plan's witness and priorities from its seed. Two nodes always get a witness; one or
+/// three get it in a quarter of the runs. A third of the runs have priorities. With a planted bug,
+/// only the witness of two nodes is set.
+void draw_topology(simulation_plan& plan);
 
 /// The same report for the same plan. While faults come the oracle judges each step; then
 /// everything heals, a write must be acknowledged within a bounded time and all members must come

@@ -66,6 +66,21 @@ TEST(lab_settings, timelines_are_svg_or_html_files_that_can_be_written) {
   EXPECT_THROW(check_writable(read({"run", "--timeline", "/dev/null/a.svg"})), cli::usage_error);
 }
 
+TEST(lab_settings, flags_override_the_drawn_witness_and_priorities) {
+  EXPECT_TRUE(plan_of(read({"run", "--nodes=2"}), 1).has_witness);
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    const auto with = plan_of(read({"run", "--witness=on", "--priorities=0,7"}), seed);
+    EXPECT_TRUE(with.has_witness);
+    EXPECT_EQ(with.priorities, (std::vector<std::uint32_t>{0, 7}));
+    const auto without = plan_of(read({"run", "--witness=off", "--priorities=none"}), seed);
+    EXPECT_FALSE(without.has_witness);
+    EXPECT_TRUE(without.priorities.empty());
+  }
+  EXPECT_EQ(refusal({"run", "--witness=yes"}), "--witness must be auto, on or off, not 'yes'");
+  EXPECT_EQ(refusal({"run", "--priorities=1,-1"}),
+            "--priorities must be auto, none or a list such as 200,100,0, not '1,-1'");
+}
+
 TEST(lab_settings, help_has_examples) {
   EXPECT_NE(read({}).help_text.find("troupe-lab run --seeds 1-20"), std::string::npos);
   EXPECT_NE(read({"run", "--help"}).help_text.find("--timeline"), std::string::npos);
