@@ -353,8 +353,9 @@ def kubernetes(run):
         run.note(f"{fault.name}, write", time.monotonic() - start)
         wait_until(lambda: watched.add(next(names)) or created <= watched, server.log_tail, 120)
         run.note(f"{fault.name}, event", time.monotonic() - start)
-        # etcd's client keeps sending a share of its calls to a reachable member that has no leader.
-        run.figures[f"{fault.name}, of ten"] = sum(create() for _ in range(10))
+        # etcd's client spreads its calls over both members.
+        wait_until(lambda: all(create() for _ in range(10)), server.log_tail, 120)
+        run.note(f"{fault.name}, ten in a row", time.monotonic() - start)
         fault.heal()
     run.await_health()
     listed = json.loads(server.request("GET", path)[1])["items"]

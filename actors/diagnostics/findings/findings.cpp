@@ -237,7 +237,9 @@ void check_progress(ClusterStatus& cluster, const MemberStatus& member) {
         or_change(cluster, "It fetches the leader's state by itself. Check its disk.",
                   "If this lasts, stop it, run this and start it with an empty directory:",
                   "replace", member));
-  else if (!member.degradation().empty())
+  // `locked_out` explains why such a member refuses calls.
+  else if (!member.degradation().empty()
+           && (member.witness() != MemberStatus::WITNESS_HELD_BY_PEER || member.leader() != 0))
     add(cluster, "member_sick", Finding::DEGRADED, member, "is sick: " + member.degradation(),
         or_change(cluster, "It recovers by itself when the cause ends.",
                   "If it cannot be repaired, remove it and add another:", "remove", member));

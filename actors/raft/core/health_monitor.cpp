@@ -172,7 +172,7 @@ member_health health_monitor::judge() const {
       stall >= (behind > stall + unit_ ? unwritable_after : stalled_after) * unit_
       && lag_ratio * (stall - behind) <= stall)
     return {.cause = apply_stalled, .serving = false, .writable = false};
-  if (last_append_ - replicated_at_ >= replication_stalled_after * unit_)
+  if (sample_.locked_out || last_append_ - replicated_at_ >= replication_stalled_after * unit_)
     return {.cause = replication_stalled, .serving = false, .writable = false};
   if (behind >= (verdict_.serving ? lagging_after : 1) * unit_) {
     // At the quorum's pace, the slowest of equal members drifts behind. Its watches are only late.

@@ -33,6 +33,8 @@ struct health_sample {
   log_index applied;
   bool quarantined = false;
   store_sample store;
+  /// The peer holds the witness's lock, and has been silent for a while.
+  bool locked_out = false;
 };
 
 /// Judges a member from its log, its store and its link to the leader. Every verdict that refuses

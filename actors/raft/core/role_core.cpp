@@ -92,6 +92,10 @@ output role_core::on(const store_sample& store) {
   output step;
   auto& health = state_.health();
   const auto before = health.verdict();
+  const auto& witness = state_.witness();
+  const bool locked_out =
+    witness.state() == witness_state::held_by_peer
+    && witness.ticks_without_contact() / 2 >= state_.config().time_unit_ticks();
   const auto report = health.on_tick({.leader = state_.leader(),
                                       .voters = state_.membership().voters,
                                       .batch = state_.batch(),
@@ -100,7 +104,8 @@ output role_core::on(const store_sample& store) {
                                       .delivered = state_.delivered_index(),
                                       .applied = state_.applied_index(),
                                       .quarantined = state_.config().lacks_state,
-                                      .store = store});
+                                      .store = store,
+                                      .locked_out = locked_out});
   for (const auto voter : state_.membership().voters.incoming)
     if (report && voter != state_.id())
       step.to_send_now.push_back({voter, *report});

@@ -211,6 +211,15 @@ TEST(witness, pre_candidate_does_not_win_with_any_other_record) {
   }
 }
 
+TEST(witness, locked_out_member_stops_serving) {
+  paired<pre_candidate_core> member{record_of(5, second)};
+  for (const bool serves : {true, false}) {
+    member.run(15);
+    member.core.on(store_sample{});
+    EXPECT_EQ(member.core.state().health().verdict().serving, serves);
+  }
+}
+
 TEST(witness, restarted_holder_needs_a_confirmed_write) {
   paired<pre_candidate_core> member{record_of(5, us)};
   member.responds_to_writes = false;
