@@ -23,7 +23,8 @@ constexpr std::array<cause_text, health_cause_count> cause_texts{{
               "write load, or compare its CPU, link and fsync times with the others'"},
   {"replication_stalled",
    "replication from the leader makes no progress; unless a snapshot is being received, check that "
-   "this member can connect to the leader's peer URL"},
+   "this member can connect to the leader's peer URL, and in a pair that the holder of the "
+   "witness's lock runs"},
   {"apply_stalled", "no committed entry is being applied; look for a RocksDB write stall or a very "
                     "large request in the log"},
   {"log_stalled", "an fsync of the Raft log does not finish; check its disk"},

@@ -287,7 +287,7 @@ void take_back(link_pointer self, member_id named) {
 template <class Message>
 void answer_for(link_pointer, const Message&) {}
 
-/// But nobody proposes a second time: whoever waits hears at once that it will not happen.
+/// Raft does not repeat proposals, so dropped ones are refused at once.
 void answer_for(link_pointer self, const forward_propose& dropped) {
   forward_refused refusal{.boot = dropped.boot,
                           .counters = {},

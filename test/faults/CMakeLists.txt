@@ -41,7 +41,7 @@ set(pair SCRIPT pair_test.py ARGUMENTS
 troupe_python_test(faults_pair ${pair} sample stale_member COST 15)
 troupe_python_test(faults_pair_long ${pair}
   single_faults double_faults member_and_witness damaged_record damaged_record_and_stale_member
-  slow_or_absent_witness leases LABELS long TIMEOUT 1800)
+  slow_or_absent_witness no_ingress leases LABELS long TIMEOUT 1800)
 troupe_python_test(kube_apiserver_pair ${pair} kubernetes LABELS long TIMEOUT 1800)
 if(NOT TROUPE_SANITIZE)
   troupe_python_test(faults_pair_disks ${pair} hung_log hung_store LABELS long TIMEOUT 600)

@@ -101,6 +101,8 @@ class Fault:
         names = {processes[role].name for role in roles}
         self.cuts = {link for link in itertools.permutations(run.members, 2)
                      if kind in ("cut", "isolate") and names <= set(link)}
+        if kind == "no ingress":
+            self.cuts = {(name, self._target.name) for name in run.members if name not in names}
         for link in self.cuts:
             run.network.cut(*link)
         if kind == "kill":
@@ -144,6 +146,11 @@ def sample(run):
 @scenario(DEFAULT, faults=len(SINGLE_FAULTS))
 def single_faults(run):
     survive_each(run, SINGLE_FAULTS)
+
+
+@scenario(DEFAULT, faults=2)
+def no_ingress(run):
+    survive_each(run, [("no ingress", "leader"), ("no ingress", "follower")])
 
 
 @scenario(FAST, faults=30)

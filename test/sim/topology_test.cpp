@@ -85,11 +85,22 @@ TEST(witness_pair, keeps_writing_while_either_member_is_faulty) {
     }
 }
 
+TEST(witness_pair, keeps_writing_while_either_member_can_only_send_or_only_receive) {
+  for (const auto from : {1, 2})
+    for (const auto& side : {fmt::format("node={}", from), fmt::format("peer={}", 3 - from)}) {
+      const auto script =
+        fmt::format("2500 cut node={} peer={} lasts=7500; 2500 witness_cut {} lasts=7500", from,
+                    3 - from, side);
+      const auto report = run_pair(script);
+      EXPECT_EQ(report.failure, "") << script;
+      EXPECT_TRUE(writes_at_the_end(report)) << script;
+    }
+}
+
 TEST(witness_pair, a_member_with_a_hung_store_does_not_keep_the_lead_after_a_second_fault) {
   for (const auto* script : {"2000 stall_apply node=2 lasts=12000; 4600 kill node=1 lasts=200",
                              "1200 witness_down lasts=3500; 2300 stall_apply node=1 lasts=12000"})
     expect_seeds_pass({.nodes = 2,
-
                        .last_seed = 4,
                        .span = 14s,
                        .script = parse_faults(std::string{"1000 transfer node=1;"} + script)});

@@ -224,7 +224,8 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
   auto failed = reads_.on(reply, now);
   for (auto& read : failed) {
     // Nobody leads just now: the reads wait for the next leader as long as their time allows.
-    if (reply.error == errc::not_leader || reply.error == errc::no_leader)
+    if (reply.error == errc::not_leader || reply.error == errc::no_leader
+        || (reply.error == errc::leader_changed && member_->members.now.has_priorities()))
       reads_.add_linearizable(std::move(read));
     else
       fail_read(read.call.call, reply.error, out);

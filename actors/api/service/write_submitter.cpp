@@ -152,7 +152,7 @@ void write_submitter::on(const applied& done, service_output& out) {
 
 void write_submitter::on(const refused_writes& refused, service_output& out) {
   if (refused_.empty())
-    repeat_at_ = member_.now + 2 * member_.limits.leader_wait;
+    repeat_at_ = member_.now + member_.limits.leader_wait * 5 / 4;
   refused_.insert(refused_.end(), refused.calls.begin(), refused.calls.end());
   admit_writes(out);
 }
@@ -161,8 +161,11 @@ void write_submitter::on(const refused_writes& refused, service_output& out) {
 void write_submitter::repeat_refused(service_output& out) {
   if (refused_.empty())
     return;
+  // After a lost connection, the same leader may return in the same term.
+  if (!member_.has_leader())
+    refused_.back().term = {};
   const bool has_new_leader = member_.has_leader() && member_.raft.term > refused_.back().term;
-  if (!has_new_leader && member_.now < repeat_at_)
+  if (!has_new_leader && member_.health.writable && member_.now < repeat_at_)
     return;
   for (auto& each : std::exchange(refused_, {})) {
     const auto command = std::exchange(each.repeatable, {});

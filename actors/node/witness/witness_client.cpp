@@ -97,9 +97,11 @@ void witness_client::send_queued() {
   call_ = connection_->call(
     witness_txn(target_.key, *request, checks_writes), {.deadline = now + 4 * election_timeout_},
     [this, sent = *request, checks_writes](const auto& status, const auto& result) {
-      if (!status.ok())
+      const bool is_transient =
+        status.code == grpc_code::unavailable || status.code == grpc_code::deadline_exceeded;
+      if (!status.ok() && !is_transient)
         write_check_at_ = time_point::min();
-      else if (checks_writes)
+      else if (status.ok() && checks_writes)
         write_check_at_ = loop_->now() + write_check_interval;
       if (status.code != grpc_code::deadline_exceeded || !status.connection_problem.empty())
         reconnect_at_ = time_point::max();

@@ -237,7 +237,7 @@ void leader_core::update_witness(output& step) {
 bool leader_core::awaits_witness() const {
   const auto& witness = state_.witness();
   return witness.is_writing()
-         && (now_ - followers_.at(witness.peer()).heard_at) / 3
+         && (now_ - followers_.at(witness.peer()).heard_at) / 2
               < state_.config().election_timeout_ticks;
 }
 

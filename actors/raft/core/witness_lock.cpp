@@ -61,9 +61,13 @@ void witness_lock::on(const witness_response& response) {
   error_ = response.error;
   if (!error_.empty()) {
     verdict_ = witness_state::unavailable;
+    // Healthy pairs must not add to the load of a witness that is overloaded.
+    if (has_record() && seen_.holder == member_id{})
+      due_at_ = now_ + healthy_read_interval * timeout_;
     next_write_at_ = now_ + timeout_ / 4;
     return;
   }
+  reachable_until_ = now_ + 2;
   initial_.location = response.location;
   found_ = decode_witness_record(response.value.value_or(""));
   verdict_ = judge(response);
@@ -122,6 +126,12 @@ void witness_lock::release() {
 void witness_lock::write_holder(member_id holder) {
   if (is_writing() || now_ < next_write_at_)
     return;
+  // A member that can send but not receive would take the lock without ever learning of it.
+  if (!is_holder() && now_ >= reachable_until_) {
+    send({});
+    pending_ = request_kind::probe;
+    return;
+  }
   is_held_ = false;
   next_write_at_ = now_ + 1;
   auto next = seen_;

@@ -71,8 +71,9 @@ public:
     return has_record() && seen_.holder == self_;
   }
 
+  /// Whether a swap, or the read that precedes it, has had no response yet.
   bool is_writing() const {
-    return pending_ == request_kind::swap;
+    return pending_ == request_kind::probe || pending_ == request_kind::swap;
   }
 
   /// Makes `is_alone` true if this member has the lock, and else tries to take it.
@@ -104,7 +105,7 @@ public:
   witness_state state() const;
 
 private:
-  enum class request_kind : std::uint8_t { none, read, swap };
+  enum class request_kind : std::uint8_t { none, read, probe, swap };
 
   bool has_record() const;
   bool is_replaceable() const;
@@ -140,6 +141,8 @@ private:
   std::uint64_t now_ = 0;
   std::uint64_t contact_at_ = 0;
   std::uint64_t epoch_since_ = 0;
+  /// Before this, the last response shows that this member can receive.
+  std::uint64_t reachable_until_ = 0;
   /// The time of the next read, or the deadline of the pending request.
   std::uint64_t due_at_ = 0;
   std::uint64_t next_write_at_ = 0;

@@ -258,9 +258,10 @@ private:
              || metric_value(page, "troupe_witness_alone") > 0;
     };
     const auto page = page_of(objects_.pod(other), "/metrics");
+    const auto own_page = page_of(objects_.pod(own_), "/metrics");
     return holds_lock(page)
-           || (metric_value(page, R"(troupe_witness_state{state="ready"})") > 0
-               && !holds_lock(page_of(objects_.pod(own_), "/metrics")));
+           || (metric_value(page, R"(troupe_witness_state{state="ready"})") > 0 && !own_page.empty()
+               && !holds_lock(own_page));
   }
 
   /// Returns the HTTP response from the pod's metrics port, or an empty string.

@@ -107,7 +107,7 @@ TEST(witness, healthy_pair_commits_without_the_witness_and_never_writes_to_it) {
 TEST(witness, leader_takes_the_lock_after_an_election_timeout_and_releases_it_after_catch_up) {
   paired<leader_core> leader;
   EXPECT_FALSE(leader.commits_within(9));
-  EXPECT_TRUE(leader.commits_within(3));
+  EXPECT_TRUE(leader.commits_within(4));
   EXPECT_EQ(leader.core.on(read_index_request{1}).reads.size(), 1U);
   leader.is_peer_up = true;
   leader.peer_match = {2};
@@ -178,7 +178,7 @@ TEST(witness, pre_candidate_wins_with_a_free_lock_but_later_than_a_leader_would)
   paired<pre_candidate_core> member;
   member.run(14);
   EXPECT_EQ(member.value, encode(record_of(4)));
-  member.run(3);
+  member.run(4);
   EXPECT_EQ(member.next_role, raft_role::candidate);
 }
 

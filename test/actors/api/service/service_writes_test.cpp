@@ -203,6 +203,21 @@ TEST_F(with_priorities, write_refused_during_a_transfer_is_proposed_once_more_to
   EXPECT_TRUE(out.to_await[0].repeatable.empty());
 }
 
+TEST_F(with_priorities, refused_write_is_proposed_again_when_the_same_leader_returns) {
+  hear({.term = {2}});
+  EXPECT_EQ(hear({.term = {2}, .leader = {7}}).to_propose.size(), 1U);
+}
+
+TEST_F(with_priorities, read_outlasts_a_transfer) {
+  const auto round =
+    call(rpc_method::kv_range, range("a")).to_confirm.value_or(read_index_request{}).round;
+  service_output out;
+  core.on(read_index_reply{round, errc::leader_changed, {}}, start, out);
+  core.on_tick(start, out);
+  EXPECT_TRUE(out.answers.empty());
+  EXPECT_TRUE(out.to_confirm);
+}
+
 TEST_F(with_priorities, refused_write_fails_if_no_leader_follows) {
   hear({.term = {3}});
   service_output out;
