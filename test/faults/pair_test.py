@@ -360,9 +360,10 @@ def kubernetes(run):
         run.note(f"{fault.name}, write", time.monotonic() - start)
         wait_until(lambda: watched.add(next(names)) or created <= watched, server.log_tail, 120)
         run.note(f"{fault.name}, event", time.monotonic() - start)
-        # etcd's client spreads its calls over both members.
-        wait_until(lambda: all(create() for _ in range(10)), server.log_tail, 120)
-        run.note(f"{fault.name}, ten in a row", time.monotonic() - start)
+        # etcd's client spreads its calls over both members. An isolated one cannot know that its peer serves.
+        if each[0] != "isolate":
+            wait_until(lambda: all(create() for _ in range(10)), server.log_tail, 120)
+            run.note(f"{fault.name}, ten in a row", time.monotonic() - start)
         fault.heal()
     run.await_health()
     listed = json.loads(server.request("GET", path)[1])["items"]
