@@ -72,7 +72,12 @@ void apply_pacer::measure(store& reporting, std::int64_t cost, duration busy) co
 }
 
 void apply_pacer::update(const electorate& voters, bool followers_report) {
-  voters_ = std::max(voters.incoming.size(), voters.outgoing.size());
+  const auto before =
+    std::exchange(voters_, std::max(voters.incoming.size(), voters.outgoing.size()));
+  // The shares of a follower that joins a lone leader count from the present limit.
+  if (before == 1 && voters_ > 1)
+    for (auto& [id, each] : stores_)
+      each.granted = std::max(each.granted, limit_);
   quorum_limit_ = reached_by_quorum(voters, [&](member_id id) {
     // A quarantined member skips its entries.
     const auto& each = store_of(id);

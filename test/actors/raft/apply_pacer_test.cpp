@@ -158,5 +158,18 @@ TEST_F(paced_stores, a_quarantined_follower_neither_holds_writes_back_nor_counts
   EXPECT_EQ(pacer.quorum_applied(), log_index{});
 }
 
+TEST_F(paced_stores, writes_continue_while_the_peer_of_a_lone_leader_catches_up) {
+  voters.incoming = {{1}};
+  stores[1].runs = false;
+  pacer.on_progress({.from = {2}});
+  run_for(10s);
+  stores[1].runs = true;
+  run_for(100ms);
+  voters.incoming = {{1}, {2}};
+  for (int i = 0; i < 20; ++i)
+    ASSERT_GT(run_for(1s), 250);
+  EXPECT_LT(backlog_of(stores[1]), 1s);
+}
+
 } // namespace
 } // namespace troupe::raft
