@@ -144,6 +144,10 @@ bool cluster::can_decide(member_id lost) {
   for (const auto& node : nodes_)
     if (node->rotten)
       gone.insert(node->id());
+  // A removal may be committed after the log of the remaining voter was damaged.
+  if (const auto voters = oracle_.members().voters();
+      !voters.empty() && std::ranges::includes(gone, voters))
+    return false;
   auto can = [&](const configuration& members) {
     return is_quorum(members, [&](member_id id) { return !gone.contains(id); }, false);
   };
