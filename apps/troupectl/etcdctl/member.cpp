@@ -1,3 +1,4 @@
+#include "actors/grpc/status_table.hpp"
 #include "apps/troupe/value.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
@@ -107,6 +108,18 @@ void refuse_if_running(context& it, const pb::Member& member) {
                                                    member.id(), endpoint));
 }
 
+/// Retries once after a timeout: etcd 3.4 can drop a membership change that closely follows
+/// another, and sends no error. The retry cannot add a second member, because peer URLs must be
+/// unique.
+pb::MemberAddResponse add_after_removal(context& it, const pb::MemberAddRequest& request) try {
+  return it.client().call(request);
+} catch (const call_failed& failure) {
+  if (failure.status != status_deadline_exceeded
+      && !failure.message.starts_with(status_of(errc::timeout).text))
+    throw;
+  return it.client().call(request);
+}
+
 pb::MemberUpdateResponse set_leader_priority(context& it, std::uint64_t id) try {
   const auto& text = it.flags().text("leader-priority");
   const auto priority = go::parse_uint(text, 10);
@@ -174,7 +187,7 @@ int member_replace(context& it) {
     const auto removed = it.client().call(removal);
     if (it.simple())
       it.display().member_remove(old.id(), removed);
-    const auto added = it.client().call(addition);
+    const auto added = add_after_removal(it, addition);
     it.display().member_add(added);
     if (it.simple())
       print_start_settings(name, urls, added, it.out);

@@ -1,12 +1,36 @@
 """Members by name, and the endpoint that `snapshot save` picks. Usage: members_test.py TROUPECTL TROUPE"""
 
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
+import grpc
 from command_case import CommandCase, main
 
 # isort: split
-from auth_client import Caller
+from auth_client import Caller, new_response
 from server_process import ETCD, Cluster, Server, founding, free_port, wait_until
+
+
+class ClusterWithFailingAdditions(grpc.GenericRpcHandler):
+    """A mock with a stopped member m2. Each MemberAdd fails with the next of `errors`, until none is left."""
+
+    def __init__(self, errors):
+        self.errors = list(errors)
+        self.additions = 0
+
+    def service(self, details):
+        method = details.method.removeprefix("/etcdserverpb.")
+        return grpc.unary_unary_rpc_method_handler(lambda _, context: self.respond(method, context))
+
+    def respond(self, method, context):
+        response = new_response(method)
+        if method == "Cluster/MemberList":
+            response.members.add(ID=2, name="m2", peerURLs=["http://127.0.0.1:1"])
+        if method == "Cluster/MemberAdd":
+            self.additions += 1
+            if self.errors:
+                context.abort(*self.errors.pop(0))
+        return response.SerializeToString()
 
 
 class Members(CommandCase):
@@ -17,6 +41,8 @@ class Members(CommandCase):
         """Starts a cluster of the voter m1 and a learner."""
         self.server = self.enterContext(Server(program, self.home / self.id(), ["--strict-reconfig-check=false"]))
         self.caller = self.enterContext(Caller(self.server))
+        if program == ETCD:  # An etcd member exits if it joins before the cluster version is decided.
+            wait_until(lambda: self.server.metric("etcd_cluster_version"), "the cluster version")
         learner = Server(program, self.server.directory / "learner", ["--initial-cluster-state=existing"])
         learner.name = name
         learner.initial_cluster = f"first={self.server.peer_url},{name}={learner.peer_url}"
@@ -62,6 +88,21 @@ class Members(CommandCase):
         self.assertIn("more than one member", self.ctl("member", "remove", "m1", code=1)[1])
         learner.kill()
         self.assertIn(f"{added:x} removed", self.ctl("member", "replace", f"{added:x}")[0])
+
+    def test_replace_retries_the_addition_once_after_a_timeout(self):
+        deadline = grpc.StatusCode.DEADLINE_EXCEEDED, "context deadline exceeded"
+        timeout = grpc.StatusCode.UNAVAILABLE, "etcdserver: request timed out"
+        refusal = grpc.StatusCode.FAILED_PRECONDITION, "etcdserver: Peer URLs already exists"
+        for errors, additions, code in ([deadline], 2, 0), ([timeout], 2, 0), ([timeout] * 2, 2, 1), ([refusal], 1, 1):
+            with self.subTest(errors=errors):
+                cluster = ClusterWithFailingAdditions(errors)
+                server = grpc.server(ThreadPoolExecutor(), [cluster])
+                port = server.add_insecure_port("127.0.0.1:0")
+                server.start()
+                self.addCleanup(server.stop, None)
+                output = "".join(self.ctl("member", "replace", "m2", endpoints=f"127.0.0.1:{port}", code=code))
+                self.assertIn("finish with 'member add m2" if code else 'ETCD_NAME="m2"', output)
+                self.assertEqual(cluster.additions, additions)
 
     def test_snapshot_save_skips_unhealthy_endpoints_but_not_a_full_member(self):
         learner, added = self.add_learner("m2")
