@@ -77,9 +77,11 @@ public:
   /// Whether the other members should get the first chance in an election.
   bool defers_campaign() const;
 
-  /// Whether this member could serve writes without any other.
+  /// Whether this member could serve writes without any other. A lagging member counts: it may need
+  /// to lead in order to learn what is committed.
   bool can_write() const {
-    return verdict_.writable && log_.stalled_for() < election_timeout_;
+    return (verdict_.writable && log_.stalled_for() < election_timeout_)
+           || verdict_.cause == health_cause::lagging;
   }
 
   /// Whether `peer` follows this member, and waits for its log about as long or longer.

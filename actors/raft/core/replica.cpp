@@ -84,9 +84,7 @@ void replica::vote_for(member_id candidate) {
 }
 
 void replica::try_to_act_alone() {
-  // A lagging member may need to lead in order to learn what is committed.
-  const bool is_fit = health_.can_write() || health_.verdict().cause == health_cause::lagging;
-  if (!config_.lacks_state && (witness_.is_holder() || is_fit))
+  if (!config_.lacks_state && (witness_.is_holder() || health_.can_write()))
     witness_.acquire();
 }
 
