@@ -98,10 +98,9 @@ using comparer_handle = caf::typed_actor<
   // The ways to them from now on.
   caf::reacts_to<peer_table>>;
 
-/// Sends requests to the witness, and each `witness_response` to the member.
-using witness_handle = caf::typed_actor<
-  // A newer request supersedes this one.
-  caf::reacts_to<witness_request>>;
+/// Sends a request to the witness, and later its `witness_response` to the member. A newer request
+/// supersedes an older one. Must not block.
+using witness_sender = std::function<void(const witness_request&)>;
 
 /// Stores the newest witness record for the next start.
 using witness_file_handle = caf::typed_actor<
@@ -129,7 +128,7 @@ struct handles {
   caf::typed_actor<caf::reacts_to<member_health>> health;
   /// Called at each tick; must not block. Null: the member does not judge its health.
   std::function<store_sample()> sample_store;
-  witness_handle witness;
+  witness_sender witness;
   witness_file_handle witness_file;
 };
 

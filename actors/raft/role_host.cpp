@@ -91,7 +91,7 @@ void role_effects::show(const member_health& health) {
 
 void role_effects::send(const witness_output& news) {
   if (news.request && out_.witness)
-    self_->send(out_.witness, *news.request);
+    out_.witness(*news.request);
   if (news.seen && out_.witness_file)
     self_->send(out_.witness_file, *news.seen);
 }

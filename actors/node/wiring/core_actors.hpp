@@ -136,9 +136,9 @@ struct core_surroundings {
   std::optional<state_transfer> transfer;
   /// Null for simple tokens.
   std::shared_ptr<const auth::jwt_codec> jwt;
-  /// Returns the actor that reaches the witness and responds to this member; called once. Absent:
-  /// the member has no witness. It needs `transfer`.
-  std::function<raft::witness_handle(const raft::member_actor&)> connect_witness = {};
+  /// Called once, with the member that gets the responses. Absent: the member has no witness. It
+  /// needs `transfer`.
+  std::function<raft::witness_sender(const raft::member_actor&)> connect_witness = {};
 };
 
 /// Starts the core of a node on what it found on its disk. `data` outlives the actors.

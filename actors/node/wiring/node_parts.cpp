@@ -14,7 +14,6 @@
 #include "actors/node/wiring/peering.hpp"
 #include "actors/node/wiring/v2_handler.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/scheduler/callback_actor.hpp"
 #include "actors/scheduler/scheduler.hpp"
 #include "messages/type_ids.hpp"
 #include "messages/version.hpp"
@@ -335,17 +334,13 @@ void node::parts::take_subscriptions() {
     address.port = subscriptions->listen(address.host, address.port);
 }
 
-raft::witness_handle node::parts::connect_witness(const witness_target& target,
+raft::witness_sender node::parts::connect_witness(const witness_target& target,
                                                   const raft::member_actor& member) {
   log::info("using a witness", {{"witness", config.witness.urls}});
   witness = std::make_shared<witness_client>(
     target, data.identity.cluster, std::chrono::milliseconds{config.election_timeout_ms},
     [member](witness_response response) { caf::anon_send(member, std::move(response)); });
-  return caf::actor_cast<raft::witness_handle>(
-    make_callback_actor(*core, [client = witness](auto& element, caf::execution_unit*) {
-      if (element.content().template match_elements<witness_request>())
-        client->submit(element.content().template get_as<witness_request>(0));
-    }));
+  return std::bind_front(&witness_client::submit, witness);
 }
 
 void node::parts::hand_over() {

@@ -90,7 +90,7 @@ struct node::parts {
   void take_subscriptions();
 
   /// Starts `witness`; see `core_surroundings::connect_witness`.
-  raft::witness_handle connect_witness(const witness_target& target,
+  raft::witness_sender connect_witness(const witness_target& target,
                                        const raft::member_actor& member);
 
   /// Waits a bounded time until the others can continue without this member: for the release of

@@ -1,7 +1,6 @@
 #include "actors/sim/cluster/doors.hpp"
 
 #include "actors/raft/forward.hpp"
-#include "actors/scheduler/callback_actor.hpp"
 
 #include <caf/actor_cast.hpp>
 #include <memory>
@@ -87,15 +86,6 @@ peer::manager_state* state_of(const peer::peer_manager_actor& manager) {
     caf::actor_cast<caf::abstract_actor*>(manager));
   bool runs = actor && !actor->getf(caf::abstract_actor::is_terminated_flag) && actor->state.rules;
   return runs ? &actor->state : nullptr;
-}
-
-raft::witness_handle make_witness_client(caf::actor_system& system,
-                                         const std::function<void(const witness_request&)>& send) {
-  return caf::actor_cast<raft::witness_handle>(
-    make_callback_actor(system, [send](caf::mailbox_element& element, caf::execution_unit*) {
-      if (element.content().match_elements<witness_request>())
-        send(element.content().get_as<witness_request>(0));
-    }));
 }
 
 service::edge_face spawn_edge(caf::actor_system& system,

@@ -29,10 +29,6 @@ peer::session_handle spawn_session(caf::actor_system& system, member_id from,
 /// What a manager knows; null before its first step and after its last. Only between two steps.
 peer::manager_state* state_of(const peer::peer_manager_actor& manager);
 
-/// The witness client: hands every request to `send`.
-raft::witness_handle make_witness_client(caf::actor_system& system,
-                                         const std::function<void(const witness_request&)>& send);
-
 /// The client port: hands every answer to `answer`.
 service::edge_face spawn_edge(caf::actor_system& system,
                               const std::function<void(const rpc_answers&)>& answer);

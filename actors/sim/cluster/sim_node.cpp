@@ -149,7 +149,7 @@ void sim_node::spawn(const doors& open, std::map<member_id, configured_member> i
     seams.transfer_wait_ticks = static_cast<unsigned>(*transfer_wait / raft_tick(config_));
   decltype(core_surroundings::connect_witness) connect_witness;
   if (open.witness)
-    connect_witness = [&](const auto&) { return make_witness_client(system, open.witness); };
+    connect_witness = [&](const auto&) { return open.witness; };
   letters_ = open.letters;
   edge_ = spawn_edge(system, open.answers);
   core_ =
