@@ -103,6 +103,8 @@ private:
   bool launched_ = false;
 };
 
+/// Accepts until the backlog is empty or the broker halts it. CAF accepts one connection per poll
+/// event, and every busy socket gets a turn between two of those.
 class client_doorman final : public network::doorman_impl {
 public:
   using doorman_impl::doorman_impl;
@@ -111,11 +113,29 @@ public:
     if (detached())
       return false;
     auto& multiplexer = acceptor_.backend();
-    const auto socket = acceptor_.accepted_socket();
-    network::keepalive(socket, true);
-    parent()->add_scribe(caf::make_counted<client_scribe>(multiplexer, socket));
-    return doorman::new_connection(&multiplexer, network::conn_hdl_from_socket(socket));
+    for (auto socket = acceptor_.accepted_socket(); socket >= 0;
+         socket = ::accept4(acceptor_.fd(), nullptr, nullptr, SOCK_CLOEXEC)) {
+      network::keepalive(socket, true);
+      parent()->add_scribe(caf::make_counted<client_scribe>(multiplexer, socket));
+      if (!doorman::new_connection(&multiplexer, network::conn_hdl_from_socket(socket)) || halted_
+          || detached())
+        return false;
+    }
+    return true;
   }
+
+  void add_to_loop() override {
+    halted_ = false;
+    doorman_impl::add_to_loop();
+  }
+
+  void remove_from_loop() override {
+    halted_ = true;
+    doorman_impl::remove_from_loop();
+  }
+
+private:
+  bool halted_ = false;
 };
 
 } // namespace
