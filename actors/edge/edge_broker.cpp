@@ -99,8 +99,9 @@ private:
   edge_rounds rounds_;
   client_sockets sockets_;
   entrance entrance_;
-  /// Null without TLS.
-  tls_worker tls_worker_;
+  /// Empty without TLS.
+  std::vector<tls_worker> tls_workers_;
+  std::size_t next_tls_worker_ = 0;
   time_point next_certificate_check_;
   heard heard_;
   /// Empty outside of `hand_on`.
@@ -137,8 +138,10 @@ edge_host::edge_host(broker_pointer self, const edge_config& config, const edge_
     config_.max_connections = std::min(config_.max_connections, fitting / config_.edges);
   }
   if (config_.certificates) {
-    tls_worker_ = spawn_tls_worker(self_->system(), config_.certificates);
-    self_->link_to(tls_worker_);
+    tls_workers_ = spawn_tls_workers(caf::actor_cast<caf::actor>(self_), config_.tls_workers,
+                                     config_.certificates);
+    for (const auto& worker : tls_workers_)
+      self_->link_to(worker);
   }
   const auto now = parts_.clock->now();
   schedule_tick(now, now + config_.tick);
@@ -161,7 +164,7 @@ void edge_host::follow_deadlines(time_point now) {
   parts_.counters->request_bytes_held.set(sockets_.shared().requests
                                           + *sockets_.shared().under_way);
   const auto deadline = at_connection_limit_ ? now : sockets_.idle_until(now);
-  tick_by(now, tls_worker_ ? std::min(deadline, next_certificate_check_) : deadline);
+  tick_by(now, config_.certificates ? std::min(deadline, next_certificate_check_) : deadline);
 }
 
 void edge_host::serve() {
@@ -278,7 +281,7 @@ void edge_host::write_logs() {
 void edge_host::hand_on() {
   write_logs();
   for (auto& step : sockets_.take_handshake_steps())
-    self_->send(tls_worker_, std::move(step));
+    self_->send(tls_workers_[next_tls_worker_++ % tls_workers_.size()], std::move(step));
   if (auto described = answer_reflection_calls(heard_.calls); !described.empty())
     self_->send(self_, rpc_answers{std::move(described)});
   if (!heard_.calls.empty()) {
@@ -363,9 +366,9 @@ void edge_host::tick(edge_tick timer) {
   if (!is_resuming(now))
     sockets_.tick(now, heard_);
   hand_on();
-  if (tls_worker_ && now >= next_certificate_check_) {
+  if (config_.certificates && now >= next_certificate_check_) {
     next_certificate_check_ = now + std::chrono::seconds{1};
-    self_->send(tls_worker_, check_certificates{});
+    self_->send(tls_workers_.front(), check_certificates{});
   }
   if (now >= drain_deadline_)
     sockets_.cut_all();

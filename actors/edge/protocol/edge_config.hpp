@@ -48,7 +48,7 @@ struct edge_config {
   std::size_t edges = 1;
   /// Connections accepted per tick, over all addresses: a crowd that comes back after a restart
   /// does not stop those who are served.
-  std::size_t accepts_per_tick = 200;
+  std::size_t accepts_per_tick = 1'024;
   /// Period of the edge's own tick: deadlines are kept to this precision.
   std::chrono::milliseconds tick{50};
 
@@ -76,8 +76,13 @@ struct edge_config {
   bool client_cert_auth = false;
   /// A client certificate with alternative names must match the address that it comes from.
   bool checks_client_address = false;
-  /// From accepting a connection to the end of its TLS handshake.
+  /// Threads that compute handshakes. At least 1.
+  std::size_t tls_workers = 1;
+  /// From accepting a connection to the end of its TLS handshake, without the time that it waits
+  /// for a slot or a worker.
   std::chrono::nanoseconds handshake_timeout = std::chrono::seconds{10};
+  /// The same with that time.
+  std::chrono::nanoseconds handshake_total_timeout = std::chrono::minutes{1};
   /// Handshakes in progress. Further ones wait; see `tls_handshakes`.
   std::size_t max_handshakes = 512;
   /// While handshakes wait, one that has spent this long waiting for its client is ended.

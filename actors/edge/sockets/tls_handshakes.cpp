@@ -1,5 +1,6 @@
 #include "actors/edge/sockets/tls_handshakes.hpp"
 
+#include <algorithm>
 #include <iterator>
 #include <system_error>
 
@@ -8,6 +9,8 @@ namespace troupe {
 namespace {
 
 constexpr char handshake_record_type = 0x16;
+/// More than a usual ClientHello.
+constexpr std::size_t hello_bytes = 4096;
 constexpr auto closed_by_client = "the client closed the connection during the TLS handshake";
 
 /// The same response as Go's HTTP server gives.
@@ -17,6 +20,8 @@ constexpr std::string_view plaintext_response =
 } // namespace
 
 void handshake_step::run(tls::tls_context& context) {
+  if (wanted.expired())
+    return;
   try {
     if (!stream)
       stream = std::make_shared<tls::stream>(context);
@@ -30,8 +35,20 @@ void handshake_step::run(tls::tls_context& context) {
   }
 }
 
+handshake_step take_most_urgent(std::vector<handshake_step>& waiting) {
+  auto next = std::ranges::find_if(waiting, [](const auto& step) { return step.wanted.expired(); });
+  if (next == waiting.end())
+    next = std::ranges::find_if(waiting, &handshake_step::begun);
+  if (next == waiting.end())
+    --next;
+  auto step = std::move(*next);
+  waiting.erase(next);
+  return step;
+}
+
 void tls_handshakes::add(std::uint64_t connection, new_connection from, time_point now) {
-  handshakes_.emplace(connection, handshake{std::move(from), now + config_.handshake_timeout});
+  handshakes_.emplace(connection,
+                      handshake{.from = std::move(from), .accepted = now, .awaiting_since = now});
 }
 
 void tls_handshakes::receive(std::uint64_t connection, std::string_view bytes, time_point now) {
@@ -41,6 +58,7 @@ void tls_handshakes::receive(std::uint64_t connection, std::string_view bytes, t
   auto& pending = at->second;
   pending.input.append(bytes);
   if (pending.state == phase::silent) {
+    pending.silence = now - pending.accepted;
     classify(at);
     fill_slots();
   } else if (pending.state == phase::awaiting_client) {
@@ -68,11 +86,14 @@ void tls_handshakes::classify(entry at) {
 void tls_handshakes::compute(entry at) {
   auto& [connection, pending] = *at;
   pending.state = phase::computing;
-  steps_.push_back({connection, std::move(pending.stream), std::exchange(pending.input, {})});
+  ++steps_out_;
+  steps_.push_back({connection, std::move(pending.stream), std::exchange(pending.input, {}),
+                    pending.begun, pending.wanted});
   events_.push_back({.connection = connection});
 }
 
 void tls_handshakes::finish(handshake_step step, time_point now) {
+  --steps_out_;
   const auto at = handshakes_.find(step.connection);
   if (at == handshakes_.end()) {
     slots_.erase(step.connection);
@@ -81,6 +102,7 @@ void tls_handshakes::finish(handshake_step step, time_point now) {
   auto& pending = at->second;
   pending.state = phase::awaiting_client;
   pending.awaiting_since = now;
+  pending.begun = pending.begun || !step.output.empty();
   pending.stream = std::move(step.stream);
   pending.input.insert(0, step.input);
   events_.push_back({.connection = step.connection, .output = std::move(step.output)});
@@ -127,7 +149,7 @@ void tls_handshakes::lost(std::uint64_t connection) {
   if (at == handshakes_.end())
     return;
   const auto state = at->second.state;
-  if (state == phase::computing)
+  if (state == phase::computing && at->second.begun)
     at->second.is_lost = true;
   else if (state == phase::silent)
     remove(at); // TCP health checks do this all the time.
@@ -136,9 +158,21 @@ void tls_handshakes::lost(std::uint64_t connection) {
   fill_slots();
 }
 
+bool tls_handshakes::is_overdue(const handshake& pending, time_point now) const {
+  auto charged = pending.silence + pending.awaited;
+  if (pending.state != phase::queued && pending.state != phase::computing)
+    charged += now - pending.awaiting_since;
+  return charged >= config_.handshake_timeout
+         || now - pending.accepted >= config_.handshake_total_timeout;
+}
+
 void tls_handshakes::tick(time_point now) {
-  while (!handshakes_.empty() && handshakes_.begin()->second.deadline <= now)
-    fail(handshakes_.begin(), "tls: handshake timed out");
+  for (auto next = handshakes_.begin();
+       next != handshakes_.end() && now - next->second.accepted >= config_.handshake_timeout;)
+    if (const auto at = next++; is_overdue(at->second, now))
+      fail(at, "tls: handshake timed out");
+  // While the workers have a backlog, ending a slow client's handshake would only waste its work.
+  const bool lacks_work = steps_out_ * 8 < config_.max_handshakes;
   for (auto slot = slots_.begin(); slot != slots_.end();) {
     // Advances first, because ending a handshake erases its slot.
     const auto at = handshakes_.find(*slot++);
@@ -147,7 +181,7 @@ void tls_handshakes::tick(time_point now) {
     const auto& pending = at->second;
     if (pending.state == phase::checking_address)
       check_address(at, now);
-    else if (pending.state == phase::awaiting_client
+    else if (pending.state == phase::awaiting_client && lacks_work
              && slots_.size() + queued_.size() > config_.max_handshakes
              && pending.awaited + (now - pending.awaiting_since) >= config_.handshake_stall_timeout)
       fail(at, "tls: the client stalled its handshake while too many others were waiting");
@@ -162,12 +196,13 @@ void tls_handshakes::clear() {
 
 bool tls_handshakes::wants_pause(std::uint64_t connection) const {
   const auto at = handshakes_.find(connection);
-  return at != handshakes_.end() && !at->second.input.empty();
+  // Reading continues while a ClientHello waits, to notice if the client closes the connection.
+  return at != handshakes_.end() && at->second.input.size() > (at->second.begun ? 0 : hello_bytes);
 }
 
 bool tls_handshakes::is_working(std::uint64_t connection) const {
   const auto at = handshakes_.find(connection);
-  return at != handshakes_.end()
+  return at != handshakes_.end() && at->second.begun
          && (at->second.state == phase::computing || at->second.state == phase::checking_address);
 }
 

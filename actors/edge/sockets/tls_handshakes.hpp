@@ -26,6 +26,10 @@ struct handshake_step {
   std::shared_ptr<tls::stream> stream;
   /// After `run`, the bytes that follow the handshake.
   std::string input;
+  /// The server has already sent handshake messages to this client.
+  bool begun = false;
+  /// Expires when the handshake has ended, after which `run` does nothing.
+  std::weak_ptr<const void> wanted = {};
 
   std::vector<char> output = {};
   tls::outcome outcome = tls::outcome::wants_read;
@@ -34,6 +38,11 @@ struct handshake_step {
   /// Takes up to a few milliseconds, and reads the certificate files if they have changed.
   void run(tls::tls_context& context);
 };
+
+/// Removes and returns the step to run next: one that is no longer wanted, which frees its slot at
+/// no cost, or else the oldest of a begun handshake, or else the newest.
+/// @pre `waiting` is not empty, and is in the order of arrival.
+handshake_step take_most_urgent(std::vector<handshake_step>& waiting);
 
 /// What the owner of the sockets must do for one connection.
 struct handshake_event {
@@ -63,7 +72,8 @@ struct handshake_event {
 ///
 /// A connection gets TLS state only when it has sent bytes and holds one of `max_handshakes` slots.
 /// The others wait, and the newest gets the next free slot: under overload, the oldest would time
-/// out before they finish. While some wait, a client that stalls its handshake loses its slot.
+/// out before they finish. While some wait and the workers are short of steps, a client that stalls
+/// its handshake loses its slot.
 class tls_handshakes {
 public:
   /// `config` outlives this. `names` resolves host names for `edge_config::checks_client_address`.
@@ -100,10 +110,10 @@ public:
   /// Forgets all connections, without events.
   void clear();
 
-  /// True while the connection has unprocessed input, which must not grow.
+  /// True while the connection has unprocessed input that must not grow.
   bool wants_pause(std::uint64_t connection) const;
 
-  /// True while the handshake can advance without further input.
+  /// True while the handshake may complete without further input.
   bool is_working(std::uint64_t connection) const;
 
   /// Each step must be run and passed to `finish`. At most `max_handshakes` are out at a time.
@@ -120,11 +130,16 @@ private:
 
   struct handshake {
     new_connection from;
-    time_point deadline;
+    time_point accepted;
     phase state = phase::silent;
     bool is_lost = false;
+    /// For these two, see `handshake_step`.
+    bool begun = false;
+    std::shared_ptr<const void> wanted = std::make_shared<char>();
     std::string input = {};
     std::shared_ptr<tls::stream> stream = {};
+    /// The time spent in `silent`, once that has ended.
+    std::chrono::nanoseconds silence{0};
     /// The time spent in `awaiting_client` before `awaiting_since`.
     std::chrono::nanoseconds awaited{0};
     time_point awaiting_since = {};
@@ -134,6 +149,7 @@ private:
   using table = std::map<std::uint64_t, handshake>;
   using entry = table::iterator;
 
+  bool is_overdue(const handshake& pending, time_point now) const;
   void classify(entry at);
   void compute(entry at);
   void check_address(entry at, time_point now);
@@ -144,13 +160,14 @@ private:
 
   const edge_config& config_;
   peer::origin_checks origins_;
-  /// In the order of their deadlines.
+  /// In the order in which they were accepted.
   table handshakes_;
   /// A step that is out keeps its slot, even if its connection is gone.
   std::set<std::uint64_t> slots_;
   /// Bounded by `edge_config::max_connections`.
   std::set<std::uint64_t> queued_;
   std::vector<handshake_step> steps_;
+  std::size_t steps_out_ = 0;
   std::vector<handshake_event> events_;
 };
 

@@ -6,24 +6,31 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/fwd.hpp>
 #include <caf/typed_actor.hpp>
+#include <cstddef>
 #include <memory>
+#include <vector>
 
 namespace troupe {
 
 struct check_certificates {};
 
+struct run_next_step {};
+
 /// Does the slow parts of TLS for one edge, so that they do not delay established connections.
 using tls_worker = caf::typed_actor<
-  // Runs the step. `tls_handshakes` bounds how many are in the mailbox.
-  caf::replies_to<handshake_step>::with<handshake_step>,
+  // Queues the step, and sends it back after it has run. `tls_handshakes` bounds how many wait.
+  caf::reacts_to<handshake_step>,
+  // From itself, so that it sees all steps in its mailbox before it chooses one.
+  caf::reacts_to<run_next_step>,
   // Reloads changed files and warns of certificates that expire soon.
   caf::reacts_to<check_certificates>>;
 
-/// The worker reads files, so it must be the only scheduled actor of `system`, as in an edge's own
-/// actor system. It ends with its last handle.
-tls_worker spawn_tls_worker(caf::actor_system& system, std::shared_ptr<tls::tls_context> context);
+/// Starts `count` workers for `edge` in a `blocking_pool`. Each ends with its last handle.
+std::vector<tls_worker> spawn_tls_workers(const caf::actor& edge, std::size_t count,
+                                          const std::shared_ptr<tls::tls_context>& context);
 
 } // namespace troupe
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::handshake_step)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::check_certificates)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::run_next_step)

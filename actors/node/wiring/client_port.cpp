@@ -196,6 +196,7 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
   std::uint32_t number = 0;
   for (auto& listeners : listeners_of_edge_) {
     auto settings = edge_config_of(config, number);
+    settings.tls_workers = std::max<std::size_t>(default_threads().tls_workers / settings.edges, 1);
     settings.quarantined = actors.quarantined;
     const auto edge = begin(settings, std::move(listeners));
     if (actors.gateway)

@@ -27,16 +27,18 @@ unsigned available_cpus(const std::filesystem::path& root) {
   return static_cast<unsigned>(std::min(allowed, cgroup::cpu_limit(root).value_or(allowed)));
 }
 
-// The pools stay small because all of them feed serial stages: the service, the log and the store.
+// Most pools stay small because they feed serial stages: the service, the log and the store. Logins
+// and handshakes are limited by cryptography, and their threads end when they are idle.
 thread_defaults thread_defaults_for(unsigned cpus) {
   return {
     // On two CPUs a second worker takes time from the log and store threads, which puts wait for.
     .scheduler_workers = cpus <= 2 ? 1 : std::clamp(cpus / 2, 2U, 4U),
     .client_io_threads = std::clamp(cpus / 4, 1U, 4U),
     .point_readers = std::clamp(cpus / 4, 1U, 4U),
-    .password_workers = cpus <= 1 ? 1 : std::clamp(cpus / 2, 2U, 8U),
+    .password_workers = cpus <= 1 ? 1 : std::clamp(cpus / 2, 2U, 32U),
     // One thread flushes and the others compact, so that no flush waits for a compaction.
     .rocksdb_jobs = std::clamp(cpus / 2, 2U, 4U),
+    .tls_workers = std::clamp(cpus / 2, 1U, 32U),
   };
 }
 

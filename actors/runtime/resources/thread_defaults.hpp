@@ -18,6 +18,8 @@ struct thread_defaults {
   unsigned password_workers = 0;
   /// RocksDB's flush and compaction threads together.
   unsigned rocksdb_jobs = 0;
+  /// Divided among the client I/O threads, each of which gets at least one.
+  unsigned tls_workers = 0;
 
   friend bool operator==(const thread_defaults&, const thread_defaults&) = default;
 };

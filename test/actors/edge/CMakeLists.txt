@@ -12,6 +12,7 @@ troupe_test(edge_test ACTORS
 
 troupe_python_test(edge_clients_test SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:edge_echo_server> SERIAL)
 troupe_python_test(edge_client_log SCRIPT client_log_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(edge_crowd SCRIPT crowd_test.py ARGUMENTS $<TARGET_FILE:troupe>)
 troupe_python_test(edge_http2 SCRIPT http2_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 foreach(topic bad_clients http2_tolerance listeners reflection tls_advisories tls_certificates tls_clients typed_http)
   troupe_python_test(edge_${topic} SCRIPT ${topic}_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

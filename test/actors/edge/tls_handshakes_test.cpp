@@ -1,8 +1,10 @@
 #include "actors/edge/sockets/tls_handshakes.hpp"
 #include "test/actors/net/tls_fixture.hpp"
 
+#include <algorithm>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <iterator>
 #include <map>
 #include <thread>
 
@@ -123,6 +125,8 @@ TEST_F(handshakes, beyond_the_cap_the_newest_waiting_client_gets_the_next_slot) 
   greet(3, alice);
   greet(4, alice);
   EXPECT_THAT(work(), testing::ElementsAre(2U)) << "a silent connection takes no slot";
+  EXPECT_FALSE(table.wants_pause(3)) << "a paused connection would not report its end";
+  table.receive(3, std::string(4096, 'x'), now);
   EXPECT_TRUE(table.wants_pause(3));
   answer(2, first);
   EXPECT_THAT(work(), testing::ElementsAre(2U, 4U));
@@ -143,15 +147,61 @@ TEST_F(handshakes, a_stalled_client_loses_its_slot_only_to_one_that_waits) {
   EXPECT_EQ(ended.size(), 1U);
 }
 
+TEST_F(handshakes, a_slow_client_keeps_its_slot_while_the_workers_have_a_backlog) {
+  config.max_handshakes = 2;
+  greet(1, alice);
+  work();
+  greet(2, alice);
+  greet(3, alice);
+  pass(config.handshake_stall_timeout);
+  EXPECT_THAT(ended, testing::IsEmpty());
+}
+
 TEST_F(handshakes, a_step_keeps_its_slot_after_its_connection_timed_out) {
   config.max_handshakes = 1;
   greet(1, alice);
   auto steps = table.take_steps();
-  pass(config.handshake_timeout);
+  pass(config.handshake_total_timeout);
+  EXPECT_THAT(ended.at(1).error, HasSubstr("timed out"));
   greet(2, alice);
   EXPECT_THAT(work(), testing::IsEmpty());
   table.finish(std::move(steps.at(0)), now);
   EXPECT_THAT(work(), testing::ElementsAre(2U));
+}
+
+TEST_F(handshakes, a_slow_worker_serves_a_crowd_without_a_wasted_step) {
+  constexpr std::size_t crowd = 40;
+  config.max_handshakes = 30;
+  std::map<std::uint64_t, test::memory_client> clients;
+  for (std::uint64_t connection = 1; connection <= crowd; ++connection)
+    clients.emplace(connection, greet(connection, alice));
+  auto waiting = table.take_steps();
+  for (std::size_t steps = 1; steps <= 2 * crowd; ++steps) {
+    ASSERT_FALSE(waiting.empty());
+    auto step = take_most_urgent(waiting);
+    const auto connection = step.connection;
+    step.run(context);
+    pass(500ms);
+    table.finish(std::move(step), now);
+    collect();
+    ASSERT_EQ(ended.size(), steps / 2);
+    if (!ended.contains(connection))
+      answer(connection, clients.at(connection));
+    std::ranges::move(table.take_steps(), std::back_inserter(waiting));
+  }
+  for (const auto& [connection, event] : ended)
+    EXPECT_EQ(event.what, kind::established) << event.error;
+}
+
+TEST_F(handshakes, the_step_of_a_closed_connection_returns_first_and_computes_nothing) {
+  greet(1, alice);
+  greet(2, alice);
+  auto waiting = table.take_steps();
+  table.lost(1);
+  auto step = take_most_urgent(waiting);
+  step.run(context);
+  EXPECT_EQ(step.connection, 1U);
+  EXPECT_EQ(step.stream, nullptr);
 }
 
 TEST_F(handshakes, reports_the_alert_of_a_client_that_has_already_closed) {
