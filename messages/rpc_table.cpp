@@ -89,7 +89,7 @@ constexpr auto rpc_rules = [] {
     {auth_auth_status, "etcdserverpb.Auth", "AuthStatus", unary, {"auth/status"},
      read, optional_user, reads, bounded, leader_required, voters, no_window, no_key},
     {auth_authenticate, "etcdserverpb.Auth", "Authenticate", unary, {"auth/authenticate"},
-     auth, nothing, reads, bounded, leader_required, voters, no_window, no_key},
+     auth, nothing, reads, bounded, leader_required, voters, logins, no_key},
     {auth_user_add, "etcdserverpb.Auth", "UserAdd", unary, {"auth/user/add"},
      auth, root, writes, bounded, leader_required, voters, no_window, no_key},
     {auth_user_get, "etcdserverpb.Auth", "UserGet", unary, {"auth/user/get"},

@@ -118,7 +118,7 @@ enum class rpc_members : std::uint8_t { voters, any_member, any_if_serializable 
 
 /// The window that limits a relay's concurrent upstream calls. A KV call in `points` moves to
 /// `lists` if its response can hold many keys.
-enum class rpc_window : std::uint8_t { no_window, points, lists, transfers };
+enum class rpc_window : std::uint8_t { no_window, points, lists, transfers, logins };
 
 /// The location of the key under which a call's load is counted: a field number of the request, or
 /// a nested message.

@@ -100,7 +100,9 @@ forwarder::forwarder(connection& upstream, endpoint_monitor& endpoints, forwarde
               config_.max_response_bytes / 2),
       lists_(8, config_.max_response_bytes / 2),
       transfers_(std::clamp<std::size_t>(config_.max_response_bytes / transfer_buffer_bytes, 2, 8),
-                 0) {}
+                 0),
+      logins_(std::clamp<std::size_t>(config_.max_held_bytes / 8 / running_call_bytes, 16, 512),
+              config_.max_response_bytes / 8) {}
 
 void forwarder::on(const std::vector<call_event>& events) {
   for (const auto& event : events)
@@ -166,6 +168,9 @@ void forwarder::classify(open_call& call) {
     return;
   case rpc_window::transfers:
     call.window = &transfers_;
+    return;
+  case rpc_window::logins:
+    call.window = &logins_;
     return;
   case rpc_window::lists:
     lists = true;
@@ -320,7 +325,7 @@ void forwarder::set_held_bytes(open_call& call, std::size_t bytes) {
 }
 
 void forwarder::finish_step() {
-  for (auto* window : {&points_, &lists_, &transfers_})
+  for (auto* window : {&points_, &lists_, &transfers_, &logins_})
     run_waiting(*window);
   if (answers_.empty() || std::exchange(is_flush_posted_, true))
     return;

@@ -99,6 +99,8 @@ private:
   forwarder_handlers handlers_;
   /// KV calls on single keys, KV calls that return ranges, and snapshots and range streams.
   call_window points_, lists_, transfers_;
+  /// Logins can be slow, and a crowd of running ones would fill `max_held_bytes`.
+  call_window logins_;
   std::map<call_id, open_call> calls_;
   std::size_t held_bytes_ = 0;
   std::size_t long_lived_calls_ = 0;
