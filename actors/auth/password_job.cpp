@@ -12,11 +12,11 @@ namespace {
 
 errc log_in(password_job& job, const std::string& password, const password_settings& settings,
             std::int64_t unix_seconds) {
-  if (job.stored_hash.empty()) {
+  if (!job.account || job.account->password_hash.empty()) {
     std::ignore = hash_password("", settings.bcrypt_cost);
     return errc::auth_failed;
   }
-  if (!verify_password(password, job.stored_hash))
+  if (!job.verified && !verify_password(password, job.account->password_hash))
     return errc::auth_failed;
   auto& login = *job.command.mutable_login();
   if (!settings.jwt) {
@@ -24,6 +24,7 @@ errc log_in(password_job& job, const std::string& password, const password_setti
     login.set_token_fingerprint(fingerprint_of(job.token));
   } else if (settings.jwt->can_sign()) {
     job.token = settings.jwt->sign(login.user(), login.auth_revision(), unix_seconds);
+    job.signed_unix_seconds = unix_seconds;
   } else {
     return errc::verify_only;
   }

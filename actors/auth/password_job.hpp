@@ -4,6 +4,7 @@
 #include "messages/auth.hpp"
 #include "messages/proto/auth_record.pb.h"
 #include "messages/rpc.hpp"
+#include "storage/auth/auth_state.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -24,12 +25,17 @@ struct password_job {
   std::string password;
 
   // For a login.
-  /// The user's hash. If it is empty, the login takes as long as any other, and fails.
-  std::string stored_hash;
+  /// Without it or its hash, the login takes as long as a wrong password, and fails.
+  std::shared_ptr<const user> account;
+  /// See `login_cache::digest_of`.
+  std::string digest;
+  /// The password is known to be that of `account`, so `run` skips bcrypt.
+  bool verified = false;
   /// The applied index, for a simple token.
   std::uint64_t applied_index = 0;
   /// Set by `run`.
   std::string token;
+  std::int64_t signed_unix_seconds = 0;
   errc error = errc::none;
 };
 
@@ -40,7 +46,7 @@ struct password_settings {
 };
 
 /// Completes the job's command: hashes the password, or verifies it and makes the token. Takes tens
-/// of milliseconds of CPU.
+/// of milliseconds of CPU unless the job is `verified`.
 void run(password_job& job, const password_settings& settings, std::int64_t unix_seconds);
 
 } // namespace troupe::auth

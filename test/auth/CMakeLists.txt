@@ -3,6 +3,7 @@ troupe_python_test(auth_access SCRIPT access_test.py ARGUMENTS $<TARGET_FILE:tro
 troupe_python_test(auth_advisories SCRIPT advisories_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(auth_secrets SCRIPT secrets_test.py ARGUMENTS ${programs} WAITS)
 troupe_python_test(auth_clients SCRIPT clients_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(auth_crowd SCRIPT crowd_test.py ARGUMENTS $<TARGET_FILE:troupe>)
 list(APPEND programs $<TARGET_FILE:spoil_state>)
 troupe_python_test(auth_followers SCRIPT cluster_test.py ARGUMENTS ${programs} Followers SharedCluster WAITS)
 troupe_python_test(auth_tokens SCRIPT cluster_test.py ARGUMENTS ${programs} Tokens COST 20)

@@ -18,6 +18,7 @@ from auth_client import (
     password_of,
     prefix,
 )
+from etcd_api import Client
 from server_process import wait_until
 
 TOO_MANY = "UNAVAILABLE login failed, try again: etcdserver: too many requests"
@@ -203,12 +204,13 @@ class Tokens(Cluster):
         self.found("--bcrypt-cost=11")
         method = "Auth/Authenticate"
         login = new_request(method, name="alice", password="wrong").SerializeToString()
-        flooder = self.connect(self.cluster[0])
+        flooder = Client(self.cluster[0].address)
+        self.addCleanup(flooder.close)
         calls = []
 
         def overflows():
-            calls.extend(flooder.begin(method, login) for _ in range(100))
-            self.assertLess(len(calls), 10_000, "the queue of logins has no bound")
+            calls.extend(flooder.begin(method, login, 120) for _ in range(1_000))
+            self.assertLess(len(calls), 19_000, "the queue of logins has no bound")
             return any(call.done() and f"{call.code().name} {call.details()}" == TOO_MANY for call in calls)
 
         wait_until(overflows, "a login to be refused")
@@ -216,7 +218,7 @@ class Tokens(Cluster):
             self.alice.call("KV/Put", key=b"a/k")
             self.alice.call("KV/Range", key=b"a/k")
         self.assertFalse(all(call.done() for call in calls), "the other calls waited for the logins")
-        statuses = {flooder.finish(method, call).status for call in calls if call.done()}
+        statuses = {f"{call.code().name} {call.details()}" for call in calls if call.done()}
         self.assertEqual(statuses - {LOGIN_FAILED}, {TOO_MANY})
         for call in calls:
             call.cancel()

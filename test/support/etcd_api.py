@@ -133,6 +133,10 @@ class Client:
         except grpc.RpcError as error:
             return Answer(error.code().name, error.details(), b"", _metadata(error))
 
+    def begin(self, method, payload, timeout):
+        """Like `call`, but returns gRPC's future at once."""
+        return self._channel.unary_unary(_path(method)).future(payload, timeout)
+
     def stream(self, method, requests, metadata=(), timeout=None, patient=False):
         """Opens a stream of "Service/Method" or "/path" that sends what the iterator `requests` yields;
         returns gRPC's call, which yields the answers. `patient`: it waits while there is no server.

@@ -49,12 +49,14 @@ void auth_calls::start(const call_event& call, const caller_ptr& sender, write_s
   if (job.command.has_user_add() && job.password.empty())
     log::warn("adding a user with an empty password",
               {{"user-name", job.command.user_add().name()}});
+  if (job.command.has_login())
+    job.digest = logins_.digest_of(job.command.login().user(), job.password);
   auto error = job.command.has_login() ? prepare_login(job) : errc::none;
   if (error == errc::none && !passwords_.add(std::move(job)))
     error = errc::too_many_requests;
   if (error != errc::none)
     out.answers.push_back(refuse_with(call.call, error));
-  start_password_jobs(out);
+  start_password_jobs(writes, now, out);
 }
 
 rpc_answer auth_calls::check_watch(const call_event& call, const caller_ptr& relayed) const {
@@ -100,29 +102,43 @@ errc auth_calls::prepare_login(auth::password_job& job) const {
                              "a password was given for a user without a password");
     return errc::no_password_user;
   }
-  job.stored_hash = user != nullptr ? user->password_hash : std::string{};
+  job.account = user != nullptr ? member_.auth_state->users.at(login.user()) : nullptr;
   job.applied_index = member_.replay.applied().value;
   login.set_auth_revision(member_.auth_state->revision);
   return errc::none;
 }
 
-void auth_calls::start_password_jobs(service_output& out) {
+void auth_calls::start_password_jobs(write_submitter& writes, time_point now, service_output& out) {
   while (auto job = passwords_.take()) {
+    auto error = job->deadline <= now ? errc::too_many_requests : errc::none;
     // A JWT must be of the newest revision, and the state may have changed while the job waited.
-    if (const auto error = job->command.has_login() ? prepare_login(*job) : errc::none;
-        error != errc::none) {
-      passwords_.finished();
+    if (error == errc::none && job->command.has_login())
+      error = prepare_login(*job);
+    if (error != errc::none) {
+      passwords_.finished(*job);
       out.answers.push_back(refuse_with(job->call, error));
-    } else {
+      continue;
+    }
+    // Only here does every miss cost a bcrypt run. With a lookup on arrival, a client could test
+    // passwords for free by canceling the logins that do not succeed at once.
+    logins_.look_up(*job, now, member_.callers.unix_seconds());
+    if (job->verified && !member_.limits.tokens.jwt)
+      auth::run(*job, {}, 0); // A simple token takes microseconds.
+    if (job->token.empty()) {
       out.password_jobs.push_back(std::move(*job));
+    } else {
+      passwords_.finished(*job);
+      propose_auth(*job, writes, now, out);
     }
   }
 }
 
 void auth_calls::on(auth::password_job done, write_submitter& writes, time_point now,
                     service_output& out) {
-  passwords_.finished();
-  start_password_jobs(out);
+  passwords_.finished(done);
+  if (done.error == errc::none && done.command.has_login())
+    logins_.add(done, now);
+  start_password_jobs(writes, now, out);
   if (done.error == errc::none) {
     // A JWT is useless once the auth revision has moved. The entry keeps the revision at which the
     // password was verified, so the login still fails if that password has changed.
@@ -157,6 +173,7 @@ void auth_calls::propose_auth(const auth::password_job& job, write_submitter& wr
 }
 
 void auth_calls::expire(time_point now, service_output& out) {
+  logins_.on_tick(now);
   for (const auto& call : passwords_.expire(now))
     out.answers.push_back(refuse_with(call, errc::too_many_requests));
 }

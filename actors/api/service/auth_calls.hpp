@@ -3,6 +3,7 @@
 #include "actors/api/service/member_view.hpp"
 #include "actors/api/service/service_output.hpp"
 #include "actors/api/service/write_submitter.hpp"
+#include "actors/auth/login_cache.hpp"
 #include "actors/auth/password_queue.hpp"
 
 namespace troupe::service {
@@ -37,12 +38,13 @@ public:
 private:
   /// Fills a login job from the current state. @returns errc::none, or why the login fails.
   errc prepare_login(auth::password_job& job) const;
-  void start_password_jobs(service_output& out);
+  void start_password_jobs(write_submitter& writes, time_point now, service_output& out);
   void propose_auth(const auth::password_job& job, write_submitter& writes, time_point now,
                     service_output& out);
 
   const member_view& member_;
   auth::password_queue passwords_;
+  auth::login_cache logins_;
 };
 
 } // namespace troupe::service

@@ -264,6 +264,131 @@ TEST_F(service_jwt_test, a_login_that_overlaps_a_change_gets_a_token_of_the_new_
   EXPECT_EQ(jwt->verify(response.token()).value().revision, users.state().revision);
 }
 
+/// A service with four password workers.
+struct login_crowd_test : service_jwt_test {
+  void open(std::shared_ptr<const auth::jwt_codec> codec = nullptr) {
+    settings.jwt = std::move(codec);
+    member = std::make_unique<service_core>(
+      service_limits{.tokens = {.jwt = settings.jwt}, .password_workers = 4},
+      catch_up{{{2}, {5}}, {{2}, {5}}});
+    member->on(raft_status{.role = raft_role::leader, .term = {2}, .leader = {7}}, now, out);
+    change("role_add { name: 'other' }");
+  }
+
+  void change(const std::string& command) {
+    apply(command);
+    member->on(users.take_update().value(), now);
+  }
+
+  void send(std::size_t count, const std::string& password, const std::string& user = "alice") {
+    etcdserverpb::AuthenticateRequest request;
+    request.set_name(user);
+    request.set_password(password);
+    for (std::size_t i = 0; i < count; ++i) {
+      member->on({{{.call = {.stream = ++stream},
+                    .method = rpc_method::auth_authenticate,
+                    .body = blob{request.SerializeAsString()}}}},
+                 now, out);
+      member->on(read_index_reply{out.to_confirm.value().round, errc::none, {5}}, now, out);
+    }
+  }
+
+  /// Runs all jobs, and returns how many needed bcrypt.
+  int bcrypt_runs() {
+    int result = 0;
+    while (!out.password_jobs.empty())
+      for (auto& job : std::exchange(out.password_jobs, {})) {
+        result += job.verified ? 0 : 1;
+        auth::run(job, settings, 0);
+        member->on(job, now, out);
+      }
+    return result;
+  }
+
+  int cost_of(std::size_t count, const std::string& password, const std::string& user = "alice") {
+    send(count, password, user);
+    return bcrypt_runs();
+  }
+
+  auth::password_settings settings{.bcrypt_cost = 4};
+  std::unique_ptr<service_core> member;
+  time_point now = start;
+  service_output out;
+};
+
+TEST_F(login_crowd_test, simultaneous_logins_with_one_password_cost_one_bcrypt) {
+  open();
+  EXPECT_EQ(cost_of(4'000, "secret"), 1);
+  EXPECT_TRUE(out.answers.empty());
+  EXPECT_NE(out.to_await.at(1).response_tail, out.to_await.at(2).response_tail);
+}
+
+TEST_F(login_crowd_test, every_wrong_password_costs_a_bcrypt_and_evicts_nothing) {
+  open();
+  cost_of(1, "secret");
+  EXPECT_EQ(cost_of(5, "wrong") + cost_of(5, "secret", "root") + cost_of(5, "ecret", "alices"), 15);
+  EXPECT_EQ(std::ranges::count(out.answers, errc::auth_failed, &rpc_answer::error), 15);
+  EXPECT_EQ(cost_of(1, "secret"), 0);
+}
+
+TEST_F(login_crowd_test, a_cached_password_does_not_reveal_itself_by_skipping_the_queue) {
+  open();
+  cost_of(1, "secret");
+  for (const auto* guess : {"a", "b", "c", "d", "secret"})
+    send(1, guess);
+  EXPECT_EQ(out.to_propose.size(), 1U);
+  EXPECT_EQ(bcrypt_runs(), 4);
+  EXPECT_EQ(out.to_propose.size(), 2U);
+}
+
+TEST_F(login_crowd_test, a_cached_password_ends_with_its_lifetime_or_a_change_of_its_user) {
+  open();
+  cost_of(1, "secret");
+  change("role_add { name: 'unrelated' }");
+  now += auth::login_cache::lifetime - 1s;
+  EXPECT_EQ(cost_of(1, "secret"), 0);
+  now += 1s;
+  EXPECT_EQ(cost_of(1, "secret"), 1);
+  change("user_grant_role { user: 'alice' role: 'other' }");
+  EXPECT_EQ(cost_of(1, "secret"), 1);
+}
+
+TEST_F(login_crowd_test, a_password_that_changes_during_bcrypt_admits_no_waiting_login) {
+  open();
+  send(3, "secret");
+  change("user_change_password { name: 'alice' hashedPassword: '" + auth::hash_password("new", 4)
+         + "' }");
+  EXPECT_EQ(bcrypt_runs(), 3);
+  EXPECT_EQ(std::ranges::count(out.answers, errc::auth_failed, &rpc_answer::error), 2);
+}
+
+TEST_F(login_crowd_test, canceled_and_overdue_logins_cost_no_bcrypt) {
+  open();
+  send(2, "wrong");
+  member->on({{{.kind = call_event::what::cancel,
+                .call = {.stream = stream},
+                .method = rpc_method::auth_authenticate}}},
+             now, out);
+  EXPECT_EQ(bcrypt_runs(), 1);
+  send(5, "wrong");
+  now += 1min;
+  EXPECT_EQ(bcrypt_runs(), 1);
+}
+
+TEST_F(login_crowd_test, a_jwt_is_signed_once_per_second_and_auth_revision) {
+  open(jwt);
+  EXPECT_EQ(cost_of(2, "secret"), 1);
+  send(1, "secret");
+  EXPECT_EQ(out.to_propose.size(), 3U);
+  change("role_add { name: 'unrelated' }");
+  send(2, "secret");
+  EXPECT_EQ(out.password_jobs.size(), 1U);
+  EXPECT_EQ(bcrypt_runs(), 0);
+  member->set_unix_seconds(1);
+  send(1, "secret");
+  EXPECT_EQ(out.password_jobs.size(), 1U);
+}
+
 TEST_F(service_jwt_test, forged_tokens_exhaust_verification_for_one_tick_but_not_known_tokens) {
   const auto known = jwt->sign("alice", 1, 0);
   const auto fresh = jwt->sign("root", 1, 0);
