@@ -61,15 +61,12 @@ class LoadCase(unittest.TestCase):
             if number % 10 == 0:
                 stalled.append(self.closing(RawCall(self.server.address, "KV/Range", listing)))
         requests = [put_request(b"k/%d" % number, VALUE_BYTES) for number in range(KEYS)]
-        # A saturated I/O thread accepts connections so slowly that gRPC's connect timeout would expire.
-        connections = [self.closing(Client(self.server.address)) for _ in range(writers)]
-        for connection in connections:
-            self.assertTrue(connection.call("Maintenance/Status", b"").ok)
         done = threading.Event()
 
         def write(first):
-            answers = (connections[first].call("KV/Put", requests[n % KEYS], 120) for n in range(first, puts, writers))
-            return [answer.text or answer.code for answer in answers]
+            with contextlib.closing(Client(self.server.address)) as writer:
+                answers = (writer.call("KV/Put", requests[n % KEYS], 120) for n in range(first, puts, writers))
+                return [answer.text or answer.code for answer in answers]
 
         def read():
             with contextlib.closing(Client(self.server.address)) as reader:
