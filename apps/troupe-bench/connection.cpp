@@ -1,12 +1,12 @@
 #include "apps/troupe-bench/connection.hpp"
 
-#include "actors/client/dial/dialing.hpp"
 #include "apps/troupe-bench/login.hpp"
 
 #include <array>
 #include <cerrno>
 #include <cstring>
 #include <sys/socket.h>
+#include <utility>
 
 namespace troupe::bench {
 
@@ -38,13 +38,11 @@ std::string describe(const stream_end& end) {
          + (end.message.empty() ? "" : ": " + end.message);
 }
 
-connection::connection(const endpoint& to, const clients::grpc_options& options, login& user,
+connection::connection(unique_socket socket, const endpoint& to,
+                       const clients::grpc_options& options, login& user, on_loss policy,
                        std::vector<connection*>& to_flush)
-    : socket_{dial::open_socket(to, options.dial_timeout)}, session_{to, options}, user_{user},
-      to_flush_{to_flush} {
-  session_.on_connected(clock::now());
-  want_flush();
-}
+    : socket_{std::move(socket)}, session_{to, options}, user_{user}, policy_{policy},
+      to_flush_{to_flush} {}
 
 void connection::want_flush() {
   if (!flush_wanted_)
@@ -63,7 +61,8 @@ connection::stream& connection::open(rpc_method method, std::string_view message
     session_.call(id, std::move(headers), blob::copy_of(message));
   } else {
     session_.open(id, std::move(headers));
-    session_.write(id, blob::copy_of(message));
+    if (!message.empty())
+      session_.write(id, blob::copy_of(message));
   }
   want_flush();
   return streams_[id] = {id, &listener};
@@ -78,26 +77,30 @@ void connection::stall(stream& which) {
   which.stalled = true;
 }
 
-bool connection::read_all() {
+bool connection::read_all(bool hung_up) {
   static thread_local std::array<char, 128 << 10> buffer;
   for (bool any = false;; any = true) {
     const auto count = recv(fd(), buffer.data(), buffer.size(), 0);
     if (count < 0 && errno == EAGAIN)
       return any;
     const auto now = clock::now();
+    has_received_ |= count > 0;
     if (count > 0)
       session_.receive({buffer.data(), static_cast<std::size_t>(count)}, now);
     else
       session_.on_disconnected();
     dispatch(now);
     want_flush();
-    if (count < std::ssize(buffer))
+    if (count <= 0 || (count < std::ssize(buffer) && !hung_up))
       return true; // drained; what comes now raises another edge
   }
 }
 
 void connection::on_writable() {
-  if (!unsent_.empty())
+  const bool first = !std::exchange(connected_, true);
+  if (first)
+    session_.on_connected(clock::now());
+  if (first || !unsent_.empty())
     want_flush();
 }
 
@@ -116,6 +119,12 @@ void connection::flush() {
   }
 }
 
+void connection::close() {
+  policy_ = on_loss::record;
+  session_.close("the client closed the connection");
+  dispatch(clock::now());
+}
+
 void connection::dispatch(instant at) {
   using kind = clients::grpc_event::kind;
   for (const auto& event : session_.take_events()) {
@@ -130,7 +139,9 @@ void connection::dispatch(instant at) {
     } else if (event.what == kind::ready) {
       ready_ = true;
     } else if (event.what == kind::unusable) {
-      throw run_failed(event.status->message);
+      failure_ = event.status->message;
+      if (policy_ == on_loss::fail_run)
+        throw run_failed(failure_);
     }
   }
 }

@@ -50,11 +50,13 @@ public:
     bool stalled = false;
   };
 
-  /// Blocks until the socket is connected. The connection adds itself to `to_flush` when it has
-  /// something to send.
-  /// @throws std::runtime_error
-  connection(const endpoint& to, const clients::grpc_options& options, login& user,
-             std::vector<connection*>& to_flush);
+  /// Whether a lost connection throws run_failed, or only sets failure().
+  enum class on_loss : std::uint8_t { fail_run, record };
+
+  /// `socket` may still be connecting: the handshakes start at the first on_writable(). The
+  /// connection adds itself to `to_flush` when it has something to send.
+  connection(unique_socket socket, const endpoint& to, const clients::grpc_options& options,
+             login& user, on_loss policy, std::vector<connection*>& to_flush);
   connection(const connection&) = delete;
   connection& operator=(const connection&) = delete;
 
@@ -67,12 +69,22 @@ public:
     return ready_;
   }
 
+  bool has_received() const {
+    return has_received_;
+  }
+
+  /// Returns why the connection takes no more calls, or an empty string.
+  const std::string& failure() const {
+    return failure_;
+  }
+
   /// Returns the source of the token that new streams carry.
   login& user() const {
     return user_;
   }
 
-  /// Starts a call and sends its first message; `last`: there is no other.
+  /// Starts a call and sends its first message; `last`: there is no other. Without `last`, an
+  /// empty message is not sent.
   /// @returns valid until on_end of `listener`, which must live as long.
   stream& open(rpc_method method, std::string_view message, bool last, stream_listener& listener);
 
@@ -82,8 +94,9 @@ public:
   static void stall(stream& which);
 
   /// Takes all that has arrived. @returns whether there was anything.
+  /// `hung_up`: the end of the stream follows the data, and raises no event of its own.
   /// @throws run_failed
-  bool read_all();
+  bool read_all(bool hung_up);
 
   /// The socket takes bytes again.
   void on_writable();
@@ -92,6 +105,9 @@ public:
   /// @throws run_failed
   void flush();
 
+  /// Ends all streams with UNAVAILABLE.
+  void close();
+
 private:
   void want_flush();
   void dispatch(instant at);
@@ -99,9 +115,11 @@ private:
   unique_socket socket_;
   clients::grpc_session session_;
   login& user_;
+  on_loss policy_;
   std::vector<connection*>& to_flush_;
   bool flush_wanted_ = false;
-  bool ready_ = false;
+  bool connected_ = false, has_received_ = false, ready_ = false;
+  std::string failure_;
   std::uint64_t calls_started_ = 0;
   std::unordered_map<clients::grpc_call_id, stream> streams_;
   std::string_view unsent_; // the rest of the session's last output

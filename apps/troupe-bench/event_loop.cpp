@@ -1,5 +1,7 @@
 #include "apps/troupe-bench/event_loop.hpp"
 
+#include "actors/client/dial/dialing.hpp"
+
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -15,6 +17,8 @@ namespace {
 /// What is due within it leaves together: at a rate of many thousands, a timer for each call would
 /// take more of the machine than the calls. Latency counts from when each was meant to start.
 constexpr std::chrono::microseconds timer_grain{100};
+
+constexpr std::chrono::milliseconds handshake_time_per_turn{2};
 
 /// `clock` is CLOCK_MONOTONIC.
 timespec timespec_of(instant when) {
@@ -37,21 +41,36 @@ event_loop::event_loop(const settings& chosen)
 
 event_loop::~event_loop() {
   connections_.clear();
-  close(timer_);
-  close(poller_);
+  ::close(timer_);
+  ::close(poller_);
 }
 
-connection& event_loop::connect(const endpoint& to, std::int32_t stream_window) {
+connection& event_loop::adopt(unique_socket socket, const endpoint& to, std::int32_t stream_window,
+                              login& user, connection::on_loss policy) {
   const clients::grpc_options options{.credentials = tls_,
                                       .dial_timeout = silence_,
                                       .max_request_bytes = std::numeric_limits<int>::max(),
                                       .stream_window_bytes = stream_window,
                                       .read_ahead_bytes = 0};
-  connections_.push_back(std::make_unique<connection>(to, options, login_, to_flush_));
+  connections_.push_back(
+    std::make_unique<connection>(std::move(socket), to, options, user, policy, to_flush_));
   auto& made = *connections_.back();
-  epoll_event interest{.events = EPOLLIN | EPOLLOUT | EPOLLET, .data = {.ptr = &made}};
+  epoll_event interest{.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data = {.ptr = &made}};
   if (epoll_ctl(poller_, EPOLL_CTL_ADD, made.fd(), &interest) != 0)
     fail_system("epoll_ctl");
+  return made;
+}
+
+void event_loop::close(connection& which) {
+  which.close();
+  std::erase(to_flush_, &which);
+  std::erase_if(handshakes_, [&](const auto& each) { return each.first == &which; });
+  std::erase_if(connections_, [&](const auto& each) { return each.get() == &which; });
+}
+
+connection& event_loop::connect(const endpoint& to, std::int32_t stream_window) {
+  auto& made = adopt(dial::open_socket(to, silence_), to, stream_window, login_,
+                     connection::on_loss::fail_run);
   const auto deadline = clock::now() + silence_;
   for (flush_all(); !made.ready(); flush_all()) {
     if (clock::now() >= deadline)
@@ -129,7 +148,8 @@ void event_loop::wait(instant deadline) {
     armed_ = deadline;
   }
   std::array<epoll_event, 64> events;
-  const int count = epoll_wait(poller_, events.data(), static_cast<int>(events.size()), -1);
+  const int count = epoll_wait(poller_, events.data(), static_cast<int>(events.size()),
+                               handshakes_.empty() ? -1 : 0);
   if (count < 0 && errno != EINTR)
     fail_system("epoll_wait");
   for (int i = 0; i < count; ++i) {
@@ -137,11 +157,25 @@ void event_loop::wait(instant deadline) {
     auto* ready = static_cast<connection*>(each.data.ptr);
     if (ready == nullptr)
       continue; // the timer
-    if ((each.events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0 && ready->read_all())
-      last_arrival_ = clock::now();
-    if ((each.events & EPOLLOUT) != 0)
-      ready->on_writable();
+    if (ready->has_received())
+      handle(*ready, each.events);
+    else
+      handshakes_.emplace_back(ready, std::uint32_t{each.events});
   }
+  if (handshakes_.empty())
+    return;
+  const auto until = clock::now() + handshake_time_per_turn;
+  for (; !handshakes_.empty() && clock::now() < until; handshakes_.pop_front())
+    handle(*handshakes_.front().first, handshakes_.front().second);
+}
+
+void event_loop::handle(connection& ready, std::uint32_t events) {
+  // A socket that failed to connect is writable too.
+  if ((events & (EPOLLOUT | EPOLLERR)) == EPOLLOUT)
+    ready.on_writable();
+  const bool hung_up = (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+  if ((hung_up || (events & EPOLLIN) != 0) && ready.read_all(hung_up))
+    last_arrival_ = clock::now();
 }
 
 } // namespace troupe::bench

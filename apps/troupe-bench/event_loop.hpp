@@ -2,6 +2,7 @@
 
 #include "apps/troupe-bench/login.hpp"
 
+#include <deque>
 #include <functional>
 #include <memory>
 
@@ -28,9 +29,16 @@ public:
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
 
-  /// Connects and waits for the handshakes. The connection lives as long as the loop.
+  /// Connects and waits for the handshakes. The connection lives until close().
   /// `stream_window`: bytes that the server may send on a stream ahead of us.
   connection& connect(const endpoint& to, std::int32_t stream_window);
+
+  /// Takes a socket that may still be connecting, and does not wait.
+  connection& adopt(unique_socket socket, const endpoint& to, std::int32_t stream_window,
+                    login& user, connection::on_loss policy);
+
+  /// Ends the streams of `which` and destroys it. Must not be called by a stream_listener.
+  void close(connection& which);
 
   /// Gets a new token for all connections and waits for it. Does nothing without --user.
   /// @throws run_failed
@@ -52,6 +60,7 @@ private:
   /// @returns when a job wants to be called again.
   instant start_due();
   void wait(instant deadline);
+  void handle(connection& ready, std::uint32_t events);
   void flush_all();
 
   nanoseconds silence_;
@@ -63,6 +72,9 @@ private:
   instant last_arrival_;
   std::vector<connection*> to_flush_, flushing_;
   std::vector<std::unique_ptr<connection>> connections_;
+  /// The epoll events of connections that have received nothing yet, a few for each. They run the
+  /// costly steps of TLS, so each turn takes only some, after the established connections.
+  std::deque<std::pair<connection*, std::uint32_t>> handshakes_;
   std::vector<job*> jobs_;
 };
 

@@ -42,6 +42,13 @@ constexpr std::array all_flags{
   bench_flag{"nodes", &settings::nodes, 1, "N", "Number of Kubernetes nodes. Each has a node lease and 30 pods of --value-size bytes. The call rates grow with this number."},
   bench_flag{"items", &settings::total, 1, "N", "Number of items to pass through the queue. Each takes three calls."},
   bench_flag{"backlog", &settings::keys, 1, "N", "Number of items that wait in the queue."},
+  bench_flag{"clients", &settings::clients, 1, "N", "Number of clients. Each has its own connection, lease and watch stream."},
+  bench_flag{"quiet-watches", &settings::quiet_watches, 1, "N", "Watches per client on its own keys and prefixes, which last changed at random points of the history."},
+  bench_flag{"busy-watches", &settings::busy_watches, 0, "N", "Watches per client on the 100 shared keys and prefixes that get most of the steady writes."},
+  bench_flag{"history", &settings::history_megabytes, 0, "MEGABYTES", "Total size of the unwatched values that are written before the measured phase."},
+  bench_flag{"write-rate", &settings::rate, 0, "PER_SECOND", "Steady writes per second. Every tenth changes a quiet key. 0 disables them."},
+  bench_flag{"writer-endpoints", &settings::writer_endpoint_list, 0, "HOST:PORT[,...]", "Endpoints for the writes and lease grants, such as the members behind a relay. The default is --endpoints."},
+  bench_flag{"disconnect", &settings::disconnect, 0, "", "Close all client connections at once, instead of waiting up to --timeout for a server to fail."},
   bench_flag{"calls-to", &settings::calls_to, 0, "FILE", "Write one line per call to FILE: its scheduled start (CLOCK_MONOTONIC) and its latency, both in nanoseconds."},
   bench_flag{"endpoints", &settings::endpoint_list, 0, "HOST:PORT[,...]", "Comma-separated client addresses of the members, as host:port or as http, https, unix or unixs URLs. Any TLS flag turns TLS on for host:port and unix."},
   bench_flag{"cacert", &settings::ca_file, 0, "FILE", "Path to the CA certificates that verify the server's TLS certificate. The default is the system's CAs."},
@@ -141,6 +148,15 @@ constexpr std::array queue_flags{
   preset{"prefix", "bench/queue/"},
 };
 
+constexpr std::array fleet_flags{
+  preset{"clients", "200"},    preset{"quiet-watches", "2"},
+  preset{"busy-watches", "2"}, preset{"ttl", "10"},
+  preset{"history", "50"},     preset{"value-size", "1000"},
+  preset{"write-rate", "20"},  preset{"writer-endpoints", ""},
+  preset{"disconnect", ""},    preset{"prefix", "bench/fleet/"},
+  preset{"seed", "0"},
+};
+
 constexpr std::array all_commands{
   command_entry{command::put, "put", "Measures put throughput and latency.", put_flags,
                 "  troupe-bench put --total 1000000 --key-space 1000000\n"
@@ -178,6 +194,12 @@ constexpr std::array all_commands{
   command_entry{command::queue, "queue",
                 "Measures a queue: one client appends a key, gets the first key and deletes it.",
                 queue_flags, "  troupe-bench queue --items 20000\n"},
+  command_entry{
+    command::fleet, "fleet",
+    "Measures how clients with leases and watches recover when you kill or restart a server.",
+    fleet_flags,
+    "  troupe-bench fleet --clients 2000 --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379\n"
+    "  troupe-bench fleet --disconnect --history 1000 --server-pid $(pidof troupe)\n"},
 };
 
 } // namespace

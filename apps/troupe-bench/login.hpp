@@ -21,6 +21,11 @@ public:
     return token_;
   }
 
+  /// For a caller that logs in by itself.
+  void set_token(std::string token) {
+    token_ = std::move(token);
+  }
+
   /// Returns the number of completed logins, which identifies the current token.
   std::uint64_t generation() const {
     return generation_;

@@ -35,6 +35,8 @@ outcome run(const settings& chosen) {
     return run_kubernetes_nodes(chosen);
   case command::queue:
     return run_queue(chosen);
+  case command::fleet:
+    return run_fleet(chosen);
   case command::help:
     break;
   }

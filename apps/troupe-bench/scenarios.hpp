@@ -22,6 +22,7 @@ outcome run_expiry(const settings& chosen);
 outcome run_kubernetes(const settings& chosen);
 outcome run_kubernetes_nodes(const settings& chosen);
 outcome run_queue(const settings& chosen);
+outcome run_fleet(const settings& chosen);
 
 /// With --handshake, prints `word` and blocks until standard input has a line or ends.
 void handshake(const settings& chosen, const char* word);

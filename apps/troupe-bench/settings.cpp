@@ -127,7 +127,8 @@ struct assign {
   }
 };
 
-std::vector<endpoint> read_endpoints(const std::string& list, bool tls_by_default) {
+std::vector<endpoint> read_endpoints(const std::string& flag, const std::string& list,
+                                     bool tls_by_default) {
   std::vector<std::string> texts;
   std::istringstream parts{list + ","};
   for (std::string part; std::getline(parts, part, ',');)
@@ -135,7 +136,7 @@ std::vector<endpoint> read_endpoints(const std::string& list, bool tls_by_defaul
   auto result = dial::parse_addresses(texts, tls_by_default);
   for (std::size_t i = 0; i < texts.size(); ++i)
     if (!result[i].is_well_formed())
-      refuse("--endpoints: " + dial::malformed_endpoint(texts[i]));
+      refuse(flag + ": " + dial::malformed_endpoint(texts[i]));
   return result;
 }
 
@@ -193,7 +194,11 @@ void check_scenario(const settings& chosen) {
     refuse("--renewal-rate must be greater than 0");
   if (mix && chosen.page_rate == 0)
     refuse("--page-rate must be greater than 0");
-  if ((timed || chosen.wanted == command::queue || chosen.from_prefix) && chosen.prefix.empty())
+  const bool fleet = chosen.wanted == command::fleet;
+  if (fleet && chosen.value_size == 0)
+    refuse("--value-size must be greater than 0");
+  if ((timed || fleet || chosen.wanted == command::queue || chosen.from_prefix)
+      && chosen.prefix.empty())
     refuse("--prefix must not be empty");
   if (chosen.from_prefix && chosen.verify > 0 && chosen.keys > 1)
     refuse("--verify with --from-prefix requires --key-space 1");
@@ -227,7 +232,11 @@ settings read_settings(std::span<const std::string> arguments) {
     const auto& which = *find_flag(each.name);
     std::visit(assign{result, which, values.text(each.name), values.given(each.name)}, which.field);
   }
-  result.endpoints = read_endpoints(result.endpoint_list, result.tls().any());
+  result.endpoints = read_endpoints("--endpoints", result.endpoint_list, result.tls().any());
+  result.writer_endpoints =
+    result.writer_endpoint_list.empty()
+      ? result.endpoints
+      : read_endpoints("--writer-endpoints", result.writer_endpoint_list, result.tls().any());
   read_user(result);
   if (result.output != "text" && result.output != "json")
     refuse("--output must be text or json, not '" + result.output + "'");

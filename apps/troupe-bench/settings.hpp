@@ -23,6 +23,7 @@ enum class command : std::uint8_t {
   kubernetes,
   kubernetes_nodes,
   queue,
+  fleet,
 };
 
 using endpoint = dial::address;
@@ -81,6 +82,13 @@ struct settings {
   double renewal_rate = 0; // per second
   double page_rate = 0;    // per second
   std::uint64_t nodes = 0;
+
+  std::uint64_t clients = 0;
+  std::uint64_t quiet_watches = 0, busy_watches = 0; // per client
+  double history_megabytes = 0;
+  bool disconnect = false;
+  std::string writer_endpoint_list; // as given
+  std::vector<endpoint> writer_endpoints;
 
   bool handshake = false;
   std::string calls_to; // empty: nowhere

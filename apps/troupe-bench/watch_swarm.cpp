@@ -130,7 +130,7 @@ bool watch_swarm::is_stalled(std::uint32_t watcher) const {
 std::string watch_swarm::create_request(std::uint32_t watcher) const {
   std::string result;
   const auto id = watcher / shape_.streams;
-  encode_watch_create(keys_(watcher), range_end_, id, shape_.prev_kv, result);
+  encode_watch_create(keys_(watcher), range_end_, id, 0, shape_.prev_kv, result);
   return result;
 }
 

@@ -31,6 +31,10 @@ bool read_event(std::string_view bytes, watch_event& to) {
       to.key = kv.bytes();
     else if (kv.field() == mvccpb::KeyValue::kModRevisionFieldNumber)
       to.mod_revision = kv.signed_number();
+    else if (kv.field() == mvccpb::KeyValue::kVersionFieldNumber)
+      to.version = kv.signed_number();
+    else if (kv.field() == mvccpb::KeyValue::kValueFieldNumber)
+      to.value = kv.bytes();
   }
   etcd::wire_reader prev{prev_bytes};
   while (prev.next())
@@ -108,13 +112,24 @@ void encode_compare_and_put(std::string_view key, std::int64_t mod_revision,
   request.SerializeToString(&to);
 }
 
+void encode_puts(const std::vector<std::pair<std::string, std::string>>& puts, std::string& to) {
+  TxnRequest request;
+  for (const auto& [key, value] : puts) {
+    auto& put = *request.add_success()->mutable_request_put();
+    put.set_key(key);
+    put.set_value(value);
+  }
+  request.SerializeToString(&to);
+}
+
 void encode_watch_create(std::string_view key, std::string_view range_end, std::int64_t watch_id,
-                         bool prev_kv, std::string& to) {
+                         std::int64_t start_revision, bool prev_kv, std::string& to) {
   static thread_local WatchRequest request;
   auto& create = *request.mutable_create_request();
   create.set_key(key.data(), key.size());
   create.set_range_end(range_end.data(), range_end.size());
   create.set_watch_id(watch_id);
+  create.set_start_revision(start_revision);
   create.set_prev_kv(prev_kv);
   request.SerializeToString(&to);
 }
@@ -145,6 +160,11 @@ void encode_authenticate(const std::string& user, const std::string& password, s
 std::string decode_token(std::string_view bytes) {
   AuthenticateResponse response;
   return parse(response, bytes) ? response.token() : std::string{};
+}
+
+std::uint64_t decode_raft_term(std::string_view bytes) {
+  TxnResponse response;
+  return parse(response, bytes) ? response.header().raft_term() : 0;
 }
 
 struct decoder::messages {

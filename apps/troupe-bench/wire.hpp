@@ -25,8 +25,11 @@ void encode_compact(std::int64_t revision, std::string& to);
 /// value it deletes the key instead of putting it.
 void encode_compare_and_put(std::string_view key, std::int64_t mod_revision,
                             std::optional<std::string_view> value, std::string& to);
+/// A transaction that puts each key with its value.
+void encode_puts(const std::vector<std::pair<std::string, std::string>>& puts, std::string& to);
+/// `start_revision` 0: the next one.
 void encode_watch_create(std::string_view key, std::string_view range_end, std::int64_t watch_id,
-                         bool prev_kv, std::string& to);
+                         std::int64_t start_revision, bool prev_kv, std::string& to);
 /// The server chooses the id.
 void encode_lease_grant(std::uint64_t ttl_seconds, std::string& to);
 void encode_lease_keep_alive(std::int64_t id, std::string& to);
@@ -35,6 +38,9 @@ void encode_authenticate(const std::string& user, const std::string& password, s
 
 /// Returns the token of an Authenticate response, or an empty string if it cannot be parsed.
 std::string decode_token(std::string_view bytes);
+
+/// Returns the Raft term in a Txn response, or 0 if it cannot be parsed.
+std::uint64_t decode_raft_term(std::string_view bytes);
 
 struct key_value {
   std::string_view key, value;
@@ -60,8 +66,8 @@ struct lease_answer {
 };
 
 struct watch_event {
-  std::string_view key;
-  std::int64_t mod_revision = 0;
+  std::string_view key, value;
+  std::int64_t mod_revision = 0, version = 0;
   std::int64_t prev_mod_revision = 0; // 0 without a previous value
   bool deleted = false;
 };

@@ -7,3 +7,5 @@ troupe_python_test(troupe_bench_secure_with_troupe SCRIPT secure_test.py
   ARGUMENTS $<TARGET_FILE:troupe-bench> $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_bench_secure_with_etcd SCRIPT secure_test.py
   ARGUMENTS $<TARGET_FILE:troupe-bench> ${ETCD_PROGRAM} LABELS long)
+troupe_python_test(troupe_bench_fleet SCRIPT fleet_test.py
+  ARGUMENTS $<TARGET_FILE:troupe-bench> $<TARGET_FILE:troupe> WAITS)
