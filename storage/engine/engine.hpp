@@ -106,7 +106,7 @@ public:
   /// Scans [begin, end) of `data`: the keys ascending, and the versions of each key from the newest
   /// down. Versions that the floor hides are included until a compaction removes them.
   virtual void visit_all_versions(std::string_view begin, std::optional<std::string_view> end,
-                                  const version_visitor& visitor) const = 0;
+                                  bool fill_cache, const version_visitor& visitor) const = 0;
 
   /// The following: every family but `data`.
   virtual bool get(family where, std::string_view key, std::string& value) const = 0;

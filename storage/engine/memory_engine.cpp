@@ -156,7 +156,7 @@ public:
     return found::yes;
   }
 
-  void visit_all_versions(std::string_view begin, std::optional<std::string_view> end,
+  void visit_all_versions(std::string_view begin, std::optional<std::string_view> end, bool,
                           const version_visitor& visitor) const override {
     const auto s = pin();
     for (const auto& [key, versions] : s.content->data)

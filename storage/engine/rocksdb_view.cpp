@@ -159,7 +159,7 @@ read_view::found rocksdb_view::visit_known(std::span<const std::string_view> key
 }
 
 void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std::string_view> end,
-                                      const version_visitor& visitor) const {
+                                      bool fill_cache, const version_visitor& visitor) const {
   const timestamp first{0};
   const timestamp last{UINT64_MAX};
   const auto from = first.slice();
@@ -167,7 +167,7 @@ void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std:
   auto options = read_options();
   options.iter_start_ts = &from;
   options.timestamp = &to;
-  options.fill_cache = false;
+  options.fill_cache = fill_cache;
   std::string previous;
   scan(options, family::data, begin, end, INT64_MAX,
        [&](std::string_view internal, std::string_view value) {

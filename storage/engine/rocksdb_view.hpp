@@ -35,7 +35,7 @@ public:
              const shower& show) const override;
   std::unique_ptr<read_view::walker> walk(family where) const override;
   void visit_all_versions(std::string_view begin, std::optional<std::string_view> end,
-                          const version_visitor& visitor) const override;
+                          bool fill_cache, const version_visitor& visitor) const override;
 
   found visit_uncached(std::string_view begin, std::optional<std::string_view> end, std::int64_t at,
                        const shower& show) const override;

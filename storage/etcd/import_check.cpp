@@ -82,7 +82,7 @@ private:
     std::string previous;
     auto done = plan_.from.pages().bytes();
     store_.visit_all_versions(
-      {}, std::nullopt,
+      {}, std::nullopt, /*fill_cache=*/false,
       [&](std::string_view key, std::int64_t at, std::optional<std::string_view> version) {
         if (version) {
           mvcc::key_head head;

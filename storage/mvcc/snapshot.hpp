@@ -1,6 +1,7 @@
 #pragma once
 
 #include "storage/mvcc/event.hpp"
+#include "storage/mvcc/range_changes.hpp"
 #include "storage/mvcc/source.hpp"
 
 #include <cstddef>
@@ -9,6 +10,8 @@
 #include <memory>
 
 namespace troupe::mvcc {
+
+struct event_record;
 
 /// How a snapshot reads ranges.
 enum class scan_mode : std::uint8_t {
@@ -43,6 +46,19 @@ public:
   /// never does it leave one out.
   virtual errc visit_events(std::int64_t first, std::int64_t last,
                             const std::function<bool(event&&)>& show) const = 0;
+
+  /// As `visit_events`, but reads no values. A record is valid during its call.
+  virtual errc visit_event_records(
+    std::int64_t first, std::int64_t last,
+    const std::function<bool(troupe::revision, const event_record&)>& show) const = 0;
+
+  /// Reads the event of a record. @returns compacted if its value has been removed.
+  virtual errc read_event(troupe::revision at, const event_record& record, event& result) const = 0;
+
+  /// Finds the revisions from `first` on that may have events of `keys`, without reading the
+  /// history. The result holds from `events_floor()` on, as of the end of the call.
+  virtual range_changes changes_of(const key_range& keys, std::int64_t first,
+                                   std::size_t max_work) const = 0;
 };
 
 } // namespace troupe::mvcc

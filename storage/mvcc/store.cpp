@@ -270,13 +270,25 @@ public:
 
   errc visit_events(std::int64_t first, std::int64_t last,
                     const std::function<bool(event&&)>& show) const override {
+    auto result = errc::none;
+    const auto scanned =
+      visit_event_records(first, last, [&](troupe::revision at, const event_record& record) {
+        event e;
+        result = read_event(at, record, e);
+        return result == errc::none && show(std::move(e));
+      });
+    return scanned != errc::none ? scanned : result;
+  }
+
+  errc visit_event_records(
+    std::int64_t first, std::int64_t last,
+    const std::function<bool(troupe::revision, const event_record&)>& show) const override {
     ensure(first > 0 && last <= revision(), "requested events are within revisions 1 to current");
     if (first > last)
       return errc::none;
     const std::int64_t floor = of_.events_floor;
     if (first < floor)
       return errc::compacted;
-    auto result = errc::none;
     bool stopped = false;
     bool gap = false;
     event_sequence sequence{first, floor};
@@ -288,9 +300,7 @@ public:
                                 gap = !sequence.accept(at);
                                 if (gap || first < of_.events_floor)
                                   return false;
-                                event e;
-                                result = read_event(at, record, e);
-                                stopped = result != errc::none || !show(std::move(e));
+                                stopped = !show(at, decode_event(record));
                                 return !stopped;
                               });
     // A compaction publishes its floor before it erases events, so it explains any gap it causes.
@@ -299,12 +309,20 @@ public:
     if (gap || (!stopped && !sequence.complete_through(last)))
       fail_corrupt("the event history has a gap at or just before revision "
                    + std::to_string(sequence.expected()));
-    return result;
+    return errc::none;
   }
 
-private:
-  errc read_event(struct revision at, std::string_view bytes, event& e) const {
-    const auto record = decode_event(bytes);
+  range_changes changes_of(const key_range& keys, std::int64_t first,
+                           std::size_t max_work) const override {
+    auto found = range_changes::read(of_.engine.latest(), keys, first, revision(), max_work);
+    // A compaction keeps the events of its own revision, but not their tombstones.
+    const std::int64_t floor = of_.events_floor;
+    if (floor <= found.last)
+      found.revisions.insert(std::ranges::lower_bound(found.revisions, floor), floor);
+    return found;
+  }
+
+  errc read_event(troupe::revision at, const event_record& record, event& e) const override {
     e.at = at;
     if (record.kind == event_record::type::deletion) {
       e.kind = event::type::deletion;
@@ -332,6 +350,7 @@ private:
     return errc::none;
   }
 
+private:
   const state& of_;
   committed below_;
   // In this order: the floor is read before the revision.

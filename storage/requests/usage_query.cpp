@@ -133,7 +133,8 @@ troupepb::UsageResponse measure_usage(const storage::read_view& view, std::int64
   for (const auto& granted : readable.overlapping(wanted)) {
     const auto range = intersection_of(granted, wanted);
     for (rest = range.begin; rest; meter.pause_if_due())
-      view.visit_all_versions(*std::exchange(rest, std::nullopt), range.end, add);
+      view.visit_all_versions(*std::exchange(rest, std::nullopt), range.end, /*fill_cache=*/false,
+                              add);
   }
   ranking.finish(response);
   return response;
