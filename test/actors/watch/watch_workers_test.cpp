@@ -131,6 +131,8 @@ void expect_each_change_once_and_in_order(const hub_limits& limits) {
   const auto hub = system.spawn(
     hub_behavior, std::make_shared<hub_host>(0, history.actor, metrics::meter{}, limits));
   auto host = std::make_shared<watch_service_host>();
+  // There is no history to resume from, so a descheduled edge must not make the streams slow.
+  host->config.limits.max_unconfirmed_bytes = std::size_t{1} << 30;
   host->hub = hub;
   host->history = history.actor;
   host->time = std::make_shared<standing_clock>();
