@@ -114,6 +114,8 @@ struct read_history {
   std::int64_t last = 0;
   std::size_t max_bytes = 1 << 20;
   watcher_face reply_to;
+  /// The events need only their kind, revision and encoding, which saves copying the values.
+  bool encoded_only = false;
 };
 
 struct previous_filled {

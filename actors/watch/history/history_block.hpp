@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <unordered_map>
 #include <vector>
 
 namespace troupe::watch {
@@ -19,6 +18,29 @@ struct history_window {
   std::size_t max_bytes = 0;
 
   friend bool operator==(const history_window&, const history_window&) = default;
+};
+
+/// Ends a part of the history between two revisions: after `max_bytes`, or after 1000 revisions,
+/// like a response of etcd.
+class part_limit {
+public:
+  explicit part_limit(std::size_t max_bytes) : max_bytes_(max_bytes) {}
+
+  bool admits(std::int64_t main) const {
+    return main == last_ || revisions_ == 0 || (revisions_ < 1000 && bytes_ < max_bytes_);
+  }
+
+  void add(const batch_event& event, bool with_previous) {
+    revisions_ += event.change.at.main != last_ ? 1 : 0;
+    last_ = event.change.at.main;
+    bytes_ += (with_previous ? event.encoded_with_previous : event.encoded).size();
+  }
+
+private:
+  std::size_t max_bytes_;
+  std::size_t bytes_ = 0;
+  std::size_t revisions_ = 0;
+  std::int64_t last_ = 0;
 };
 
 /// What was found in a window.
@@ -41,56 +63,18 @@ public:
     return *batch_;
   }
 
-  /// Memory it takes.
-  std::size_t bytes() const {
-    return bytes_;
-  }
-
-  /// The events of the interest, none of them with what was before. Holds at most 1000 revisions,
-  /// as one response of etcd does.
+  /// Returns the first events of the interest, up to the `part_limit`.
   /// @pre the window begins in the block.
   history_find find(const watch_interest& interest, const history_window& window);
 
-  /// Keeps an answer for whoever asks the same.
-  void remember(const watch_interest& interest, const history_window& window,
-                const history_find& found);
-
-  /// An answer that was kept; null if there is none.
-  const history_find* remembered(const watch_interest& interest,
-                                 const history_window& window) const;
-
-  /// The change of the same key before this one, if it is in the block.
-  const mvcc::event* change_before(std::uint32_t position) const;
-
-  /// The event with what was before, if it was wanted already.
-  const batch_event* filled(std::uint32_t position) const;
-
-  /// Keeps it for whoever wants it too. @returns what is kept.
-  const batch_event& keep_filled(std::uint32_t position, batch_event event);
-
 private:
-  struct answer {
-    watch_interest interest;
-    history_window window;
-    history_find found;
-    std::size_t bytes = 0;
-  };
-
   std::uint32_t position_of(std::int64_t revision) const;
   std::vector<std::uint32_t> matches(const watch_interest& interest, std::uint32_t begin,
                                      std::uint32_t end) const;
-  void cut(std::vector<std::uint32_t>& positions, history_find& found, std::size_t max_bytes) const;
 
   std::shared_ptr<const event_batch> batch_;
   /// Positions by key, then position.
   std::vector<std::uint32_t> by_key_;
-  std::unordered_map<std::uint32_t, batch_event> filled_;
-  std::vector<answer> answers_;
-  std::size_t next_answer_ = 0;
-  std::size_t bytes_ = 0;
 };
-
-/// Memory of one event with all that it holds.
-std::size_t memory_of(const batch_event& event);
 
 } // namespace troupe::watch

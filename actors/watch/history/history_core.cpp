@@ -3,7 +3,6 @@
 #include "actors/watch/events/event_encoding.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
 #include <string_view>
 #include <unordered_map>
@@ -13,13 +12,18 @@ namespace troupe::watch {
 
 namespace {
 
-/// Blocks begin at multiples of this where nothing else says where, and a last block grows up to
-/// it: watchers that stopped at different revisions, and those that come while the store moves on,
-/// do not leave a block for each of them.
-constexpr std::int64_t grain = 64;
+/// The `history_core::work` of a version, of a point read, and of the bytes of a value.
+constexpr std::size_t version_work = 4;
+constexpr std::size_t lookup_work = 16;
+constexpr std::size_t bytes_per_work = 512;
 
-/// Answers of fewer events are found again faster than they are kept.
-constexpr std::size_t worth_keeping = 16;
+/// Reading this many versions costs less than starting a scan.
+constexpr std::size_t min_versions = 16;
+
+constexpr std::int64_t short_scan_revisions = 64;
+
+/// A block that is read for one known revision is this many times smaller than that of a scan.
+constexpr std::size_t small_block_divisor = 128;
 
 /// Whether `before` left the key as `change` found it. For a deletion only the store can tell.
 bool leads_to(const mvcc::event& before, const mvcc::event& change) {
@@ -50,169 +54,173 @@ void fill(batch_event& event, const mvcc::event* at_hand, const mvcc::snapshot& 
   }
 }
 
+/// Copies the fields that the query asks for.
+batch_event copy_for(const history_query& query, const batch_event& event) {
+  batch_event copy{.change = {event.change.kind, event.change.at, {}}, .encoded = event.encoded};
+  if (!query.encoded_only)
+    copy.change.kv = event.change.kv;
+  if (query.interest.previous) {
+    copy.encoded_with_previous = event.encoded_with_previous;
+    if (!query.encoded_only)
+      copy.previous = event.previous;
+  }
+  return copy;
+}
+
 } // namespace
 
 history_core::history_core(const mvcc::store& store, history_limits limits)
     : store_(store), limits_(limits) {}
 
-history_core::part history_core::read(const watch_interest& interest, std::int64_t first,
-                                      std::int64_t last, std::size_t max_bytes) {
-  for (;;) {
-    const auto snapshot = store_.snapshot();
-    // A compaction that is still being written has no way back: its entry is committed.
-    const auto floor = snapshot->events_floor();
-    drop_below(floor);
-    if (first < floor)
-      return {.error = errc::compacted, .floor = floor};
-    const auto end = std::min(last, snapshot->revision());
-    auto from = std::max(first, std::int64_t{1});
-    // Who finds something at hand goes no further than that: many who catch up together stay
-    // together, and each block is read once for all of them.
-    auto loads = cached(from) ? 0U : limits_.loads_per_request;
-    bool overtaken = false;
-    while (from <= end && (loads > 0 || cached(from))) {
-      auto* block = block_at(from, *snapshot, loads);
-      overtaken = !block;
-      if (overtaken)
-        break;
-      auto found = find(*block, interest, {from, end, max_bytes}, *snapshot);
-      if (found.events.size() > 0)
-        return {.events = std::move(found.events), .last = found.last, .floor = floor};
-      from = found.last + 1;
-    }
-    if (!overtaken)
-      return {.events = {.batch = nothing_}, .last = std::min(from - 1, end), .floor = floor};
-    // By compaction: the floor has risen, perhaps above what is still to be read.
-    first = from;
+history_core::part history_core::read(const history_query& query) {
+  const auto snapshot = store_.snapshot();
+  auto& range = range_of(query, *snapshot);
+  auto batch = range.last_query == query ? range.last_part.lock() : nullptr;
+  if (!batch && query.window.first >= snapshot->events_floor()) {
+    batch = collect(query, range.changes, *snapshot);
+    range.last_query = query;
+    range.last_part = batch;
   }
+  // A compaction raises the floor before it removes anything, so this covers a concurrent one.
+  const auto floor = snapshot->events_floor();
+  evict(floor);
+  if (!batch || query.window.first < floor)
+    return {.error = errc::compacted, .floor = floor};
+  return {.events = {.batch = batch}, .last = batch->last, .floor = floor};
 }
 
-history_block* history_core::cached(std::int64_t revision) {
-  const auto next = blocks_.upper_bound(revision);
-  if (next == blocks_.begin())
-    return nullptr;
-  auto& before = std::prev(next)->second;
-  if (before.block.events().last < revision)
-    return nullptr;
-  before.used = ++uses_;
-  return &before.block;
+bool history_core::needs_scan(const history_query& query) {
+  return !range_of(query, *store_.snapshot()).changes.is_complete;
 }
 
-history_block* history_core::block_at(std::int64_t revision, const mvcc::snapshot& snapshot,
-                                      unsigned& loads) {
-  if (auto* block = cached(revision))
-    return block;
-  // It may have risen since the last block: a block that begins behind `revision` would hide what
-  // has gone.
-  const auto floor = snapshot.events_floor();
-  if (floor > revision)
-    return nullptr;
-  --loads;
-  const auto next = blocks_.upper_bound(revision);
-  auto batch = std::make_shared<event_batch>();
-  batch->first = std::max({revision - revision % grain, floor, std::int64_t{1}});
-  batch->last = next == blocks_.end() ? snapshot.revision() : next->first - 1;
-  if (next != blocks_.begin()) {
-    const auto before = std::prev(next);
-    const auto& present = before->second.block.events();
-    batch->first = std::max(batch->first, present.last + 1);
-    if (batch->first == present.last + 1 && batch->first - present.first < grain
-        && before->second.block.bytes() < limits_.block_bytes) {
-      batch->first = present.first;
-      batch->events = present.events;
-      erase(before);
-    }
+// A search of the versions may cost as much as the scan that it saves.
+history_core::cached_range& history_core::range_of(const history_query& query,
+                                                   const mvcc::snapshot& snapshot) {
+  if (range_bytes_ > limits_.cache_bytes / 4) {
+    ranges_.clear();
+    range_bytes_ = 0;
   }
-  const auto last = batch->last;
-  auto* block = load(std::move(batch), snapshot);
-  if (!block || block->events().last >= revision)
-    return block;
-  // It was full before it came to what is asked for.
-  batch = std::make_shared<event_batch>();
-  batch->first = revision;
-  batch->last = last;
-  return load(std::move(batch), snapshot);
+  work_ += version_work;
+  const auto first = query.window.first;
+  const auto scan_cost = [&](std::int64_t from) {
+    return static_cast<std::size_t>(std::max<std::int64_t>(query.window.last - from, 0))
+           / version_work;
+  };
+  const auto max_work = std::min(std::max(scan_cost(first), min_versions), limits_.max_versions);
+  const auto& keys = query.interest.keys;
+  auto& range = ranges_[{keys.begin, keys.end}];
+  auto& known = range.changes;
+  if (known.first <= first && first <= known.last
+      && (known.is_complete ? scan_cost(known.last) <= known.work : max_work <= 2 * known.work))
+    return range;
+  known = snapshot.changes_of(keys, first, max_work);
+  work_ += known.work * version_work;
+  range_bytes_ += (2 * (sizeof(range) + keys.begin.size() + (keys.end ? keys.end->size() : 0)))
+                  + (known.revisions.capacity() * sizeof(std::int64_t));
+  return range;
 }
 
-/// Reads what is missing in a batch, and makes it a block; it may end before `last`. @returns null
-/// if compaction was faster.
-history_block* history_core::load(std::shared_ptr<event_batch> into,
-                                  const mvcc::snapshot& snapshot) {
-  auto& events = into->events;
-  std::size_t bytes = 0;
-  for (const auto& event : events)
-    bytes += memory_of(event);
-  const auto first = events.empty() ? into->first : events.back().change.at.main + 1;
-  const auto result = snapshot.visit_events(first, into->last, [&](mvcc::event&& change) {
-    if (bytes >= limits_.block_bytes && change.at.main != events.back().change.at.main) {
-      into->last = events.back().change.at.main;
+std::shared_ptr<const event_batch> history_core::collect(const history_query& query,
+                                                         const mvcc::range_changes& changes,
+                                                         const mvcc::snapshot& snapshot) {
+  const auto batch = std::make_shared<event_batch>();
+  batch->first = std::max<std::int64_t>(query.window.first, 1);
+  batch->last = std::min(query.window.last, snapshot.revision());
+  const auto block_bytes = limits_.block_bytes / (changes.is_complete ? small_block_divisor : 1);
+  const auto work_limit = work_ + limits_.turn_work;
+  const bool previous = query.interest.previous;
+  auto previous_room = limits_.max_previous_bytes;
+  part_limit limit{query.window.max_bytes};
+  auto from = changes.next(batch->first);
+  for (; from <= batch->last && work_ < work_limit; ++work_) {
+    auto* block = find_block(from);
+    // A long scan stops at the end of the cached blocks. If each reader of a pass loaded one more,
+    // they would spread over more blocks than the cache holds.
+    if (block == nullptr && !changes.is_complete && from > batch->first
+        && batch->last - from > short_scan_revisions)
+      break;
+    if (block == nullptr)
+      block = load_block(from, block_bytes, snapshot);
+    if (block == nullptr)
+      return nullptr;
+    bool is_compacted = false;
+    block->events.visit(query.interest, from, [&](std::uint32_t position) {
+      const auto main = block->events.revision_of(position).main;
+      if (main > batch->last || !limit.admits(main)) {
+        batch->last = std::min(batch->last, main - 1);
+        return false;
+      }
+      const auto* event = event_at(block->events, position, previous, previous_room, snapshot);
+      is_compacted = event == nullptr;
+      if (!is_compacted)
+        limit.add(batch->events.emplace_back(copy_for(query, *event)), previous);
+      return !is_compacted;
+    });
+    if (is_compacted)
+      return nullptr;
+    from = changes.next(block->last + 1);
+  }
+  work_ += batch->events.size() / 2;
+  batch->last = std::min(batch->last, from - 1);
+  return batch;
+}
+
+history_core::cached_block* history_core::find_block(std::int64_t main) {
+  const auto found = blocks_by_last_.lower_bound(main);
+  if (found == blocks_by_last_.end() || found->second->first > main)
+    return nullptr;
+  blocks_.splice(blocks_.end(), blocks_, found->second);
+  return &blocks_.back();
+}
+
+history_core::cached_block* history_core::load_block(std::int64_t first, std::size_t max_bytes,
+                                                     const mvcc::snapshot& snapshot) {
+  const auto next = blocks_by_last_.lower_bound(first);
+  const bool has_next = next != blocks_by_last_.end();
+  cached_block block{first, has_next ? next->second->first - 1 : snapshot.revision()};
+  const auto add = [&](revision at, const mvcc::event_record& record) {
+    if (at.sub == 0 && at.main > first && block.events.bytes() >= max_bytes) {
+      block.last = at.main - 1;
       return false;
     }
-    events.push_back({.change = std::move(change)});
-    events.back().encoded = encode_event(events.back().change);
-    bytes += memory_of(events.back());
-    ++events_read_;
+    block.events.add(at, record);
+    ++keys_read_;
+    ++work_;
     return true;
-  });
-  if (result != errc::none)
+  };
+  work_ += lookup_work;
+  if (snapshot.visit_event_records(first, block.last, add) != errc::none)
     return nullptr;
-  events.shrink_to_fit();
-  const auto key = into->first;
-  auto& made =
-    blocks_.try_emplace(key, kept{history_block{std::move(into)}, ++uses_}).first->second.block;
-  bytes_ += made.bytes();
-  evict(made);
-  return &made;
+  block.events.build_index();
+  bytes_ += block.events.bytes();
+  const auto added = blocks_.insert(blocks_.end(), std::move(block));
+  blocks_by_last_.emplace(added->last, added);
+  return &*added;
 }
 
-history_find history_core::find(history_block& block, const watch_interest& interest,
-                                history_window window, const mvcc::snapshot& snapshot) {
-  window.last = std::min(window.last, block.events().last);
-  if (const auto* known = block.remembered(interest, window))
-    return *known;
-  const auto before = block.bytes();
-  auto found = block.find(interest, window);
-  if (interest.previous && found.events.size() > 0)
-    with_previous(block, found, window.max_bytes, snapshot);
-  if (found.events.size() >= worth_keeping)
-    block.remember(interest, window, found);
-  bytes_ += block.bytes() - before;
-  evict(block);
-  // What was before may be much larger than the changes.
-  if (block.bytes() > limits_.cache_bytes)
-    erase(blocks_.find(block.events().first));
-  return found;
-}
-
-/// Leaves what is beyond `max_bytes` to the next part, as the block does with what it finds.
-void history_core::with_previous(history_block& block, history_find& found, std::size_t max_bytes,
-                                 const mvcc::snapshot& snapshot) {
-  auto own = std::make_shared<event_batch>();
-  own->first = block.events().first;
-  own->last = block.events().last;
-  own->events.reserve(found.events.size());
-  std::size_t bytes = 0;
-  auto room = limits_.max_previous_bytes;
-  std::int64_t revision = 0;
-  for (std::size_t i = 0; i < found.events.size(); ++i) {
-    const auto position =
-      found.events.which ? (*found.events.which)[i] : static_cast<std::uint32_t>(i);
-    const auto next = block.events().events[position].change.at.main;
-    if (next != revision && revision != 0 && bytes >= max_bytes) {
-      found.last = revision;
-      break;
-    }
-    revision = next;
-    const auto* known = block.filled(position);
-    if (!known) {
-      auto event = block.events().events[position];
-      fill(event, block.change_before(position), snapshot, room);
-      known = &block.keep_filled(position, std::move(event));
-    }
-    own->events.push_back(*known);
-    bytes += known->encoded_with_previous.size();
+const batch_event* history_core::event_at(key_block& block, std::uint32_t position, bool previous,
+                                          std::size_t& previous_room,
+                                          const mvcc::snapshot& snapshot) {
+  const auto* known = block.find_value(position);
+  if (known != nullptr && (!previous || !known->encoded_with_previous.empty()))
+    return known;
+  auto event = known != nullptr ? *known : batch_event{};
+  if (known == nullptr) {
+    if (snapshot.read_event(block.revision_of(position), block.record_of(position), event.change)
+        != errc::none)
+      return nullptr;
+    event.encoded = encode_event(event.change);
+    ++events_read_;
   }
-  found.events = {.batch = std::move(own)};
+  if (previous) {
+    const auto* before = block.find_value_before(position);
+    fill(event, before != nullptr ? &before->change : nullptr, snapshot, previous_room);
+  }
+  const auto bytes_before = block.bytes();
+  const auto& stored = block.store_value(position, std::move(event));
+  bytes_ += block.bytes() - bytes_before;
+  work_ += lookup_work + ((block.bytes() - bytes_before) / bytes_per_work);
+  return &stored;
 }
 
 void history_core::fill_previous(event_batch& batch,
@@ -234,24 +242,21 @@ void history_core::fill_previous(event_batch& batch,
   }
 }
 
-history_core::block_map::iterator history_core::erase(block_map::iterator block) {
-  bytes_ -= block->second.block.bytes();
-  return blocks_.erase(block);
+void history_core::erase(std::list<cached_block>::iterator block) {
+  bytes_ -= block->events.bytes();
+  blocks_by_last_.erase(block->last);
+  blocks_.erase(block);
 }
 
-void history_core::drop_below(std::int64_t floor) {
-  while (!blocks_.empty() && blocks_.begin()->second.block.events().last < floor)
+void history_core::evict(std::int64_t floor) {
+  while (!blocks_.empty() && blocks_by_last_.begin()->first < floor)
+    erase(blocks_by_last_.begin()->second);
+  const auto is_full = [this] { return bytes_ + range_bytes_ > limits_.cache_bytes; };
+  while (is_full() && blocks_.size() > 1)
     erase(blocks_.begin());
-}
-
-void history_core::evict(const history_block& but) {
-  while (bytes_ > limits_.cache_bytes && blocks_.size() > 1) {
-    auto oldest = blocks_.end();
-    for (auto block = blocks_.begin(); block != blocks_.end(); ++block)
-      if (&block->second.block != &but
-          && (oldest == blocks_.end() || block->second.used < oldest->second.used))
-        oldest = block;
-    erase(oldest);
+  if (is_full() && !blocks_.empty()) {
+    blocks_.front().events.drop_values();
+    bytes_ = blocks_.front().events.bytes();
   }
 }
 

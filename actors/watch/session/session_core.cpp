@@ -244,8 +244,10 @@ void session_core::created(const creation& x, std::int64_t published, std::int64
     move_to(*created, state::live);
   } else if (x.start < floor)
     end_compacted(x.watch, floor, out);
-  else
+  else if (slow() || wanted_bytes_ > 0)
     enqueue(x.watch, *created, x.start);
+  else
+    resume(*created, out);
 }
 
 void session_core::end_compacted(std::int64_t id, std::int64_t floor, session_output& out) {
@@ -359,17 +361,19 @@ void session_core::move_to(watch& x, state next) {
 }
 
 void session_core::resume_some(session_output& out) {
-  while (held_.empty() && !queue_.empty() && catching_up_ < limits_.max_catching_up
+  while (held_.empty() && !queue_.empty() && catching_up_ < limits_.max_resumed
          && wanted_bytes_ == 0 && !slow()) {
     auto [id, epoch] = queue_.front();
     queue_.pop_front();
-    auto* x = current(id, epoch);
-    if (x == nullptr)
-      continue;
-    move_to(*x, state::catching_up);
-    x->resumed = true;
-    out.steps.emplace_back(order_watcher{x->slot, {watch_order::what::resume, x->epoch, x->from}});
+    if (auto* x = current(id, epoch))
+      resume(*x, out);
   }
+}
+
+void session_core::resume(watch& x, session_output& out) {
+  move_to(x, state::catching_up);
+  x.resumed = true;
+  out.steps.emplace_back(order_watcher{x.slot, {watch_order::what::resume, x.epoch, x.from}});
 }
 
 void session_core::end(session_output& out) {

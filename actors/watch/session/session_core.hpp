@@ -122,8 +122,9 @@ struct session_limits {
   /// Memory of what waits; beyond it the stream is slow: its events are dropped, and their watchers
   /// paused.
   std::size_t max_held_bytes = std::size_t{4} << 20;
-  /// Watchers of one stream that read the history at the same time.
-  std::size_t max_catching_up = 16;
+  /// Watches that were paused resume only while fewer than this are catching up, because a slow
+  /// stream would drop most of their events again. New watches do not wait.
+  std::size_t max_resumed = 16;
   /// Watchers of the node; counted by `watch_counters::watches`.
   std::int64_t max_watches = 4'000'000;
   /// Ids of watches that ended by themselves, per stream; beyond it they are free at once.
@@ -159,10 +160,10 @@ const char* cancel_reason_of(errc denial);
 ///
 /// Each watch is in one of four states:
 ///
-///   creating --registered--> live  <--caught up-- catching_up
-///       |  start in the past   |  ^                    ^  |
-///       v                      v  |                    |  v
-///       +-------------------> queued ------------------+  dropped, for the stream is slow
+///   creating --registered--> live <--caught up-- catching_up <--start revision-- creating
+///                              |                    ^  |
+///                              +----> queued -------+  | the stream is slow
+///                                       ^--------------+
 ///
 /// What the client sends is bounded by the edge: it gives no window while 1 MiB of messages of a
 /// stream have no answer. So what is taken without one, as the cancellation of an unknown watch, is
@@ -314,6 +315,7 @@ private:
   void enqueue(std::int64_t id, watch& x, std::int64_t from);
   void move_to(watch& x, state next);
   void resume_some(session_output& out);
+  void resume(watch& x, session_output& out);
 
   void start_round(session_output& out);
   void finish_round(session_output& out);

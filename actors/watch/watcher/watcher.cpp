@@ -16,7 +16,7 @@ std::size_t history_part_bytes(const watcher_context& context) {
   constexpr std::size_t least = 4096;
   const auto readers = std::max<std::int64_t>(context.meter->watches.slow_watches.value(), 1);
   const auto share = context.total_history_bytes / static_cast<std::size_t>(readers);
-  // Rounded, because the history caches its results by size.
+  // Rounded, because only equal requests share a part.
   return std::min(context.history_bytes, std::bit_floor(std::max(share, least)));
 }
 
@@ -105,9 +105,12 @@ private:
 
   void deliver(const cursor_events& x, event_span span) {
     const auto& events = x.events;
-    auto newest = events[span.last - 1].change.at.main;
+    // Clients resume from a header's revision, so only the last response of a catch-up may name
+    // the store's, as etcd's does.
+    const bool ends_catch_up =
+      x.from_history && x.upto == position_.target() && span.last == events.size();
     response_frame frame{.watch = config_.watch,
-                         .revision = x.from_history ? std::max(newest, position_.target()) : newest,
+                         .revision = ends_catch_up ? x.upto : events[span.last - 1].change.at.main,
                          .term = term_};
     watch_delivery delivery{.watch = config_.watch,
                             .epoch = config_.epoch,
@@ -141,7 +144,8 @@ private:
     if (out.read)
       caf::anon_send(context_->history,
                      read_history{out.read->request, config_.interest.unpack(), out.read->first,
-                                  out.read->last, history_part_bytes(*context_), handle()});
+                                  out.read->last, history_part_bytes(*context_), handle(),
+                                  /*encoded_only=*/true});
     if (out.ended)
       notify(watch_notice::what::ended, out.ended->floor, out.ended->error);
     else if (position_.live() && std::exchange(catching_up_, false))

@@ -90,7 +90,7 @@ struct history_core_test : testing::Test {
              std::size_t max_bytes = 1 << 20) {
     texts all;
     while (first <= last) {
-      auto part = history->read(interest, first, last, max_bytes);
+      auto part = history->read({interest, {first, last, max_bytes}});
       EXPECT_EQ(part.error, errc::none);
       EXPECT_GE(part.last, first);
       EXPECT_LE(part.last, last);
@@ -151,12 +151,12 @@ TEST_F(history_core_test, shows_the_window_that_is_asked_for) {
   EXPECT_EQ(read(interest_in("a"), 3, 5), texts{"a@4.0=v"});
   EXPECT_EQ(read(interest_in("b", "d"), 2, 6), (texts{"b@3.0=v", "c@5.0=v"}));
   EXPECT_EQ(read(interest_in("x"), 2, 6), texts{});
-  EXPECT_EQ(history->read(interest_in("x"), 2, 6, 1).last, 6);
+  EXPECT_EQ(history->read({interest_in("x"), {2, 6, 1}}).last, 6);
 }
 
 TEST_F(history_core_test, a_window_of_nothing) {
   put("a");
-  auto part = history->read(everything, 3, 2, 1);
+  auto part = history->read({everything, {3, 2, 1}});
   EXPECT_EQ(part.error, errc::none);
   EXPECT_EQ(part.last, 2);
   EXPECT_EQ(part.events.size(), 0u);
@@ -164,7 +164,7 @@ TEST_F(history_core_test, a_window_of_nothing) {
 
 TEST_F(history_core_test, what_is_not_written_yet_is_not_waited_for) {
   put("a");
-  auto part = history->read(everything, 2, 100, 1);
+  auto part = history->read({everything, {2, 100, 1}});
   EXPECT_EQ(show(part), texts{"a@2.0=v"});
   EXPECT_EQ(part.last, 2);
 }
@@ -174,14 +174,14 @@ TEST_F(history_core_test, what_is_below_the_floor_is_compacted) {
     put(key);
   read(everything, 2, 6);
   compact(4);
-  auto part = history->read(everything, 3, 6, 1 << 20);
+  auto part = history->read({everything, {3, 6, 1 << 20}});
   EXPECT_EQ(part.error, errc::compacted);
   EXPECT_EQ(part.floor, 4);
   EXPECT_EQ(read(everything, 4, 6), (texts{"a@4.0=v", "c@5.0=v", "a@6.0=v"}));
   store.remove_history(true);
   make({});
   EXPECT_EQ(read(everything, 4, 6), (texts{"a@4.0=v", "c@5.0=v", "a@6.0=v"}));
-  EXPECT_EQ(history->read(everything, 3, 6, 1).error, errc::compacted);
+  EXPECT_EQ(history->read({everything, {3, 6, 1}}).error, errc::compacted);
 }
 
 TEST_F(history_core_test, a_deletion_at_the_floor_is_still_shown) {
@@ -209,22 +209,22 @@ TEST_F(history_core_test, a_transaction_is_never_split) {
   put_all({"a", "b", "c"}, std::string(100, 'x'));
   put_all({"a", "b", "c"}, std::string(100, 'y'));
   for (std::size_t max_bytes : {0, 1, 150, 250}) {
-    auto part = history->read(everything, 2, 3, max_bytes);
+    auto part = history->read({everything, {2, 3, max_bytes}});
     EXPECT_EQ(part.events.size(), 3u);
     EXPECT_EQ(part.last, 2);
   }
-  EXPECT_EQ(history->read(everything, 2, 3, 1000).events.size(), 6u);
-  make({.block_bytes = 1});
-  EXPECT_EQ(history->read(everything, 2, 3, 1000).events.size(), 3u);
+  EXPECT_EQ(history->read({everything, {2, 3, 1000}}).events.size(), 6u);
+  make({.block_bytes = 1, .turn_work = 1});
+  EXPECT_EQ(history->read({everything, {2, 3, 1000}}).events.size(), 3u);
 }
 
 TEST_F(history_core_test, one_part_holds_at_most_1000_revisions) {
   for (int i = 0; i < 1100; ++i)
     put("a");
-  auto part = history->read(interest_in("a"), 2, 1101, 1 << 20);
+  auto part = history->read({interest_in("a"), {2, 1101, 1 << 20}});
   EXPECT_EQ(part.events.size(), 1000u);
   EXPECT_EQ(part.last, 1001);
-  EXPECT_EQ(history->read(interest_in("a"), 1002, 1101, 1 << 20).events.size(), 100u);
+  EXPECT_EQ(history->read({interest_in("a"), {1002, 1101, 1 << 20}}).events.size(), 100u);
 }
 
 TEST_F(history_core_test, many_who_read_the_same_read_the_store_once) {
@@ -233,18 +233,18 @@ TEST_F(history_core_test, many_who_read_the_same_read_the_store_once) {
   for (int i = 0; i < 100; ++i)
     EXPECT_EQ(read(interest_in("key" + std::to_string(i)), 2 + i, 1001).size(), 10u);
   EXPECT_EQ(history->events_read(), 1000u);
-  auto one = history->read(everything, 2, 1001, 1 << 20);
-  auto other = history->read(everything, 2, 1001, 1 << 20);
+  auto one = history->read({everything, {2, 1001, 1 << 20}});
+  auto other = history->read({everything, {2, 1001, 1 << 20}});
   EXPECT_EQ(one.events.batch, other.events.batch);
   EXPECT_EQ(one.events.which, other.events.which);
 }
 
-TEST_F(history_core_test, readers_at_a_moving_end_leave_few_blocks) {
+TEST_F(history_core_test, readers_at_a_moving_end_read_each_event_once) {
   for (int i = 0; i < 640; ++i) {
     put("a");
     EXPECT_EQ(read(everything, 2 + i, 2 + i).size(), 1u);
   }
-  EXPECT_LE(history->blocks(), 12u);
+  EXPECT_EQ(history->keys_read(), 640u);
   EXPECT_EQ(history->events_read(), 640u);
 }
 
@@ -263,13 +263,15 @@ TEST_F(history_core_test, keeps_no_more_than_it_may) {
 }
 
 TEST_F(history_core_test, one_request_does_not_read_forever) {
-  make({.block_bytes = 1, .loads_per_request = 3});
+  make({.block_bytes = 1, .turn_work = 3, .max_versions = 1});
   for (int i = 0; i < 10; ++i)
     put("a");
-  auto part = history->read(interest_in("x"), 2, 11, 1);
+  auto deletions = everything;
+  deletions.puts = false;
+  auto part = history->read({deletions, {2, 11, 1}});
   EXPECT_EQ(part.events.size(), 0u);
   EXPECT_LT(part.last, 11);
-  EXPECT_EQ(read(interest_in("x"), 2, 11), texts{});
+  EXPECT_EQ(read(deletions, 2, 11), texts{});
 }
 
 TEST_F(history_core_test, what_was_before_a_change) {
@@ -280,7 +282,7 @@ TEST_F(history_core_test, what_was_before_a_change) {
   auto wanted = interest_in("a");
   wanted.previous = true;
   EXPECT_EQ(read(wanted, 2, 5), (texts{"a@2.0=1", "a@3.0=2<1", "a@4.0-<2", "a@5.0=3"}));
-  auto part = history->read(wanted, 3, 3, 1);
+  auto part = history->read({wanted, {3, 3, 1}});
   ASSERT_EQ(part.events.size(), 1u);
   EXPECT_EQ(part.events[0].encoded_with_previous,
             encode_event(part.events[0].change, &*part.events[0].previous));
@@ -298,7 +300,7 @@ TEST_F(history_core_test, what_was_before_counts_for_the_size_of_a_part) {
     erase("k" + std::to_string(i));
   auto wanted = everything;
   wanted.previous = true;
-  auto part = history->read(wanted, 22, 41, 25'000);
+  auto part = history->read({wanted, {22, 41, 25'000}});
   EXPECT_EQ(part.events.size(), 3u);
   EXPECT_EQ(part.last, 24);
   EXPECT_EQ(read(wanted, 22, 41, 25'000), expected(wanted, 22, 41));
@@ -363,7 +365,7 @@ TEST_F(history_core_test, finds_what_a_list_of_all_changes_shows) {
     std::mt19937_64 random{seed};
     make({.cache_bytes = random() % 2 == 0 ? 4'000U : 1'000'000U,
           .block_bytes = 200 + random() % 4000,
-          .loads_per_request = 1 + static_cast<unsigned>(random() % 4)});
+          .turn_work = 1 + random() % 400});
     auto some_key = [&] { return std::string(1, static_cast<char>('a' + random() % 6)); };
     for (int step = 0; step < 200; ++step) {
       switch (random() % 6) {
@@ -418,28 +420,12 @@ TEST(history_core, a_compaction_under_way_counts) {
   store.compact(6);
   engine.stuck = true;
   EXPECT_ANY_THROW(store.commit({{1}, applied + 1}));
-  auto lost = history.read(interest_in("a"), 3, 9, 1 << 20);
+  auto lost = history.read({interest_in("a"), {3, 9, 1 << 20}});
   EXPECT_EQ(lost.error, errc::compacted);
   EXPECT_EQ(lost.floor, 6);
-  auto found = history.read(interest_in("a"), 6, 9, 1 << 20);
+  auto found = history.read({interest_in("a"), {6, 9, 1 << 20}});
   EXPECT_EQ(found.error, errc::none);
   EXPECT_EQ(found.events.size(), 4u);
-}
-
-// With a cache that holds a part of the history only.
-TEST_F(history_core_test, many_who_catch_up_together_read_each_change_once) {
-  constexpr int revisions = 2000;
-  for (int i = 0; i < revisions; ++i)
-    put("k", std::string(50, 'v'));
-  history_core small{store, {.cache_bytes = 20'000, .block_bytes = 2'000, .loads_per_request = 2}};
-  std::vector<std::int64_t> positions(30, 2);
-  const auto last = store.revision();
-  while (std::ranges::min(positions) <= last)
-    for (auto& position : positions)
-      if (position <= last)
-        position = small.read(interest_in("x"), position, last, 1 << 20).last + 1;
-  EXPECT_GE(small.events_read(), static_cast<std::uint64_t>(revisions));
-  EXPECT_LE(small.events_read(), revisions * 3U / 2);
 }
 
 } // namespace

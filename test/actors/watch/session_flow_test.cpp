@@ -9,7 +9,7 @@ protected:
   narrow_session()
       : session_fixture({.max_unconfirmed_bytes = 1'000,
                          .max_held_bytes = 2'000,
-                         .max_catching_up = 1,
+                         .max_resumed = 1,
                          .max_watches = 4}) {}
 };
 
@@ -111,11 +111,19 @@ TEST_F(narrow_session, a_watcher_that_fell_behind_is_resumed_where_it_was) {
 TEST_F(narrow_session, a_cancelled_reader_makes_room_for_the_next) {
   auto a = open(create(50));
   EXPECT_TRUE(take<order_watcher>());
-  open(create(60));
+  auto b = open(create());
+  core.on_notice({watch_notice::what::fell_behind, b.watch, b.epoch, 160}, out);
   EXPECT_FALSE(take<order_watcher>());
   send(cancel(a.watch));
   EXPECT_TRUE(take<end_watches>());
-  EXPECT_EQ(take<order_watcher>()->order.from, 60);
+  EXPECT_EQ(take<order_watcher>()->order.from, 160);
+}
+
+TEST_F(narrow_session, new_watches_do_not_wait_for_those_that_catch_up) {
+  for (const auto start : {50, 60, 100}) {
+    open(create(start));
+    EXPECT_EQ(take<order_watcher>().value().order.from, start);
+  }
 }
 
 TEST_F(narrow_session, there_is_a_bound_on_the_watches_of_a_node) {

@@ -31,7 +31,7 @@ session_limits tight_limits() {
   session_limits limits;
   limits.max_unconfirmed_bytes = 600;
   limits.max_held_bytes = 1200;
-  limits.max_catching_up = 2;
+  limits.max_resumed = 2;
   return limits;
 }
 
@@ -45,7 +45,7 @@ watch_storm::watch_storm(std::uint64_t seed, const storm_seams& seams) : random_
   history_actor history = keep(system.spawn(
     history_behavior,
     std::make_shared<history_core>(
-      store_, history_limits{.cache_bytes = 4096, .block_bytes = 512, .loads_per_request = 2})));
+      store_, history_limits{.cache_bytes = 4096, .block_bytes = 512, .turn_work = 200})));
   hub_ = keep(system.spawn(
     hub_behavior, std::make_shared<hub_host>(store_.revision(), history, metrics::meter{},
                                              hub_limits{.slice = 3, .waiting_bytes = 1500})));
