@@ -199,6 +199,10 @@ void watch_validator::changed(const std::string& name, watch& of, const WatchRes
   if (const auto* next = expected(of); next && next->at.main == last)
     violated(name, &of,
              "revision " + std::to_string(last) + " is split before the " + shown(*next));
+  else if (next && next->at.main <= answer.header().revision())
+    violated(name, &of,
+             "a header of revision " + std::to_string(answer.header().revision()) + " before the "
+               + shown(*next));
   of.next = last + 1;
   of.next_sub = 0;
 }

@@ -19,6 +19,9 @@ namespace troupe::sim {
 /// form of etcd-semantics 7.3. It knows nothing of how watches are made: it is told each change
 /// when it can first be read, and each answer when its client gets it.
 ///
+/// One rule is stricter than etcd: the header of a response with events, like a progress
+/// notification, follows all events of its watch up to that revision.
+///
 /// A violation is a sentence that names the watch; judging goes on after it, but not for this
 /// watch.
 class watch_validator {

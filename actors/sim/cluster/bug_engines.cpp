@@ -224,6 +224,53 @@ private:
   planted_bug bug_;
 };
 
+/// Hides tombstones from scans of all versions. Other reads are correct.
+class tombstone_hiding_engine final : public sound_engine, storage::read_view {
+public:
+  using sound_engine::sound_engine;
+
+  const read_view& latest() const override {
+    return *this;
+  }
+
+private:
+  using bound = std::optional<std::string_view>;
+
+  void visit_all_versions(std::string_view begin, bound end, bool fill_cache,
+                          const version_visitor& visitor) const override {
+    inner_->latest().visit_all_versions(begin, end, fill_cache, [&](auto key, auto at, auto value) {
+      return !value || visitor(key, at, value);
+    });
+  }
+
+  found get_version(std::string_view key, std::int64_t at, std::string& value) const override {
+    return inner_->latest().get_version(key, at, value);
+  }
+
+  std::optional<found> get_cached_version(std::string_view key, std::int64_t at,
+                                          std::size_t max_bytes,
+                                          std::string& value) const override {
+    return inner_->latest().get_cached_version(key, at, max_bytes, value);
+  }
+
+  found visit_versions(std::string_view begin, bound end, std::int64_t at,
+                       const shower& show) const override {
+    return inner_->latest().visit_versions(begin, end, at, show);
+  }
+
+  bool get(family where, std::string_view key, std::string& value) const override {
+    return inner_->latest().get(where, key, value);
+  }
+
+  void visit(family where, std::string_view begin, bound end, const shower& show) const override {
+    inner_->latest().visit(where, begin, end, show);
+  }
+
+  std::unique_ptr<walker> walk(family where) const override {
+    return inner_->latest().walk(where);
+  }
+};
+
 /// Takes for flushed what is written.
 class boastful_engine final : public sound_engine {
 public:
@@ -335,9 +382,7 @@ public:
     const auto before = stores_.directories[directory].durable;
     real_->install(incoming, directory);
     auto& state = stores_.directories.at(directory).durable;
-    auto plain = [](auto& of, family which) -> auto& {
-      return of.plain[storage::index(which)];
-    };
+    auto plain = [](auto& of, family which) -> auto& { return of.plain[storage::index(which)]; };
     if (bug_ == planted_bug::half_snapshot) {
       const auto half = static_cast<std::ptrdiff_t>(state.data.size() / 2);
       state.data.erase(std::next(state.data.begin(), half), state.data.end());
@@ -371,6 +416,8 @@ std::unique_ptr<crashable_engine> open_engine(storage::memory_disk& disk,
   case planted_bug::lose_batch:
   case planted_bug::repeat_apply:
     return std::make_unique<forgetful_engine>(disk, directory, bug, seed);
+  case planted_bug::resume_misses_deletions:
+    return std::make_unique<tombstone_hiding_engine>(disk, directory);
   case planted_bug::cut_unflushed_log:
     return std::make_unique<boastful_engine>(disk, directory);
   case planted_bug::drop_tombstone:

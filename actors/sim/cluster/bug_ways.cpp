@@ -235,6 +235,15 @@ void bug_ways::answering(node_number from, rpc_answers& answers) {
     }
     if (bug_ == planted_bug::skip_watch_events && response.events_size() > 0 && skips(from))
       continue;
+    if (auto& events = *response.mutable_events();
+        bug_ == planted_bug::header_ahead && events.size() > 1
+        && events[0].kv().mod_revision() < events[1].kv().mod_revision()) {
+      auto first = response;
+      first.mutable_events()->DeleteSubrange(1, events.size() - 1);
+      result.push_back(with(answer, first));
+      events.DeleteSubrange(0, 1);
+      answer = with(answer, response);
+    }
     if (bug_ == planted_bug::split_revision)
       std::ranges::move(split(answer, response), std::back_inserter(result));
     else

@@ -68,6 +68,8 @@ enum class planted_bug : std::uint8_t {
   stale_takes_lock,
   release_early,
   recreate_record,
+  resume_misses_deletions,
+  header_ahead,
 };
 
 struct bug_entry {

@@ -76,10 +76,20 @@ const std::string c4 =
 const std::string a5 = "events { type: DELETE kv { key: 'a' mod_revision: 5 } } ";
 const std::string at5 = "header { revision: 5 } ";
 
+std::string header_of(int revision) {
+  return "header { revision: " + std::to_string(revision) + " } ";
+}
+
+TEST_F(watch_validator_test, rejects_a_header_that_is_ahead_of_the_events) {
+  watch_all();
+  get(at5 + a2);
+  EXPECT_EQ(violation(), "stream 1 watch 0: a header of revision 5 before the put of a at 3.0");
+}
+
 TEST_F(watch_validator_test, is_content_with_the_truth) {
   watch_all();
-  get(at5 + a2 + a3 + b3);
-  get(at5 + c4);
+  get(header_of(3) + a2 + a3 + b3);
+  get(header_of(4) + c4);
   get(at5 + a5);
   judge.settled();
   EXPECT_EQ(violation(), "");
@@ -96,15 +106,15 @@ TEST_F(watch_validator_test, misses_what_was_skipped) {
 
 TEST_F(watch_validator_test, misses_what_never_came) {
   watch_all();
-  get(at5 + a2 + a3 + b3 + c4);
+  get(header_of(4) + a2 + a3 + b3 + c4);
   judge.settled();
   EXPECT_EQ(violation(), "stream 1 watch 0: never got the delete of a at 5.0");
 }
 
 TEST_F(watch_validator_test, sees_repetition) {
   watch_all();
-  get(at5 + a2);
-  get(at5 + a2);
+  get(header_of(2) + a2);
+  get(header_of(2) + a2);
   EXPECT_EQ(violation(),
             "stream 1 watch 0: got the put of a at 2 where the put of a at 3.0 comes next");
 }
@@ -117,8 +127,8 @@ TEST_F(watch_validator_test, sees_a_split_transaction) {
 
 TEST_F(watch_validator_test, allows_fragments_only_where_asked) {
   watch_all("fragment: true");
-  get(at5 + a2 + a3 + "fragment: true");
-  get(at5 + b3);
+  get(header_of(3) + a2 + a3 + "fragment: true");
+  get(header_of(3) + b3);
   EXPECT_EQ(violation(), "");
   ask("key: 'a' start_revision: 2 watch_id: 7");
   get("header { revision: 5 } created: true watch_id: 7");
@@ -128,7 +138,7 @@ TEST_F(watch_validator_test, allows_fragments_only_where_asked) {
 
 TEST_F(watch_validator_test, sees_progress_that_comes_too_early) {
   watch_all();
-  get(at5 + a2);
+  get(header_of(2) + a2);
   get("header { revision: 2 }");
   EXPECT_EQ(violation(), "");
   get("header { revision: 3 } watch_id: -1");
@@ -137,7 +147,7 @@ TEST_F(watch_validator_test, sees_progress_that_comes_too_early) {
 
 TEST_F(watch_validator_test, sees_progress_that_falls_back) {
   watch_all();
-  get(at5 + a2);
+  get(header_of(2) + a2);
   get("header { revision: 1 } watch_id: -1");
   EXPECT_EQ(violation(), "stream 1 watch 0: progress at 1 after an event at 2");
 }
@@ -171,7 +181,7 @@ TEST_F(watch_validator_test, respects_filters) {
 TEST_F(watch_validator_test, compares_previous_values) {
   ask("key: 'a' start_revision: 3 prev_kv: true");
   get("header { revision: 5 } created: true");
-  get(at5
+  get(header_of(3)
       + "events { kv { key: 'a' value: 'v3' create_revision: 2 mod_revision: 3 version: 2 } "
         "prev_kv { key: 'a' value: 'v2' create_revision: 2 mod_revision: 2 version: 1 } }");
   EXPECT_EQ(violation(), "");
@@ -182,7 +192,7 @@ TEST_F(watch_validator_test, compares_previous_values) {
 
 TEST_F(watch_validator_test, knows_what_compaction_excuses) {
   watch_all();
-  get(at5 + a2);
+  get(header_of(2) + a2);
   judge.compacted(4);
   get("canceled: true compact_revision: 4");
   EXPECT_EQ(violation(), "");
@@ -221,7 +231,7 @@ TEST_F(watch_validator_test, expects_nothing_of_a_broken_stream) {
   judge.ended(1);
   judge.settled();
   EXPECT_EQ(violation(), "");
-  get(at5 + a2);
+  get(header_of(2) + a2);
   EXPECT_EQ(violation(), "stream 1 watch 0: an answer after the end of its stream");
 }
 
