@@ -20,9 +20,10 @@ class progress_barrier {
 public:
   using writer = std::function<void(const pb::WatchRequest&)>;
 
-  /// `write` sends on the stream of the watch `watch_id`, whose user may read `key`.
-  progress_barrier(std::int64_t watch_id, std::string key, writer write)
-      : watch_id_{watch_id}, key_{std::move(key)}, write_{std::move(write)} {}
+  /// `write` sends on a stream whose user may read `key`. It has `watches` ids from `watch_id` on.
+  progress_barrier(std::int64_t watch_id, std::int64_t watches, std::string key, writer write)
+      : watch_id_{watch_id}, last_id_{watch_id + (watches - 1)}, key_{std::move(key)},
+        write_{std::move(write)} {}
 
   /// Begins to confirm `revision`, unless another one is being confirmed.
   void begin(std::int64_t revision) {
@@ -43,7 +44,8 @@ public:
   bool owns(const pb::WatchResponse& response) const {
     return probes_ > 0
            && (response.created()
-               || (response.watch_id() != watch_id_ && response.watch_id() != -1));
+               || ((response.watch_id() < watch_id_ || response.watch_id() > last_id_)
+                   && response.watch_id() != -1));
   }
 
   /// Takes a response that the barrier `owns`. Returns the revision that it confirms, or 0.
@@ -66,9 +68,9 @@ public:
   }
 
 private:
-  /// Counts from 1, and skips the id of the watch.
+  /// Counts from 1, and skips the ids of the watches.
   std::int64_t probe_id() const {
-    return 0 < watch_id_ && watch_id_ <= probes_ ? probes_ + 1 : probes_;
+    return 0 < last_id_ && watch_id_ <= probes_ ? probes_ + (last_id_ - watch_id_) + 1 : probes_;
   }
 
   void probe() {
@@ -91,6 +93,7 @@ private:
   }
 
   std::int64_t watch_id_;
+  std::int64_t last_id_;
   std::string key_;
   writer write_;
   /// The revision being confirmed, or 0.

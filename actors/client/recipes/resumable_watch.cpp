@@ -33,9 +33,9 @@ bool orders_progress(std::string_view text) {
 // A handler may destroy the watch, so calling one is always the last step.
 class watch_operation final : public resumable_watch {
 public:
-  watch_operation(connection& to, pb::WatchCreateRequest request, watch_handlers handlers,
-                  call_options options, requested_progress progress)
-      : to_{to}, request_{std::move(request)},
+  watch_operation(connection& to, std::vector<pb::WatchCreateRequest> requests,
+                  watch_handlers handlers, call_options options, requested_progress progress)
+      : to_{to}, requests_{std::move(requests)},
         handlers_{std::make_shared<const watch_handlers>(std::move(handlers))},
         options_{.token = std::move(options.token), .metadata = std::move(options.metadata)},
         verifies_progress_{progress == requested_progress::verified}, backoff_{to.loop()} {
@@ -43,12 +43,12 @@ public:
   }
 
   void pause() override {
-    if (!std::exchange(paused_, true) && attempt_.created)
+    if (!std::exchange(paused_, true) && attempt_.created > 0)
       attempt_.stream->pause();
   }
 
   void resume() override {
-    if (std::exchange(paused_, false) && attempt_.created)
+    if (std::exchange(paused_, false) && attempt_.created > 0)
       attempt_.stream->resume();
   }
 
@@ -58,7 +58,8 @@ public:
   }
 
   std::int64_t next_revision() const override {
-    return request_.start_revision();
+    return std::ranges::min_element(requests_, {}, &pb::WatchCreateRequest::start_revision)
+      ->start_revision();
   }
 
   bool has_unordered_progress() const override {
@@ -69,7 +70,8 @@ private:
   /// The state that ends with a stream.
   struct attempt {
     connection_stream_ptr stream;
-    bool created = false;
+    /// The number of watches that the member has created.
+    std::size_t created = 0;
     int queued_writes = 0;
     /// The events of a revision that may continue in the next fragment.
     std::vector<mvccpb::Event> partial;
@@ -90,8 +92,10 @@ private:
                                 .on_end = [this](const call_status& status) { ended(status); },
                                 .on_written = [this] { --attempt_.queued_writes; }});
     pb::WatchRequest create;
-    *create.mutable_create_request() = request_;
-    write(create);
+    for (const auto& request : requests_) {
+      *create.mutable_create_request() = request;
+      write(create);
+    }
   }
 
   void write(const pb::WatchRequest& request) {
@@ -101,7 +105,7 @@ private:
 
   /// Waits for the creation, because etcd may respond to a progress request ahead of it.
   void send_progress_request() {
-    if (!progress_wanted_ || !attempt_.created || attempt_.version_check)
+    if (!progress_wanted_ || attempt_.created < requests_.size() || attempt_.version_check)
       return;
     if (verifies_progress_ && !attempt_.orders_progress)
       check_version();
@@ -141,7 +145,8 @@ private:
       receive_probe(response);
     else if (response.canceled())
       canceled(response);
-    else if (response.created() == attempt_.created) // The creation comes first, and once.
+    else if (response.created() ? attempt_.created == requests_.size()
+                                : position_of(response) >= attempt_.created)
       finish(connection::malformed_response(), {});
     else if (response.created())
       created(response.header());
@@ -151,8 +156,14 @@ private:
       receive_events(std::move(response));
   }
 
+  std::size_t position_of(const pb::WatchResponse& response) const {
+    const bool has_position = requests_.size() > 1 && !response.events().empty();
+    return has_position ? static_cast<std::size_t>(response.watch_id()) : 0;
+  }
+
   void created(const pb::ResponseHeader& header) {
-    attempt_.created = true;
+    if (++attempt_.created > 1)
+      return send_progress_request();
     token_retries_ = 0;
     denial_.reset();
     backoff_.reset_delay();
@@ -170,18 +181,19 @@ private:
   void receive_events(pb::WatchResponse response) {
     if (attempt_.barrier)
       attempt_.barrier->abandon();
+    auto& request = requests_[position_of(response)];
     auto& events = *response.mutable_events();
     if (response.fragment() || !attempt_.partial.empty())
       join_fragment(response);
     // etcd reads the revision of the creation after it has registered the watch, so the first
     // events can be older.
-    events.erase(events.begin(), std::ranges::find_if(events, [this](const mvccpb::Event& event) {
-                   return event.kv().mod_revision() >= next_revision();
+    events.erase(events.begin(), std::ranges::find_if(events, [&](const mvccpb::Event& event) {
+                   return event.kv().mod_revision() >= request.start_revision();
                  }));
     if (events.empty())
       return;
     // The header's revision can be ahead of the events while the watch catches up.
-    advance_past(events.rbegin()->kv().mod_revision());
+    request.set_start_revision(events.rbegin()->kv().mod_revision() + 1);
     deliver(std::move(response));
   }
 
@@ -201,6 +213,8 @@ private:
   }
 
   void receive_progress(pb::WatchResponse response) {
+    if (requests_.size() > 1 && response.watch_id() != whole_stream_id)
+      return;
     const auto revision = response.header().revision();
     // Periodic notifications share a queue with the events in every version of etcd.
     const bool ordered =
@@ -220,7 +234,8 @@ private:
 
   void confirm_progress(std::int64_t revision) {
     if (!attempt_.barrier)
-      attempt_.barrier.emplace(request_.watch_id(), request_.key(),
+      attempt_.barrier.emplace(requests_.front().watch_id(), std::ssize(requests_),
+                               requests_.front().key(),
                                [this](const pb::WatchRequest& request) { write(request); });
     attempt_.barrier->begin(revision);
   }
@@ -238,7 +253,8 @@ private:
   }
 
   void advance_past(std::int64_t revision) {
-    request_.set_start_revision(std::max(next_revision(), revision + 1));
+    for (auto& request : requests_)
+      request.set_start_revision(std::max(request.start_revision(), revision + 1));
   }
 
   void deliver(pb::WatchResponse response) {
@@ -294,8 +310,8 @@ private:
   }
 
   connection& to_;
-  /// Its start revision is the position of the watch.
-  pb::WatchCreateRequest request_;
+  /// Their start revisions are the positions of the watches.
+  std::vector<pb::WatchCreateRequest> requests_;
   /// Shared, so that a handler outlives a watch that it destroys.
   std::shared_ptr<const watch_handlers> handlers_;
   call_options options_;
@@ -315,8 +331,15 @@ private:
 std::unique_ptr<resumable_watch> start_watch(connection& to, pb::WatchCreateRequest request,
                                              watch_handlers handlers, call_options options,
                                              requested_progress progress) {
-  return std::make_unique<watch_operation>(to, std::move(request), std::move(handlers),
+  return std::make_unique<watch_operation>(to, std::vector{std::move(request)}, std::move(handlers),
                                            std::move(options), progress);
+}
+
+std::unique_ptr<resumable_watch> start_watches(connection& to,
+                                               std::vector<pb::WatchCreateRequest> requests,
+                                               watch_handlers handlers) {
+  return std::make_unique<watch_operation>(to, std::move(requests), std::move(handlers),
+                                           call_options{}, requested_progress::verified);
 }
 
 } // namespace troupe::clients

@@ -57,4 +57,11 @@ public:
 start_watch(connection& to, pb::WatchCreateRequest request, watch_handlers handlers,
             call_options options = {}, requested_progress progress = requested_progress::verified);
 
+/// Starts several watches on one stream. The requests have a start revision and no watch id, so a
+/// response's watch id is the position of its request. They pause, report progress and end
+/// together.
+[[nodiscard]] std::unique_ptr<resumable_watch>
+start_watches(connection& to, std::vector<pb::WatchCreateRequest> requests,
+              watch_handlers handlers);
+
 } // namespace troupe::clients

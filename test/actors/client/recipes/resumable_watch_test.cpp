@@ -393,5 +393,25 @@ TEST_F(watch_with_user_test, does_not_replace_token_of_caller) {
   EXPECT_THAT(seen, ElementsAre("end " + denied));
 }
 
+TEST_F(resumable_watch_test, watches_on_one_stream_resume_from_their_own_positions) {
+  std::vector<pb::WatchCreateRequest> requests(2);
+  requests[0].set_start_revision(20);
+  requests[1].set_start_revision(5);
+  watch =
+    start_watches(client, requests,
+                  {.on_response = [this](const pb::WatchResponse& response) { record(response); },
+                   .on_end = [this](const auto&, const auto&) { note("end"); }});
+  create(100);
+  send_events({30});
+  send(header(100) + "created: true watch_id: 1");
+  send_events({7}, "watch_id: 1");
+  EXPECT_EQ(watch->next_revision(), 8);
+  EXPECT_EQ(reconnect(), 31);
+  EXPECT_EQ(stream().request<pb::WatchRequest>(1).create_request().start_revision(), 8);
+  create(100);
+  send_events({9}, "watch_id: 1");
+  EXPECT_EQ(seen, (std::vector<std::string>{"events 30", "events 7", "end"}));
+}
+
 } // namespace
 } // namespace troupe::clients
