@@ -14,7 +14,7 @@ set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS 
 # packages.txt and the programs in their arguments, and neither root nor a download. None is SERIAL.
 set(TROUPE_SMOKE_TESTS
   judge_recorded service_judge_recorded # KV and maintenance
-  troupe_watch leases recipes gateway_live v2_http remote_subscription # the other APIs
+  troupe_watch watch_resume leases recipes gateway_live v2_http remote_subscription # the other APIs
   troupe_program troupe_maintenance crash fair_service # one member
   troupe_cluster troupe_v3_discovery troupe_rejoin troupe_quarantine troupe_witness # clusters
   troupe_tls_cluster auth_judge_recorded # security

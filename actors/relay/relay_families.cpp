@@ -25,13 +25,13 @@ void write_feed(const feed_statistics& from, const feed_config& limits,
         "The oldest revision that a watch can start at from the ring buffer.",
         from.ring_oldest_revision);
   gauge("troupe_relay_catch_ups",
-        "Catch-up watches: upstream watches that fetch events older than the ring buffer.",
+        "Catch-ups: upstream streams that fetch events older than the ring buffer.",
         from.catch_ups_running);
   gauge("troupe_relay_catch_ups_waiting",
         "Client watches waiting for events from a catch-up watch.", from.catch_ups_waiting);
   gauge("troupe_relay_catch_up_bytes", "Memory of events fetched by catch-up watches.",
         from.catch_up_bytes);
-  to.counter("troupe_relay_catch_ups_total", "Catch-up watches started.", from.catch_ups_started);
+  to.counter("troupe_relay_catch_ups_total", "Catch-up streams started.", from.catch_ups_started);
   to.counter("troupe_relay_upstream_events_total", "Events received from the upstream watches.",
              from.events_received);
   to.counter("troupe_relay_upstream_reconnects_total",

@@ -64,7 +64,7 @@ constexpr server_flag relay_limit_flags[] = {
    "Memory for recent events, unsent output and forwarded calls, at least 16M. The default is "
    "lowered to half of a cgroup memory limit."},
   {"max-catch-ups", count, field<&relay_config::max_catch_ups>.at_least(1),
-   "Maximum number of upstream watches that read revisions older than the recent events."},
+   "Maximum number of upstream streams that read revisions older than the recent events."},
   {"max-request-bytes", bytes, field<&relay_config::max_request_bytes>,
    "The cluster's --max-request-bytes. The relay accepts messages that are up to 512 KiB larger."},
 };

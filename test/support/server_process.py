@@ -362,6 +362,10 @@ class Server:
     def peak_resident_bytes(self):
         return int(pathlib.Path(f"/proc/{self.pid}/status").read_text().split("VmHWM:")[1].split()[0]) << 10
 
+    def read_bytes(self):
+        """Bytes it has read from files, including those in the page cache."""
+        return self._io("rchar")
+
     def written_bytes(self):
         """Bytes it caused to be sent to the disk (page granularity, as the kernel counts)."""
         return self._io("write_bytes")

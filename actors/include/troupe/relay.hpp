@@ -60,7 +60,7 @@ struct relay_config {
 
   /// Recent events, unsent output and forwarded calls are shares of this.
   std::uint64_t memory_budget_bytes = std::uint64_t{256} << 20;
-  /// Upstream watches that may be open at a time for revisions older than the recent events.
+  /// Upstream streams that may be open at a time for revisions older than the recent events.
   std::uint32_t max_catch_ups = 8;
   /// Remote subscriptions at a time. Further ones end with `loss::too_many`.
   std::uint32_t max_remote_subscriptions = 10'000;

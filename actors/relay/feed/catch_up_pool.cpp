@@ -2,174 +2,269 @@
 
 #include <algorithm>
 #include <chrono>
-#include <limits>
+#include <optional>
 #include <utility>
 
 namespace troupe::relays {
 
 namespace {
 
-/// A read waits for a catch-up that is at most this many revisions behind it.
+/// A read of a busy range waits for a catch-up that is at most this many revisions behind it.
 constexpr std::int64_t join_distance = 1000;
 
-/// A reader that has not asked for more in this time is stalled. It then holds back neither other
-/// readers nor reads that wait for a slot.
+/// A catch-up that no read has waited for in this time yields its slot.
 constexpr std::chrono::milliseconds reader_patience{500};
 
-/// How long a catch-up may keep its slot while other reads wait for one. Also how long its slower
-/// readers may hold back the faster ones.
+/// How long a catch-up may keep its slot while other reads wait for one.
 constexpr std::chrono::seconds time_slice{2};
 
 /// How long a catch-up stays open for stalled readers.
 constexpr std::chrono::seconds catch_up_idle_timeout{10};
 
+/// How long `require_prefixes` lasts.
+constexpr std::chrono::minutes prefix_period{1};
+
 /// A smaller pool may still use this much for large values, which slow clients read twice.
 constexpr std::size_t min_pool_bytes = std::size_t{8} << 20;
 
-/// A catch-up holds about this many responses beyond its buffer: the one that filled it, one that
-/// may overflow it, and one in gRPC's buffers.
+/// A catch-up holds two responses in the cache, and about one in gRPC's buffers.
 constexpr std::size_t responses_per_catch_up = 3;
 
-/// With more readers, their positions are examined only on ticks.
-constexpr std::size_t few_readers = 64;
+/// etcd catches up at most 512 watches in one pass.
+constexpr std::size_t max_ranges_per_stream = 500;
+constexpr std::size_t buffer_bytes_per_range = 4096;
 
 } // namespace
 
 catch_up_pool::catch_up_pool(const feed_config& config)
-    : max_catch_ups_(std::max<std::size_t>(config.max_catch_ups, 1)),
+    : prefixes_(config.prefixes), max_catch_ups_(std::max<std::size_t>(config.max_catch_ups, 1)),
+      max_ranges_(std::min(config.catch_up_bytes / buffer_bytes_per_range, max_ranges_per_stream)),
       pool_bytes_(max_catch_ups_ * config.catch_up_bytes),
       response_bytes_(std::max(config.catch_up_response_bytes, min_pool_bytes)),
-      max_waiting_(config.max_waiting_reads) {}
+      max_waiting_(config.max_waiting_reads), cache_(config.catch_up_bytes) {}
 
 std::size_t catch_up_pool::slots() const {
   return std::clamp<std::size_t>(response_bytes_ / (responses_per_catch_up * largest_response_ + 1),
                                  1, max_catch_ups_);
 }
 
-std::size_t catch_up_pool::buffer_bytes() const {
-  return pool_bytes_ / slots();
+std::size_t catch_up_pool::capacity() const {
+  return std::max(pool_bytes_ + unused_ring_bytes_,
+                  (pool_bytes_ / 2)
+                    + (2 * largest_response_ * std::max<std::size_t>(running(), 1)));
 }
 
 void catch_up_pool::note_response_size(std::size_t bytes) {
   largest_response_ = std::max(largest_response_, bytes);
 }
 
+void catch_up_pool::note_ring(std::int64_t first, std::size_t unused_bytes) {
+  ring_first_ = first;
+  unused_ring_bytes_ = unused_bytes;
+}
+
 void catch_up_pool::add(history_read read, history_output& out) {
-  if (waiting_.size() >= max_waiting_) {
-    out.answers.push_back({.id = read.id, .error = errc::too_many_requests});
-    return;
-  }
-  forget_reader(read.reader);
-  if (catch_ups_.size() < slots() && !has_catch_up(read))
-    must_schedule_ = true;
   const auto id = read.id;
-  by_revision_.emplace(read.prefix, read.window.first, id);
-  waiting_.emplace(id, std::move(read));
-}
-
-void catch_up_pool::forget_reader(std::uint64_t reader) {
-  for (auto& [id, x] : catch_ups_)
-    x.readers.erase(reader);
-}
-
-void catch_up_pool::on_events(std::uint64_t id, event_list events, std::int64_t through) {
-  auto& x = catch_ups_.at(id);
-  if (!events.empty()) {
-    x.newest_event = events.back().change.at.main;
-    x.may_overflow = false;
+  if (auto found = cache_.read(read.interest, read.window)) {
+    out.answers.push_back({.id = id, .found = std::move(*found)});
+  } else if (waiting_.size() >= max_waiting_) {
+    out.answers.push_back({.id = id, .error = errc::too_many_requests});
+  } else {
+    auto& x = waiting_[id] = {std::move(read)};
+    attach(x, x.read.interest);
+    has_changed_ = true;
   }
-  const auto before = x.buffer.bytes();
-  x.buffer.append(std::move(events), through);
-  note_response_size(x.buffer.bytes() - before);
+}
+
+void catch_up_pool::attach(waiting_read& x, const watch::watch_interest& interest) {
+  x.range = cache_.acquire(interest);
+  auto& wanted = cache_.range_at(x.range).wanted;
+  wanted = std::max(wanted, x.read.window.last);
+  by_revision_.emplace(x.range, x.read.window.first, x.read.id);
+}
+
+void catch_up_pool::detach(const waiting_read& x) {
+  by_revision_.erase({x.range, x.read.window.first, x.read.id});
+  cache_.release(x.range);
+}
+
+void catch_up_pool::answer(history_answer result, history_output& out) {
+  detach(waiting_.extract(result.id).mapped());
+  out.answers.push_back(std::move(result));
+}
+
+void catch_up_pool::on_events(std::uint64_t id, std::size_t range, event_list events,
+                              std::int64_t through) {
+  auto& x = catch_ups_.at(id);
+  const auto append = [&](segment_id to, event_list added) {
+    const auto bytes = cache_.append(to, std::move(added), through);
+    x.received_bytes += bytes;
+    note_response_size(bytes);
+    due_.insert(to);
+  };
+  if (!events.empty())
+    append(x.segments.at(range), std::move(events));
+  else
+    for (const auto each : x.segments)
+      append(each, {});
+  has_changed_ = true;
 }
 
 void catch_up_pool::on_compacted(std::uint64_t id, std::int64_t compact_revision,
                                  history_output& out) {
-  const auto prefix = catch_ups_.at(id).prefix;
+  for (const auto segment : catch_ups_.at(id).segments)
+    while (const auto* read = first_waiting(cache_.at(segment).range, 0, compact_revision - 1))
+      answer({.id = read->id, .error = errc::compacted, .floor = compact_revision}, out);
   stop(id, out);
-  while (const auto* read = first_waiting(prefix, 0, compact_revision - 1)) {
-    out.answers.push_back({.id = read->id, .error = errc::compacted, .floor = compact_revision});
-    remove(*read);
-  }
 }
 
+bool catch_up_pool::require_prefixes(std::uint64_t id, time_point now, history_output& out) {
+  prefixes_until_ = now + prefix_period;
+  if (const auto found = catch_ups_.find(id); found != catch_ups_.end() && !found->second.is_prefix)
+    stop(id, out);
+  return catch_ups_.contains(id);
+}
+
+// While catch-ups run, new reads wait for a tick or a free slot, so that they share a stream.
 void catch_up_pool::advance(time_point now, bool is_tick, history_output& out) {
-  for (auto next = catch_ups_.begin(); next != catch_ups_.end();) {
-    auto& [id, x] = *next++;
-    if (!serve(x, now, out)) {
-      out.more = true;
-    } else if (next_read_of(x) == nullptr) {
-      x.blocked_since.reset();
-      if (x.readers.empty() || now - x.last_used >= catch_up_idle_timeout)
-        stop(id, out);
-    } else if (is_tick || x.readers.size() <= few_readers) {
-      make_room(x, now);
-    }
+  must_schedule_ |= is_tick;
+  if (!serve(out)) {
+    out.more = true;
+    return;
   }
+  if (is_tick)
+    cache_.clear_unused_caches();
+  if (is_tick && catch_ups_.empty())
+    largest_response_ -= largest_response_ / 256;
+  if (std::exchange(has_changed_, false) || must_schedule_)
+    for (auto next = catch_ups_.begin(); next != catch_ups_.end();)
+      if (auto& [id, x] = *next++; !review(x, now))
+        stop(id, out);
   // The readers of the newest catch-ups queue again.
   while (catch_ups_.size() > slots())
     stop(catch_ups_.rbegin()->first, out);
-  if (is_tick && catch_ups_.empty())
-    largest_response_ -= largest_response_ / 256;
-  if (std::exchange(must_schedule_, false) || is_tick)
+  cache_.trim(capacity(), capacity() / 2 / std::max<std::size_t>(running(), 1));
+  if (std::exchange(must_schedule_, false) || catch_ups_.empty())
     schedule(now, out);
 }
 
 // Returns false if it has left reads for the next step.
-bool catch_up_pool::serve(catch_up& x, time_point now, history_output& out) {
-  for (std::size_t i = 0; i < reads_per_step; ++i) {
-    const auto* read = first_waiting(x.prefix, x.buffer.first(), x.buffer.last());
-    if (read == nullptr)
-      return true;
-    auto found = x.buffer.read(read->interest, read->window);
-    if (found.last < read->window.last)
-      x.readers[read->reader] = {found.last + 1, now};
-    x.last_used = now;
-    out.answers.push_back({.id = read->id, .found = std::move(found)});
-    remove(*read);
+bool catch_up_pool::serve(history_output& out) {
+  for (std::size_t served = 0; !due_.empty() && served < reads_per_step;) {
+    const auto& x = cache_.at(*due_.begin());
+    if (const auto* read = first_waiting(x.range, x.events.first(), x.events.last())) {
+      answer({.id = read->id, .found = cache_.read(read->interest, read->window).value()}, out);
+      ++served;
+    } else {
+      due_.erase(due_.begin());
+    }
   }
-  return false;
+  return due_.empty();
 }
 
-// Keeps the newer half of the buffer, because the watcher of a slow client resumes a little before
-// the last part that it has read. For the same reason it keeps the newest block of large values, if
-// the pool as a whole has room.
-void catch_up_pool::make_room(catch_up& x, time_point now) {
-  const auto limit = buffer_bytes();
-  if (x.buffer.bytes() <= limit)
-    return;
-  if (!x.blocked_since)
-    x.blocked_since = now;
-  auto keep_from = std::numeric_limits<std::int64_t>::max();
-  if (now - *x.blocked_since < time_slice)
-    for (const auto& [reader, at] : x.readers)
-      if (now - at.served < reader_patience)
-        keep_from = std::min(keep_from, at.next);
-  x.buffer.trim(limit / 2, std::min(keep_from, x.newest_event));
-  x.may_overflow = keep_from >= x.newest_event && bytes() <= std::max(pool_bytes_, min_pool_bytes);
-  if (!x.may_overflow)
-    x.buffer.trim(limit / 2, keep_from);
-  std::erase_if(x.readers, [&](const auto& entry) { return entry.second.next < x.buffer.first(); });
-  if (x.may_overflow || x.buffer.bytes() <= limit)
-    x.blocked_since.reset();
+bool catch_up_pool::review(catch_up& x, time_point now) {
+  if (std::exchange(x.wanted, 0) > 0)
+    x.last_used = now;
+  // The upstream confirms quiet ranges only after all events of their stream, and cannot pause one
+  // range. So a shared stream ends early, and its largest ranges continue alone.
+  const bool is_shared = x.segments.size() > 1;
+  if (x.received_bytes > capacity() / (is_shared ? 2 : 1)) {
+    for (const auto id : x.segments)
+      if (!is_shared || is_large(id))
+        cache_.range_at(cache_.at(id).range).is_busy = true;
+    if (is_shared)
+      return false;
+  }
+  bool is_complete = true;
+  for (const auto id : x.segments) {
+    const auto& segment = cache_.at(id);
+    const auto wanted = cache_.range_at(segment.range).wanted;
+    const auto reach = reach_of(id);
+    if (first_waiting(segment.range, segment.events.last() + 1, reach) != nullptr) {
+      x.wanted = wanted;
+      return true;
+    }
+    is_complete &= segment.events.last() >= std::min({wanted, reach, ring_first_ - 1});
+  }
+  return !is_complete && now - x.last_used < catch_up_idle_timeout;
 }
 
 void catch_up_pool::schedule(time_point now, history_output& out) {
-  for (const auto& [id, read] : waiting_) {
-    if (has_catch_up(read))
+  // The position in `out.started` of a shared stream that has room.
+  std::optional<std::size_t> shared;
+  const auto first_started = out.started.size();
+  for (auto next = waiting_.begin(); next != waiting_.end();) {
+    auto& [id, x] = *next++;
+    if (has_catch_up(x))
       continue;
-    if (!free_slot(now, out))
-      return;
-    const auto first =
-      first_waiting(read.prefix, read.window.first - join_distance + 1, read.window.first)
-        ->window.first;
-    catch_ups_.emplace(++last_id_, catch_up{.prefix = read.prefix,
-                                            .buffer = event_ring{first, buffer_bytes()},
-                                            .started_for = id,
-                                            .started = now,
-                                            .last_used = now});
-    out.started.push_back({last_id_, read.prefix, first});
+    if (auto found = cache_.read(x.read.interest, x.read.window)) {
+      answer({.id = id, .found = std::move(*found)}, out);
+      continue;
+    }
+    widen(x, now);
+    if (has_catch_up(x)) {
+      out.more = has_changed_ = true;
+      continue;
+    }
+    const auto& range = cache_.range_at(x.range);
+    const bool is_prefix = now < prefixes_until_;
+    const bool is_alone =
+      is_prefix || range.is_busy
+      || std::ranges::any_of(range.segments, [this](segment_id each) { return is_large(each); });
+    if (is_alone || !shared) {
+      if (!free_slot(now, out)) {
+        if (shared)
+          continue;
+        break;
+      }
+      catch_ups_[++last_id_] = {.started_for = id,
+                                .started = now,
+                                .last_used = now,
+                                .wanted = range.wanted,
+                                .is_prefix = is_prefix};
+      if (!is_alone)
+        shared = out.started.size();
+      out.started.push_back({last_id_, {}});
+    }
+    auto& stream = is_alone ? out.started.back() : out.started[*shared];
+    const auto first = start_for(x);
+    stream.ranges.push_back({range.interest.keys, first, range.interest.previous});
+    catch_ups_.at(stream.id).segments.push_back(cache_.open(x.range, first));
+    if (!is_alone && stream.ranges.size() >= max_ranges_)
+      shared.reset();
   }
+  for (auto i = first_started; i < out.started.size(); ++i)
+    for (const auto id : catch_ups_.at(out.started[i].id).segments)
+      cache_.at(id).stream_size = out.started[i].ranges.size();
+}
+
+// Moves the read to a wider range whose events are fetched anyway.
+void catch_up_pool::widen(waiting_read& x, time_point now) {
+  auto widest = cache_.range_at(x.range).interest;
+  if (now < prefixes_until_)
+    widest.keys = prefixes_.ranges().at(x.read.prefix);
+  for (const auto id : cache_.ranges_covering(widest)) {
+    const auto& range = cache_.range_at(id);
+    if (!range.is_busy && range.interest.keys.covers(widest.keys)
+        && range.interest.previous >= widest.previous
+        && first_waiting(id, 0, x.read.window.first) != nullptr)
+      widest = range.interest;
+  }
+  if (widest == cache_.range_at(x.range).interest)
+    return;
+  detach(x);
+  attach(x, widest);
+}
+
+// Starts at the oldest read of the range from which one watch also reaches this one.
+std::int64_t catch_up_pool::start_for(const waiting_read& x) {
+  const auto& range = cache_.range_at(x.range);
+  const auto first = x.read.window.first;
+  auto lowest = range.is_busy ? first - join_distance + 1 : 0;
+  for (const auto id : range.segments)
+    if (const auto last = cache_.at(id).events.last(); last < first)
+      lowest = std::max(lowest, last + 1);
+  return first_waiting(x.range, lowest, first)->window.first;
 }
 
 // Prefers a catch-up whose readers are all stalled, then the oldest that has had its turn.
@@ -177,7 +272,7 @@ bool catch_up_pool::free_slot(time_point now, history_output& out) {
   if (catch_ups_.size() < slots())
     return true;
   auto victim = std::ranges::find_if(catch_ups_, [&](const auto& entry) {
-    return now - entry.second.last_used >= reader_patience && next_read_of(entry.second) == nullptr;
+    return now - entry.second.last_used >= reader_patience && entry.second.wanted == 0;
   });
   if (victim == catch_ups_.end())
     victim = std::ranges::find_if(catch_ups_, [&](const auto& entry) {
@@ -191,53 +286,45 @@ bool catch_up_pool::free_slot(time_point now, history_output& out) {
 }
 
 void catch_up_pool::stop(std::uint64_t id, history_output& out) {
+  for (const auto segment : catch_ups_.at(id).segments)
+    cache_.at(segment).stream_size = 0;
   out.stopped.push_back(id);
   catch_ups_.erase(id);
   must_schedule_ = true;
 }
 
-const history_read* catch_up_pool::first_waiting(std::size_t prefix, std::int64_t from,
+const history_read* catch_up_pool::first_waiting(range_id range, std::int64_t from,
                                                  std::int64_t to) const {
-  const auto found = by_revision_.lower_bound({prefix, from, 0});
+  const auto found = by_revision_.lower_bound({range, from, 0});
   if (found == by_revision_.end())
     return nullptr;
-  const auto& [found_prefix, first, id] = *found;
-  return found_prefix == prefix && first <= to ? &waiting_.at(id) : nullptr;
+  const auto& [found_range, first, id] = *found;
+  return found_range == range && first <= to ? &waiting_.at(id).read : nullptr;
 }
 
-const history_read* catch_up_pool::next_read_of(const catch_up& x) const {
-  return first_waiting(x.prefix, x.buffer.first(), x.buffer.last() + join_distance);
+// A segment ends where another of its range takes over.
+std::int64_t catch_up_pool::reach_of(segment_id id) {
+  const auto& own = cache_.at(id).events;
+  const auto& range = cache_.range_at(cache_.at(id).range);
+  auto reach = range.is_busy ? own.last() + join_distance : range.wanted;
+  for (const auto each : range.segments) {
+    const auto& other = cache_.at(each);
+    if (other.events.last() > own.last() && (other.stream_size > 0 || is_large(each)))
+      reach = std::min(reach, other.events.first() - 1);
+  }
+  return reach;
 }
 
-bool catch_up_pool::has_catch_up(const history_read& read) const {
-  return std::ranges::any_of(catch_ups_, [&](const auto& entry) {
-    const auto& x = entry.second;
-    return x.prefix == read.prefix && x.buffer.first() <= read.window.first
-           && read.window.first <= x.buffer.last() + join_distance;
+bool catch_up_pool::has_catch_up(const waiting_read& x) {
+  const auto first = x.read.window.first;
+  return std::ranges::any_of(cache_.range_at(x.range).segments, [&](segment_id id) {
+    const auto& segment = cache_.at(id);
+    return segment.stream_size > 0 && segment.events.last() < first && first <= reach_of(id);
   });
 }
 
-void catch_up_pool::remove(const history_read& read) {
-  const auto id = read.id;
-  by_revision_.erase({read.prefix, read.window.first, id});
-  waiting_.erase(id);
-}
-
-bool catch_up_pool::is_paused(std::uint64_t id) const {
-  const auto& x = catch_ups_.at(id);
-  return x.buffer.bytes() > buffer_bytes() && !x.may_overflow;
-}
-
-std::int64_t catch_up_pool::wanted_revision(std::uint64_t id) const {
-  const auto* read = next_read_of(catch_ups_.at(id));
-  return read == nullptr ? 0 : read->window.first;
-}
-
-std::size_t catch_up_pool::bytes() const {
-  std::size_t total = 0;
-  for (const auto& [id, x] : catch_ups_)
-    total += x.buffer.bytes();
-  return total;
+bool catch_up_pool::is_large(segment_id id) {
+  return cache_.at(id).events.bytes() > pool_bytes_ / 16;
 }
 
 } // namespace troupe::relays

@@ -55,8 +55,10 @@ void event_ring::seal(std::int64_t through) {
   blocks_.push_back({watch::history_block{std::move(batch)}, bytes});
 }
 
-void event_ring::trim(std::size_t max_bytes, std::int64_t keep_from) {
-  while (bytes_ > max_bytes && !blocks_.empty() && last_of(blocks_.front()) < keep_from) {
+void event_ring::trim(std::size_t max_bytes) {
+  if (tail_bytes_ > max_bytes)
+    seal(last_);
+  while (bytes_ > max_bytes && !blocks_.empty()) {
     lent_.erase(first_);
     first_ = last_of(blocks_.front()) + 1;
     bytes_ -= blocks_.front().bytes;
@@ -91,13 +93,14 @@ watch::history_find event_ring::read(const watch::watch_interest& interest,
 
 // Readers fill the concatenation cache of a batch, which can grow larger than its events and is not
 // counted. Only the ring hands out references, so an unshared batch has no concurrent reader.
-void event_ring::clear_unused_caches() {
+bool event_ring::clear_unused_caches() {
   std::erase_if(lent_, [](const auto& entry) {
     if (entry.second.use_count() > 1)
       return false;
     entry.second.lock()->concatenations = {};
     return true;
   });
+  return lent_.empty();
 }
 
 const watch::batch_event* event_ring::find(revision at) const {

@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <limits>
 #include <map>
 #include <memory>
 
@@ -23,9 +22,12 @@ public:
   /// Adds all events above `last()` and up to `through`.
   void append(event_list events, std::int64_t through);
 
-  /// Drops the oldest blocks until at most `max_bytes` remain, but no revision from `keep_from` on.
-  void trim(std::size_t max_bytes,
-            std::int64_t keep_from = std::numeric_limits<std::int64_t>::max());
+  /// Drops the oldest blocks until at most `max_bytes` remain.
+  void trim(std::size_t max_bytes);
+
+  /// Frees what readers have added to the blocks that they have finished. Returns whether no block
+  /// has a reader.
+  bool clear_unused_caches();
 
   /// Returns the first events of `interest` in the window, and the revision up to which they are
   /// complete. The ring must contain `window.first`.
@@ -63,7 +65,6 @@ private:
 
   /// Turns the tail into a block that ends at revision `through`.
   void seal(std::int64_t through);
-  void clear_unused_caches();
 
   std::size_t block_bytes_;
   std::int64_t first_;

@@ -143,8 +143,9 @@ private:
     auto& pool = history_->core.catch_ups();
     if (news.compact_revision > 0)
       pool.on_compacted(id, news.compact_revision, out.history);
-    else if (news.through > 0)
-      pool.on_events(id, std::move(news.events), news.through);
+    else if (news.through > 0
+             && (!news.is_unproven || pool.require_prefixes(id, loop_->now(), out.history)))
+      pool.on_events(id, news.range, std::move(news.events), news.through);
     step(std::move(out));
   }
 
@@ -189,14 +190,17 @@ private:
 
   void advance(feed_output& out, time_point now, bool is_tick) {
     auto& [core, link, watches, catch_ups, requested] = *history_;
+    for (const auto& [id, watch] : catch_ups)
+      if (watch.lacks_progress(now))
+        core.catch_ups().require_prefixes(id, now, out.history);
     core.advance(now, is_tick, out);
     published_->store(core.published());
     link.send(out, term_t{monitor_.newest_term()});
     link.release_progress_requests(monitor_.last_read_within(core.published()));
     for (const auto& next : out.history.started) {
       ++current_.catch_ups_started;
-      catch_ups.try_emplace(next.id, upstream_, monitor_, prefixes_.ranges()[next.prefix],
-                            next.first, upstream_watch::fragments::on,
+      catch_ups.try_emplace(next.id, upstream_, monitor_, next.ranges,
+                            upstream_watch::fragments::on,
                             [this, id = next.id](upstream_watch::update&& news) {
                               on_catch_up_update(id, std::move(news));
                             });
@@ -219,7 +223,8 @@ private:
     const auto& ranges = prefixes_.ranges();
     for (std::size_t prefix = 0; prefix < ranges.size(); ++prefix)
       history_->watches.emplace_back(
-        upstream_, monitor_, ranges[prefix], header.revision() + 1, upstream_watch::fragments::off,
+        upstream_, monitor_, std::vector<upstream_range>{{ranges[prefix], header.revision() + 1}},
+        upstream_watch::fragments::off,
         [this, prefix](upstream_watch::update&& news) { on_live_update(prefix, std::move(news)); });
     published_->store(header.revision());
     publish_nothing();

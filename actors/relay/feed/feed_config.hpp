@@ -15,12 +15,12 @@ struct feed_config {
   std::vector<std::string> prefixes = {};
   /// Recent events, for watches that start in the past or fall behind.
   std::size_t ring_bytes = std::size_t{64} << 20;
-  /// Upstream watches that replay events older than the ring. At least 1.
+  /// Upstream streams that replay events older than the ring. At least 1.
   std::size_t max_catch_ups = 4;
-  /// The buffer of each catch-up. Its upstream watch is paused while the buffer is full.
+  /// Each catch-up's part of their common cache, which also borrows what the ring does not use.
   std::size_t catch_up_bytes = std::size_t{16} << 20;
-  /// What catch-ups may hold in upstream responses beyond their buffers. If responses are large,
-  /// fewer catch-ups run, and they share the buffers of all.
+  /// What catch-ups may hold in upstream responses beyond the cache. If responses are large,
+  /// fewer catch-ups run.
   std::size_t catch_up_response_bytes = std::size_t{64} << 20;
   /// Watches that wait for a catch-up. One more is canceled with "too many requests".
   std::size_t max_waiting_reads = 250'000;

@@ -72,7 +72,6 @@ void feed_core::read(history_read request, feed_output& out) {
     catch_ups_.add(std::move(request), out.history);
     return;
   }
-  catch_ups_.forget_reader(request.reader);
   if (first <= published()) {
     answers.push_back({.id = request.id, .found = ring_.read(request.interest, request.window)});
     ring_.trim(ring_bytes_);
@@ -102,6 +101,7 @@ void feed_core::advance(time_point now, bool is_tick, feed_output& out) {
     read(std::move(early_reads_.extract(early_reads_.begin()).mapped()), out);
   if (has_due_read())
     out.history.more = true;
+  catch_ups_.note_ring(ring_.first(), ring_bytes_ - std::min(ring_bytes_, ring_.bytes()));
   catch_ups_.advance(now, is_tick, out.history);
 }
 

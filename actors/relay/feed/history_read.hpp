@@ -12,8 +12,6 @@ namespace troupe::relays {
 struct history_read {
   /// Increases in the order of arrival.
   std::uint64_t id = 0;
-  /// The same for all requests of one watcher.
-  std::uint64_t reader = 0;
   /// The upstream watch that covers the interest: a position in `prefix_set::ranges`.
   std::size_t prefix = 0;
   watch::watch_interest interest;

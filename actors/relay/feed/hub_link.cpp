@@ -137,7 +137,6 @@ void hub_link::receive(feed_core& core, upstream_monitor& monitor, const prefix_
       continue;
     }
     core.read({.id = id,
-               .reader = asked.reply_to.id(),
                .prefix = *prefix,
                .interest = std::move(asked.interest),
                .window = {std::max<std::int64_t>(asked.first, 1), asked.last, asked.max_bytes}},

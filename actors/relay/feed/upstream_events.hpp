@@ -2,6 +2,7 @@
 
 #include "actors/watch/event_batch.hpp"
 #include "messages/proto/rpc.pb.h"
+#include "storage/mvcc/key_range.hpp"
 
 #include <cstddef>
 #include <vector>
@@ -10,6 +11,14 @@ namespace troupe::relays {
 
 /// Whole transactions in revision order, each event encoded with and without `prev_kv`.
 using event_list = std::vector<watch::batch_event>;
+
+/// What one upstream watch asks for.
+struct upstream_range {
+  mvcc::key_range keys;
+  /// The next revision.
+  std::int64_t first = 0;
+  bool previous = true;
+};
 
 /// Converts a pair, and takes its key and value.
 mvcc::key_value take_key_value(mvccpb::KeyValue& kv);

@@ -45,23 +45,33 @@ std::string request_key_of(const mvcc::key_range& keys) {
 }
 
 upstream_watch::upstream_watch(clients::connection& upstream, upstream_monitor& monitor,
-                               mvcc::key_range keys, std::int64_t first, fragments initially,
+                               std::vector<upstream_range> ranges, fragments initially,
                                std::function<void(update&&)> on_update)
-    : upstream_(upstream), monitor_(monitor), keys_(std::move(keys)),
-      on_update_(std::move(on_update)), through_(first - 1), fragments_(initially),
-      stall_timeout_(first_stall_timeout) {
+    : upstream_(upstream), monitor_(monitor), ranges_(std::move(ranges)),
+      on_update_(std::move(on_update)), fragments_(initially), stall_timeout_(first_stall_timeout) {
+  advance_all(0);
   open();
 }
 
+void upstream_watch::advance_all(std::int64_t through) {
+  for (auto& range : ranges_)
+    range.first = std::max(range.first, through + 1);
+  through_ = std::ranges::min_element(ranges_, {}, &upstream_range::first)->first - 1;
+}
+
 void upstream_watch::open() {
-  etcdserverpb::WatchCreateRequest request;
-  request.set_key(request_key_of(keys_));
-  request.set_range_end(keys_.end.value_or(std::string(1, '\0')));
-  request.set_start_revision(through_ + 1);
-  request.set_prev_kv(true);
-  request.set_fragment(fragments_ == fragments::on);
-  watch_ = clients::start_watch(
-    upstream_, std::move(request),
+  std::vector<etcdserverpb::WatchCreateRequest> requests;
+  for (const auto& [keys, first, previous] : ranges_) {
+    auto& request = requests.emplace_back();
+    request.set_key(request_key_of(keys));
+    if (!keys.single())
+      request.set_range_end(keys.end.value_or(std::string(1, '\0')));
+    request.set_start_revision(first);
+    request.set_prev_kv(previous);
+    request.set_fragment(fragments_ == fragments::on);
+  }
+  watch_ = clients::start_watches(
+    upstream_, std::move(requests),
     {.on_response = [this](etcdserverpb::WatchResponse&& response) { on_response(response); },
      .on_end = [this](const auto& status, const auto& canceled) { on_end(status, canceled); },
      .on_created = [this](const auto& header) { on_created(header); },
@@ -103,8 +113,9 @@ void upstream_watch::mark_down(std::string reason) {
     reason = "the stream was lost";
   if (problem_.empty()) {
     report_problem_at_ = upstream_.loop().now() + interruption_grace;
-    log::info("upstream watch was interrupted",
-              {{"prefix", keys_.begin}, {"next-revision", through_ + 1}, {"error", reason}});
+    log::info(
+      "upstream watch was interrupted",
+      {{"prefix", ranges_.front().keys.begin}, {"next-revision", through_ + 1}, {"error", reason}});
   }
   problem_ = std::move(reason);
   verification_.reset();
@@ -123,16 +134,20 @@ void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
   const auto through = events.empty() ? response.header().revision() : events.back().change.at.main;
   if (through <= through_)
     return;
-  through_ = through;
+  const auto range = ranges_.size() > 1 ? static_cast<std::size_t>(response.watch_id()) : 0;
+  if (!events.empty())
+    ranges_.at(range).first = through + 1;
+  advance_all(events.empty() ? through : 0);
   stalled_since_.reset();
   silent_since_.reset();
   stall_timeout_ = first_stall_timeout;
   const bool is_unproven = events.empty() && watch_->has_unordered_progress();
-  if (events.empty() || through >= progress_target_)
+  if (events.empty() || through_ >= progress_target_)
     next_progress_request_ = time_point::min();
   monitor_.on_watch_response(response.header(), events);
   choose_fragments(events);
-  notify({.events = std::move(events), .through = through, .is_unproven = is_unproven});
+  notify(
+    {.events = std::move(events), .range = range, .through = through, .is_unproven = is_unproven});
 }
 
 void upstream_watch::on_end(const clients::call_status& status,
@@ -140,7 +155,7 @@ void upstream_watch::on_end(const clients::call_status& status,
   const auto compact_revision = canceled.compact_revision();
   if (compact_revision > through_ + 1) {
     close("revision " + std::to_string(through_ + 1) + " has been compacted", {});
-    through_ = compact_revision - 1;
+    advance_all(compact_revision - 1);
     notify({.compact_revision = compact_revision});
     return;
   }
@@ -189,7 +204,7 @@ void upstream_watch::steer(bool paused, std::int64_t wanted_revision, time_point
     stall_timeout_ = std::min<std::chrono::nanoseconds>(2 * stall_timeout_, max_stall_timeout);
     return;
   }
-  const bool has_all_keys = keys_.begin.empty() && !keys_.end;
+  const bool has_all_keys = ranges_.size() == 1 && ranges_.front().keys == mvcc::key_range{};
   if (behind && now >= next_progress_request_
       && (!has_all_keys || stalled_for >= all_keys_progress_delay)) {
     next_progress_request_ = now + progress_retry_delay;
@@ -198,13 +213,19 @@ void upstream_watch::steer(bool paused, std::int64_t wanted_revision, time_point
   }
 }
 
+bool upstream_watch::lacks_progress(time_point now) const {
+  return watch_
+         && (watch_->has_unordered_progress()
+             || (is_working() && now - stalled_since_.value_or(now) >= max_silence / 2));
+}
+
 std::string upstream_watch::problem(time_point now) const {
   if (problem_ == not_connected)
     return problem_;
   const bool is_down = !problem_.empty() && now >= report_problem_at_;
   if (!is_down && now - silent_since_.value_or(now) < max_silence)
     return {};
-  return "cannot watch the prefix \"" + keys_.begin + "\" upstream: "
+  return "cannot watch the prefix \"" + ranges_.front().keys.begin + "\" upstream: "
          + (is_down ? problem_ : "it is behind and has not advanced for " + log::show(max_silence));
 }
 

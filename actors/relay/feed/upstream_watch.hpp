@@ -17,7 +17,7 @@ namespace troupe::relays {
 /// Returns the first key of `keys` as requests name it: they cannot have an empty key.
 std::string request_key_of(const mvcc::key_range& keys);
 
-/// Watches one range upstream, with previous values, until it is destroyed. It delivers nothing
+/// Watches ranges on one upstream stream until it is destroyed. It delivers nothing
 /// from a new stream until the monitor has verified the upstream's history. It asks for progress
 /// when it is behind, and starts again after a refusal, a compaction or a stall. Loop only.
 class upstream_watch {
@@ -25,7 +25,10 @@ public:
   /// If it has neither `through` nor `compact_revision`, only the watch's state has changed.
   struct update {
     event_list events = {};
-    /// All events up to this revision have now been delivered.
+    /// The position of the range that the events belong to.
+    std::size_t range = 0;
+    /// All events up to this revision have now been delivered: those of that range, or of all
+    /// ranges if the update has no events.
     std::int64_t through = 0;
     /// The events below this revision are lost. The watch continues there.
     std::int64_t compact_revision = 0;
@@ -41,9 +44,10 @@ public:
   /// stream when the size of the events, or a long stall, calls for the other choice.
   enum class fragments : bool { off, on };
 
-  /// Starts at revision `first`. `on_update` may destroy the watch.
-  upstream_watch(clients::connection& upstream, upstream_monitor& monitor, mvcc::key_range keys,
-                 std::int64_t first, fragments initially, std::function<void(update&&)> on_update);
+  /// `ranges` is not empty. `on_update` may destroy the watch.
+  upstream_watch(clients::connection& upstream, upstream_monitor& monitor,
+                 std::vector<upstream_range> ranges, fragments initially,
+                 std::function<void(update&&)> on_update);
 
   upstream_watch(const upstream_watch&) = delete;
   upstream_watch& operator=(const upstream_watch&) = delete;
@@ -60,7 +64,12 @@ public:
     return problem_.empty();
   }
 
+  /// Returns whether the upstream's progress responses may overtake events, or do not come at all,
+  /// as from etcd's gRPC proxy.
+  bool lacks_progress(time_point now) const;
+
 private:
+  void advance_all(std::int64_t through);
   void open();
   void close(std::string reason, std::chrono::nanoseconds delay);
   void choose_fragments(const event_list& events);
@@ -72,9 +81,10 @@ private:
 
   clients::connection& upstream_;
   upstream_monitor& monitor_;
-  mvcc::key_range keys_;
+  std::vector<upstream_range> ranges_;
   std::function<void(update&&)> on_update_;
-  std::int64_t through_;
+  /// The revision that all ranges have reached.
+  std::int64_t through_ = 0;
   fragments fragments_;
   /// Null until `reopen_at_`.
   std::unique_ptr<clients::resumable_watch> watch_;

@@ -94,7 +94,7 @@ TEST(feed_core, a_missed_compaction_keeps_later_events_of_other_prefixes) {
 TEST(feed_core, a_read_of_an_unpublished_revision_waits_for_it) {
   feed_core core{{}, 1, 10};
   feed_output out;
-  core.read({1, 1, 0, interest_in("k"), {12, 12, any_size}}, out);
+  core.read({1, 0, interest_in("k"), {12, 12, any_size}}, out);
   core.advance({}, false, out);
   EXPECT_THAT(out.history.answers, IsEmpty());
   EXPECT_EQ(core.wanted_revision(), 12);
@@ -107,9 +107,9 @@ TEST(feed_core, a_read_of_an_unpublished_revision_waits_for_it) {
 TEST(feed_core, a_catch_up_serves_nothing_that_is_not_published) {
   feed_core core{{}, 1, 10};
   feed_output out;
-  core.read({1, 1, 0, interest_in("k"), {10, 12, any_size}}, out);
+  core.read({1, 0, interest_in("k"), {10, 12, any_size}}, out);
   core.advance({}, false, out);
-  core.catch_ups().on_events(out.history.started.at(0).id, puts_between(10, 12), 12);
+  core.catch_ups().on_events(out.history.started.at(0).id, 0, puts_between(10, 12), 12);
   core.advance({}, false, out);
   EXPECT_THAT(names_of(out.history.answers.at(0).found.events), ElementsAre("k@10"));
 }

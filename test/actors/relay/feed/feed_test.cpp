@@ -159,6 +159,22 @@ TEST_F(feed_test, a_catch_up_without_events_ends_by_progress) {
   EXPECT_EQ(upstream.open_watches(), 1U);
 }
 
+TEST_F(feed_test, catches_up_on_all_keys_if_the_upstream_cannot_confirm_a_quiet_one) {
+  upstream.ignores_progress_requests = true;
+  for (const auto& [version, delay] : {std::pair{"3.4.23", 1s}, {"3.6.0", 20s}}) {
+    upstream.version = version;
+    upstream.put("other");
+    start();
+    const auto& seen = subscribe("a", upstream.revision());
+    put("other");
+    wait(delay);
+    EXPECT_EQ(source->statistics().catch_ups_started, 2U);
+    EXPECT_EQ(source->statistics().catch_ups_waiting, 0U);
+    put("a");
+    EXPECT_THAT(seen, ElementsAre("a@" + std::to_string(upstream.revision())));
+  }
+}
+
 TEST_F(feed_test, delivers_previous_values_of_events_larger_than_the_ring) {
   start({.ring_bytes = 1});
   const auto& seen = subscribe("a", 0, true);

@@ -62,7 +62,9 @@ public:
   std::int64_t compacted = 0;
   std::uint64_t id = 1;
   std::uint64_t member_number = 1;
+  std::string version = "3.6.0";
   bool holds_events = false;
+  bool ignores_progress_requests = false;
   /// If set, all calls and streams fail with it.
   errc refusal = errc::none;
   int progress_requests = 0;
@@ -95,7 +97,7 @@ private:
       on_watch(call, call.request<etcdserverpb::WatchRequest>(handled_[&call]++));
     } else {
       auto status = response<etcdserverpb::StatusResponse>();
-      status.set_version("3.6.0");
+      status.set_version(version);
       call.respond(status);
     }
   }
@@ -121,7 +123,7 @@ private:
     }
     ++progress_requests;
     result.set_watch_id(-1);
-    if (watches_.at(&call).start_revision() > revision())
+    if (!ignores_progress_requests && watches_.at(&call).start_revision() > revision())
       call.respond(result);
   }
 
