@@ -43,6 +43,10 @@ public:
     return ++got.events == expected_ && --outstanding_ == 0;
   }
 
+  std::uint64_t events_of(std::uint32_t watcher) const {
+    return watchers_.at(watcher).events;
+  }
+
   /// Watchers that have not yet got all that is expected.
   std::uint64_t outstanding() const {
     return outstanding_;

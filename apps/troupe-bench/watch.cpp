@@ -108,6 +108,8 @@ public:
                     .streams = std::min<std::uint64_t>(1000, chosen_.streams)}};
     loop_.add(load);
     handshake(chosen_, "begin");
+    if (chosen_.rate > 0)
+      first_put_ = clock::now();
     loop_.finish([&] { return load.finished(); }, "puts of the watched key");
     loop_.remove(load);
     const auto result = load.take(clock::now());
@@ -115,6 +117,8 @@ public:
     wait_for_watchers();
     handshake(chosen_, "end");
     add_load(to, "put", result);
+    if (first_put_)
+      to.figures.add("put to a watcher", delays_);
     settle(to);
   }
 
@@ -147,6 +151,11 @@ private:
     ++received_;
     if (!first_event_)
       first_event_ = at;
+    // One watcher per stream is timed, from when its next put was due.
+    if (first_put_ && watcher < streams_)
+      delays_.record(
+        at - *first_put_
+        - seconds_of(static_cast<double>(ledger_.events_of(first_place)) / chosen_.rate));
     if (ledger_.event(first_place + watcher / streams_, event.mod_revision))
       last_event_ = at;
   }
@@ -206,7 +215,8 @@ private:
   std::vector<std::uint32_t> first_places_; // in the ledger, by stream
   std::uint32_t read_ = 0;
   delivery_ledger ledger_{0};
-  std::optional<instant> first_event_, last_event_;
+  std::optional<instant> first_put_, first_event_, last_event_;
+  histogram delays_;
   std::uint64_t received_ = 0, stalled_ = 0, strays_ = 0, puts_done_ = 0;
   bool late_ = false;
 };

@@ -158,6 +158,7 @@ class WatchAndLease(Load):
                                 "--steady", "--rate", 500, "--duration", 0.5, "--stall", 1, "--value-size", 1000)
         calls = result["put"]["calls"]
         self.assertEqual(calls + result["put"].get("never_started", 0), 250)
+        self.assert_in_order(result["put_to_a_watcher"])
         stalled = result["events"].pop("received_on_stalled_streams")
         self.assertEqual(result["events"], {"watchers_of_the_key": 3, "received": 3 * calls, "missing": 0,
                                             "repeated": 0, "unexpected": 0})
