@@ -16,8 +16,6 @@ struct history_window {
   std::int64_t last = 0;
   /// Of encodings; the first transaction comes even if it is larger.
   std::size_t max_bytes = 0;
-
-  friend bool operator==(const history_window&, const history_window&) = default;
 };
 
 /// Ends a part of the history between two revisions: after `max_bytes`, or after 1000 revisions,

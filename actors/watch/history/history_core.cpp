@@ -21,6 +21,7 @@ constexpr std::size_t bytes_per_work = 512;
 constexpr std::size_t min_versions = 16;
 
 constexpr std::int64_t short_scan_revisions = 64;
+constexpr std::int64_t large_transaction_events = 1000;
 
 /// A block that is read for one known revision is this many times smaller than that of a scan.
 constexpr std::size_t small_block_divisor = 128;
@@ -75,11 +76,17 @@ history_core::history_core(const mvcc::store& store, history_limits limits)
 history_core::part history_core::read(const history_query& query) {
   const auto snapshot = store_.snapshot();
   auto& range = range_of(query, *snapshot);
-  auto batch = range.last_query == query ? range.last_part.lock() : nullptr;
-  if (!batch && query.window.first >= snapshot->events_floor()) {
-    batch = collect(query, range.changes, *snapshot);
-    range.last_query = query;
-    range.last_part = batch;
+  const auto shared = range.shared_part.lock();
+  auto batch = shared;
+  if (!shared || shared->first != query.window.first || shared->last > query.window.last
+      || range.shared_query.interest != query.interest
+      || range.shared_query.encoded_only != query.encoded_only)
+    batch = query.window.first < snapshot->events_floor()
+              ? nullptr
+              : collect(query, range.changes, *snapshot);
+  if (batch && 2 * batch->events.size() > (shared ? shared->events.size() : 0)) {
+    range.shared_query = query;
+    range.shared_part = batch;
   }
   // A compaction raises the floor before it removes anything, so this covers a concurrent one.
   const auto floor = snapshot->events_floor();
@@ -146,6 +153,9 @@ std::shared_ptr<const event_batch> history_core::collect(const history_query& qu
     bool is_compacted = false;
     block->events.visit(query.interest, from, [&](std::uint32_t position) {
       const auto main = block->events.revision_of(position).main;
+      // A large transaction ends its block. It gets a part of its own, which watchers can share.
+      if (main == block->last && block->events.last_revision().sub >= large_transaction_events)
+        batch->last = std::min(batch->last, std::max(batch->first, main - 1));
       if (main > batch->last || !limit.admits(main)) {
         batch->last = std::min(batch->last, main - 1);
         return false;

@@ -36,8 +36,6 @@ struct history_query {
   history_window window;
   /// See `read_history::encoded_only`.
   bool encoded_only = false;
-
-  friend bool operator==(const history_query&, const history_query&) = default;
 };
 
 /// Reads past events from the store. For a small range, the versions of its keys say which
@@ -107,9 +105,9 @@ private:
 
   struct cached_range {
     mvcc::range_changes changes;
-    /// Watchers with equal queries share a part while one of them holds it.
-    history_query last_query;
-    std::weak_ptr<const event_batch> last_part;
+    /// Watchers at the same revision share a recent, large part while one of them holds it.
+    history_query shared_query;
+    std::weak_ptr<const event_batch> shared_part;
   };
 
   cached_range& range_of(const history_query& query, const mvcc::snapshot& snapshot);

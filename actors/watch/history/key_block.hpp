@@ -29,6 +29,11 @@ public:
     return entries_[position].at;
   }
 
+  /// @pre the block is not empty.
+  revision last_revision() const {
+    return entries_.back().at;
+  }
+
   mvcc::event_record record_of(std::uint32_t position) const;
 
   /// Returns the event with its value, or null if it has not been stored.

@@ -14,6 +14,10 @@ namespace {
 
 constexpr char too_many_watches[] = "etcdserver: too many watches on this member";
 
+/// With this many watches behind on the node, new ones queue in their streams. That bounds the live
+/// events that they buffer, and the reads that wait on a relay.
+constexpr std::int64_t crowd_of_readers = 100'000;
+
 } // namespace
 
 watch_interest interest_of(const etcdserverpb::WatchCreateRequest& request) {
@@ -244,7 +248,7 @@ void session_core::created(const creation& x, std::int64_t published, std::int64
     move_to(*created, state::live);
   } else if (x.start < floor)
     end_compacted(x.watch, floor, out);
-  else if (slow() || wanted_bytes_ > 0)
+  else if (slow() || wanted_bytes_ > 0 || meter_->watches.slow_watches.value() >= crowd_of_readers)
     enqueue(x.watch, *created, x.start);
   else
     resume(*created, out);

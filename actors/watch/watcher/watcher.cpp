@@ -4,7 +4,6 @@
 #include "actors/watch/watcher/job_train.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <caf/send.hpp>
 #include <utility>
 
@@ -16,8 +15,7 @@ std::size_t history_part_bytes(const watcher_context& context) {
   constexpr std::size_t least = 4096;
   const auto readers = std::max<std::int64_t>(context.meter->watches.slow_watches.value(), 1);
   const auto share = context.total_history_bytes / static_cast<std::size_t>(readers);
-  // Rounded, because only equal requests share a part.
-  return std::min(context.history_bytes, std::bit_floor(std::max(share, least)));
+  return std::min(context.history_bytes, std::max(share, least));
 }
 
 class watcher_state {

@@ -163,6 +163,22 @@ TEST_F(resumed_watches, recent_and_quiet_watches_do_not_wait_for_the_pass) {
   EXPECT_LT(core.keys_read(), 2000U);
 }
 
+TEST_F(resumed_watches, share_a_large_transaction_from_different_revisions) {
+  write_other_keys(10'000);
+  store.begin()->delete_range(mvcc::key_range::with_prefix("other/"));
+  const auto deletion = store.revision();
+  write_other_keys(5);
+  history_core core{store};
+  std::vector<watch_events> parts;
+  for (const int distance : {1, 3}) {
+    history_query query{{}, {deletion - distance, deletion + distance, 4096}};
+    query.window.first = core.read(query).last + 1;
+    parts.push_back(core.read(query).events);
+  }
+  EXPECT_EQ(parts[0].size(), 10'000U);
+  EXPECT_EQ(parts[0].batch, parts[1].batch);
+}
+
 TEST_F(resumed_watches, match_a_plain_scan_of_random_histories) {
   for (std::uint64_t seed = 0; seed < test::sweep(50); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));

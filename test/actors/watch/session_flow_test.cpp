@@ -124,6 +124,9 @@ TEST_F(narrow_session, new_watches_do_not_wait_for_those_that_catch_up) {
     open(create(start));
     EXPECT_EQ(take<order_watcher>().value().order.from, start);
   }
+  counters->watches.slow_watches.add(100'000);
+  open(create(70));
+  EXPECT_FALSE(take<order_watcher>()) << "unless the node has too many of them";
 }
 
 TEST_F(narrow_session, there_is_a_bound_on_the_watches_of_a_node) {
