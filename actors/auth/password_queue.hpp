@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <optional>
 #include <string>
@@ -64,7 +65,7 @@ public:
   }
 
   void cancel(call_id call) {
-    remove_if([call](const password_job& job) { return job.call == call; });
+    remove_if([call](const password_job& job) { return job.call == call; }, 1);
   }
 
   /// Removes the jobs whose deadline has passed, and returns their calls.
@@ -91,16 +92,17 @@ private:
   };
 
   template <class Predicate>
-  std::vector<call_id> remove_if(Predicate matches) {
+  std::vector<call_id> remove_if(Predicate matches, std::size_t limit = SIZE_MAX) {
     std::vector<call_id> removed;
     const auto remove_from = [&](std::list<password_job>& jobs) {
-      jobs.remove_if([&](const password_job& job) {
-        if (!matches(job))
-          return false;
-        (job.command.has_login() ? logins_ : changes_).release(job);
-        removed.push_back(job.call);
-        return true;
-      });
+      for (auto next = jobs.begin(); next != jobs.end() && removed.size() < limit;) {
+        const auto job = next++;
+        if (!matches(*job))
+          continue;
+        (job->command.has_login() ? logins_ : changes_).release(*job);
+        removed.push_back(job->call);
+        jobs.erase(job);
+      }
     };
     remove_from(changes_.jobs);
     remove_from(logins_.jobs);
