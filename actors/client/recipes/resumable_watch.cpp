@@ -92,8 +92,16 @@ private:
                                 .on_end = [this](const call_status& status) { ended(status); },
                                 .on_written = [this] { --attempt_.queued_writes; }});
     pb::WatchRequest create;
+    // etcd sends no progress while any watch of the stream starts after its revision. So those that
+    // are furthest ahead repeat a revision, whose events `receive_events` drops.
+    auto latest_start = next_revision();
+    for (const auto& request : requests_)
+      if (request.start_revision() > latest_start)
+        latest_start = request.start_revision() - 1;
     for (const auto& request : requests_) {
       *create.mutable_create_request() = request;
+      create.mutable_create_request()->set_start_revision(
+        std::min(request.start_revision(), latest_start));
       write(create);
     }
   }

@@ -44,6 +44,7 @@ std::uint64_t upstream_monitor::on_watch_created(const etcdserverpb::ResponseHea
 void upstream_monitor::on_watch_response(const etcdserverpb::ResponseHeader& header,
                                          const event_list& events) {
   note(header);
+  has_seen_progress_ |= events.empty();
   // An earlier put may have been overwritten within its transaction.
   if (events.empty() || events.back().change.kind != mvcc::event::type::put)
     return;

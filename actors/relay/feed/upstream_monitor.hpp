@@ -62,6 +62,11 @@ public:
     return term_;
   }
 
+  /// Returns whether any watch has received a progress response.
+  bool has_seen_progress() const {
+    return has_seen_progress_;
+  }
+
   /// Returns why the last read failed; empty if it succeeded.
   const std::string& problem() const {
     return problem_;
@@ -92,6 +97,7 @@ private:
   etcdserverpb::ResponseHeader header_;
   std::int64_t newest_ = 0;
   std::uint64_t term_ = 0;
+  bool has_seen_progress_ = false;
   /// The newest put, with a hash in place of its value. A restored cluster that has already passed
   /// the relay's revision again does not have it.
   std::optional<mvcc::key_value> witness_;

@@ -145,7 +145,8 @@ void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
   if (events.empty() || through_ >= progress_target_)
     next_progress_request_ = time_point::min();
   monitor_.on_watch_response(response.header(), events);
-  choose_fragments(events);
+  if (ranges_.size() == 1)
+    choose_fragments(events);
   notify(
     {.events = std::move(events), .range = range, .through = through, .is_unproven = is_unproven});
 }
@@ -216,7 +217,8 @@ void upstream_watch::steer(bool paused, std::int64_t wanted_revision, time_point
 bool upstream_watch::lacks_progress(time_point now) const {
   return watch_
          && (watch_->has_unordered_progress()
-             || (is_working() && now - stalled_since_.value_or(now) >= max_silence / 2));
+             || (is_working() && !monitor_.has_seen_progress()
+                 && now - stalled_since_.value_or(now) >= max_silence / 2));
 }
 
 std::string upstream_watch::problem(time_point now) const {

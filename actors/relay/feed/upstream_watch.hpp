@@ -41,7 +41,8 @@ public:
   /// Whether to ask for responses in fragments. Without them, etcd puts up to 1000 revisions of any
   /// size into one message when a watch is behind. With them, it takes time quadratic in the number
   /// of events: minutes for a transaction that deletes 100,000 keys. So the watch opens a new
-  /// stream when the size of the events, or a long stall, calls for the other choice.
+  /// stream when the size of the events, or a long stall, calls for the other choice. With several
+  /// ranges, only a stall does.
   enum class fragments : bool { off, on };
 
   /// `ranges` is not empty. `on_update` may destroy the watch.

@@ -406,9 +406,10 @@ TEST_F(resumable_watch_test, watches_on_one_stream_resume_from_their_own_positio
   send(header(100) + "created: true watch_id: 1");
   send_events({7}, "watch_id: 1");
   EXPECT_EQ(watch->next_revision(), 8);
-  EXPECT_EQ(reconnect(), 31);
+  EXPECT_EQ(reconnect(), 30) << "etcd may not have revision 31";
   EXPECT_EQ(stream().request<pb::WatchRequest>(1).create_request().start_revision(), 8);
   create(100);
+  send_events({30});
   send_events({9}, "watch_id: 1");
   EXPECT_EQ(seen, (std::vector<std::string>{"events 30", "events 7", "end"}));
 }

@@ -175,6 +175,18 @@ TEST_F(feed_test, catches_up_on_all_keys_if_the_upstream_cannot_confirm_a_quiet_
   }
 }
 
+TEST_F(feed_test, a_slow_upstream_is_not_asked_for_all_keys) {
+  upstream.put("other");
+  start();
+  subscribe("a", 2);
+  wait(200ms);
+  upstream.holds_events = true;
+  subscribe("b", 2);
+  wait(20s);
+  EXPECT_EQ(source->statistics().catch_ups_started, 2U);
+  EXPECT_EQ(source->statistics().catch_ups_waiting, 1U);
+}
+
 TEST_F(feed_test, delivers_previous_values_of_events_larger_than_the_ring) {
   start({.ring_bytes = 1});
   const auto& seen = subscribe("a", 0, true);
