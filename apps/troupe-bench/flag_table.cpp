@@ -43,7 +43,7 @@ constexpr std::array all_flags{
   bench_flag{"items", &settings::total, 1, "N", "Number of items to pass through the queue. Each takes three calls."},
   bench_flag{"backlog", &settings::keys, 1, "N", "Number of items that wait in the queue."},
   bench_flag{"clients", &settings::clients, 1, "N", "Number of clients. Each has its own connection, lease and watch stream."},
-  bench_flag{"quiet-watches", &settings::quiet_watches, 1, "N", "Watches per client on its own keys and prefixes, which last changed at random points of the history."},
+  bench_flag{"quiet-watches", &settings::quiet_watches, 1, "N", "Watches per client on its own keys and prefixes, which last changed at random points of the history. At least 1."},
   bench_flag{"busy-watches", &settings::busy_watches, 0, "N", "Watches per client on the 100 shared keys and prefixes that get most of the steady writes."},
   bench_flag{"history", &settings::history_megabytes, 0, "MEGABYTES", "Total size of the unwatched values that are written before the measured phase."},
   bench_flag{"write-rate", &settings::rate, 0, "PER_SECOND", "Steady writes per second. Every tenth changes a quiet key. 0 disables them."},
@@ -199,7 +199,7 @@ constexpr std::array all_commands{
     "Measures how clients with leases and watches recover when you kill or restart a server.",
     fleet_flags,
     "  troupe-bench fleet --clients 2000 --endpoints 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379\n"
-    "  troupe-bench fleet --disconnect --history 1000 --server-pid $(pidof troupe)\n"},
+    "  troupe-bench fleet --disconnect --prefix unused/ --history 1000 --server-pid $(pidof troupe)\n"},
 };
 
 } // namespace

@@ -38,7 +38,8 @@ public:
       : to_{to}, requests_{std::move(requests)},
         handlers_{std::make_shared<const watch_handlers>(std::move(handlers))},
         options_{.token = std::move(options.token), .metadata = std::move(options.metadata)},
-        verifies_progress_{progress == requested_progress::verified}, backoff_{to.loop()} {
+        verifies_progress_{progress != requested_progress::unverified},
+        needs_version_{progress == requested_progress::verified_or_dropped}, backoff_{to.loop()} {
     open();
   }
 
@@ -136,6 +137,8 @@ private:
     attempt_.version_check =
       to_.call(pb::StatusRequest{}, std::move(options),
                [this](const call_status& status, const pb::StatusResponse& response) {
+                 if (is_retryable(status) && needs_version_)
+                   return attempt_.version_check.reset();
                  if (!is_retryable(status))
                    attempt_.orders_progress = orders_progress(response.version());
                  attempt_.is_old_etcd =
@@ -324,6 +327,7 @@ private:
   std::shared_ptr<const watch_handlers> handlers_;
   call_options options_;
   bool verifies_progress_;
+  bool needs_version_;
   bool paused_ = false;
   bool progress_wanted_ = false;
   /// Since the watch was last created.
@@ -347,7 +351,7 @@ std::unique_ptr<resumable_watch> start_watches(connection& to,
                                                std::vector<pb::WatchCreateRequest> requests,
                                                watch_handlers handlers) {
   return std::make_unique<watch_operation>(to, std::move(requests), std::move(handlers),
-                                           call_options{}, requested_progress::verified);
+                                           call_options{}, requested_progress::verified_or_dropped);
 }
 
 } // namespace troupe::clients

@@ -29,6 +29,9 @@ enum class requested_progress : std::uint8_t {
   /// Delivers notifications as the server sent them, without the guarantees of `on_response`. The
   /// watch does not resume from a requested one.
   unverified,
+  /// As `verified`, but drops the request if the version check fails for now, so that a slow member
+  /// is not taken for an old etcd. The caller repeats its requests.
+  verified_or_dropped,
 };
 
 /// One watch on a stream of its own. When the stream is lost or its member has no leader, the watch

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
+#include <numeric>
 #include <utility>
 
 namespace troupe::relays {
@@ -12,10 +12,12 @@ namespace {
 /// A read of a busy range waits for a catch-up that is at most this many revisions behind it.
 constexpr std::int64_t join_distance = 1000;
 
-/// A catch-up that no read has waited for in this time yields its slot.
+/// Readers that have not asked for more in this time are stalled. They then hold back neither other
+/// readers nor reads that wait for a slot.
 constexpr std::chrono::milliseconds reader_patience{500};
 
-/// How long a catch-up may keep its slot while other reads wait for one.
+/// How long a catch-up may keep its slot while other reads wait for one. Also how long its slower
+/// readers may hold back the faster ones.
 constexpr std::chrono::seconds time_slice{2};
 
 /// How long a catch-up stays open for stalled readers.
@@ -72,8 +74,8 @@ void catch_up_pool::add(history_read read, history_output& out) {
   } else {
     auto& x = waiting_[id] = {std::move(read)};
     attach(x, x.read.interest);
-    has_changed_ = true;
   }
+  has_changed_ = true;
 }
 
 void catch_up_pool::attach(waiting_read& x, const watch::watch_interest& interest) {
@@ -181,12 +183,30 @@ bool catch_up_pool::review(catch_up& x, time_point now) {
     const auto wanted = cache_.range_at(segment.range).wanted;
     const auto reach = reach_of(id);
     if (first_waiting(segment.range, segment.events.last() + 1, reach) != nullptr) {
-      x.wanted = wanted;
+      x.wanted = waits_for_readers(x, now) ? 0 : wanted;
+      x.last_used = now;
       return true;
     }
     is_complete &= segment.events.last() >= std::min({wanted, reach, ring_first_ - 1});
   }
   return !is_complete && now - x.last_used < catch_up_idle_timeout;
+}
+
+// Readers of quiet keys would run ahead, and push the events of the others out of the cache.
+bool catch_up_pool::waits_for_readers(catch_up& x, time_point now) {
+  auto& [range, events, stream_size, readers, was_read] = cache_.at(x.segments.front());
+  if (std::exchange(was_read, false))
+    x.last_read = now;
+  if (now - x.last_read >= reader_patience)
+    readers.clear();
+  readers.erase(readers.begin(), readers.lower_bound(events.first()));
+  if (readers.empty() || bytes() < capacity() / 2
+      || *readers.begin() > std::midpoint(events.first(), events.last())) {
+    x.held_since.reset();
+    return false;
+  }
+  x.held_since = x.held_since.value_or(now);
+  return now - *x.held_since < time_slice;
 }
 
 void catch_up_pool::schedule(time_point now, history_output& out) {
@@ -242,7 +262,7 @@ void catch_up_pool::schedule(time_point now, history_output& out) {
 void catch_up_pool::widen(waiting_read& x, time_point now) {
   auto widest = cache_.range_at(x.range).interest;
   if (now < prefixes_until_)
-    widest.keys = prefixes_.ranges().at(x.read.prefix);
+    widest = {.keys = prefixes_.ranges().at(x.read.prefix), .previous = true};
   for (const auto id : cache_.ranges_covering(widest)) {
     const auto& range = cache_.range_at(id);
     if (!range.is_busy && range.interest.keys.covers(widest.keys)
@@ -286,8 +306,10 @@ bool catch_up_pool::free_slot(time_point now, history_output& out) {
 }
 
 void catch_up_pool::stop(std::uint64_t id, history_output& out) {
-  for (const auto segment : catch_ups_.at(id).segments)
+  for (const auto segment : catch_ups_.at(id).segments) {
     cache_.at(segment).stream_size = 0;
+    cache_.at(segment).readers.clear();
+  }
   out.stopped.push_back(id);
   catch_ups_.erase(id);
   must_schedule_ = true;

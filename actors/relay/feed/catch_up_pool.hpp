@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <tuple>
 #include <vector>
@@ -104,6 +105,9 @@ private:
     std::int64_t wanted = 0;
     std::size_t received_bytes = 0;
     bool is_prefix = false;
+    /// Since when it waits for its slower readers, and when one of them last read.
+    std::optional<time_point> held_since = {};
+    time_point last_read = {};
   };
 
   /// Returns the waiting read with the lowest first revision in [from, to], or null.
@@ -119,6 +123,7 @@ private:
   bool serve(history_output& out);
   /// Updates `wanted`, and returns false if the catch-up should end.
   bool review(catch_up& x, time_point now);
+  bool waits_for_readers(catch_up& x, time_point now);
   void schedule(time_point now, history_output& out);
   void widen(waiting_read& x, time_point now);
   std::int64_t start_for(const waiting_read& x);

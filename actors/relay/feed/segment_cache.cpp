@@ -34,13 +34,17 @@ std::optional<watch::history_find> segment_cache::read(const watch::watch_intere
                                                        const watch::history_window& window) {
   for (const auto covering : ranges_covering(interest)) {
     for (const auto id : ranges_.at(covering).segments) {
-      auto& events = at(id).events;
+      auto& [owner, events, stream_size, readers, was_read] = at(id);
       if (!events.contains(window.first))
         continue;
       const auto before = events.bytes();
       auto found = events.read(interest, window);
       bytes_ += events.bytes() - before;
       lent_.insert(id);
+      was_read = true;
+      readers.extract(window.first);
+      if (stream_size == 1 && found.last < std::min(window.last, events.last()))
+        readers.insert(found.last + 1);
       return found;
     }
   }

@@ -35,6 +35,10 @@ public:
     event_ring events;
     /// The number of segments on the stream that fills it; 0 if none does.
     std::size_t stream_size = 0;
+    /// While it is filled: the next revision of each reader that has more to read in it.
+    std::multiset<std::int64_t> readers = {};
+    /// Set by each read.
+    bool was_read = false;
   };
 
   explicit segment_cache(std::size_t block_capacity_bytes)

@@ -97,11 +97,12 @@ TEST_F(catch_up_pool_test, a_slow_client_can_read_a_large_event_again) {
   EXPECT_THAT(starts(), ElementsAre(2));
 }
 
-TEST_F(catch_up_pool_test, a_stalled_reader_does_not_hold_back_the_others) {
+TEST_F(catch_up_pool_test, a_stalled_reader_holds_back_the_others_only_briefly) {
   read(1, 2);
   feed(1, 2, 40, 1000);
-  EXPECT_TRUE(pool.is_paused(1));
   read(1, 41);
+  EXPECT_TRUE(pool.is_paused(1));
+  wait(1s);
   EXPECT_FALSE(pool.is_paused(1));
 }
 

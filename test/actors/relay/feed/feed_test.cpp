@@ -177,9 +177,11 @@ TEST_F(feed_test, catches_up_on_all_keys_if_the_upstream_cannot_confirm_a_quiet_
 
 TEST_F(feed_test, a_slow_upstream_is_not_asked_for_all_keys) {
   upstream.put("other");
+  upstream.version.clear();
   start();
   subscribe("a", 2);
-  wait(200ms);
+  upstream.version = "3.6.0";
+  wait(6s);
   upstream.holds_events = true;
   subscribe("b", 2);
   wait(20s);

@@ -62,6 +62,7 @@ public:
   std::int64_t compacted = 0;
   std::uint64_t id = 1;
   std::uint64_t member_number = 1;
+  /// If empty, Status gets no response.
   std::string version = "3.6.0";
   bool holds_events = false;
   bool ignores_progress_requests = false;
@@ -95,7 +96,7 @@ private:
       on_range(call, call.request<etcdserverpb::RangeRequest>());
     } else if (call.headers.method == rpc_method::watch_watch) {
       on_watch(call, call.request<etcdserverpb::WatchRequest>(handled_[&call]++));
-    } else {
+    } else if (!version.empty()) {
       auto status = response<etcdserverpb::StatusResponse>();
       status.set_version(version);
       call.respond(status);
