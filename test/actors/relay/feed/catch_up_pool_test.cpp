@@ -99,7 +99,8 @@ TEST_F(catch_up_pool_test, a_slow_client_can_read_a_large_event_again) {
 
 TEST_F(catch_up_pool_test, a_stalled_reader_holds_back_the_others_only_briefly) {
   read(1, 2);
-  feed(1, 2, 40, 1000);
+  for (std::int64_t first = 2; first <= 40; first += 13)
+    feed(1, first, first + 12, 1000);
   read(1, 41);
   EXPECT_TRUE(pool.is_paused(1));
   wait(1s);
