@@ -30,7 +30,7 @@ foreach(example case IN ZIP_LISTS examples cases)
   troupe_python_test(mesh_${example}_sweeps ${script} Lab LABELS long TIMEOUT 1800)
   set_tests_properties(mesh_${example}_sweeps PROPERTIES ENVIRONMENT TROUPE_FULL_SWEEPS=1)
 endforeach()
-foreach(example paxos witness)
+foreach(example leader_change paxos witness)
   troupe_python_test(lab_exhaustive_${example} SCRIPT lab_exhaustive_test.py ARGUMENTS $<TARGET_FILE:${example}>
     LABELS long TIMEOUT 1800)
 endforeach()
