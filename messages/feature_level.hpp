@@ -5,7 +5,7 @@
 namespace troupe {
 
 /// The highest cluster feature level that this release supports. Every cluster starts at level 0.
-inline constexpr std::uint32_t supported_feature_level = 6;
+inline constexpr std::uint32_t supported_feature_level = 7;
 
 /// The level from which users, roles and authentication may be used.
 inline constexpr std::uint32_t auth_feature_level = 2;
@@ -15,5 +15,8 @@ inline constexpr std::uint32_t v2_feature_level = 3;
 
 /// The level from which a configuration may have leader priorities and a witness epoch.
 inline constexpr std::uint32_t topology_feature_level = 6;
+
+/// The level from which proposals are bound to a term, and members announce that they stop.
+inline constexpr std::uint32_t handover_feature_level = 7;
 
 } // namespace troupe

@@ -32,7 +32,8 @@ typename Inspector::result_type inspect(Inspector& f, entry_origin& x) {
 }
 
 enum class entry_kind : std::uint8_t {
-  /// Opens a leader's term; no effect on the state (paper 8).
+  /// Opens a leader's term; no effect on the state (paper 8). As a proposal it is a *barrier*: the
+  /// leader appends no earlier command of the same origin after it.
   term_start = 1,
   /// A `command` (messages/command.hpp) for the state machine.
   command = 2,
@@ -225,6 +226,33 @@ typename Inspector::result_type inspect(Inspector& f, forward_propose& x) {
   return f(x.from, x.boot, x.proposals);
 }
 
+/// The same, for proposals that only the leader of `term` may append.
+struct forward_propose_v2 {
+  term_t term;
+  forward_propose what;
+
+  friend bool operator==(const forward_propose_v2&, const forward_propose_v2&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, forward_propose_v2& x) {
+  return f(x.term, x.what);
+}
+
+/// From a stopping member to its leader, at every tick. The leader responds when it no longer
+/// depends on that member.
+struct stop_notice_v1 {
+  member_id from;
+  bool is_request = false;
+
+  friend bool operator==(const stop_notice_v1&, const stop_notice_v1&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, stop_notice_v1& x) {
+  return f(x.from, x.is_request);
+}
+
 /// To who forwarded them: these did not get into the log and never will by that message.
 struct forward_refused {
   /// Of the receiver, when it forwarded.
@@ -357,6 +385,8 @@ struct applied {
 /// the leader.
 struct propose {
   std::vector<proposal> proposals;
+  /// If not 0, they are *bound*: appended in this term or never. Their counters are ascending.
+  term_t term = {};
 };
 
 /// To the applier: these proposals were refused before they reached the log. They are *not
@@ -404,6 +434,9 @@ struct transfer_reply {
   friend bool operator==(const transfer_reply&, const transfer_reply&) = default;
 };
 
+/// To member and the recipes: the node is about to stop. See `raft_status::delays_stop`.
+struct begin_stop {};
+
 /// To member, from the link to that peer: the connection broke; what was on its way is lost.
 struct link_lost {
   member_id peer;
@@ -445,6 +478,16 @@ struct raft_status {
   member_id leader;
   log_index commit;
   log_index last;
+  /// There is no leader, and waiting for one is pointless; see `health_monitor::is_cut_off`.
+  bool is_cut_off = false;
+  /// After `begin_stop`: the others cannot yet continue without this member.
+  bool delays_stop = false;
+
+  /// Whether the two differ in more than the progress of the log or of a stop.
+  bool differs_in_leadership(const raft_status& other) const {
+    return role != other.role || term != other.term || leader != other.leader
+           || is_cut_off != other.is_cut_off;
+  }
 
   friend bool operator==(const raft_status&, const raft_status&) = default;
 };

@@ -19,11 +19,16 @@ struct awaited_call {
   blob response_tail;
   /// It is part of the window of writes in flight, whose writes do not overtake each other.
   bool paced = false;
-  /// If not empty, the command. If a change of leader keeps it out of the log, the call returns to
-  /// the service instead of failing.
-  blob repeatable = {};
+  /// The proposal. If it is certain to stay out of the log because of a leader change or a lost
+  /// message, the call returns to the service. Without a payload it fails instead.
+  entry_kind kind = entry_kind::command;
+  blob payload = {};
+  /// The earlier of the client's deadline and the first attempt's request timeout.
+  time_point repeat_until = {};
   /// The term in which it was proposed.
   term_t term = {};
+  /// See `propose::term`.
+  bool is_bound = false;
 };
 
 /// To the applier, before the proposals of these counters go to member: it alone answers for them.
@@ -31,9 +36,12 @@ struct await_applied {
   std::vector<awaited_call> calls;
 };
 
-/// From the applier to the service: calls whose `repeatable` commands were refused before the log.
-struct refused_writes {
+/// From the applier to the service.
+struct lost_writes {
+  /// Their proposals can never commit, so they may be proposed again.
   std::vector<awaited_call> calls;
+  /// A bound command is overdue, and a barrier would decide its outcome.
+  bool wants_barrier = false;
 };
 
 /// One read that may run now: its state is new enough.

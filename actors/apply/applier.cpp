@@ -68,14 +68,18 @@ void applier_host::carry_out(apply_output&& out) {
   report();
   out.encode_answers();
   edges.send(std::move(out.answers));
-  if (!out.to_repeat.calls.empty())
-    caf::anon_send(repeater, std::move(out.to_repeat));
+  repeat(std::move(out.to_repeat));
   if (out.flush)
     caf::anon_send(keeper, flush_wanted{});
   if (out.floor_raised || out.make_room)
     caf::anon_send(keeper, floor_raised{std::move(out.when_removed), out.make_room});
   if (!out.to_propose.empty() && member)
     caf::anon_send(member, propose{std::move(out.to_propose)});
+}
+
+void applier_host::repeat(lost_writes&& lost) const {
+  if (!lost.calls.empty() || lost.wants_barrier)
+    caf::anon_send(repeater, std::move(lost));
 }
 
 void applier_host::start(applier_actor::pointer actor) {
@@ -186,11 +190,9 @@ void applier_host::tell_leases(const propose_refused& refused) const {
 
 // It does not care how far the log has come, which most of these messages are about.
 void applier_host::tell_leases(const raft_status& status) {
-  auto& told = leases_told_status;
-  if (!leases
-      || (status.role == told.role && status.term == told.term && status.leader == told.leader))
+  if (!leases || !status.differs_in_leadership(leases_told_status))
     return;
-  told = status;
+  leases_told_status = status;
   caf::anon_send(leases, status);
 }
 
@@ -229,7 +231,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
     [=](committed& batch) {
       auto& host = *self->state.host;
       host.tell_leases(batch.entries);
-      host.core.enqueue(std::move(batch.entries));
+      host.repeat(host.core.enqueue(std::move(batch.entries)));
       host.schedule_batch();
       if (host.core.is_quarantined())
         host.report();
@@ -248,7 +250,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       self->state.host->carry_out(std::move(out));
       self->state.host->tell_leases(refused);
     },
-    [=](const await_applied& calls) { self->state.host->core.await(calls); },
+    [=](await_applied& calls) { self->state.host->core.await(std::move(calls)); },
     [=](const await_index& wanted) { self->state.host->tell_leases(wanted); },
     [=](const raft_status& status) {
       self->state.host->core.on(status);

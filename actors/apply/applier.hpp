@@ -52,13 +52,13 @@ struct follow_auth {
   auth_sink listener;
 };
 
-using refused_writes_sink = caf::typed_actor<caf::reacts_to<refused_writes>>;
+using lost_writes_sink = caf::typed_actor<caf::reacts_to<lost_writes>>;
 
 /// Introduces the member, to which compactions are proposed, and the service, which proposes
-/// refused writes again.
+/// lost writes again.
 struct propose_to {
   compaction_sink member;
-  refused_writes_sink service = {};
+  lost_writes_sink service = {};
 };
 
 /// Introduces who is told of every change from now on, and at once of the state there is.
@@ -121,6 +121,7 @@ struct applier_host {
   /// Sends the core's next batch, if any: at once, or by a `send_batch` behind the waiting mail.
   void schedule_batch();
   void carry_out(apply_output&& out);
+  void repeat(lost_writes&& lost) const;
   /// Tells the hub, if there is one, what has changed since it was told last.
   void publish(std::vector<mvcc::event>&& events);
   void log_alarms();
@@ -164,7 +165,7 @@ struct applier_host {
   std::vector<auth_sink> auth_listeners;
   v2_sink v2_listener;
   compaction_sink member;
-  refused_writes_sink repeater;
+  lost_writes_sink repeater;
   publish_sink hub;
   std::shared_ptr<watch::publish_gate> gate;
   entry_id ready;

@@ -27,6 +27,9 @@ constexpr std::chrono::seconds flush_poll_interval{1};
 
 constexpr std::chrono::milliseconds v2_expiry_interval{500};
 
+/// A command that is uncommitted for one to two of these may have been lost on its way.
+constexpr std::chrono::milliseconds barrier_interval{500};
+
 proposal proposal_of(command_kind kind, const google::protobuf::MessageLite& request) {
   return {0, entry_kind::command, encode_command(kind, request.SerializeAsString())};
 }
@@ -48,31 +51,53 @@ apply_core::apply_core(apply_identity identity, store_overview store, auto_compa
   marks_.note(store.mark);
 }
 
-void apply_core::await(const await_applied& calls) {
-  for (const auto& call : calls.calls)
-    pending_.add(call);
+void apply_core::await(await_applied calls) {
+  for (auto& call : calls.calls)
+    pending_.add(std::move(call));
 }
 
 void apply_core::refuse(const propose_refused& refused, apply_output& out) {
   const bool may_repeat =
     refused.reason == errc::leader_changed || refused.reason == errc::no_leader;
+  // The leader does not count this member as one of the cluster, so its clients should move.
+  const auto reason = refused.reason == errc::not_leader ? errc::not_serving : refused.reason;
   for (auto counter : refused.counters) {
-    if (auto repeatable = may_repeat ? pending_.take_repeatable(counter) : std::nullopt) {
+    if (auto repeatable = may_repeat ? pending_.take_repeatable(counter) : std::nullopt)
       out.to_repeat.calls.push_back(std::move(*repeatable));
-      continue;
-    }
-    meter_->apply.proposals_failed.add();
-    if (auto call = pending_.take(counter))
-      out.answers.push_back(refuse_with(*call, refused.reason));
+    else if (const auto call = pending_.take(counter))
+      fail(*call, reason, out);
   }
 }
 
-void apply_core::enqueue(std::vector<entry> entries) {
+// Terms never fall along the log, and a leader appends no command after a later barrier of its
+// origin. So a bound proposal that is not committed before either kind of entry never will be.
+void apply_core::note_committed(const entry& next, lost_writes& lost) {
+  const auto own_counter = identity_.proposed(next) ? next.origin.counter : 0;
+  if (own_counter != 0)
+    pending_.on_committed(own_counter);
+  // The first of the two entries of a pair's membership change names no origin.
+  if (next.kind == entry_kind::configuration)
+    pending_.unbind_changes();
+  if (next.kind != entry_kind::term_start)
+    return;
+  if (std::exchange(committed_term_, next.id.term) != next.id.term)
+    grace_ticks_ = 2;
+  const auto is_lost = [&](const awaited_call& call) {
+    return call.is_bound
+           && (call.term < next.id.term
+               || (call.kind == entry_kind::command && call.counter < own_counter));
+  };
+  std::ranges::move(pending_.take_uncommitted(is_lost), std::back_inserter(lost.calls));
+}
+
+lost_writes apply_core::enqueue(std::vector<entry> entries) {
+  lost_writes lost;
   for (auto& next : entries) {
     if (skipped_) {
       skipped_ = next.id;
       continue;
     }
+    note_committed(next, lost);
     const auto bytes = next.payload.size();
     std::shared_ptr<kv_command> parsed;
     if (next.kind == entry_kind::command && parsed_bytes_ + bytes <= max_parsed_bytes)
@@ -81,12 +106,13 @@ void apply_core::enqueue(std::vector<entry> entries) {
     parsed_bytes_ += parsed ? bytes : 0;
     queue_.push_back({.what = std::move(next), .parsed = std::move(parsed)});
   }
+  return lost;
 }
 
 store_batch apply_core::take_batch() {
   ensure(has_batch(), "one batch is in flight at a time");
   const bool polls = std::exchange(poll_due_, false);
-  in_flight_ = {.queued = queue_.size(), .polls = polls, .sent_at = meter_.now()};
+  in_flight_ = {.queued = queue_.size(), .sent_at = meter_.now()};
   store_batch batch{.entries = {}, .term = raft_.term};
   batch.entries.reserve(std::min(queue_.size(), max_batch_entries));
   std::size_t bytes = 0;
@@ -129,8 +155,11 @@ void apply_core::on(store_result result, apply_output& out) {
   out.floor_raised = result.floor_raised;
   out.make_room = result.make_room;
   answer(result.responses, out);
-  if (sent.polls)
-    give_up_lost(out);
+  // No leader appends a command of a member after its removal.
+  if (out.members_changed && members_.now.removed.contains(identity_.member))
+    for (const auto& each : pending_.take_uncommitted(
+           [](const awaited_call& x) { return x.is_bound && x.kind == entry_kind::command; }))
+      fail(each.call, errc::not_serving, out);
   meter_->apply.proposals_pending.set(static_cast<std::int64_t>(pending_.size()));
 
   if (result.disarmed_at_bytes)
@@ -166,23 +195,29 @@ void apply_core::fail(call_id call, errc reason, apply_output& out) {
 }
 
 void apply_core::on(const raft_status& status) {
-  const bool known = raft_.leader != member_id{};
-  if (known && (status.leader != raft_.leader || status.term != raft_.term))
-    handed_over_ = {.upto = pending_.newest(), .term = raft_.term};
+  // The link to the leader may have broken with proposals on it.
+  if (status.leader != raft_.leader && status.leader != member_id{}) {
+    overdue_upto_ = pending_.newest();
+    barrier_due_ = now_;
+  }
   raft_ = status;
   if (!measured_from_ && status.leader != member_id{})
     measured_from_ = status.last;
 }
 
-// The role changes before the status arrives here, so some of these proposals may have gone to the
-// new leader. They get one more tick to commit, and the batch after it to be executed.
-void apply_core::give_up_lost(apply_output& out) {
-  if (!handed_over_ || applied_entry().term <= handed_over_->term
-      || !std::exchange(handed_over_->outlived, true))
+void apply_core::check_uncommitted(apply_output& out) {
+  if (now_ >= barrier_due_) {
+    out.to_repeat.wants_barrier = pending_.has_bound_command(overdue_upto_);
+    overdue_upto_ = pending_.newest();
+    barrier_due_ = now_ + barrier_interval;
+  }
+  // An unbound proposal of an earlier term is probably lost. It first gets a whole tick for its
+  // refusal, or to commit under the new leader.
+  if (grace_ticks_ == 0 || --grace_ticks_ != 0)
     return;
-  for (auto call : pending_.give_up(handed_over_->upto))
-    fail(call, errc::timeout_leader_failure, out);
-  handed_over_.reset();
+  for (const auto& each : pending_.take_uncommitted(
+         [this](const awaited_call& x) { return !x.is_bound && x.term < committed_term_; }))
+    fail(each.call, errc::timeout_leader_failure, out);
 }
 
 // Without writes the database cannot grow, but it may shrink.
@@ -208,11 +243,12 @@ void apply_core::on_tick(time_point now, apply_output& out) {
   now_ = now;
   for (auto call : pending_.expire(now))
     fail(call, errc::timeout, out);
+  check_uncommitted(out);
   meter_->apply.proposals_pending.set(static_cast<std::int64_t>(pending_.size()));
   // An idle, fully flushed store is left asleep.
   const bool may_have_flushed =
     store_.progress.flushed != applied_entry() && now >= next_flush_poll_;
-  poll_due_ = may_have_flushed || size_may_have_changed() || handed_over_.has_value();
+  poll_due_ = may_have_flushed || size_may_have_changed();
   if (poll_due_)
     next_flush_poll_ = now + flush_poll_interval;
   if (auto revision = compaction_.on_tick(now, store_.revision, raft_.role == raft_role::leader)) {

@@ -27,7 +27,7 @@ struct apply_output {
   bool members_changed = false;
   /// To the service.
   std::optional<auth_update> auth;
-  refused_writes to_repeat;
+  lost_writes to_repeat;
   /// To the watch hub: all changes, in revision order.
   std::vector<mvcc::event> events;
   /// To the v2 watches; null if the step had no v2 entries.
@@ -99,14 +99,16 @@ public:
   }
 
   /// Registers waiting clients. Only their entries get a response.
-  void await(const await_applied& calls);
+  void await(await_applied calls);
 
-  /// Answers the calls whose proposals never reached the log: *not executed*.
+  /// Answers the calls whose proposals never reached the log (*not executed*), or returns them to
+  /// the service if the reason is a leader change.
   void refuse(const propose_refused& refused, apply_output& out);
 
   /// Queues committed entries. Raft bounds the queue: it takes no more entries while `progress`
   /// lags too far behind its commit index.
-  void enqueue(std::vector<entry> entries);
+  /// @returns the calls whose proposals these entries prove to be lost.
+  lost_writes enqueue(std::vector<entry> entries);
 
   /// True if the store actor is idle and there are entries to execute, or a poll is due.
   bool has_batch() const {
@@ -120,8 +122,6 @@ public:
   /// @pre `out` is empty.
   void on(store_result result, apply_output& out);
 
-  /// @pre it comes after the calls whose proposals went to the previous leader, and before all
-  /// others.
   void on(const raft_status& status);
 
   /// Times out overdue calls (*outcome unknown*), whether their entries are uncommitted, queued or
@@ -185,24 +185,13 @@ private:
   struct sent_batch {
     /// The length of the queue that it was cut from.
     std::size_t queued = 0;
-    /// It is the first batch after a tick that asked for a poll.
-    bool polls = false;
     time_point sent_at;
-  };
-
-  /// Proposals that went to the leader of `term` or an earlier one. Those that are not applied when
-  /// an entry of a later term is are lost, unless an old message is still in transit.
-  struct handed_over {
-    /// The highest counter among them.
-    std::uint64_t upto = 0;
-    term_t term;
-    /// The previous poll already found an entry of a later term applied.
-    bool outlived = false;
   };
 
   void answer(std::vector<entry_response>& responses, apply_output& out);
   void fail(call_id call, errc reason, apply_output& out);
-  void give_up_lost(apply_output& out);
+  void note_committed(const entry& next, lost_writes& lost);
+  void check_uncommitted(apply_output& out);
   bool size_may_have_changed() const;
   void check_quota(std::uint64_t size_bytes, apply_output& out);
 
@@ -230,7 +219,13 @@ private:
   std::optional<entry_id> skipped_;
 
   pending_calls pending_;
-  std::optional<handed_over> handed_over_;
+  /// Of the newest committed `term_start` entry.
+  term_t committed_term_;
+  /// Ticks until the unbound proposals of earlier terms are given up; 0 if there are none.
+  unsigned grace_ticks_ = 0;
+  /// Bound commands up to this counter are overdue from `barrier_due_` on.
+  std::uint64_t overdue_upto_ = 0;
+  time_point barrier_due_;
 
   time_point next_v2_expiry_ = time_point::min();
   auto_compaction compaction_;

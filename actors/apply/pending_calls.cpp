@@ -6,12 +6,12 @@
 
 namespace troupe::apply {
 
-void pending_calls::add(const awaited_call& call) {
+void pending_calls::add(awaited_call call) {
   ensure(call.deadline >= last_deadline_, "deadlines of pending calls never decrease");
   ensure(call.counter > newest_, "proposal counters strictly increase");
   newest_ = call.counter;
   last_deadline_ = call.deadline;
-  calls_.push_back({call});
+  calls_.push_back({std::move(call)});
   ++waiting_;
 }
 
@@ -31,18 +31,44 @@ std::optional<call_id> pending_calls::take(std::uint64_t counter) {
 
 std::optional<awaited_call> pending_calls::take_repeatable(std::uint64_t counter) {
   const auto place = place_of(counter);
-  if (!place || calls_[*place].awaited.repeatable.empty())
+  if (!place || calls_[*place].awaited.payload.empty())
     return std::nullopt;
   auto call = calls_[*place].awaited;
   take_at(*place);
   return call;
 }
 
-std::vector<call_id> pending_calls::give_up(std::uint64_t upto) {
-  std::vector<call_id> given_up;
-  while (!calls_.empty() && calls_.front().awaited.counter <= upto)
-    given_up.push_back(take_at(0));
-  return given_up;
+void pending_calls::on_committed(std::uint64_t counter) {
+  if (const auto place = place_of(counter)) {
+    auto& found = calls_[*place];
+    found.committed = true;
+    found.awaited.payload = {};
+  }
+}
+
+std::vector<awaited_call>
+pending_calls::take_uncommitted(const std::function<bool(const awaited_call&)>& matches) {
+  std::vector<awaited_call> result;
+  for (auto& each : calls_) {
+    if (!each.taken && !each.committed && matches(each.awaited)) {
+      result.push_back(each.awaited);
+      mark_taken(each);
+    }
+  }
+  drop_taken();
+  return result;
+}
+
+bool pending_calls::has_bound_command(std::uint64_t upto) const {
+  return std::ranges::any_of(calls_, [upto](const slot& each) {
+    return !each.taken && !each.committed && each.awaited.is_bound
+           && each.awaited.kind == entry_kind::command && each.awaited.counter <= upto;
+  });
+}
+
+void pending_calls::unbind_changes() {
+  for (auto& each : calls_)
+    each.awaited.is_bound &= each.awaited.kind == entry_kind::command;
 }
 
 std::vector<call_id> pending_calls::expire(time_point now) {
@@ -68,14 +94,22 @@ std::optional<std::size_t> pending_calls::place_of(std::uint64_t counter) const 
 
 call_id pending_calls::take_at(std::size_t place) {
   const auto call = calls_[place].awaited.call;
-  calls_[place].taken = true;
-  calls_[place].awaited.repeatable = {};
+  mark_taken(calls_[place]);
+  drop_taken();
+  return call;
+}
+
+void pending_calls::mark_taken(slot& which) {
+  which.taken = true;
+  which.awaited.payload = {};
   --waiting_;
-  if (const auto& awaited = calls_[place].awaited; awaited.paced)
-    answered_counter_ = std::max(answered_counter_, awaited.counter);
+  if (which.awaited.paced)
+    answered_counter_ = std::max(answered_counter_, which.awaited.counter);
+}
+
+void pending_calls::drop_taken() {
   while (!calls_.empty() && calls_.front().taken)
     calls_.pop_front();
-  return call;
 }
 
 } // namespace troupe::apply

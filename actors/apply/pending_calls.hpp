@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -15,7 +16,7 @@ namespace troupe::apply {
 class pending_calls {
 public:
   /// @pre counters rise from one call to the next, and deadlines do not fall.
-  void add(const awaited_call& call);
+  void add(awaited_call call);
 
   bool contains(std::uint64_t counter) const;
 
@@ -25,14 +26,24 @@ public:
   /// Takes the call that waits for `counter` out; empty if its time was over.
   std::optional<call_id> take(std::uint64_t counter);
 
-  /// The same, but only if the call has a `repeatable` command.
+  /// The same, but only if the call has a payload to propose again.
   std::optional<awaited_call> take_repeatable(std::uint64_t counter);
 
   /// Takes out all calls whose deadline is at or before `now`.
   std::vector<call_id> expire(time_point now);
 
-  /// Takes out all calls that wait for counters up to this one.
-  std::vector<call_id> give_up(std::uint64_t upto);
+  /// The entry of this counter is committed. Its call, if any, waits only for the store.
+  void on_committed(std::uint64_t counter);
+
+  /// Takes out the matching calls whose entries are not known to be committed.
+  std::vector<awaited_call>
+  take_uncommitted(const std::function<bool(const awaited_call&)>& matches);
+
+  /// Whether a bound command with a counter of at most `upto` is not known to be committed.
+  bool has_bound_command(std::uint64_t upto) const;
+
+  /// Clears `is_bound` of all membership changes.
+  void unbind_changes();
 
   /// The highest counter that anybody has waited for; 0 before the first.
   std::uint64_t newest() const {
@@ -52,11 +63,14 @@ private:
   struct slot {
     awaited_call awaited;
     bool taken = false;
+    bool committed = false;
   };
 
   /// Of the call that waits for `counter`, if one does.
   std::optional<std::size_t> place_of(std::uint64_t counter) const;
   call_id take_at(std::size_t place);
+  void mark_taken(slot& which);
+  void drop_taken();
 
   /// In the order of counters and deadlines, in which they are applied as a rule. The first one
   /// waits; those that were taken before their turn stay until it has gone.

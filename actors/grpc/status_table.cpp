@@ -122,8 +122,8 @@ constexpr auto rows = std::to_array<status_row>({
    "CommonName of client sending a request against gateway will be ignored and not used as "
    "expected"},
   {errc::invalid_page_token, invalid_argument, "page_token is not from a listing of this prefix"},
-  // clientv3 sends a write to its next endpoint only on this text, so a write that may have been
-  // proposed must never get it.
+  // clientv3 sends a write to its next endpoint only on this text, so a write that may still
+  // commit must never get it.
   {errc::not_serving, unavailable, "there is no connection available"},
 });
 

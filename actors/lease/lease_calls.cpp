@@ -393,6 +393,8 @@ void lease_calls::on_tick(time_point now, call_output& out) {
     if (const auto which = streams_.find(call);
         which->second.has_blocked && now - which->second.since >= limits_.max_blocking)
       answer_out_of_order(which, out);
+  if (raft_.is_cut_off)
+    refuse_unary(out);
   end_late_calls(now, out);
   end_late_streams(now, out);
 }
@@ -403,6 +405,10 @@ void lease_calls::on(const member_health& health, call_output& out) {
     return;
   while (!streams_.empty() && health.cause == health_cause::replication_stalled)
     end(streams_.begin(), errc::not_serving, out);
+  refuse_unary(out);
+}
+
+void lease_calls::refuse_unary(call_output& out) {
   while (!positions_.empty()) {
     const auto call = positions_.begin()->first;
     out.answers.push_back(refuse_with(call, errc::not_serving));
@@ -437,7 +443,9 @@ void lease_calls::end_late_streams(time_point now, call_output& out) {
   for (const auto& call : busy_) {
     const auto& busy = streams_.at(call);
     // A permission check may need this member's stalled store, and another member can do it.
-    if (!serving_ && busy.unchecked > 0 && now - busy.since >= limits_.max_blocking)
+    const bool is_stalled =
+      !serving_ && busy.unchecked > 0 && now - busy.since >= limits_.max_blocking;
+    if (is_stalled || (raft_.is_cut_off && !(busy.metadata && busy.metadata->require_leader)))
       over.emplace_back(call, errc::not_serving);
     else if (now - busy.since >= limits_.request_timeout)
       over.emplace_back(call, late());

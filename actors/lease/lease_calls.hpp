@@ -197,6 +197,8 @@ private:
   void answer_lists(std::int64_t revision, call_output& out);
   /// Removes a waiting call from whichever table holds it. Ignores unknown calls.
   void forget_unary(call_id call);
+  /// Fails all waiting unary calls with errc::not_serving.
+  void refuse_unary(call_output& out);
 
   void take(const lease_desk::answered& answer, std::int64_t revision, time_point now,
             call_output& out);

@@ -77,6 +77,7 @@ void lease_desk::on(const raft_status& status) {
 }
 
 void lease_desk::route_all_anew() {
+  barrier_.resume();
   waiting_.clear();
   at_barrier_.clear();
   renewals_at_barrier_.clear();

@@ -29,8 +29,12 @@ public:
   std::optional<read_index_request> next_round(time_point now);
 
   /// Ignores responses to rounds that have ended (checklist 20). After a failure, no round begins
-  /// before the next tick.
+  /// before the next tick or `resume`.
   void on(const read_index_reply& reply, time_point now);
+
+  void resume() {
+    pausing_ = false;
+  }
 
   void on_applied(log_index applied);
 

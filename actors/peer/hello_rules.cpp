@@ -119,6 +119,14 @@ member_id sender_of(const forward_propose& what) {
   return what.from;
 }
 
+member_id sender_of(const forward_propose_v2& what) {
+  return what.what.from;
+}
+
+member_id sender_of(const stop_notice_v1& what) {
+  return what.from;
+}
+
 member_id sender_of(const forward_refused&) {
   return {};
 }
@@ -182,6 +190,10 @@ std::uint64_t size_of(const forward_propose& what) {
   for (const auto& proposal : what.proposals)
     result += part_bytes + proposal.payload.size();
   return result;
+}
+
+std::uint64_t size_of(const forward_propose_v2& what) {
+  return size_of(what.what);
 }
 
 std::uint64_t size_of(const forward_refused& what) {

@@ -86,6 +86,8 @@ member_id sender_of(const lag_report_v1& what);
 member_id sender_of(const apply_progress_v1& what);
 member_id sender_of(const timeout_now& what);
 member_id sender_of(const forward_propose& what);
+member_id sender_of(const forward_propose_v2& what);
+member_id sender_of(const stop_notice_v1& what);
 member_id sender_of(const forward_refused& what);
 member_id sender_of(const forward_read& what);
 member_id sender_of(const forward_read_reply& what);
@@ -101,6 +103,7 @@ member_id sender_of(const state_wanted_v1& what);
 /// About what a message takes on its way; never 0.
 std::uint64_t size_of(const append& what);
 std::uint64_t size_of(const forward_propose& what);
+std::uint64_t size_of(const forward_propose_v2& what);
 std::uint64_t size_of(const forward_refused& what);
 std::uint64_t size_of(const snapshot_offer& what);
 std::uint64_t size_of(const snapshot_chunk& what);

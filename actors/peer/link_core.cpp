@@ -7,10 +7,7 @@ namespace troupe::peer {
 link_core::step link_core::on_tick(time_point now, bool progressed) {
   switch (phase_) {
   case phase::waiting:
-    if (now < until_)
-      return {};
-    phase_ = phase::connecting;
-    return {.dial = true};
+    return now < until_ ? step{} : end_pause();
   case phase::connecting:
     return {};
   case phase::greeting:
@@ -19,6 +16,13 @@ link_core::step link_core::on_tick(time_point now, bool progressed) {
     return watch(now, progressed);
   }
   return {};
+}
+
+link_core::step link_core::end_pause() {
+  if (phase_ != phase::waiting)
+    return {};
+  phase_ = phase::connecting;
+  return {.dial = true};
 }
 
 link_core::step link_core::watch(time_point now, bool progressed) {

@@ -83,6 +83,9 @@ public:
   /// @pre the link is up.
   std::chrono::nanoseconds until_next_deadline(time_point now) const;
 
+  /// Dials at once if the link is pausing after a failure.
+  step end_pause();
+
   step connected(time_point now);
 
   /// The other end said hello, and both accepted.

@@ -298,6 +298,10 @@ void answer_for(link_pointer self, const forward_propose& dropped) {
   raft::forward(self, self->state.host->network.listener, caf::make_message(std::move(refusal)));
 }
 
+void answer_for(link_pointer self, const forward_propose_v2& dropped) {
+  answer_for(self, dropped.what);
+}
+
 /// What is here is what the handler got: passed on as it is, without a copy.
 template <class Message>
 void pass_on(link_pointer self, const Message& what) {
@@ -383,6 +387,8 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
     [=](const apply_progress_v1& what) { pass_on(self, what); },
     [=](const timeout_now& what) { pass_on(self, what); },
     [=](const forward_propose& what) { pass_on(self, what); },
+    [=](const forward_propose_v2& what) { pass_on(self, what); },
+    [=](const stop_notice_v1& what) { pass_on(self, what); },
     [=](const forward_refused& what) { pass_on(self, what); },
     [=](const forward_read& what) { pass_on(self, what); },
     [=](const forward_read_reply& what) { pass_on(self, what); },
@@ -395,6 +401,7 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
     [=](const state_mark_v1& what) { pass_on(self, what); },
     [=](const state_wanted_v1& what) { pass_on(self, what); },
     [=](const tick&) { on_tick(self); },
+    [=](const link_found&) { carry_out(self, self->state.core->end_pause()); },
     [=](const features_v1& features) { on_features(self, features); },
     [=](const hello_v1& said) { on_hello(self, said); },
     [=](const hello_refused_v1& refused) {

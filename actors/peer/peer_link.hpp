@@ -33,6 +33,8 @@ using peer_link_actor =
                             caf::reacts_to<features_v1>,
                             // From the manager.
                             caf::reacts_to<end_peers>,
+                            // From the manager: the peer has connected, so it is worth dialing now.
+                            caf::reacts_to<link_found>,
                             // From the `status_exchange`, and the response of the other end.
                             caf::reacts_to<status_request_v1>, caf::reacts_to<status_report_v1>,
                             caf::reacts_to<status_details_v1>>;

@@ -24,6 +24,9 @@ using manager_pointer = peer_manager_actor::stateful_pointer<manager_state>;
 /// After which a link that failed is started anew.
 constexpr std::chrono::seconds restart_pause{1};
 
+/// A removed member keeps its session this long, to learn the outcome of its last proposals.
+constexpr std::chrono::seconds removal_grace{1};
+
 /// Members that this one has not heard of and whose hello counts at a time.
 constexpr std::size_t max_guests = 32;
 
@@ -87,7 +90,8 @@ using any_message =
   std::variant<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
                forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-               state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1>;
+               state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1, forward_propose_v2,
+               stop_notice_v1>;
 
 raft::peer_handle::behavior_type way_back(raft::peer_handle::pointer self,
                                           const session_handle& session,
@@ -185,8 +189,8 @@ void on_configuration(manager_pointer self, const configuration_changed& changed
   if (changed.committed) {
     state.rules->removed(changed.now.removed);
     for (auto id : changed.now.removed)
-      if (auto session = state.sessions.extract(id))
-        self->send(session.mapped(), end_session{});
+      if (const auto session = state.sessions.find(id); session != state.sessions.end())
+        self->delayed_send(session->second, removal_grace, end_session{});
   }
   const auto ended = end_unwanted_links(self);
   give_up_old_ways(self);
@@ -240,6 +244,8 @@ hello_judged on_hello(manager_pointer self, const judge_hello& asked) {
   }
   state.sessions[peer] = asked.session;
   state.announced.by_member[peer] = asked.features;
+  if (const auto known = state.links.find(peer); known != state.links.end())
+    self->send(known->second.link, link_found{peer});
   review_features(self);
   if (mend_ways_back(self))
     send_table(self);

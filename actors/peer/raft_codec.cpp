@@ -20,9 +20,8 @@ namespace {
 /// Calls `action` with a null pointer to each type, until it returns true.
 bool any_type(const auto& action) {
   const auto of = [&]<class... Message>(Message*... types) { return (action(types) || ...); };
-  return of
-    .template operator()<append, append_reply, forward_propose, forward_read, forward_read_reply>(
-      {}, {}, {}, {}, {});
+  return of.template operator()<append, append_reply, forward_propose_v2, forward_read,
+                                forward_read_reply, forward_propose>({}, {}, {}, {}, {}, {});
 }
 
 /// A payload starts with an empty list of forwarding stages, the type number 0 and a type name.

@@ -37,7 +37,8 @@ using member_actor = caf::typed_actor<
   caf::reacts_to<append_reply>, caf::reacts_to<lead_promise>, caf::reacts_to<timeout_now>,
   caf::reacts_to<forward_propose>, caf::reacts_to<forward_refused>, caf::reacts_to<forward_read>,
   caf::reacts_to<forward_read_reply>, caf::reacts_to<lag_report_v1>,
-  caf::reacts_to<apply_progress_v1>,
+  caf::reacts_to<apply_progress_v1>, caf::reacts_to<forward_propose_v2>,
+  caf::reacts_to<stop_notice_v1>,
   // The same, for who sends snapshots and who takes them in.
   caf::reacts_to<snapshot_offer>, caf::reacts_to<snapshot_request>, caf::reacts_to<snapshot_chunk>,
   caf::reacts_to<snapshot_end>,
@@ -53,6 +54,8 @@ using member_actor = caf::typed_actor<
   caf::reacts_to<witness_response>,
   // From storage: everything up to this batch is on disk, and what the leader role asked for.
   caf::reacts_to<persisted>, caf::reacts_to<log_read>,
+  // From the node.
+  caf::reacts_to<begin_stop>,
   // From the applier.
   caf::reacts_to<applied>,
   // From the node's clock.

@@ -23,7 +23,9 @@ using role_actor = caf::typed_actor<
   caf::reacts_to<timeout_now>,
   // What followers send on, and the answers to it.
   caf::reacts_to<forward_propose>, caf::reacts_to<forward_refused>, caf::reacts_to<forward_read>,
-  caf::reacts_to<forward_read_reply>,
+  caf::reacts_to<forward_read_reply>, caf::reacts_to<forward_propose_v2>,
+  // From the node, and between a stopping member and its leader.
+  caf::reacts_to<begin_stop>, caf::reacts_to<stop_notice_v1>,
   // From a member that lags, or in response to this one.
   caf::reacts_to<lag_report_v1>,
   // From a leader that paces its log, or in response to this one.

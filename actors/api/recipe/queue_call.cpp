@@ -56,6 +56,14 @@ void queue_call::start(step s) {
     s);
 }
 
+void queue_call::on_stop(step s) {
+  is_stopping_ = true;
+  if (stage_ != stage::waiting)
+    return;
+  drop(s);
+  look(s);
+}
+
 void queue_call::enter(step s) {
   stage_ = stage::entering;
   key_ = key_of(name_, lease_);
@@ -137,6 +145,10 @@ void queue_call::looked(const etcdserverpb::TxnResponse& response, step s) {
   const auto& ahead = response.responses(0).response_range();
   if (ahead.kvs_size() == 0)
     return acquired(response.header(), s);
+  if (is_stopping_) {
+    reason_ = {errc::not_serving, {}};
+    return others_want_it() ? left(s) : leave(s);
+  }
   etcdserverpb::WatchCreateRequest request;
   request.set_key(ahead.kvs(0).key());
   request.set_start_revision(response.header().revision() + 1);
@@ -207,7 +219,11 @@ void queue_call::failed(const failure& why, step s) {
   if (stage_ == stage::entering && client_gone() && why.leaves_open())
     in_doubt_ = true;
   if (stage_ == stage::leaving || in_doubt_) {
-    if (why.passes() && leave_attempts_ < max_leave_attempts)
+    // Only this member knows that the key is abandoned, so it waits until it serves again.
+    const bool awaits_member = why.error == errc::not_serving && client_gone();
+    if (awaits_member)
+      leave_attempts_ = 0;
+    if (awaits_member || (why.passes() && leave_attempts_ < max_leave_attempts))
       return try_again(s);
     return left(s);
   }

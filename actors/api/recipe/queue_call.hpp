@@ -45,6 +45,8 @@ public:
   ~queue_call() override;
 
   void start(step s) override;
+  /// A call that would wait deletes its key instead, and ends with errc::not_serving.
+  void on_stop(step s) override;
 
 protected:
   void cancelled(step s) override;
@@ -92,6 +94,7 @@ private:
   failure reason_;
   /// The client has gone, and the key may have been made.
   bool in_doubt_ = false;
+  bool is_stopping_ = false;
   int leave_attempts_ = 0;
 };
 

@@ -81,6 +81,9 @@ public:
   /// The client has read what it got.
   virtual void on_writable(step) {}
 
+  /// The member is about to stop. May precede `start`.
+  virtual void on_stop(step) {}
+
   /// @pre wake() has come.
   void on_time(step s);
 

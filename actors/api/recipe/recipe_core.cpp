@@ -92,6 +92,8 @@ void recipe_core::start(const call_event& event, step s) {
   open_call opened{.call = make(event), .bytes = is_endless(event.method) ? event.body.size() : 0};
   auto where = calls_.emplace(last_, std::move(opened)).first;
   by_client_.emplace(event.call, last_);
+  if (is_stopping_)
+    where->second.call->on_stop(s);
   where->second.call->start(s);
   settle(where);
 }
@@ -132,6 +134,14 @@ void recipe_core::on_tick(time_point now, recipe_output& out) {
     ensure(where != calls_.end(), "a timer belongs to a call");
     where->second.call->on_time({now, out});
     settle(where);
+  }
+}
+
+void recipe_core::on_stop(time_point now, recipe_output& out) {
+  is_stopping_ = true;
+  for (auto next = calls_.begin(); next != calls_.end();) {
+    next->second.call->on_stop({now, out});
+    settle(next++);
   }
 }
 

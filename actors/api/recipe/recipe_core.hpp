@@ -42,6 +42,9 @@ public:
 
   void on_tick(time_point now, recipe_output& out);
 
+  /// Sends the waiters of locks and elections to other members, from now on.
+  void on_stop(time_point now, recipe_output& out);
+
   /// Calls that are not done: of clients that wait, and of those that have gone but left something
   /// behind.
   std::size_t calls() const {
@@ -69,6 +72,7 @@ private:
   /// By `call_id::connection` of the inner calls, which is never used again.
   call_map calls_;
   std::uint64_t last_ = 0;
+  bool is_stopping_ = false;
   std::map<call_id, std::uint64_t> by_client_;
   std::set<std::pair<time_point, std::uint64_t>> timers_;
   /// A client of the service too. Its inner calls are numbered by `last_`.

@@ -38,6 +38,9 @@ recipe_actor::behavior_type recipe_behavior(recipe_actor::stateful_pointer<recip
     [=](const tick&) {
       step([](recipe_core& core, time_point now, recipe_output& out) { core.on_tick(now, out); });
     },
+    [=](begin_stop) {
+      step([](recipe_core& core, time_point now, recipe_output& out) { core.on_stop(now, out); });
+    },
     [=](const service::edge_joined& edge) { self->state.host->edges.add(edge); },
     [=](const call_through& to) { self->state.host->service = to.service; },
   };

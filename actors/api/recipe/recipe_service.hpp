@@ -25,6 +25,8 @@ using recipe_actor = caf::typed_actor<
   caf::reacts_to<rpc_answers>,
   // Looks after deadlines.
   caf::reacts_to<tick>,
+  // From the node.
+  caf::reacts_to<begin_stop>,
   // Introduces an edge.
   caf::reacts_to<service::edge_joined>,
   // See there.

@@ -169,7 +169,7 @@ void auth_calls::propose_auth(const auth::password_job& job, write_submitter& wr
   }
   writes.submit(job.call, nullptr, job.sender,
                 {.payload = auth::encode_with_caller(*job.sender, command_kind::auth, body)}, now,
-                out, std::move(response_tail));
+                out, std::move(response_tail), job.deadline);
 }
 
 void auth_calls::expire(time_point now, service_output& out) {

@@ -51,7 +51,7 @@ void service_host::carry_out(service_output&& out, service_actor::pointer self) 
   if (!out.to_await.empty())
     self->send(peers.applier, await_applied{std::move(out.to_await)});
   if (!out.to_propose.empty())
-    self->send(peers.member, propose{std::move(out.to_propose)});
+    self->send(peers.member, propose{std::move(out.to_propose), out.bound_term});
   for (const auto& request : out.to_transfer)
     self->send(peers.member, request);
   if (out.to_confirm)
@@ -88,6 +88,8 @@ void service_host::carry_out(service_output&& out, service_actor::pointer self) 
   for (auto& job : out.password_jobs)
     start(std::move(job), self);
   log_failures(out, core.limits());
+  if (out.repeated_writes != 0)
+    meter->apply.proposals_repeated.add(out.repeated_writes);
   edges.send(std::move(out.answers));
   meter->reads.waiting.set(static_cast<std::int64_t>(core.waiting_reads()));
   inlining::set_class(self, core.waiting_reads() <= max_inline_waiting_reads
@@ -118,12 +120,6 @@ void service_host::note_failed_reads(const service_output& out, errc reason,
 
 namespace {
 
-/// Most only tell how far the log has come, twice for each batch of it. The applier hears of that
-/// by what is committed, and each message more may wake its thread.
-bool tells_of_leadership(const raft_status& before, const raft_status& now) {
-  return now.role != before.role || now.term != before.term || now.leader != before.leader;
-}
-
 /// Must follow the core's step, which resolves the users.
 void count_requests(const call_batch& batch, metrics::load_tracker& load) {
   for (const auto& event : batch.events)
@@ -138,6 +134,8 @@ void log_leader(const raft_status& before, const raft_status& now) {
     log::info("elected leader", {{"leader-id", hex(now.leader)}, {"term", now.term.value}});
   else if (now.leader == member_id{} && before.leader != member_id{})
     log::warn("lost leader", {{"leader-id", hex(before.leader)}, {"term", now.term.value}});
+  if (now.is_cut_off && !before.is_cut_off)
+    log::warn("cannot reach a leader; sending the calls that need one to other members");
 }
 
 } // namespace
@@ -164,20 +162,23 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     [=](const read_index_reply& reply) {
       step([&](service_core& core, service_output& out) {
         core.on(reply, self->state.host->time->now(), out);
-        const auto& host = *self->state.host;
-        host.note_failed_reads(out, errc::leader_changed, host.meter->reads.failed_rounds);
+        if (reply.error == errc::leader_changed)
+          self->state.host->meter->reads.failed_rounds.add();
       });
     },
     [=](const applied& done) {
       step([&](service_core& core, service_output& out) { core.on(done, out); });
     },
-    [=](const refused_writes& refused) {
-      step([&](service_core& core, service_output& out) { core.on(refused, out); });
+    [=](const lost_writes& lost) {
+      step([&](service_core& core, service_output& out) {
+        core.on(lost, self->state.host->time->now(), out);
+      });
     },
     [=](const raft_status& status) {
       self->state.host->meter->raft.note(status, self->state.host->time->now());
       log_leader(self->state.host->core.raft(), status);
-      const bool news = tells_of_leadership(self->state.host->core.raft(), status);
+      // The applier learns of the log's progress from `committed`.
+      const bool news = status.differs_in_leadership(self->state.host->core.raft());
       if (status.leader != self->state.host->core.raft().leader)
         caf::anon_send(self->state.host->peers.watches, status);
       step([&](service_core& core, service_output& out) {

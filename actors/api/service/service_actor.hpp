@@ -41,8 +41,8 @@ using service_actor = caf::typed_actor<
   caf::reacts_to<read_index_reply>,
   // From the applier: the state has come this far.
   caf::reacts_to<applied>,
-  // From the applier: writes to propose to the next leader.
-  caf::reacts_to<refused_writes>,
+  // From the applier: writes to propose again.
+  caf::reacts_to<lost_writes>,
   // From member: leadership changed.
   caf::reacts_to<raft_status>,
   // From member: a transfer of leadership was begun, or why not.

@@ -189,7 +189,7 @@ void service_core::fail_read(call_id call, errc reason, service_output& out) {
   if (const auto events = auth_checks_.take(call); !events.empty()) {
     if (!member_->needs_current_state(events.front()))
       resume(events, out);
-    else if (!member_->health.serving
+    else if (!member_->health.serving || member_->raft.is_cut_off
              || is_patient(events.front())) // "no leader" ends clientv3's watches
       out.answers.push_back(refuse_with(call, errc::not_serving));
     else
@@ -225,14 +225,14 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
   for (auto& read : failed) {
     // Nobody leads just now: the reads wait for the next leader as long as their time allows.
     if (reply.error == errc::not_leader || reply.error == errc::no_leader
-        || (reply.error == errc::leader_changed && member_->members.now.has_priorities()))
+        || reply.error == errc::leader_changed)
       reads_.add_linearizable(std::move(read));
     else
       fail_read(read.call.call, reply.error, out);
   }
   if (reply.error == errc::timeout)
     out.reads_without_index += failed.size();
-  // After a refusal the next tick asks again, not this very moment.
+  // After a refusal the next leader or the next tick asks again, not this very moment.
   if (reply.error == errc::none)
     out.to_confirm = reads_.next_round(now);
   release(out);
@@ -250,25 +250,28 @@ void service_core::on(const applied& done, service_output& out) {
   release(out);
 }
 
-void service_core::on(const refused_writes& refused, service_output& out) {
-  writes_.on(refused, out);
+void service_core::on(const lost_writes& lost, time_point now, service_output& out) {
+  member_->now = now;
+  writes_.on(lost, out);
 }
 
 void service_core::on(const raft_status& status, time_point now, service_output& out) {
   bool known = status.leader != member_id{};
   bool news = known && status.leader != member_->raft.leader;
+  const bool has_new_leader = known && status.differs_in_leadership(member_->raft);
   member_->raft = status;
   had_leader_ = had_leader_ || known;
   note_leaderless(now);
   if (news)
     if (auto command = member_->own.for_new_leader())
       writes_.submit(std::move(*command), out);
-  writes_.admit_writes(out);
   moves_.on(status, out.answers);
-  if (known && held_.size() != 0) {
-    const auto events = held_.take();
-    on(call_batch{{events.begin(), events.end()}}, now, out);
-  }
+  if (!has_new_leader)
+    return;
+  writes_.on_new_leader(out);
+  // This also begins a round for the reads that wait.
+  const auto events = held_.take();
+  on(call_batch{{events.begin(), events.end()}}, now, out);
 }
 
 void service_core::on(const transfer_reply& reply, service_output& out) {
@@ -277,6 +280,11 @@ void service_core::on(const transfer_reply& reply, service_output& out) {
 
 void service_core::on_tick(time_point now, service_output& out) {
   note_leaderless(now);
+  // Only on ticks: clientv3 gives up after 100 attempts, which so outlast the request timeout.
+  if (member_->raft.is_cut_off) {
+    writes_.refuse_waiting(out);
+    refuse_waiting_reads(now + member_->limits.request_timeout, out);
+  }
   out.retried_round = reads_.abandon_round(now, member_->limits.round_retry);
   for (auto& [call, reason] : reads_.expire(now)) {
     fail_read(call, reason, out);
@@ -349,16 +357,18 @@ void service_core::on(const member_health& health, service_output& out) {
   member_->health = health;
   member_->health.writable = health.writable && health.serving;
   grpc_health_.set_serving(member_->health.writable, out.answers);
-  constexpr auto all = time_point::max();
   if (!member_->health.writable) {
     writes_.refuse_waiting(out);
     auth_calls_.refuse_waiting(out);
   }
-  if (member_->health.serving)
-    return;
-  for (const auto& event : early_.expire(all))
+  if (!member_->health.serving)
+    refuse_waiting_reads(time_point::max(), out);
+}
+
+void service_core::refuse_waiting_reads(time_point limit, service_output& out) {
+  for (const auto& event : early_.expire(limit))
     out.answers.push_back(refuse_with(event.call, errc::not_serving));
-  for (const auto& read : reads_.expire(all))
+  for (const auto& read : reads_.expire(limit))
     fail_read(read.call, errc::not_serving, out);
   release(out);
 }
@@ -428,8 +438,10 @@ bool service_core::admit_released(const read_call& read, service_output& out) co
   return false;
 }
 
-// A write goes on, and so does a read that waits for its reader: that has a deadline.
+// A proposal goes on, and so does a read that waits for its reader: that has a deadline.
 void service_core::cancel(const call_event& event, service_output& out) {
+  if (!is_read_path(rule_of(event.method).path))
+    writes_.cancel(event.call);
   if (is_cancellable(event.method) && !reads_.forget(event.call))
     out.stream_events.push_back({.call = event.call, .cancelled = true});
   if (rule_of(event.method).path == rpc_path::auth)

@@ -35,7 +35,7 @@ public:
   void on(const call_batch& batch, time_point now, service_output& out);
   void on(const read_index_reply& reply, time_point now, service_output& out);
   void on(const applied& done, service_output& out);
-  void on(const refused_writes& refused, service_output& out);
+  void on(const lost_writes& lost, time_point now, service_output& out);
   void on(const raft_status& status, time_point now, service_output& out);
   void on(const transfer_reply& reply, service_output& out);
   void on(const members_applied& news);
@@ -110,6 +110,8 @@ private:
   void check_role(const call_event& event, bool begins, time_point now, service_output& out);
   /// Refuses a read that leaves the gate without a read index.
   void fail_read(call_id call, errc reason, service_output& out);
+  /// Refuses the reads and early calls that would time out by `limit`, with errc::not_serving.
+  void refuse_waiting_reads(time_point limit, service_output& out);
   void refuse_below_level(call_id call, service_output& out) const;
 
   /// A call that is about to start.

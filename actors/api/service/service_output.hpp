@@ -19,6 +19,8 @@ struct service_output {
   std::vector<awaited_call> to_await;
   /// To member.
   std::vector<proposal> to_propose;
+  /// See `propose::term`.
+  term_t bound_term;
   /// To member: starts a read round.
   std::optional<read_index_request> to_confirm;
   /// To member.
@@ -46,6 +48,8 @@ struct service_output {
   std::size_t reads_without_index = 0;
   /// For the log and the metrics: writes among `answers` that timed out waiting for a leader.
   std::size_t writes_without_leader = 0;
+  /// For the metrics: proposals that repeat a lost one.
+  std::size_t repeated_writes = 0;
 };
 
 } // namespace troupe::service

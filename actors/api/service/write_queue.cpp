@@ -5,7 +5,7 @@
 namespace troupe::service {
 
 void write_queue::add(flow_id flow, pending_write write) {
-  const auto weight = write.write.payload.size() + call_bytes;
+  const auto weight = write.caller.payload.size() + call_bytes;
   waiting_.push(flow, std::move(write), weight);
 }
 
@@ -42,7 +42,7 @@ std::optional<pending_write> write_queue::take(time_point now) {
   // Lost proposals fill the window until they time out. The answer to a later one frees it.
   const bool probes = now - active_at_ >= 2 * target_;
   while (!waiting_.empty() && (has_room() || probes)) {
-    if (window_.size() == 0 || now + 2 * window_.latency() < waiting_.front().client_deadline)
+    if (now + (window_.size() == 0 ? 0 : 2) * window_.latency() < waiting_.front().client_deadline)
       return waiting_.pop(waiting_.front().cost);
     dropped_.push_back(waiting_.pop(0).caller.call);
   }
@@ -50,8 +50,8 @@ std::optional<pending_write> write_queue::take(time_point now) {
 }
 
 void write_queue::on_proposed(const pending_write& write, time_point now) {
-  window_.add(write.write.counter, write.cost, now);
-  byte_window_.add(write.write.counter, write.write.payload.size(), now);
+  window_.add(write.caller.counter, write.cost, now);
+  byte_window_.add(write.caller.counter, write.caller.payload.size(), now);
   active_at_ = now;
 }
 

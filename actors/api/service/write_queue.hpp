@@ -16,9 +16,8 @@
 
 namespace troupe::service {
 
-/// A client's write before it is proposed. It has no counter yet.
+/// A client's write before it is proposed.
 struct pending_write {
-  proposal write;
   awaited_call caller;
   /// See `write_cost`.
   std::size_t cost = 0;
@@ -67,6 +66,12 @@ public:
   void on_proposed(const pending_write& write, time_point now);
 
   void on_answered(const applied& done, time_point now);
+
+  /// Forgets the writes in flight. Their latency includes an outage, and predicts nothing.
+  void restart_window() {
+    window_.reset();
+    byte_window_.reset();
+  }
 
 private:
   bool has_room() const {

@@ -94,7 +94,8 @@ void write_submitter::change_members(const call_event& call, time_point now, ser
     out.answers.push_back(refuse_with(call.call, wanted.error, std::move(wanted.detail)));
   else
     submit(call.call, call.metadata.get(), nullptr,
-           {.kind = entry_kind::configuration, .payload = encode(wanted.change)}, now, out);
+           {.kind = entry_kind::configuration, .payload = encode(wanted.change)}, now, out, {},
+           call.deadline);
 }
 
 void write_submitter::submit(call_id call, const call_metadata* metadata, const caller_ptr& sender,
@@ -111,15 +112,18 @@ void write_submitter::submit(call_id call, const call_metadata* metadata, const 
     && (member_.limits.has_priority == nullptr || !member_.limits.has_priority(write.payload));
   const auto cost = is_command ? write_cost(write.payload) : operation_cost;
   const auto timeout = now + member_.limits.request_timeout;
-  pending_write next{.write = std::move(write),
-                     .caller = {0, call, timeout, std::move(response_tail), paced},
+  pending_write next{.caller = {.counter = 0,
+                                .call = call,
+                                .deadline = timeout,
+                                .response_tail = std::move(response_tail),
+                                .paced = paced,
+                                .kind = write.kind,
+                                .payload = std::move(write.payload),
+                                .repeat_until = std::min(timeout, client_deadline)},
                      .cost = cost,
                      .overdue_at = now + ((std::min(timeout, client_deadline) - now) * 3 / 4),
                      .client_deadline = client_deadline};
-  // Priorities move the leader of a healthy cluster, which clients should not notice.
-  if (is_command && member_.members.now.has_priorities())
-    next.caller.repeatable = next.write.payload;
-  if (has_leader && refused_.empty() && (!paced || writes_.is_open()))
+  if (has_leader && !is_paused_ && (!paced || writes_.is_open()))
     return send_write(std::move(next), out);
   writes_.add(flow_of(call, metadata, sender), std::move(next));
   if (has_leader)
@@ -129,12 +133,20 @@ void write_submitter::submit(call_id call, const call_metadata* metadata, const 
 }
 
 void write_submitter::submit(blob command, service_output& out) {
-  out.to_propose.push_back({++counter_, entry_kind::command, std::move(command)});
+  emit(entry_kind::command, std::move(command), out);
+}
+
+void write_submitter::emit(entry_kind kind, blob payload, service_output& out) {
+  out.to_propose.push_back({++counter_, kind, std::move(payload)});
+  if (member_.features.level >= handover_feature_level)
+    out.bound_term = member_.raft.term;
 }
 
 void write_submitter::send_write(pending_write next, service_output& out) {
-  next.write.counter = next.caller.counter = ++counter_;
+  emit(next.caller.kind, next.caller.payload, out);
+  next.caller.counter = counter_;
   next.caller.term = member_.raft.term;
+  next.caller.is_bound = out.bound_term != term_t{};
   // A write that has waited long must not end with an unknown outcome for that reason. And the
   // applier needs deadlines in order, so a write that was overtaken gets more time.
   next.caller.deadline = write_deadline_ = std::max(
@@ -142,7 +154,6 @@ void write_submitter::send_write(pending_write next, service_output& out) {
   if (next.caller.paced)
     writes_.on_proposed(next, member_.now);
   out.to_await.push_back(std::move(next.caller));
-  out.to_propose.push_back(std::move(next.write));
 }
 
 void write_submitter::on(const applied& done, service_output& out) {
@@ -150,46 +161,54 @@ void write_submitter::on(const applied& done, service_output& out) {
   admit_writes(out);
 }
 
-void write_submitter::on(const refused_writes& refused, service_output& out) {
-  if (refused_.empty())
-    repeat_at_ = member_.now + member_.limits.leader_wait * 5 / 4;
-  refused_.insert(refused_.end(), refused.calls.begin(), refused.calls.end());
+void write_submitter::on(const lost_writes& lost, service_output& out) {
+  if (lost.wants_barrier && member_.has_leader() && member_.raft.role != raft_role::leader)
+    emit(entry_kind::term_start, {}, out);
+  if (lost.calls.empty())
+    return;
+  writes_.restart_window();
+  for (auto call : lost.calls) {
+    is_paused_ |= call.term == member_.raft.term;
+    const auto until = call.deadline = call.repeat_until;
+    const auto cost = call.kind == entry_kind::command ? write_cost(call.payload) : operation_cost;
+    // They have had their turn, so each counts as a client of its own and need not wait for
+    // another.
+    const flow_id flow{.client = call.counter};
+    if (until <= member_.now)
+      out.answers.push_back(refuse_with(call.call, errc::deadline_exceeded));
+    else
+      writes_.add(flow, {std::move(call), cost, until, until});
+  }
+  if (!member_.health.writable)
+    refuse_waiting(out);
   admit_writes(out);
 }
 
-// The new counter keeps a duplicate of the refusal from ending the second attempt.
-void write_submitter::repeat_refused(service_output& out) {
-  if (refused_.empty())
-    return;
-  // After a lost connection, the same leader may return in the same term.
-  if (!member_.has_leader())
-    refused_.back().term = {};
-  const bool has_new_leader = member_.has_leader() && member_.raft.term > refused_.back().term;
-  if (!has_new_leader && member_.health.writable && member_.now < repeat_at_)
-    return;
-  for (auto& each : std::exchange(refused_, {})) {
-    const auto command = std::exchange(each.repeatable, {});
-    if (member_.has_leader() && member_.health.writable)
-      send_write({.write = {.payload = command}, .caller = each, .cost = write_cost(command)}, out);
-    else
-      out.answers.push_back(refuse_with(each.call, errc::leader_changed));
-  }
+void write_submitter::on_new_leader(service_output& out) {
+  is_paused_ = false;
+  writes_.restart_window();
+  admit_writes(out);
 }
 
 void write_submitter::admit_writes(service_output& out) {
-  repeat_refused(out);
-  if (member_.has_leader() && refused_.empty())
-    while (auto next = writes_.take(member_.now))
-      send_write(std::move(*next), out);
+  if (!member_.has_leader() || is_paused_)
+    return;
+  while (auto next = writes_.take(member_.now)) {
+    if (canceled_.contains(next->caller.call))
+      continue;
+    out.repeated_writes += next->caller.counter != 0 ? 1 : 0;
+    send_write(std::move(*next), out);
+  }
 }
 
 void write_submitter::expire_writes(time_point now, service_output& out) {
+  canceled_.on_tick(now, member_.limits.request_timeout);
+  is_paused_ = false;
   if (member_.has_leader()) {
     writes_.drop_overdue(now);
     admit_writes(out);
   } else {
-    repeat_refused(out);
-    // As in etcd. clientv3 repeats a write after this status, so no proposed write may get it.
+    // As in etcd. clientv3 repeats a write after this status, so none that may commit gets it.
     for (const auto& call : writes_.expire(now)) {
       out.answers.push_back(refuse_with(call, errc::deadline_exceeded));
       ++out.writes_without_leader;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/api/service/canceled_calls.hpp"
 #include "actors/api/service/member_view.hpp"
 #include "actors/api/service/request_judge.hpp"
 #include "actors/api/service/service_output.hpp"
@@ -11,7 +12,8 @@
 
 namespace troupe::service {
 
-/// Turns admitted writes into numbered proposals, and paces them with a `write_queue`.
+/// Turns admitted writes into numbered proposals, and paces them with a `write_queue`. A write
+/// whose proposal is lost returns to that queue, and gets a new number.
 class write_submitter {
 public:
   /// `member` must outlive this object.
@@ -31,26 +33,31 @@ public:
   void submit(blob command, service_output& out);
 
   void on(const applied& done, service_output& out);
-  void on(const refused_writes& refused, service_output& out);
-  /// Proposes the queued writes that fit into the window.
-  void admit_writes(service_output& out);
+  void on(const lost_writes& lost, service_output& out);
+  /// A leader has become known, or has begun another term.
+  void on_new_leader(service_output& out);
+  void cancel(call_id call) {
+    canceled_.add(call);
+  }
   void expire_writes(time_point now, service_output& out);
   /// Refuses all queued writes with errc::not_serving.
   void refuse_waiting(service_output& out);
 
 private:
   void send_write(pending_write next, service_output& out);
-  /// Ends the wait of `refused_`, if there is a new leader or the transfer has run out of time.
-  void repeat_refused(service_output& out);
+  /// Numbers a proposal and adds it to `out`.
+  void emit(entry_kind kind, blob payload, service_output& out);
+  /// Proposes the queued writes that fit into the window.
+  void admit_writes(service_output& out);
   /// Returns whether the log entry of a client's command must name its caller.
   bool names_caller(const caller_ptr& sender, rpc_guard guard) const;
 
   const member_view& member_;
   write_queue writes_;
-  /// Writes that get a second attempt after a leadership transfer. Later writes stay in `writes_`
-  /// meanwhile, so its window bounds these.
-  std::vector<awaited_call> refused_;
-  time_point repeat_at_;
+  canceled_calls canceled_;
+  /// The current leader has lost or refused a write, as during a transfer. Writes wait for the next
+  /// leader or the next tick.
+  bool is_paused_ = false;
   /// Counter of the newest proposal of this boot.
   std::uint64_t counter_ = 0;
   /// Of the write that was proposed last.

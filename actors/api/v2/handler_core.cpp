@@ -6,6 +6,7 @@
 #include "actors/edge/protocol/http_message.hpp"
 #include "actors/grpc/status_table.hpp"
 #include "messages/proto/rpc.pb.h"
+#include "messages/rpc_table.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -92,6 +93,11 @@ void handler_core::on(const http_event& event, handler_output& out) {
   if (known == by_http_.end())
     return;
   auto& request = open_.at(known->second);
+  if (event.kind == http_event::what::gone && request.now == phase::calling
+      && !never_writes(request.call.method))
+    out.calls.push_back({.kind = call_event::what::cancel,
+                         .call = {config_.edge, request.number, request.attempt},
+                         .method = request.call.method});
   if (event.kind == http_event::what::gone)
     forget(request, out);
   else if (event.kind == http_event::what::writable && request.now == phase::live)

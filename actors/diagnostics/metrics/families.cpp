@@ -58,6 +58,10 @@ void write_raft(const node_counters& from, family_writer& to) {
   to.counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen.",
              from.apply.proposals_failed.value());
   to.counter(
+    "troupe_proposals_repeated_total",
+    "Writes proposed again after a leader change or a broken link kept them out of the log.",
+    from.apply.proposals_repeated.value());
+  to.counter(
     "etcd_server_heartbeat_send_failures_total",
     "The total number of leader heartbeat send failures (likely overloaded from slow disk).",
     raft.heartbeat_send_failures.value());

@@ -357,11 +357,10 @@ void node::parts::hand_over() {
         members = decode_configuration(said.configuration).value_or(configuration{});
       },
       [](const caf::error&) {});
-  auto leads = [&] {
-    bool result = false;
+  const auto raft = [&] {
+    raft_status result;
     self->request(actors.member, patience, get_raft_status{})
-      .receive([&](const raft_status& status) { result = status.role == raft_role::leader; },
-               [](const caf::error&) {});
+      .receive([&](const raft_status& status) { result = status; }, [](const caf::error&) {});
     return result;
   };
   const auto wait_while = [&](const auto& condition, std::chrono::milliseconds limit) {
@@ -375,15 +374,14 @@ void node::parts::hand_over() {
              return link && link->active.value() != 0;
            });
   };
+  if (voters.size() >= 2 && raft().role == raft_role::leader)
+    log::info("leadership transfer starting");
   if (can_release())
     log::info("waiting for the peer to catch up, to release the witness's lock");
+  caf::anon_send(actors.recipes, begin_stop{});
+  caf::anon_send(actors.member, begin_stop{});
   wait_while(can_release, witness_release_timeout);
-  if (voters.size() < 2 || !leads())
-    return;
-  log::info("leadership transfer starting");
-  // Nobody waits for the answer of this number.
-  caf::anon_send(actors.member, transfer_leadership{});
-  wait_while(leads, patience);
+  wait_while([&] { return raft().delays_stop; }, patience);
 }
 
 void node::parts::restart() {

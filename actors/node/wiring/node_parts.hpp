@@ -94,7 +94,7 @@ struct node::parts {
                                        const raft::member_actor& member);
 
   /// Waits a bounded time until the others can continue without this member: for the release of
-  /// the witness's lock, and for the transfer of leadership.
+  /// the witness's lock, the transfer of leadership, and the leader's confirmation of the stop.
   void hand_over();
 
   /// A newer state has come, or the own one is not to be used: starts anew with that. Watches of

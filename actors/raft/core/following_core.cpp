@@ -1,6 +1,7 @@
 #include "actors/raft/core/following_core.hpp"
 
 #include "actors/raft/core/term_rules.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/outdated.hpp"
 
 #include <algorithm>
@@ -75,7 +76,10 @@ output following_core::on(const append& rpc) {
   if (!is_well_formed(rpc))
     return finish(std::move(step));
   adopt_if_newer(rpc.term, step);
+  const bool has_new_leader = rpc.leader != state_.leader();
   hear_from(rpc.leader);
+  if (has_new_leader)
+    announce_stop(step);
   promise(rpc, step);
 
   const auto& log = state_.log();
@@ -166,6 +170,8 @@ output following_core::on(const propose& request) {
   output step;
   if (state_.leader() == member_id{})
     step.refused.push_back(refuse(request.proposals, errc::no_leader));
+  else if (request.term != term_t{} && request.term != state_.term())
+    step.refused.push_back(refuse(request.proposals, errc::leader_changed));
   else
     forward(request, step);
   return finish(std::move(step));
@@ -232,6 +238,7 @@ void following_core::wait(output& step) {
     state_.witness().release();
   if (const auto announcement = state_.priority_announcement())
     forward(*announcement, step);
+  announce_stop(step);
   const auto timeout = state_.config().election_timeout_ticks;
   // On a busy link, the response of a working leader waits behind its appends.
   const auto patience = hears_leader() ? 4 * timeout : timeout;
@@ -247,7 +254,24 @@ void following_core::wait(output& step) {
   });
 }
 
+output following_core::on(const begin_stop& order) {
+  auto step = role_core::on(order);
+  announce_stop(step);
+  return step;
+}
+
+void following_core::announce_stop(output& step) {
+  if (!state_.is_stopping() || state_.leader() == member_id{})
+    return;
+  if (state_.store().feature_level >= handover_feature_level)
+    step.to_send_now.push_back({state_.leader(), stop_notice_v1{state_.id(), true}});
+  else
+    state_.set_stop(stop_phase::confirmed);
+}
+
 void following_core::lose_leader(output& step) {
+  if (state_.is_stopping())
+    state_.set_stop(stop_phase::confirmed);
   state_.forget_leader();
   fail_reads(step);
 }
@@ -300,17 +324,24 @@ void following_core::forward(const propose& request, output& step) const {
   // Responses wait behind these messages, so each must soon show the leader that this member runs.
   const auto max_bytes = std::min(state_.config().append_bytes, std::size_t{64} << 10);
   forward_propose part{state_.id(), state_.hard().boot, {}};
+  const auto send_part = [&] {
+    auto full = std::exchange(part, {part.from, part.boot, {}});
+    if (request.term == term_t{})
+      step.to_send_now.push_back({state_.leader(), std::move(full)});
+    else
+      step.to_send_now.push_back(
+        {state_.leader(), forward_propose_v2{request.term, std::move(full)}});
+  };
   std::size_t bytes = 0;
   for (const auto& proposal : request.proposals) {
     bytes += proposal.payload.size();
     if (!part.proposals.empty() && bytes > max_bytes) {
-      step.to_send_now.push_back({state_.leader(), part});
-      part.proposals.clear();
+      send_part();
       bytes = proposal.payload.size();
     }
     part.proposals.push_back(proposal);
   }
-  step.to_send_now.push_back({state_.leader(), std::move(part)});
+  send_part();
 }
 
 // Only ever to the leader of the current term: `leader_core::is_quorum_with` relies on that.

@@ -34,6 +34,7 @@ public:
   output on(const read_index_request& request);
   output on(const forward_read_reply& reply);
   output on(const link_found& link);
+  output on(const begin_stop& order);
   output on(const apply_progress_v1& request);
 
 protected:
@@ -72,6 +73,7 @@ private:
   void forward(const propose& request, output& step) const;
   void forward(const forwarded_read& read, output& step) const;
   void fail_reads(output& step);
+  void announce_stop(output& step);
   /// Responds to `progress_request_`, once there is something new to report.
   void report_progress(output& step);
 

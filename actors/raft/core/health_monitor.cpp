@@ -18,6 +18,9 @@ constexpr int lagging_after = 3;
 constexpr int far_behind_after = 5;
 constexpr int replication_stalled_after = 2;
 constexpr int unwritable_after = 4;
+constexpr int leaderless_after = 3;
+/// Longer than a link's pause between two attempts to connect.
+constexpr double disconnected_after = 0.5;
 /// A flush or a large request can take several seconds on a healthy member.
 constexpr int long_work_stalled_after = 15;
 constexpr double recovered_after = 0.5;
@@ -53,6 +56,11 @@ std::optional<lag_report_v1> health_monitor::on_tick(health_sample sample) {
   std::erase_if(peers_, [&](const auto& each) { return !sample_.voters.contains(each.first); });
   if (now_ - last_append_ >= election_timeout_)
     replicated_at_ = now_;
+  if (sample_.leader != member_id{})
+    had_leader_at_ = now_;
+  if (sample_.may_act_alone || links_down_.empty()
+      || is_quorum(sample_.voters, [&](member_id id) { return !links_down_.contains(id); }))
+    had_quorum_at_ = now_;
 
   const auto next = judge();
   const bool improves = severity_of(next) < severity_of(verdict_);
@@ -107,6 +115,11 @@ void health_monitor::on_append(member_id leader, log_index confirmed, bool uncon
     (unconfirmed && !is_needed && log_.lag() < notable_lag_) || links_down_.contains(leader);
   if (progressed || !blocked)
     replicated_at_ = now_;
+}
+
+bool health_monitor::is_cut_off() const {
+  return sample_.is_removed || now_ - had_leader_at_ >= leaderless_after * unit_
+         || now_ - had_quorum_at_ >= disconnected_after * unit_;
 }
 
 bool health_monitor::defers_campaign() const {

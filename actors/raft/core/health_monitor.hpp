@@ -35,6 +35,9 @@ struct health_sample {
   store_sample store;
   /// The peer holds the witness's lock, and has been silent for a while.
   bool locked_out = false;
+  /// This member of a pair may continue without its peer.
+  bool may_act_alone = false;
+  bool is_removed = false;
 };
 
 /// Judges a member from its log, its store and its link to the leader. Every verdict that refuses
@@ -73,6 +76,10 @@ public:
   const member_health& verdict() const {
     return verdict_;
   }
+
+  /// Whether a member without a leader should send its clients elsewhere: it was removed, has no
+  /// links to a quorum, or has waited longer than an election takes.
+  bool is_cut_off() const;
 
   /// Whether the other members should get the first chance in an election.
   bool defers_campaign() const;
@@ -135,6 +142,9 @@ private:
   std::set<member_id> links_down_;
   log_index confirmed_;
   duration last_append_{0};
+  /// When this member last had a leader, and links to a quorum.
+  duration had_leader_at_{0};
+  duration had_quorum_at_{0};
   /// When replication last made progress, or had none to make.
   duration replicated_at_{0};
 

@@ -72,6 +72,7 @@ output leader_core::on(const append& rpc) {
 output leader_core::finish(output&& step) {
   if (is_dismissed())
     return make_way(std::move(step), "this member is no longer a voter");
+  hand_over_if_stopping(step);
   resume_delayed(step);
   request_progress(step);
   state_.finish(step);
@@ -216,7 +217,9 @@ void leader_core::update_witness(output& step) {
   if (state_.membership().what.witness_epoch.index <= state_.commit_index())
     witness.create_record();
   const auto& peer = followers_.at(witness.peer());
-  if (keeps_up(peer)) {
+  const bool peer_leaves = now_ < peer.stopping_until && !state_.is_stopping();
+  // If nothing was written since the peer stopped, either member may start first.
+  if ((keeps_up(peer) && !peer_leaves) || (state_.is_stopping() && has_idle_lock())) {
     // Commits wait for the peer from now on, so it reaches the commit index under load too.
     witness.suspend();
     if (has_committed_in_term() && peer.match_index >= state_.commit_index())
@@ -227,11 +230,16 @@ void leader_core::update_witness(output& step) {
   const bool has_failed = (!was_heard(peer) && !state_.health().waits_for_log(witness.peer()))
                           || peer.log_lag.stalled_for() >= 2 * unit
                           || peer.store_lag.stalled_for() >= 4 * unit;
-  if (!has_failed && !witness.is_holder())
+  if (!has_failed && !peer_leaves && !witness.is_holder())
     return;
   state_.try_to_act_alone();
   advance_commit(step);
   serve_reads(step);
+}
+
+bool leader_core::has_idle_lock() const {
+  return state_.witness().state() == witness_state::held
+         && followers_.at(state_.witness().peer()).match_index >= state_.log().last().index;
 }
 
 bool leader_core::awaits_witness() const {

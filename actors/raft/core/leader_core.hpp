@@ -46,9 +46,12 @@ public:
   output on(const tick& passed);
   output on(const propose& request);
   output on(const forward_propose& request);
+  output on(const forward_propose_v2& request);
   output on(const read_index_request& request);
   output on(const forward_read& request);
   output on(const transfer_leadership& request);
+  output on(const begin_stop& order);
+  output on(const stop_notice_v1& notice);
   output on(const link_lost& link);
   output on(const link_found& link);
   output on(const snapshot_result& result);
@@ -61,7 +64,10 @@ public:
   }
 
   raft_status status() const {
-    return status_as(raft_role::leader);
+    auto result = status_as(raft_role::leader);
+    result.delays_stop =
+      state_.is_stopping() && (transfer_ || state_.witness().is_writing() || has_idle_lock());
+    return result;
   }
 
 private:
@@ -149,8 +155,10 @@ private:
   output make_way(output step, std::string_view reason);
 
   // The witness.
-  /// Takes the lock if the peer has failed, and releases it when the peer has caught up.
+  /// Takes the lock if the peer has failed or stops, and releases it when the peer has caught up.
   void update_witness(output& step);
+  /// Whether this member has the lock, and its peer has every entry.
+  bool has_idle_lock() const;
   /// Whether the lock was requested, and is worth staying the leader for.
   bool awaits_witness() const;
 
@@ -188,12 +196,13 @@ private:
   void hand_over_if_ready(output& step);
   void hand_over_if_degraded(output& step);
   void hand_over_if_outranked(output& step);
+  void hand_over_if_stopping(output& step);
   /// Turns a transfer without a named target to another voter if its own is gone, or has never
   /// responded. Ends the transfer if there is no candidate.
   void replace_lost_target(output& step);
   /// Begins to hand over, if there is somebody.
   void choose_successor();
-  /// Whether `id` is another voter that is connected and has responded recently.
+  /// Whether `id` is another voter that is connected, has responded recently and is not stopping.
   bool can_take_over(member_id id) const;
   /// The voter with most of the log among those that can take over, a healthy one with a high
   /// priority if possible; 0 if there is none.
@@ -246,6 +255,8 @@ private:
   /// with that entry, because a removed member is listed until then.
   std::optional<entry_origin> joint_origin_;
   std::optional<transfer> transfer_;
+  /// A stopping leader tries one transfer, and serves until its end if that fails.
+  bool has_tried_stop_transfer_ = false;
   /// The newest write that the disk has answered, and since when it has not answered the next.
   std::uint64_t disk_answered_ = 0;
   unsigned disk_silent_ = 0;

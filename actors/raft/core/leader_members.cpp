@@ -257,6 +257,40 @@ void leader_core::hand_over_if_degraded(output& step) {
   hand_over_if_ready(step);
 }
 
+output leader_core::on(const begin_stop&) {
+  output step;
+  state_.set_stop(stop_phase::announcing);
+  update_witness(step);
+  return finish(std::move(step));
+}
+
+// A leader that has the witness's lock releases it first.
+void leader_core::hand_over_if_stopping(output& step) {
+  if (!state_.is_stopping() || transfer_ || has_tried_stop_transfer_
+      || state_.witness().is_holder())
+    return;
+  if (const auto to = heir(); to != member_id{})
+    transfer_ = {
+      .request = 0, .to = to, .since = now_, .asked = false, .alternatives = fallback::any};
+  has_tried_stop_transfer_ = transfer_.has_value();
+  hand_over_if_ready(step);
+}
+
+output leader_core::on(const stop_notice_v1& notice) {
+  output step;
+  if (!notice.is_request)
+    return finish(std::move(step));
+  if (const auto found = followers_.find(notice.from); found != followers_.end()) {
+    found->second.stopping_until = now_ + state_.config().election_timeout_ticks;
+    state_.witness().refresh();
+    update_witness(step);
+    hand_over_if_ready(step);
+  }
+  if (!state_.witness().is_writing())
+    step.to_send_now.push_back({notice.from, stop_notice_v1{self_, false}});
+  return finish(std::move(step));
+}
+
 void leader_core::hand_over_if_outranked(output& step) {
   const auto& members = state_.membership().what;
   if (!may_change() || members.is_pinned(self_, state_.term()))
@@ -299,7 +333,8 @@ void leader_core::choose_successor() {
 bool leader_core::can_take_over(member_id id) const {
   const auto found = followers_.find(id);
   return found != followers_.end() && std::ranges::binary_search(state_.voters().incoming, id)
-         && !found->second.is_disconnected && was_heard(found->second);
+         && !found->second.is_disconnected && was_heard(found->second)
+         && now_ >= found->second.stopping_until;
 }
 
 member_id leader_core::heir(fallback among) const {
@@ -338,6 +373,7 @@ output leader_core::on(const link_found& link) {
   output step;
   if (auto found = followers_.find(link.peer); found != followers_.end()) {
     found->second.is_disconnected = false;
+    found->second.stopping_until = 0;
     // Whatever kept it from taking a snapshot may be mended.
     found->second.snapshot_not_before = 0;
     found->second.on_heartbeat();

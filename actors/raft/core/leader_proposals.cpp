@@ -8,6 +8,8 @@
 namespace troupe::raft {
 
 output leader_core::on(const propose& request) {
+  if (request.term != term_t{} && request.term != state_.term())
+    return role_core::on(request);
   output step;
   take(request.proposals, state_.id(), state_.hard().boot, step);
   return finish(std::move(step));
@@ -20,6 +22,22 @@ output leader_core::on(const forward_propose& request) {
     found->second.heard_at = now_;
   take(request.proposals, request.from, request.boot, step);
   return finish(std::move(step));
+}
+
+output leader_core::on(const forward_propose_v2& request) {
+  if (request.term != state_.term())
+    return role_core::on(request);
+  if (const auto found = followers_.find(request.what.from); found != followers_.end()) {
+    for (const auto& each : request.what.proposals) {
+      const std::pair position{request.what.boot, each.counter};
+      // A barrier has overtaken this message, so its origin takes it for lost.
+      if (position < found->second.barrier)
+        return role_core::on(request);
+      if (each.kind == entry_kind::term_start)
+        found->second.barrier = position;
+    }
+  }
+  return on(request.what);
 }
 
 void leader_core::take(const std::vector<proposal>& proposals, member_id from, boot_count boot,
@@ -44,10 +62,11 @@ void leader_core::take(const std::vector<proposal>& proposals, member_id from, b
 }
 
 // The senders of the first three kinds bound them themselves. Counter 0 is an alarm, an automatic
-// compaction or the like, which no client would repeat after a refusal.
+// compaction or the like, which no client would repeat after a refusal. A barrier must stay behind
+// the delayed commands of its origin.
 bool leader_core::bypasses_pacing(const proposal& what) const {
   const auto has_priority = state_.config().has_priority;
-  return what.kind != entry_kind::command || what.counter == 0
+  return what.kind == entry_kind::configuration || what.counter == 0
          || what.counter >= first_lease_counter
          || (has_priority != nullptr && pacer_.has_reserve() && has_priority(what.payload));
 }
@@ -90,7 +109,7 @@ void leader_core::refuse_delayed(const std::vector<delayed_proposal>& refused, e
 }
 
 void leader_core::admit(const proposal& what, const entry_origin& origin, output& step) {
-  if (what.kind == entry_kind::command)
+  if (what.kind == entry_kind::command || what.kind == entry_kind::term_start)
     append_to_log(what.kind, origin, what.payload);
   else
     take_change(what, origin, step);
@@ -106,7 +125,7 @@ void leader_core::turn_down(const entry_origin& origin, std::vector<std::uint64_
 }
 
 errc leader_core::refusal_of(member_id from) const {
-  if (from != self_ && !state_.membership().what.contains(from))
+  if (!state_.membership().what.contains(from))
     return errc::not_leader;
   return transfer_ ? errc::leader_changed : errc::none;
 }

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 namespace troupe::raft {
 
@@ -82,6 +83,10 @@ struct progress {
   follower_lag store_lag;
   /// The ticks for which it has been connected, caught up and healthy without a break.
   std::uint64_t steady_for = 0;
+  /// It counts as stopping before this tick.
+  std::uint64_t stopping_until = 0;
+  /// The boot and the counter of its newest barrier.
+  std::pair<boot_count, std::uint64_t> barrier;
 
   /// Whether an append with entries may leave now.
   bool may_send_entries() const;

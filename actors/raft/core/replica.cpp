@@ -84,7 +84,7 @@ void replica::vote_for(member_id candidate) {
 }
 
 void replica::try_to_act_alone() {
-  if (!config_.lacks_state && (witness_.is_holder() || health_.can_write()))
+  if (!config_.lacks_state && (witness_.is_holder() || (health_.can_write() && !is_stopping())))
     witness_.acquire();
 }
 

@@ -98,6 +98,13 @@ struct recovered_state {
   std::optional<witness_record> witness = {};
 };
 
+enum class stop_phase : std::uint8_t {
+  running,
+  /// The member stops once a leader has confirmed that it can continue without it.
+  announcing,
+  confirmed,
+};
+
 /// A configuration, and the entry that brought it.
 struct known_configuration {
   /// 0: it came with the state.
@@ -229,7 +236,20 @@ public:
     return witness_;
   }
 
-  /// Tries to continue without the peer. A member that cannot serve leaves the lock to its peer.
+  bool is_stopping() const {
+    return stop_ != stop_phase::running;
+  }
+
+  stop_phase stop() const {
+    return stop_;
+  }
+
+  void set_stop(stop_phase next) {
+    stop_ = next;
+  }
+
+  /// Tries to continue without the peer. A member that cannot serve, or is stopping, leaves a free
+  /// lock to its peer.
   void try_to_act_alone();
 
   /// Returns whether a candidate or pre-candidate acts alone, and tries to if its peer is silent.
@@ -339,6 +359,7 @@ private:
   witness_lock witness_;
   transfer_backoff backoff_{config_.transfer_wait_ticks};
   unsigned unannounced_ticks_ = 0;
+  stop_phase stop_ = stop_phase::running;
   hard_state hard_;
   log_view log_;
   /// Ascending, never empty: the newest committed configuration and those of the log behind it.

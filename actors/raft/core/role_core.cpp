@@ -35,6 +35,10 @@ output role_core::on(const forward_propose& request) {
   return finish(std::move(step));
 }
 
+output role_core::on(const forward_propose_v2& request) {
+  return on(request.what);
+}
+
 output role_core::on(const forward_read& request) {
   output step;
   step.to_send_now.push_back(
@@ -67,6 +71,17 @@ output role_core::on(const transfer_leadership& request) {
   return finish(std::move(step));
 }
 
+output role_core::on(const begin_stop&) {
+  state_.set_stop(state_.leader() == member_id{} ? stop_phase::confirmed : stop_phase::announcing);
+  return finish({});
+}
+
+output role_core::on(const stop_notice_v1& notice) {
+  if (!notice.is_request && state_.is_stopping())
+    state_.set_stop(stop_phase::confirmed);
+  return finish({});
+}
+
 output role_core::on(const link_lost&) {
   return finish({});
 }
@@ -96,6 +111,8 @@ output role_core::on(const store_sample& store) {
   const bool locked_out =
     witness.state() == witness_state::held_by_peer
     && witness.ticks_without_contact() / 2 >= state_.config().time_unit_ticks();
+  const bool may_act_alone = witness.peer() != member_id{} && !state_.is_stopping();
+  const bool is_removed = state_.membership().what.removed.contains(state_.id());
   const auto report = health.on_tick({.leader = state_.leader(),
                                       .voters = state_.membership().voters,
                                       .batch = state_.batch(),
@@ -105,7 +122,9 @@ output role_core::on(const store_sample& store) {
                                       .applied = state_.applied_index(),
                                       .quarantined = state_.config().lacks_state,
                                       .store = store,
-                                      .locked_out = locked_out});
+                                      .locked_out = locked_out,
+                                      .may_act_alone = may_act_alone,
+                                      .is_removed = is_removed});
   for (const auto voter : state_.membership().voters.incoming)
     if (report && voter != state_.id())
       step.to_send_now.push_back({voter, *report});
@@ -131,7 +150,14 @@ output role_core::finish(output&& step) {
 }
 
 raft_status role_core::status_as(raft_role role) const {
-  return {role, state_.term(), state_.leader(), state_.commit_index(), state_.log().last().index};
+  const bool is_cut_off = state_.leader() == member_id{} && state_.health().is_cut_off();
+  return {.role = role,
+          .term = state_.term(),
+          .leader = state_.leader(),
+          .commit = state_.commit_index(),
+          .last = state_.log().last().index,
+          .is_cut_off = is_cut_off,
+          .delays_stop = state_.stop() == stop_phase::announcing && !is_cut_off};
 }
 
 } // namespace troupe::raft

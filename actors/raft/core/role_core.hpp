@@ -19,6 +19,7 @@ public:
 
   // Of other members, which took us for the leader.
   output on(const forward_propose& request);
+  output on(const forward_propose_v2& request);
   output on(const forward_read& request);
 
   /// The leader took none of these of ours.
@@ -30,6 +31,8 @@ public:
 
   output on(const timeout_now& rpc);
   output on(const transfer_leadership& request);
+  output on(const begin_stop& order);
+  output on(const stop_notice_v1& notice);
   output on(const link_lost& link);
   output on(const link_found& link);
   output on(const snapshot_result& result);

@@ -116,6 +116,13 @@ void witness_lock::acquire() {
     write_holder(self_);
 }
 
+void witness_lock::refresh() {
+  if (is_writing() || state() != witness_state::held_by_peer)
+    return;
+  send({});
+  pending_ = request_kind::probe;
+}
+
 void witness_lock::release() {
   suspend();
   // While the witness is unavailable, keeping the lock lets this member survive its peer.

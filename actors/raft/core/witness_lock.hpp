@@ -79,6 +79,9 @@ public:
   /// Makes `is_alone` true if this member has the lock, and else tries to take it.
   void acquire();
 
+  /// Reads the record now, if the peer had the lock at the last read.
+  void refresh();
+
   /// Makes `is_alone` false, and keeps the lock.
   void suspend() {
     is_alone_ = false;

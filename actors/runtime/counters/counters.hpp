@@ -185,6 +185,7 @@ struct apply_counters {
   gauge proposals_pending;
   /// Refused before the log, or not applied in time.
   counter proposals_failed;
+  counter proposals_repeated;
   /// Entries that took longer than `warning_apply_duration`.
   counter slow_applies;
   /// Operations, those inside of transactions included.

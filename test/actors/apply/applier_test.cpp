@@ -180,11 +180,9 @@ TEST_F(applier_test, a_leader_change_does_not_fail_writes_that_wait_for_the_stor
   commit_put(1);
   for (auto now : {100ms, 200ms, 300ms})
     tick_at(now);
-  EXPECT_THAT(responses(), IsEmpty());
+  EXPECT_THAT(responses(), ElementsAre(Pair(2, errc::timeout_leader_failure)));
   run();
-  tick_at(400ms);
-  run();
-  EXPECT_THAT(responses(), ElementsAre(Pair(1, errc::none), Pair(2, errc::timeout_leader_failure)));
+  EXPECT_THAT(responses(), ElementsAre(Pair(1, errc::none)));
 }
 
 TEST_F(applier_test, ticks_poll_the_store_only_until_it_is_flushed) {

@@ -261,7 +261,7 @@ TEST_F(apply_core_test, applies_entries_of_others_and_of_earlier_boots_without_a
   EXPECT_EQ(revision(), 3);
 }
 
-TEST_F(apply_core_test, nobody_waits_for_what_was_lost_with_a_leader) {
+TEST_F(apply_core_test, unbound_proposal_of_an_earlier_term_gets_an_unknown_outcome) {
   auto tick = [&] {
     apply_output out;
     core.tick(time_point{1s}, out);
@@ -270,7 +270,7 @@ TEST_F(apply_core_test, nobody_waits_for_what_was_lost_with_a_leader) {
   const member_id next{8};
   await(1);
   core.on(raft_status{.term = {2}, .leader = {}});
-  await(2); // goes to whoever leads next
+  core.await({{{.counter = 2, .term = {3}}}});
   core.on(raft_status{.term = {3}, .leader = next});
   EXPECT_TRUE(tick().empty() && tick().empty()) << "the next leader may have it in its log";
   apply({{.id = {{3}, {1}}, .kind = entry_kind::term_start}});

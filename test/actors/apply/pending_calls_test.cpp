@@ -31,15 +31,16 @@ TEST(pending_calls, expired_call_is_not_answered_again) {
   EXPECT_TRUE(pending.take(2));
 }
 
-TEST(pending_calls, those_up_to_a_counter_can_be_given_up) {
+TEST(pending_calls, takes_out_only_uncommitted_calls_that_match) {
   pending_calls pending;
   EXPECT_EQ(pending.newest(), 0u);
-  for (std::uint64_t counter : {1, 2, 5})
+  for (std::uint64_t counter : {1, 2, 3, 5})
     pending.add(call(counter, 7s));
   pending.take(1);
-  const auto given_up = pending.give_up(4);
+  pending.on_committed(3);
+  const auto given_up = pending.take_uncommitted([](const auto& x) { return x.counter < 5; });
   ASSERT_EQ(given_up.size(), 1u);
-  EXPECT_EQ(given_up[0].stream, 2);
+  EXPECT_EQ(given_up[0].call.stream, 2);
   EXPECT_TRUE(pending.take(5));
   EXPECT_EQ(pending.newest(), 5u);
 }

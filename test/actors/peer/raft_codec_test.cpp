@@ -62,6 +62,7 @@ TEST_F(raft_codec_test, writes_and_reads_the_bytes_of_caf) {
   check(append{});
   check(append_reply{{2}, {3}, true, {4}, 5});
   check(append_reply{});
+  check(forward_propose_v2{{4}, {{1}, {2}, {{3, entry_kind::term_start, {}}}}});
   check(forward_propose{{1}, {2}, std::vector(130, proposal{3, entry_kind::command, blob{"p"}})});
   check(forward_read{{1}, {2}, 3});
   check(forward_read_reply{{1}, {2}, errc::no_leader, {3}});

@@ -81,6 +81,14 @@ std::string text(const apply_progress_v1&) {
   return "apply_progress";
 }
 
+std::string text(const forward_propose_v2&) {
+  return "forward_propose_v2";
+}
+
+std::string text(const stop_notice_v1&) {
+  return "stop_notice";
+}
+
 std::string text(const lag_report_v1&) {
   return "lag_report";
 }

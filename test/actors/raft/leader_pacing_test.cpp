@@ -58,6 +58,15 @@ TEST_F(leader_pacing, delays_proposals_until_its_own_store_and_a_quorum_have_roo
   EXPECT_EQ(report(third, 3).to_append.size(), 1U);
 }
 
+TEST_F(leader_pacing, barrier_stays_behind_the_delayed_proposals_of_its_origin) {
+  const forward_propose both{second, {1}, {{.counter = 21}, {22, entry_kind::term_start, {}}}};
+  EXPECT_TRUE(core.on(forward_propose_v2{{1}, both}).to_append.empty());
+  apply(3);
+  const auto step = report(second, 3);
+  ASSERT_EQ(step.to_append.size(), 2U);
+  EXPECT_EQ(step.to_append[1].origin.counter, 22U);
+}
+
 TEST_F(leader_pacing, members_take_turns_and_keep_their_order) {
   for (const auto counter : {11, 12})
     proposed("x", counter);

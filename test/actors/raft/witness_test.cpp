@@ -118,6 +118,42 @@ TEST(witness, leader_takes_the_lock_after_an_election_timeout_and_releases_it_af
   EXPECT_EQ(leader.value, encode(record_of(6)));
 }
 
+TEST(witness, leader_takes_the_lock_before_it_confirms_that_its_peer_may_stop) {
+  paired<leader_core> leader;
+  leader.is_peer_up = true;
+  leader.run(5);
+  auto notified = leader.core.on(stop_notice_v1{second, true});
+  EXPECT_TRUE(sent<stop_notice_v1>(notified, second, false).empty());
+  leader.take(std::move(notified));
+  leader.run(2);
+  EXPECT_EQ(
+    sent<stop_notice_v1>(leader.core.on(stop_notice_v1{second, true}), second, false).size(), 1U);
+  leader.is_peer_up = false;
+  EXPECT_TRUE(leader.commits_within(1));
+}
+
+TEST(witness, stopping_member_takes_no_free_lock) {
+  paired<leader_core> leader;
+  leader.take(leader.core.on(begin_stop{}));
+  leader.take(leader.core.on(stop_notice_v1{second, true}));
+  EXPECT_FALSE(leader.commits_within(50));
+  EXPECT_EQ(leader.value, encode(record_of(4)));
+}
+
+TEST(witness, stopping_holder_releases_the_lock_only_if_its_stopped_peer_has_every_entry) {
+  for (const bool writes : {false, true}) {
+    paired<leader_core> leader;
+    leader.is_peer_up = true;
+    leader.run(5);
+    leader.is_peer_up = false;
+    leader.run(15);
+    ASSERT_TRUE(!writes || leader.commits_within(1));
+    leader.take(leader.core.on(begin_stop{}));
+    leader.run(2);
+    EXPECT_EQ(leader.value, encode(writes ? record_of(5, us) : record_of(6)));
+  }
+}
+
 TEST(witness, leader_does_not_commit_alone_while_a_release_is_unconfirmed) {
   paired<leader_core> leader;
   ASSERT_TRUE(leader.commits_within(15));

@@ -180,51 +180,5 @@ TEST_F(service_writes_test, what_an_alarm_forbids_is_not_proposed) {
   EXPECT_EQ(call(rpc_method::kv_delete_range, erase).to_propose.size(), 1u);
 }
 
-struct with_priorities : service_fixture {
-  with_priorities() {
-    members_applied members;
-    members.now.members = {{{7}, {}}, {{8}, {.leader_priority = 200}}};
-    service_output out;
-    core.on(members);
-    first = call(rpc_method::kv_put, put("a"));
-    core.on(refused_writes{first.to_await}, out);
-    EXPECT_TRUE(out.to_propose.empty());
-  }
-
-  service_output first;
-};
-
-TEST_F(with_priorities, write_refused_during_a_transfer_is_proposed_once_more_to_the_next_leader) {
-  EXPECT_TRUE(call(rpc_method::kv_put, put("b")).to_propose.empty());
-  const auto out = hear({.term = {3}, .leader = {8}});
-  ASSERT_EQ(out.to_propose.size(), 2U);
-  EXPECT_EQ(out.to_propose[0].payload, first.to_propose.at(0).payload);
-  EXPECT_GT(out.to_propose[0].counter, first.to_propose[0].counter);
-  EXPECT_TRUE(out.to_await[0].repeatable.empty());
-}
-
-TEST_F(with_priorities, refused_write_is_proposed_again_when_the_same_leader_returns) {
-  hear({.term = {2}});
-  EXPECT_EQ(hear({.term = {2}, .leader = {7}}).to_propose.size(), 1U);
-}
-
-TEST_F(with_priorities, read_outlasts_a_transfer) {
-  const auto round =
-    call(rpc_method::kv_range, range("a")).to_confirm.value_or(read_index_request{}).round;
-  service_output out;
-  core.on(read_index_reply{round, errc::leader_changed, {}}, start, out);
-  core.on_tick(start, out);
-  EXPECT_TRUE(out.answers.empty());
-  EXPECT_TRUE(out.to_confirm);
-}
-
-TEST_F(with_priorities, refused_write_fails_if_no_leader_follows) {
-  hear({.term = {3}});
-  service_output out;
-  core.on_tick(start + std::chrono::seconds{3}, out);
-  ASSERT_EQ(out.answers.size(), 1U);
-  EXPECT_EQ(out.answers[0].error, errc::leader_changed);
-}
-
 } // namespace
 } // namespace troupe::service
