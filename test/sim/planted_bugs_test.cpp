@@ -46,6 +46,8 @@ std::set<fault_kind> faults_for(planted_bug bug) {
     return {disk_error, torn_write, power_cut};
   case planted_bug::ignore_health:
     return {stall_apply};
+  case planted_bug::skip_barrier:
+    return {drop};
   case planted_bug::recreate_record:
     return {strand, witness_delete};
   default:
@@ -111,6 +113,20 @@ TEST(planted_bugs, of_overload_each_violate_their_own_property) {
               ::testing::StartsWith("only 1 of 3 members"));
   EXPECT_THAT(failure_with(planted_bug::stay_throttled),
               ::testing::HasSubstr("after the load has fallen"));
+}
+
+TEST(planted_bugs, of_leader_changes_each_violate_their_own_property) {
+  log::configure({.least = log::level::fatal});
+  const auto failure_with = [](planted_bug bug) {
+    std::string failure;
+    first_found({.bug = bug}, most_seeds, failure);
+    return failure;
+  };
+  using ::testing::EndsWith;
+  using ::testing::HasSubstr;
+  EXPECT_THAT(failure_with(planted_bug::repeat_at_election), EndsWith("is applied twice"));
+  EXPECT_THAT(failure_with(planted_bug::give_up_at_election), HasSubstr("fails: "));
+  EXPECT_THAT(failure_with(planted_bug::skip_barrier), HasSubstr("stays open"));
 }
 
 TEST(planted_bugs, stand_for_every_section) {

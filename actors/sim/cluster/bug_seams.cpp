@@ -220,6 +220,41 @@ service::proposal_sink::behavior_type echo(service::proposal_sink::pointer self,
   };
 }
 
+using member_and_applier =
+  service::proposal_sink::extend<caf::reacts_to<await_applied>, caf::reacts_to<raft_status>>;
+
+/// Breaks the rules for repeating a write. One actor keeps a proposal behind its registration.
+member_and_applier::behavior_type wrong_repeats(member_and_applier::pointer self,
+                                                const core_actors& core, planted_bug bug) {
+  self->link_to(core.member);
+  const auto member = core.member;
+  const auto applier = core.applier;
+  const auto counters = std::make_shared<std::vector<std::uint64_t>>();
+  return {
+    [=](propose& request) {
+      std::erase_if(request.proposals, [=](const proposal& each) {
+        return bug == planted_bug::skip_barrier && each.kind == entry_kind::term_start;
+      });
+      caf::anon_send(member, std::move(request));
+    },
+    [=](const read_index_request& request) { caf::anon_send(member, request); },
+    [=](const transfer_leadership& request) { caf::anon_send(member, request); },
+    [=](await_applied& awaited) {
+      for (auto& each : awaited.calls) {
+        counters->push_back(each.counter);
+        each.is_bound &= bug != planted_bug::give_up_at_election;
+      }
+      caf::anon_send(applier, std::move(awaited));
+    },
+    [=](const raft_status& status) {
+      caf::anon_send(applier, status);
+      if (bug == planted_bug::repeat_at_election)
+        caf::anon_send(applier,
+                       propose_refused{std::exchange(*counters, {}), errc::leader_changed});
+    },
+  };
+}
+
 } // namespace
 
 void plant(planted_bug bug, const raft::peer_message& arriving, const core_actors& core,
@@ -294,6 +329,15 @@ core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t se
   case planted_bug::duplicate_proposal:
     seams.around_service = [=, &system](const core_actors& core, service::service_peers& known) {
       known.member = system.spawn(echo, core.member, seed);
+    };
+    break;
+  case planted_bug::repeat_at_election:
+  case planted_bug::give_up_at_election:
+  case planted_bug::skip_barrier:
+    seams.around_service = [=, &system](const core_actors& core, service::service_peers& known) {
+      const auto wrapper = system.spawn(wrong_repeats, core, bug);
+      known.member = wrapper;
+      known.applier = wrapper;
     };
     break;
   case planted_bug::apply_before_commit:

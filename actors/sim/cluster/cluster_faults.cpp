@@ -153,6 +153,14 @@ void cluster::inflict(const fault& what) {
   case fault_kind::kill:
     stop(what.node, std::nullopt, 0);
     return restart_after(what.node, what.lasts);
+  case fault_kind::stop:
+    if (!node.is_up())
+      return;
+    caf::anon_send(node.core().member, begin_stop{});
+    return stage_.after(std::chrono::milliseconds{what.amount}, [this, what] {
+      stop(what.node, std::nullopt, 0);
+      restart_after(what.node, healed_ ? sim_time{0} : what.lasts);
+    });
   case fault_kind::torn_write:
     torn_[what.node] = what;
     [[fallthrough]];

@@ -19,7 +19,9 @@ constexpr sim_time way_between = 200us;
 
 bool must_come_once(const letter& what) {
   const auto* message = std::get_if<raft::peer_message>(&what);
-  return message && std::holds_alternative<forward_propose>(*message);
+  return message
+         && (std::holds_alternative<forward_propose>(*message)
+             || std::holds_alternative<forward_propose_v2>(*message));
 }
 
 std::size_t kind_of(const letter& what) {

@@ -23,7 +23,7 @@ pass_on(peer_link_actor::pointer self, const std::function<void(letter)>& send,
           // Nobody shakes hands here: who may take part is asked where a letter arrives.
           [](const tick&) {}, [](const hello_v1&) {}, [](const hello_refused_v1&) {},
           [](const features_v1&) {}, [](const pong_v1&) {}, [](const status_request_v1&) {},
-          [](const status_report_v1&) {}, [](const status_details_v1&) {},
+          [](const status_report_v1&) {}, [](const status_details_v1&) {}, [](const link_found&) {},
           [=](const peer::end_peers&) { self->quit(); }};
 }
 

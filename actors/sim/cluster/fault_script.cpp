@@ -25,6 +25,7 @@ constexpr std::array names{
   kind_name{fault_kind::power_cut, "power_cut", "crash"},
   kind_name{fault_kind::torn_write, "torn_write"},
   kind_name{fault_kind::kill, "kill"},
+  kind_name{fault_kind::stop, "stop"},
   kind_name{fault_kind::pause, "pause"},
   kind_name{fault_kind::stall_disk, "stall_disk"},
   kind_name{fault_kind::disk_error, "disk_error"},
@@ -72,7 +73,7 @@ public:
     std::vector<fault_kind> changes;
     for (auto kind : plan_.kinds)
       if (kind != fault_kind::bit_rot && kind != fault_kind::spoil
-          && kind != fault_kind::lost_volume && !affects_witness(kind))
+          && kind != fault_kind::lost_volume && kind != fault_kind::stop && !affects_witness(kind))
         (changes_members(kind) ? changes : weather).push_back(kind);
     auto script = draw(weather);
     if (!changes.empty() && (below(3) == 0 || script.empty()))
@@ -91,6 +92,8 @@ public:
       make_pair(script);
       add_witness_faults(script);
     }
+    if (plan_.kinds.contains(fault_kind::stop) && (below(3) == 0 || script.empty()))
+      add_stops(script);
     std::ranges::stable_sort(script, {}, &fault::at);
     return script;
   }
@@ -135,6 +138,16 @@ private:
         next.at = std::clamp(other.at + offset, plan_.begin, plan_.end);
       }
       script.push_back(next);
+    }
+  }
+
+  /// Adds graceful stops in quick succession, as in a rolling restart or a power failure.
+  void add_stops(fault_script& script) {
+    auto at = one(fault_kind::stop).at;
+    for (auto count = 1 + below(3); count > 0 && at <= plan_.end; --count) {
+      script.push_back(one(fault_kind::stop));
+      script.back().at = at;
+      at += while_();
     }
   }
 
@@ -244,6 +257,9 @@ private:
     case fault_kind::reorder:
       spread(f);
       f.amount = between(5, 600);
+      break;
+    case fault_kind::stop:
+      f.amount = between(0, 400);
       break;
     case fault_kind::clock_jump:
       f.amount = between(10, 3000);

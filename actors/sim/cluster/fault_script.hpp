@@ -21,6 +21,8 @@ enum class fault_kind : std::uint8_t {
   torn_write,
   /// The process ends and the machine goes on; it starts again after `lasts`.
   kill,
+  /// The same, `amount` milliseconds after the member has begun a graceful stop.
+  stop,
   /// Nothing of the node runs for a while; its clock goes on.
   pause,
   /// The disk takes nothing for a while.

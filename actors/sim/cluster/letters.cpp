@@ -51,6 +51,13 @@ std::string text_of(const raft::peer_message& message) {
         return fmt::format("forward_propose boot={} proposals={}", x.boot.value,
                            x.proposals.size());
       },
+      [](const forward_propose_v2& x) {
+        return fmt::format("forward_propose term={} boot={} proposals={}", x.term.value,
+                           x.what.boot.value, x.what.proposals.size());
+      },
+      [](const stop_notice_v1& x) {
+        return std::string{x.is_request ? "stop_notice" : "stop_notice_reply"};
+      },
       [](const forward_refused& x) {
         return fmt::format("forward_refused boot={} proposals={}", x.boot.value, x.counters.size());
       },

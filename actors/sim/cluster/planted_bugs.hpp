@@ -70,6 +70,9 @@ enum class planted_bug : std::uint8_t {
   recreate_record,
   resume_misses_deletions,
   header_ahead,
+  repeat_at_election,
+  give_up_at_election,
+  skip_barrier,
 };
 
 struct bug_entry {

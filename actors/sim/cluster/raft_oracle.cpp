@@ -180,12 +180,12 @@ void raft_oracle::take_commits(const raft::log_view& log, log_index after, log_i
 
 void raft_oracle::note_commit(const entry& what) {
   ++seen_.committed;
-  if (on_commit)
-    on_commit(what);
   const auto& origin = what.origin;
   if (origin.counter != 0)
     demand(origins_.insert({{origin.member, origin.boot}, origin.counter}).second,
            [&] { return "the proposal in " + show(what.id) + " was committed before"; });
+  for (const auto& listener : on_commit)
+    listener(what);
   if (auto claim = claims_.extract(what.id.index); !claim.empty())
     demand(claim.mapped().first == what.id, [&] {
       return show(claim.mapped().second) + " has applied " + show(claim.mapped().first) + " where "

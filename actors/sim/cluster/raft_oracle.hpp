@@ -85,8 +85,8 @@ public:
     return seen_;
   }
 
-  /// Called once for each committed entry, not always in the order of the log. May be empty.
-  std::function<void(const entry&)> on_commit;
+  /// Each is called once for each committed entry, not always in the order of the log.
+  std::vector<std::function<void(const entry&)>> on_commit;
 
 private:
   /// An entry, by what it holds.

@@ -132,7 +132,8 @@ void auth_administrator::begin() {
       setup_.push_back(change_of(AuthCommand::kRoleGrantPermission, {user, role, range}));
   }
   setup_.push_back(change_of(AuthCommand::kEnable, {}));
-  cluster_.oracle().on_commit = [&oracle = oracle_](const entry& what) { oracle.committed(what); };
+  cluster_.oracle().on_commit.emplace_back(
+    [&oracle = oracle_](const entry& what) { oracle.committed(what); });
   act();
 }
 

@@ -224,6 +224,8 @@ void clients::call(client& who, lease_operation what, rpc_method method, std::st
 void clients::send(client& who, rpc_method method, std::string body, const std::string& user) {
   who.waits = true;
   call_id id{0, who.number, ++who.stream};
+  if (plan_.requests != nullptr)
+    body += plan_.requests->begin(id, who.node);
   call_batch calls;
   auto add = [&](call_event::what kind, blob bytes) {
     calls.events.push_back({kind, id, method, std::move(bytes), cluster_.metadata_of(user)});
@@ -241,10 +243,16 @@ void clients::send(client& who, rpc_method method, std::string body, const std::
     if (cluster_.node(to).is_up() && cluster_.node(to).life() == life)
       cluster_.call(to, calls);
   });
-  stage.after(plan_.patience, [this, id] {
+  stage.after(plan_.patience, [this, id, method] {
     auto& who = at(id.connection);
-    if (who.waits && who.stream == id.stream)
-      give_up(who, true);
+    if (!who.waits || who.stream != id.stream)
+      return;
+    // The other calls stay open at their member, as if their clients had longer deadlines.
+    if (plan_.requests != nullptr && id.stream % 4 == 0) {
+      plan_.requests->cancel(id);
+      cluster_.call(who.node, {{{call_event::what::cancel, id, method}}});
+    }
+    give_up(who, true);
   });
 }
 

@@ -1,8 +1,9 @@
 #pragma once
 
-#include "actors/sim/cluster/cluster.hpp"
 #include "actors/sim/checks/history.hpp"
 #include "actors/sim/checks/permission_oracle.hpp"
+#include "actors/sim/cluster/cluster.hpp"
+#include "actors/sim/scenario/request_check.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,8 @@ struct client_plan {
   /// If set, most key-value calls are made by limited users, and this oracle sees them all. It
   /// outlives the clients. Other calls are made by root.
   permission_oracle* permissions = nullptr;
+  /// If set, it sees all calls, and outlives the clients.
+  request_check* requests = nullptr;
 };
 
 /// They grant nothing for longer.

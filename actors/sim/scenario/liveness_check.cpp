@@ -12,7 +12,12 @@ void liveness_check::run_until(sim_time end) {
   if (now >= end)
     return;
   const auto before = std::exchange(progress_, {});
+  auto connected_before = std::exchange(connected_since_, {});
+  checked_at_ = now;
   for (const auto& members : healthy_majorities()) {
+    if (std::ranges::count(members, cluster_.leader()) != 0)
+      for (const auto number : members)
+        connected_since_[number] = connected_before.try_emplace(number, now).first->second;
     progress next{.at = now};
     for (const auto number : members)
       next.revision = std::max(next.revision, cluster_.node(number).data().store->revision());
@@ -23,6 +28,11 @@ void liveness_check::run_until(sim_time end) {
     check(members, now - next.at);
   }
   cluster_.stage().after(std::chrono::milliseconds{50}, [this, end] { run_until(end); });
+}
+
+sim_time liveness_check::connected_for(node_number member) const {
+  const auto found = connected_since_.find(member);
+  return found == connected_since_.end() ? sim_time{0} : checked_at_ - found->second;
 }
 
 std::vector<liveness_check::majority> liveness_check::healthy_majorities() {

@@ -20,6 +20,9 @@ public:
   /// Checks now, and periodically before `end`.
   void run_until(sim_time end);
 
+  /// For how long `member` has been in such a majority together with the leader.
+  sim_time connected_for(node_number member) const;
+
   /// Whether a call of `clients::put_once` is in flight.
   bool is_writing() const {
     return writing_;
@@ -40,6 +43,8 @@ private:
   clients& clients_;
   /// Of the majorities that have been healthy since `progress::at`.
   std::map<majority, progress> progress_;
+  std::map<node_number, sim_time> connected_since_;
+  sim_time checked_at_{0};
   bool writing_ = false;
   std::size_t writes_ = 0;
 };

@@ -41,9 +41,7 @@ void service_check::get(node_number node, const std::shared_ptr<get_round>& roun
     }
     cluster_.log().line(
       cluster_.now(), [&] { return fmt::format("n{} fails a get: {}", node, to_string(result)); });
-    // As in etcd, a handover fails the reads in flight.
-    if (result != errc::leader_changed)
-      ++(is_unknown(result) ? seen_.timed_out_gets : seen_.refused_gets);
+    ++(is_unknown(result) ? seen_.timed_out_gets : seen_.refused_gets);
     if (is_first && result == errc::not_serving && !is_majority(cluster_.size() - ++round->refused))
       cluster_.report(fmt::format("only {} of {} members accept a linearizable get",
                                   cluster_.size() - round->refused, cluster_.size()));

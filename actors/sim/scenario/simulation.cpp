@@ -104,7 +104,9 @@ public:
       : plan_(plan), trace_(std::move(trace)), report_{.faults = faults_of(plan)},
         cluster_(config_of(plan, report_.faults), trace_), administrator_(cluster_),
         auth_administrator_(cluster_, permissions_, plan.seed ^ 0x61757468),
-        clients_(cluster_, client_plan{.permissions = uses_auth(plan) ? &permissions_ : nullptr},
+        clients_(cluster_,
+                 client_plan{.permissions = uses_auth(plan) ? &permissions_ : nullptr,
+                             .requests = &requests_},
                  plan.seed ^ 0x636c69656e7473),
         watchers_(cluster_, 2, plan.seed ^ 0x7761746368657273), random_(plan.seed ^ 0x666c757368) {}
 
@@ -117,7 +119,7 @@ public:
 
 private:
   bool work() {
-    cluster_.serve({&watchers_, &clients_});
+    cluster_.serve({&watchers_, &clients_, &requests_});
     for (const auto& each : report_.faults)
       if (changes_members(each.kind))
         administrator_.plan(each);
@@ -133,6 +135,7 @@ private:
     watchers_.begin();
     clients_.begin();
     liveness_.run_until(plan_.span);
+    requests_.run_until(plan_.span);
     return cluster_.run_until(plan_.span);
   }
 
@@ -312,6 +315,8 @@ private:
   cluster cluster_;
   administrator administrator_;
   auth_administrator auth_administrator_;
+  request_check requests_{cluster_,
+                          [this](node_number node) { return liveness_.connected_for(node); }};
   clients clients_;
   watch_clients watchers_;
   liveness_check liveness_{cluster_, clients_};
