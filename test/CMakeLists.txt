@@ -16,7 +16,7 @@ set(TROUPE_SMOKE_TESTS
   judge_recorded service_judge_recorded # KV and maintenance
   troupe_watch watch_resume leases recipes gateway_live v2_http remote_subscription # the other APIs
   troupe_program troupe_maintenance crash fair_service # one member
-  troupe_cluster troupe_v3_discovery troupe_rejoin troupe_quarantine troupe_witness # clusters
+  troupe_cluster troupe_v3_discovery troupe_rejoin troupe_quarantine troupe_witness troupe_leader_change # clusters
   troupe_tls_cluster auth_judge_recorded # security
   relay_clients tcp_gateway
   troupectl_snapshot backup_restore backup_s3_errors backup_encryption troupectl_undo # recovery

@@ -13,6 +13,8 @@ troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS ${prog
   LABELS release TIMEOUT 900)
 troupe_python_test(kube_apiserver_relay SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} BehindRelay
   LABELS long TIMEOUT 900)
+troupe_python_test(kube_apiserver_restarts SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} RollingRestarts
+  LABELS long TIMEOUT 900)
 troupe_python_test(kube_apiserver_migration SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Migration
   LABELS long TIMEOUT 900)
 

@@ -1,9 +1,10 @@
-"""Runs kube-apiserver on three members with mutual TLS. Kills their leader, or migrates them from etcd.
+"""Runs kube-apiserver on three members with mutual TLS. Kills their leader, restarts or migrates them.
 
-Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|Migration]
+Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|RollingRestarts|Migration]
 Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -12,14 +13,16 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from api_server import ApiServer
 from etcd_api import Client, EtcdApi
+from leader_events import Repeater, restart
 from pki import Authority
 from relay_process import Relay
-from server_process import ETCD, founding, wait_until
+from server_process import ETCD, ServerFailed, founding, wait_until
 
 PROGRAM, TROUPECTL = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
 APISERVER = os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver")
@@ -117,6 +120,37 @@ class BehindRelay(Kubernetes):
     def endpoints(self, directory, ca):
         flags = ["--watch-progress-notify-interval=5s", *self.members[0].tls.ctl_flags()]
         return [self.enterContext(Relay(PROGRAM, directory / "relay", self.members, flags).secure(ca))]
+
+
+class RollingRestarts(ApiServerCase):
+    def updater(self, name):
+        """Returns a function that reads the object and updates it at the version that it has read."""
+        self.create([name])
+
+        def request(method, body=None):
+            status, response = self.server.request(method, f"{CONFIG_MAPS}/{name}", body)
+            if status != 200:
+                raise ServerFailed(f"{method} {name}: {status} {response}")
+            return json.loads(response)
+
+        def update():
+            found = request("GET")
+            request("PUT", {**found, "data": {"k": found["data"]["k"] + "v"}})
+
+        return update
+
+    def test_returns_no_error_during_ten_rolling_restarts(self):
+        with contextlib.ExitStack() as stack:
+            updates = {name: stack.enter_context(Repeater(self.updater(name))) for name in "abcd"}
+            for member in 10 * self.members:
+                restart(self.members, member)
+                time.sleep(3)  # so that kube-apiserver has reconnected when the next member stops
+                for each in updates.values():
+                    each.await_progress()
+        for name, each in updates.items():
+            print(f"{name}: {each.acknowledged} updates, the slowest in {each.slowest:.2f} s")
+            self.assertEqual(each.errors, [])
+            self.assertEqual(len(self.get(f"{CONFIG_MAPS}/{name}")["data"]["k"]), 1 + each.acknowledged)
 
 
 class Migration(ApiServerCase):

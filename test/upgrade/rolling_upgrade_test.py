@@ -7,13 +7,15 @@ Usage:
 The release is built from git history, unless --old-binaries names a directory with its `troupe` and `troupectl`.
 
 The load and the checks of the history, the watches and the leases are those of test/faults. On the way both
-releases lead and send each other a snapshot, and one member is rolled back. No member may be quarantined.
+releases lead and send each other a snapshot, the leader of each mix is killed, and one member is rolled back.
+No member may be quarantined, and no put may be applied twice.
 The feature level stays that of the release until the last upgrade; at level 0, changes of users and roles are refused.
 If the level then rises, the release is locked out. All members must store the same bootstrap id.
 Exit status: 0 passed, 1 failed, 77 no namespaces or no git history here (1 under CI).
 """
 
 import argparse
+import collections
 import os
 import pathlib
 import re
@@ -49,7 +51,7 @@ def version_of(program):
 class RollingUpgrade:
     """A scenario for FaultRun."""
 
-    faults = 12  # restarts and leader transfers; each may cost terms
+    faults = 22  # restarts, kills and leader transfers; each may cost terms
 
     def __init__(self, old, old_level, new, new_troupectl):
         self.old_level = old_level
@@ -120,6 +122,10 @@ class RollingUpgrade:
         """Keeps the load running on this mix of releases, and checks each member meanwhile."""
         print(what, flush=True)
         self.run.all_serve("after a step")
+        if not degraded:
+            leader = self.cluster.leader()
+            self.restart(leader, self.new if leader in self.upgraded else self.old, stop=signal.SIGKILL)
+            self.move_leader(leader)
         level = NEW_LEVEL if len(self.upgraded) == len(self.cluster.names) else self.old_level
         end = time.monotonic() + STAGE_SECONDS
         while time.monotonic() < end:
@@ -128,6 +134,7 @@ class RollingUpgrade:
             for name, member in self.cluster.members.items():
                 quarantined = (member.data_dir / "quarantine").exists() or member.metric("troupe_state_quarantined")
                 self.run.must(not quarantined, f"{what}: {name} was quarantined\n{member.log_tail()}")
+        self.nothing_is_applied_twice()
         if level == 0:
             self.auth_calls_are_refused()
         leader = self.cluster.leader()
@@ -140,6 +147,12 @@ class RollingUpgrade:
         if self.old_level > 0:  # the first release does not report its status to its peers
             for name in self.cluster.names:
                 self.status_reports_versions(name, degraded)
+
+    def nothing_is_applied_twice(self):
+        """Every put of the load has a value of its own, except those that attach a key to a lease."""
+        events = list(self.run.watchers[0].events.values())
+        puts = collections.Counter(change for each in events for change in each if change[1] not in (None, "held"))
+        self.run.must(puts and max(puts.values()) == 1, f"a put was applied twice: {puts.most_common(1)}")
 
     def status_reports_versions(self, name, degraded):
         mixed = self.versions_differ and 0 < len(self.upgraded) < len(self.cluster.names)

@@ -13,6 +13,7 @@ troupe_python_test(troupe_cluster SCRIPT cluster_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 35)
 troupe_python_test(troupe_cluster_maintenance SCRIPT cluster_maintenance_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 15)
+troupe_python_test(troupe_leader_change SCRIPT leader_change_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 45)
 troupe_python_test(troupe_snapshot SCRIPT snapshot_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 35)
 troupe_python_test(troupe_peers SCRIPT peers_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 25)
 troupe_python_test(troupe_peer_port SCRIPT peer_port_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 12)
