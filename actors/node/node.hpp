@@ -36,7 +36,7 @@ public:
   node(const node&) = delete;
   node& operator=(const node&) = delete;
 
-  /// If this member leads, hands leadership over first, within an election timeout. Takes no new
+  /// First hands over leadership or announces the stop, within an election timeout. Takes no new
   /// connections, lets open calls end for at most `drain`, then ends every actor.
   /// Returns when nothing of the node runs any more; its data is flushed. May be called twice.
   /// Ends the subscriptions as their destructors do.

@@ -42,6 +42,11 @@ EXAMPLES = {
     "bully_election": Example("--faults none", [
         Bug("", "at most one leader", "partition", "elect"),
     ]),
+    "leader_change": Example("", [
+        Bug("--ignore-term", "the write is applied at most once", "", "forward"),
+        Bug("--ignore-barrier", "the write is applied at most once", "reordering", "forward"),
+        Bug("--repeat-on-timeout", "the write is applied at most once", "", "forward"),
+    ]),
     "lease_lock": Example("", [
         Bug("--no-fencing", "no holder overwrites a later one", "pause nodes=worker", "update"),
     ]),
@@ -66,6 +71,7 @@ EXAMPLES = {
 # The flags of a short exhaustive search, its exit status and a part of its output. The other examples use Troupe.
 EXHAUSTIVE = {
     "bully_election": ("", 1, '"at most one leader" after 7 steps'),
+    "leader_change": ("--bounds timers=3,reorderings=1", 0, "all 263618 states"),
     "paxos": ("--bounds timers=1", 0, "all 79805 states"),
     "quorum_register": ("--bounds timers=1,crashes=0,depth=13", 0, "PASSED"),
     "raft": ("--forget-vote", 1, '"one leader per term" after 11 steps'),

@@ -12,6 +12,11 @@ from lab_examples_test import run, section
 
 # The bounds, and for each bug the violated property and the length of the shortest counterexample.
 SEARCHES = {
+    "leader_change": ("timers=4,crashes=0,losses=1,reorderings=1", {
+        "--ignore-term": ("the write is applied at most once", 15),
+        "--ignore-barrier": ("the write is applied at most once", 16),
+        "--repeat-on-timeout": ("the write is applied at most once", 12),
+    }),
     "paxos": ("timers=2,crashes=1,depth=23", {
         "--ignore-promised-value": ("agreement", 22),
         "--no-sync": ("agreement", 23),

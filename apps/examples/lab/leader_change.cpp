@@ -5,11 +5,12 @@
 // 1. Each attempt has a new counter and names a term. Only the leader of that term appends it.
 // 2. Terms never fall along the log, so an attempt is lost once an entry of a later term commits.
 // 3. If an attempt is overdue, the origin proposes a barrier: an empty entry with a higher counter.
-//    The leader drops lower counters from then on, so the attempt is lost once the barrier commits.
+//    The leader refuses lower counters from then on, so the attempt is lost if the barrier commits.
 // 4. A refused attempt is lost.
 //
 // The node `quorum` stands for the rest of Raft: it grants terms, and commits the entries of the
-// newest leader in order. Each switch breaks a rule.
+// newest leader in order. Links never duplicate a message, as the server's do not. Each switch
+// breaks a rule.
 
 #include <troupe/lab.hpp>
 
@@ -102,7 +103,7 @@ leader::behavior_type run_leader(leader::stateful_pointer<leadership> self, lab:
       if (s.log.empty() || (term != term_of(s.log) && !me.enabled("ignore-term")))
         return me.send<origin>(origin_id, refusal{counter});
       if (counter < s.barrier && !me.enabled("ignore-barrier"))
-        return;
+        return me.send<origin>(origin_id, refusal{counter});
       s.barrier = is_write ? s.barrier : counter;
       s.log.push_back({term_of(s.log), counter, is_write});
       me.send<quorum>(quorum_id, append{s.log});
@@ -158,7 +159,9 @@ origin::behavior_type run_origin(origin::stateful_pointer<pending_write> self,
 }
 
 int main(int argc, char** argv) {
-  lab::experiment e{"leader_change"};
+  lab::experiment e{"leader_change",
+                    {.faults = {"loss", "delay", "reordering", "partition", "one_way_partition",
+                                "crash", "pause", "hold"}}};
   e.add_nodes("origin", 1, run_origin, {.reliable = true});
   e.add_nodes("quorum", 1, run_quorum, {.reliable = true});
   e.add_nodes("n", 2, run_leader);

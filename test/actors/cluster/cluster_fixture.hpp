@@ -45,7 +45,7 @@ Error error_of(const std::function<void()>& action) {
   throw std::logic_error{"the action did not throw"};
 }
 
-/// Repeats a put until it succeeds, because a change of leader leaves its outcome unknown.
+/// Repeats a put until it succeeds, because the loss of its member leaves its outcome unknown.
 inline void put_surely(const client& store, const std::string& key, const std::string& value) {
   ASSERT_TRUE(eventually([&] {
     try {

@@ -1,9 +1,11 @@
+#include "messages/feature_level.hpp"
 #include "storage/raft_log/raft_log_segment.hpp"
 #include "test/actors/cluster/cluster_fixture.hpp"
 
 #include <atomic>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <set>
 #include <sstream>
 
@@ -150,6 +152,29 @@ TEST(in_process_cluster, partition_cuts_off_the_leader_until_it_is_healed) {
   const auto healed = members->connect(old_leader, patient);
   EXPECT_TRUE(eventually([&] { return has_locally(healed, "later"); }));
   EXPECT_FALSE(has_locally(healed, "minority"));
+}
+
+TEST(in_process_cluster, embedded_puts_are_applied_once_while_the_leader_is_lost) {
+  const auto members = cluster::launch(3);
+  const auto old_leader = members->leader();
+  const auto follower = (old_leader + 1) % 3;
+  ASSERT_TRUE(eventually([&] {
+    return metric_of(members->member(follower), "troupe_cluster_feature_level")
+           == supported_feature_level;
+  }));
+  const auto store = members->connect(follower, patient);
+  std::atomic<std::int64_t> acknowledged = 0;
+  std::atomic<bool> is_done = false;
+  auto writer = std::async(std::launch::async, [&] {
+    for (; !is_done; ++acknowledged)
+      store.put("key", "value");
+  });
+  EXPECT_TRUE(eventually([&] { return acknowledged > 0; }));
+  members->partition({old_leader});
+  EXPECT_NE(members->leader(), old_leader);
+  is_done = true;
+  writer.get();
+  EXPECT_EQ(store.get("key")->version, acknowledged);
 }
 
 TEST(in_process_cluster, a_new_partition_replaces_the_old_one) {
