@@ -7,6 +7,7 @@ import contextlib
 import os
 import random
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -15,7 +16,7 @@ from relay_case import RelayCase
 # isort: split
 from auth_client import API, CHEAP_HASHES, password_of, prefix
 from etcd_api import Client
-from server_process import ETCD, Server
+from server_process import ETCD, Server, wait_until
 
 MB = 1_000_000
 SENT = "etcd_network_client_grpc_sent_bytes_total"
@@ -37,6 +38,12 @@ def write_history(caller, megabytes, per_revision=100):
     for first in range(0, megabytes * 1000, per_revision):
         revision = put_all(caller, [b"busy/%d" % (first + i) for i in range(per_revision)])
     return revision
+
+
+def reads_files(member):
+    before = member.read_bytes()
+    time.sleep(0.5)
+    return member.read_bytes() - before > MB // 10
 
 
 class ResumeCase(RelayCase):
@@ -150,6 +157,7 @@ class Cost(ResumeCase):
         folders = [b"%s%d" % (kind, number) for kind in (b"small", b"large") for number in range(20)]
         put_all(caller, [folder + b"/new" for folder in folders])
         caller.call("Maintenance/Defragment")
+        wait_until(lambda: not reads_files(member), "the end of RocksDB's compactions")
         before = member.read_bytes()
         watches = [{**under(folder), "start_revision": last - 7 * i} for i, folder in enumerate(folders)]
         self.assertEqual(self.counts(member, watches), [1] * len(folders))

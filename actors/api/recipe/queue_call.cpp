@@ -219,11 +219,7 @@ void queue_call::failed(const failure& why, step s) {
   if (stage_ == stage::entering && client_gone() && why.leaves_open())
     in_doubt_ = true;
   if (stage_ == stage::leaving || in_doubt_) {
-    // Only this member knows that the key is abandoned, so it waits until it serves again.
-    const bool awaits_member = why.error == errc::not_serving && client_gone();
-    if (awaits_member)
-      leave_attempts_ = 0;
-    if (awaits_member || (why.passes() && leave_attempts_ < max_leave_attempts))
+    if (why.passes() && leave_attempts_ < max_leave_attempts)
       return try_again(s);
     return left(s);
   }

@@ -15,7 +15,12 @@ void liveness_check::run_until(sim_time end) {
   auto connected_before = std::exchange(connected_since_, {});
   checked_at_ = now;
   for (const auto& members : healthy_majorities()) {
-    if (std::ranges::count(members, cluster_.leader()) != 0)
+    // One member of a pair has no quorum before it has taken the lock.
+    const auto* first = cluster_.node(members.front()).role().state;
+    const bool awaits_lock = members.size() == 1 && first != nullptr
+                             && first->witness().peer() != member_id{}
+                             && !first->witness().is_alone();
+    if (!awaits_lock && std::ranges::count(members, cluster_.leader()) != 0)
       for (const auto number : members)
         connected_since_[number] = connected_before.try_emplace(number, now).first->second;
     progress next{.at = now};
@@ -31,6 +36,12 @@ void liveness_check::run_until(sim_time end) {
 }
 
 sim_time liveness_check::connected_for(node_number member) const {
+  // A member refuses calls as soon as a leader has appended its removal.
+  for (node_number number = 1; number <= cluster_.size(); ++number)
+    if (const auto* state =
+          cluster_.node(number).is_up() ? cluster_.node(number).role().state : nullptr;
+        state != nullptr && state->membership().what.removed.contains(cluster_.node(member).id()))
+      return sim_time{0};
   const auto found = connected_since_.find(member);
   return found == connected_since_.end() ? sim_time{0} : checked_at_ - found->second;
 }

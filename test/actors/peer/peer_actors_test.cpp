@@ -437,6 +437,9 @@ TEST_F(peer_actors, a_removal_counts_once_it_is_committed) {
   configure({{{3}, "c"}}, {{2}}, false);
   EXPECT_FALSE(wires.back()->hung_up()) << "it may be undone";
   configure({{{3}, "c"}}, {{2}});
+  EXPECT_FALSE(wires.back()->hung_up()) << "it has yet to learn the outcome of its proposals";
+  sched.advance_time(1s);
+  run();
   EXPECT_TRUE(wires.back()->hung_up());
 }
 

@@ -27,7 +27,7 @@ TEST(bound_proposal, is_appended_only_in_its_term) {
   const auto other = leader.core.on(bound(2, 5));
   EXPECT_TRUE(other.to_append.empty());
   EXPECT_EQ(sent<forward_refused>(other, second, false).at(0).reason, errc::leader_changed);
-  EXPECT_EQ(refused(leader.core.on(propose{{{.counter = 5}}, {2}})), errc::leader_changed);
+  EXPECT_EQ(refused(leader.core.on(propose{{{.counter = 5}}, {2}})), errc::no_leader);
   EXPECT_EQ(leader.core.on(bound(1, 6)).to_append.size(), 1U);
 }
 

@@ -119,7 +119,7 @@ TEST(leader_core, a_refused_change_is_not_in_the_log_and_takes_nothing_with_it) 
   request.proposals.push_back({.counter = 51, .payload = blob{"x"}});
   request.proposals.push_back(
     {.counter = 52, .kind = entry_kind::configuration, .payload = blob{"\xff"}});
-  request.proposals.push_back({.counter = 53, .kind = entry_kind::term_start, .payload = {}});
+  request.proposals.push_back({.counter = 53, .kind = entry_kind{9}, .payload = {}});
   auto step = leader.core.on(request);
   EXPECT_EQ(step.to_append.size(), 1u);
   ASSERT_EQ(step.refused.size(), 3u);

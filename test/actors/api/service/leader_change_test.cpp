@@ -62,10 +62,8 @@ TEST_F(leader_change, repeats_a_write_to_the_same_leader_at_each_tick_until_its_
     attempt = tick_at(now);
     ASSERT_EQ(attempt.to_propose.size(), 1U);
   }
-  lose(attempt, now);
-  const auto out = tick_at(now);
-  EXPECT_TRUE(out.to_propose.empty());
-  EXPECT_EQ(out.answers.size(), 1U);
+  EXPECT_EQ(lose(attempt, now).answers.at(0).error, errc::deadline_exceeded);
+  EXPECT_TRUE(tick_at(now).to_propose.empty());
 }
 
 TEST_F(leader_change, does_not_repeat_a_write_whose_caller_has_gone) {

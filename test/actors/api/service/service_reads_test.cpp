@@ -54,13 +54,13 @@ TEST_F(service_reads_test, reads_wait_for_a_leader_as_long_as_their_time_allows)
   EXPECT_EQ(late.reads_without_index, 1u);
 }
 
-TEST_F(service_reads_test, changed_leader_fails_the_reads_of_its_round) {
+TEST_F(service_reads_test, reads_of_a_round_outlast_its_leader) {
   auto first = call(rpc_method::kv_range, range("a"));
   service_output out;
   core.on(read_index_reply{.round = first.to_confirm->round, .error = errc::leader_changed}, start,
           out);
-  ASSERT_EQ(out.answers.size(), 1u);
-  EXPECT_EQ(out.answers[0].error, errc::leader_changed);
+  EXPECT_TRUE(out.answers.empty());
+  EXPECT_TRUE(hear({.term = {3}, .leader = {9}}).to_confirm);
 }
 
 TEST_F(service_reads_test, read_may_wait_for_its_reader_as_long_as_its_client_does) {
