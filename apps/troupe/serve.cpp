@@ -53,6 +53,12 @@ sigset_t end_signals() {
   return result;
 }
 
+bool has_pending_end_signal() {
+  sigset_t pending;
+  sigpending(&pending);
+  return sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1;
+}
+
 /// Waits for the first signal; the next one has its default effect: the process ends at once.
 int wait_for_end() {
   auto awaited = end_signals();
@@ -323,7 +329,8 @@ int serve(const options::server_options& wanted) {
   const watchdog pings{*running};
   constexpr std::chrono::milliseconds slice{100};
   bool ready = false;
-  for (auto waited = slice; !ready && !removed && waited <= readiness_patience; waited += slice)
+  for (auto waited = slice; !ready && !has_pending_end_signal() && waited <= readiness_patience;
+       waited += slice)
     ready = running->await_ready(slice);
   if (ready)
     log::info("published local member to cluster through raft",

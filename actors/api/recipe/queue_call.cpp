@@ -228,7 +228,7 @@ void queue_call::failed(const failure& why, step s) {
   // This member can neither see the waiter's turn nor delete its key. A call with the same lease at
   // another member keeps the position.
   if (why.error == errc::not_serving)
-    return refuse(errc::timeout, s);
+    return refuse(is_stopping_ ? errc::not_serving : errc::timeout, s);
   if (why.passes())
     return try_again(s);
   reason_ = why;

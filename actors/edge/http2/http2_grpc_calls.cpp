@@ -25,6 +25,8 @@ constexpr std::string_view too_many_request_bytes = "too many bytes of requests 
 
 // A client resets a call at its own deadline. One that has not done so this much later still waits.
 constexpr std::chrono::seconds write_deadline_grace{1};
+// A stopping member ends a Lock or Campaign itself, with a status that clientv3 retries.
+constexpr std::chrono::seconds waiter_drain_grace{1};
 
 // nghttp2 sends no header block above 64 KiB, and percent-encoding takes three bytes for one.
 constexpr std::size_t max_status_text_bytes = 4'096;
@@ -344,8 +346,14 @@ void http2_grpc_calls::report_writable(http2_stream& s) {
 void http2_grpc_calls::check(http2_stream& s) {
   if (context_.draining == drain_phase::final_notice && s.dispatched && !s.ended
       && is_endless(s.shape->method)) {
-    const auto& row = status_of(errc::stopped);
-    abort(s, {row.code, std::string{row.text}});
+    if (!s.shape->server_stream && !std::exchange(s.overdue, true)) {
+      s.deadline = std::min(s.deadline, context_.schedule(waiter_drain_grace));
+    } else if (s.shape->server_stream || s.deadline <= context_.now) {
+      // clientv3's KeepAliveOnce does not retry after "server stopped".
+      const bool is_renewal = s.shape->method == rpc_method::lease_keep_alive;
+      const auto& row = status_of(is_renewal ? errc::not_serving : errc::stopped);
+      abort(s, {row.code, std::string{row.text}});
+    }
   }
   if (s.deadline <= context_.now) {
     const bool may_be_applied = s.dispatched && is_at_most_once(s.shape->method);

@@ -48,7 +48,7 @@ struct http2_stream_fields {
   std::shared_ptr<const call_metadata> metadata;
   message_assembler assembler;
   time_point deadline = time_point::max();
-  /// The client's deadline has passed, and `deadline` has been extended once.
+  /// `deadline` is the end of a grace period, after the client's deadline or the start of a drain.
   bool overdue = false;
   /// When the message that is under way must be complete.
   time_point message_due = time_point::max();

@@ -209,4 +209,25 @@ TEST(limits, draining_ends_what_would_go_on_for_ever) {
   EXPECT_TRUE(c.link.finished());
 }
 
+TEST(limits, draining_gives_lock_calls_a_second_and_sends_renewals_elsewhere) {
+  conversation c;
+  const auto renewal = c.peer.call("/etcdserverpb.Lease/LeaseKeepAlive", framed("x"), false);
+  const auto granted = c.peer.call("/v3lockpb.Lock/Lock", framed("x"));
+  const auto waiting = c.peer.call("/v3lockpb.Lock/Lock", framed("x"));
+  c.run();
+  c.take();
+  c.link.drain(c.now);
+  c.run();
+  c.pass(100ms);
+  c.answer(reply_with({7, 42, granted}, blob{std::string{"done"}}));
+  c.run();
+  EXPECT_EQ(c.peer.of(renewal).status(), "14 there is no connection available");
+  EXPECT_EQ(c.peer.of(granted).status(), "0");
+  EXPECT_FALSE(c.link.finished());
+  c.pass(1s);
+  c.run();
+  EXPECT_EQ(c.peer.of(waiting).status(), "14 etcdserver: server stopped");
+  EXPECT_TRUE(c.link.finished());
+}
+
 } // namespace

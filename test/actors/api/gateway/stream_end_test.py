@@ -17,6 +17,7 @@ from server_process import Server, wait_until
 
 WATCH = '{"create_request":{"key":"aw=="}}'
 STOPPED = {"code": 14, "message": "etcdserver: server stopped"}
+ELSEWHERE = {"code": 14, "message": "there is no connection available"}
 
 
 class StreamEnd(unittest.TestCase):
@@ -40,13 +41,14 @@ class StreamEnd(unittest.TestCase):
             for path, body in (("/v3/watch", WATCH), ("/v3/election/observe", '{"name":"ZQ=="}')):
                 stream = self.curl(version, path, body)
                 self.assertIn("result", json.loads(stream.stdout.readline()))
-                calls.append((stream, {"error": STOPPED}))
-            calls.append((self.curl(version, "/v3/lock/lock", '{"name":"bA=="}'), STOPPED))
+                calls.append((stream, [{"error": STOPPED}]))
+            # The drain may begin before the waiter's key is deleted.
+            calls.append((self.curl(version, "/v3/lock/lock", '{"name":"bA=="}'), [ELSEWHERE, STOPPED]))
         wait_until(lambda: caller.call("KV/Range", key=b"l/", range_end=b"l0").count == 3, "two waiters")
         self.server.signal(signal.SIGTERM)
         for process, expected in calls:
             with self.subTest(process.args):
-                self.assertEqual(json.loads(process.stdout.read()), expected)
+                self.assertIn(json.loads(process.stdout.read()), expected)
                 self.assertEqual(process.wait(), 0)
         self.assertEqual(self.server.wait_end(), 0)
 

@@ -83,13 +83,11 @@ class ServiceLog(unittest.TestCase):
             grpc_put = pool.submit(self.client.call, "KV/Put", API.PutRequest(key=b"a").SerializeToString())
             http_put = pool.submit(urllib.request.urlopen, f"{leader.url}/v3/kv/put", b'{"key":"YQ=="}', 60)
             read = self.client.call("KV/Range", API.RangeRequest(key=b"a").SerializeToString())
-        self.assertEqual(read[:2], ("UNAVAILABLE", "etcdserver: request timed out"))
-        self.assertEqual(grpc_put.result()[:2], ("DEADLINE_EXCEEDED", "context deadline exceeded"))
+        for answer in (read, grpc_put.result()):
+            self.assertEqual(answer[:2], ("UNAVAILABLE", "there is no connection available"))
         with http_put.exception() as response:
-            self.assertEqual((response.code, json.load(response)["code"]), (504, 4))
-        wait_for_line(leader, "writes timed out waiting for a leader")
-        line = wait_for_line(leader, "timed out waiting for read index response (local node might have slow network)")
-        self.assertEqual(line["timeout"], "7.5s")
+            self.assertEqual((response.code, json.load(response)["code"]), (503, 14))
+        wait_for_line(leader, "cannot reach a leader; sending the calls that need one to other members")
 
 
 if __name__ == "__main__":
