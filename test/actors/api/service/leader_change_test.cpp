@@ -68,8 +68,8 @@ TEST_F(leader_change, repeats_a_write_to_the_same_leader_at_each_tick_until_its_
 
 TEST_F(leader_change, does_not_repeat_a_write_whose_caller_has_gone) {
   service_output out;
-  core.on({{{call_event::what::cancel, first.to_await.at(0).call, rpc_method::kv_put}}}, start,
-          out);
+  core.on(call_batch{{{call_event::what::cancel, first.to_await.at(0).call, rpc_method::kv_put}}},
+          start, out);
   next_leader();
   EXPECT_TRUE(lose(first).to_propose.empty());
 }
