@@ -14,7 +14,9 @@ class follower_lag {
 public:
   /// Takes the two positions, at each tick.
   void sample(log_index leader, log_index follower) {
-    const bool has_moved = std::exchange(position_, follower) != follower;
+    // A restart makes the position unknown (0) and then lower, and neither is progress.
+    const auto before = std::exchange(position_, follower);
+    const bool has_moved = follower > before && before != log_index{};
     stalled_for_ = has_moved || follower >= leader ? 0 : stalled_for_ + 1;
     ++waited_;
     if (follower < target_)

@@ -207,6 +207,9 @@ void sim_node::crash(const std::optional<crash_options>& options, std::size_t lo
   disk.freeze();
   if (core_) {
     caf::anon_send_exit(core_->supervisor, caf::exit_reason::kill);
+    // The actors now run until they are idle, even stalled ones. The peers must not see that.
+    if (stage_.now() < std::max(applier_ready, store_ready))
+      close_doors();
     stage_.exhaust(number_);
     for (const auto& actor : core_->all())
       caf::anon_send_exit(actor, caf::exit_reason::kill);
