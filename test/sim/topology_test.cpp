@@ -100,6 +100,7 @@ TEST(witness_pair, keeps_writing_while_either_member_can_only_send_or_only_recei
 TEST(witness_pair, a_member_with_a_hung_store_does_not_keep_the_lead_after_a_second_fault) {
   for (const auto* script : {"2000 stall_apply node=2 lasts=12000; 4600 kill node=1 lasts=200",
                              "2000 stall_apply node=2 lasts=12000; 4600 power_cut node=2 lasts=200",
+                             "2000 stall_apply node=2 lasts=12000; 5800 transfer node=2",
                              "1200 witness_down lasts=3500; 2300 stall_apply node=1 lasts=12000"})
     expect_seeds_pass({.nodes = 2,
                        .last_seed = 4,

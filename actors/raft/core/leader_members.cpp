@@ -200,13 +200,17 @@ output leader_core::on(const transfer_leadership& request) {
   auto refuse_it = [&](errc why) { step.transfers.push_back({request.request, why}); };
   const bool is_named = request.to != member_id{};
   const auto to = is_named ? request.to : heir();
+  const auto has_hung_store = [&] {
+    return state_.health().is_degraded(to) && pacer_.has_state(to)
+           && followers_.at(to).store_lag.stalled_for() >= state_.config().time_unit_ticks();
+  };
   if (to == self_)
     refuse_it(errc::none);
   else if (!std::ranges::binary_search(state_.membership().voters.incoming, to))
     refuse_it(errc::bad_leader_transferee);
   else if (transfer_)
     refuse_it(errc::too_many_requests);
-  else if (!can_take_over(to))
+  else if (!can_take_over(to) || has_hung_store())
     refuse_it(errc::unhealthy);
   else
     transfer_ = {.request = request.request,
