@@ -227,9 +227,10 @@ void check_values(const settings& given, problem_list& problems) {
   one_of("logger", {"zap"}, "unknown logger option");
   one_of("log-format", {"", "json", "console"}, "unknown log format");
   one_of("snapshot-format", {"troupe", "etcd"}, "unknown snapshot format");
-  one_of("console", {"loopback", "on", "off"}, "unknown console mode");
+  one_of("console", {"loopback", "on", "off", "true", "false"}, "unknown console mode");
   problems.check({"console", "enable-grpc-gateway"}, [&] {
-    if (given.text("console") == "on" && !given.boolean("enable-grpc-gateway"))
+    const auto& mode = given.text("console");
+    if ((mode == "on" || mode == "true") && !given.boolean("enable-grpc-gateway"))
       refuse("--console=on needs --enable-grpc-gateway");
   });
   one_of("auto-compaction-mode", {"periodic", "revision"}, "unknown auto-compaction-mode");

@@ -44,9 +44,11 @@ auto_compaction_config compaction_of(const settings& given) {
 }
 
 console_mode console_mode_of(const settings& given) {
-  if (given.text("console") == "loopback")
+  const auto& mode = given.text("console");
+  if (mode == "loopback")
     return console_mode::loopback;
-  return given.text("console") == "on" ? console_mode::on : console_mode::off;
+  // YAML 1.1, as in Helm's values, reads `on` and `off` as booleans.
+  return mode == "on" || mode == "true" ? console_mode::on : console_mode::off;
 }
 
 void add_feature_gates(const settings& given, node_config& node, std::vector<notice>& notices) {

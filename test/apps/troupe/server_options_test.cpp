@@ -160,6 +160,9 @@ TEST(server_options, console_has_three_modes_and_needs_the_gateway) {
   EXPECT_EQ(accept({"--enable-grpc-gateway=false"}).node.console, console_mode::loopback);
   EXPECT_EQ(accept({"--console=on"}).node.console, console_mode::on);
   EXPECT_EQ(accept({}, {{"TROUPE_CONSOLE", "off"}}).node.console, console_mode::off);
+  EXPECT_EQ(accept({"--console=true"}).node.console, console_mode::on);
+  EXPECT_EQ(accept({"--console=false"}).node.console, console_mode::off);
+  EXPECT_THAT(refusal({"--console=true", "--enable-grpc-gateway=false"}), HasSubstr("needs"));
   EXPECT_THAT(refusal({"--console=yes"}), HasSubstr("unknown console mode"));
   EXPECT_EQ(refusal({"--console=on", "--enable-grpc-gateway=false"}),
             "--console=on needs --enable-grpc-gateway");
