@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import sys
 import urllib.request
 from pathlib import Path
@@ -13,7 +14,7 @@ from backup_case import TROUPE, YEAR_SECONDS, BackupCase, SteppedClock, main
 # isort: split
 from auth_client import password_of
 from random_history import ALL_KEYS, RandomHistory, observe
-from server_process import Cluster, wait_until
+from server_process import Cluster, free_port, wait_until
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "upgrade"))
 import previous_release
@@ -24,6 +25,21 @@ def keys_and_leases(client):
 
 
 class Run(BackupCase):
+    def test_serves_metrics_on_both_address_families_beside_idle_connections(self):
+        with socket.socket(socket.AF_INET6) as probe:
+            try:
+                probe.bind(("::1", 0))
+            except OSError:
+                self.skipTest("this machine has no IPv6 loopback address")
+        port = free_port()
+        recorder = self.record([self.running_troupe()], f"--listen-metrics=0.0.0.0:{port}")
+        recorder.wait_for_log("base")
+        for _ in range(70):
+            self.enterContext(socket.create_connection(("127.0.0.1", port))).sendall(b"GET /met")
+        for host in ("127.0.0.1", "[::1]"):
+            with urllib.request.urlopen(f"http://{host}:{port}/metrics", timeout=30) as page:
+                self.assertIn(b"troupe_backup_revision", page.read())
+
     def test_stores_keys_leases_users_and_v2_across_a_kill_and_an_outage(self):
         member = self.running_troupe("--enable-v2")
         root = self.caller(member).enable_auth()

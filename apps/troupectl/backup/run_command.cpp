@@ -1,17 +1,17 @@
 // `troupectl backup run`: its flags and metrics.
 
 #include "actors/diagnostics/metrics/family_writer.hpp"
-#include "actors/net/port/host_and_port.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/backup/backup_recorder.hpp"
 #include "apps/troupectl/backup/commands.hpp"
+#include "apps/troupectl/backup/metrics_listener.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/target/s3_target.hpp"
 
 #include <csignal>
-#include <prometheus/exposer.h>
+#include <prometheus/text_serializer.h>
 
 namespace troupe::ctl {
 
@@ -29,12 +29,12 @@ const std::vector<flag> backup_run_flags{
 };
 
 /// Computes the ages at each scrape, so they also grow while the recorder is blocked.
-class recorder_metrics final : public prometheus::Collectable {
+class recorder_metrics {
 public:
   explicit recorder_metrics(std::chrono::milliseconds base_interval)
       : base_interval_(base_interval) {}
 
-  std::vector<prometheus::MetricFamily> Collect() const override {
+  std::string page() const {
     const auto seconds_since = [](std::int64_t time_ms) {
       return static_cast<double>(uptime_ms() - time_ms) / 1000;
     };
@@ -53,7 +53,7 @@ public:
     out.counter("troupe_backup_failures_total", "Failed attempts to read or store data.",
                 status.failures + s3_retried_attempts());
     out.counter("troupe_backup_clock_steps_total", "Steps of the wall clock.", status.clock_steps);
-    return out.take();
+    return prometheus::TextSerializer{}.Serialize(out.take());
   }
 
   recorder_status status;
@@ -73,12 +73,12 @@ recorder_settings recorder_settings_of(const context& it) {
   return settings;
 }
 
-std::unique_ptr<prometheus::Exposer> listen_for_scrapes(const std::string& text) {
+std::jthread export_metrics(const std::string& text, const recorder_metrics& exported) {
   const auto address = parse_host_port(text.starts_with(':') ? "0.0.0.0" + text : text);
   if (!address)
     throw command_failed(exit_bad_arguments, "--listen-metrics must be HOST:PORT or :PORT");
   try {
-    return std::make_unique<prometheus::Exposer>(to_string(*address));
+    return listen_for_scrapes(*address, [&exported] { return exported.page(); });
   } catch (const std::runtime_error&) {
     throw command_failed(exit_error, "cannot listen on " + text
                                        + ": the port is in use, or the address is not local");
@@ -99,14 +99,11 @@ int backup_run(context& it) {
     sleep_until(std::chrono::steady_clock::now() + std::chrono::seconds{3}, stop.get_token());
     stop.request_stop();
   });
-  const auto exported = std::make_shared<recorder_metrics>(settings.base_interval);
-  std::unique_ptr<prometheus::Exposer> listener;
-  if (const auto& address = it.flags().text("listen-metrics"); !address.empty()) {
-    listener = listen_for_scrapes(address);
-    listener->RegisterCollectable(exported);
-  }
+  recorder_metrics exported{settings.base_interval};
+  const auto& address = it.flags().text("listen-metrics");
+  const auto listener = address.empty() ? std::jthread{} : export_metrics(address, exported);
   const bool complete =
-    record_backup(it, settings, exported->status, finish.get_token(), stop.get_token());
+    record_backup(it, settings, exported.status, finish.get_token(), stop.get_token());
   stop.request_stop();
   if (!complete)
     throw command_failed(
