@@ -23,7 +23,7 @@ class Setup(unittest.TestCase):
     """Runs a copy of the script with a PATH in which apt, dpkg and systemctl are mocks."""
 
     def changes(self, own_services="", apt_status=0, present="", wanted="etcd-server\nprometheus\n", installed="",
-                arguments=()):
+                arguments=(), **mocks):
         """Returns the exit status, and the commands that would have changed the system. Of the optional packages, apt
         has only `offered`, and only after an update."""
         home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -41,7 +41,7 @@ class Setup(unittest.TestCase):
                 cat) ;;
                 *) echo "$@" >>log ;;
                 esac""",
-        } | dict.fromkeys(present.split(), "")
+        } | dict.fromkeys(present.split(), "") | mocks
         for name, text in programs.items():
             (home / name).write_text(f"#!/bin/sh\n{text}\n")
             (home / name).chmod(0o755)
@@ -60,6 +60,12 @@ class Setup(unittest.TestCase):
                 "mask --runtime etcd.service", "mask --runtime prometheus.service", "install etcd-server prometheus",
                 "unmask --runtime etcd.service", "disable --now etcd.service",
                 "unmask --runtime prometheus.service", "disable --now prometheus.service"]))
+
+    def test_nothing_is_installed_if_cmake_is_too_old(self):
+        for version, expected in ("3.22.1", (1, [])), ("3.25.1", (0, ["install jq"])), ("4.1.0", (0, ["install jq"])):
+            for mock in ({"cmake": f"echo cmake version {version}"},
+                         {"apt-cache": f"[ -f updated ] && echo '  Candidate: {version}-1ubuntu1'"}):
+                self.assertEqual(self.changes(wanted="jq\n", **mock), expected, mock)
 
     def test_the_users_own_services_are_left_alone(self):
         self.assertEqual(self.changes("etcd.service prometheus.service"), (0, ["install etcd-server prometheus"]))
