@@ -28,13 +28,18 @@ class ClusterScript(unittest.TestCase):
         port = free_port()
         clients = [port + 10 * number for number in range(3)]
         with tempfile.TemporaryDirectory() as directory:
+            environment = {**os.environ, "DIRECTORY": directory, "PORT": str(port), "PROGRAM": PROGRAM}
             script = subprocess.Popen([*DIE_WITH_PARENT, CLUSTER, "3"], stdout=subprocess.PIPE, text=True,
-                                      env={**os.environ, "DIRECTORY": directory, "PORT": str(port), "PROGRAM": PROGRAM})
+                                      env=environment)
             try:
                 told = [script.stdout.readline() for _ in range(3)]
                 self.assertEqual(told[2], "Ctrl-C stops them.\n")
                 endpoints = re.search(r"ETCDCTL_ENDPOINTS=(\S+)", told[1])[1]
                 wait_until(lambda: self.etcdctl(endpoints, "endpoint", "health") == 0, "health", seconds=30.0)
+                second = subprocess.run([CLUSTER, "3"], env=environment, capture_output=True, text=True, timeout=60,
+                                        check=False)
+                self.assertIn("a cluster is running", second.stderr)
+                self.assertTrue(os.path.exists(f"{directory}/n1.pid"))
                 self.assertEqual(self.etcdctl(endpoints, "put", "k", "v"), 0)
             finally:
                 script.send_signal(signal.SIGHUP)
