@@ -48,14 +48,25 @@ void kubernetes_api::apply_config_map(const std::string& name, const nlohmann::j
        object.dump());
 }
 
+void kubernetes_api::delete_pod(const std::string& name, const std::string& uid) const {
+  send("DELETE", "api/v1", "/pods/" + name,
+       nlohmann::json{{"preconditions", {{"uid", uid}}}}.dump());
+}
+
+bool kubernetes_api::is_ready() const try {
+  return http_status(fetch_page(server_, credentials_, timeout_, "GET /readyz")) == 200;
+} catch (const std::runtime_error&) {
+  return false;
+}
+
 nlohmann::json kubernetes_api::send(const std::string& method, const std::string& group,
                                     const std::string& object, const std::string& body) const {
   const auto request = fmt::format("{} /{}/namespaces/{}{}", method, group, namespace_, object);
   // The kubelet rotates the token.
   auto headers = "Authorization: Bearer " + account_file(account_dir_ / "token") + "\r\n";
   if (!body.empty())
-    headers += fmt::format("Content-Type: application/apply-patch+yaml\r\nContent-Length: {}\r\n",
-                           body.size());
+    headers += fmt::format("Content-Type: application/{}\r\nContent-Length: {}\r\n",
+                           method == "PATCH" ? "apply-patch+yaml" : "json", body.size());
   const auto response = fetch_page(server_, credentials_, timeout_, request, headers, body);
   const auto status = http_status(response);
   if (status == 404 && method == "GET")

@@ -33,6 +33,12 @@ public:
   /// Creates the ConfigMap, or sets these keys in it.
   void apply_config_map(const std::string& name, const nlohmann::json& data) const;
 
+  /// Deletes the pod, unless another one has taken its name.
+  void delete_pod(const std::string& name, const std::string& uid) const;
+
+  /// Whether the API server reports that it has started. False if the request fails.
+  bool is_ready() const;
+
 private:
   nlohmann::json send(const std::string& method, const std::string& group,
                       const std::string& object, const std::string& body) const;

@@ -36,9 +36,33 @@ std::optional<std::size_t> member_set::wanted_size() const {
   return std::max(replicas, founding_pods_);
 }
 
+std::string member_set::rollout_revision() const {
+  const auto object = api_.get("apis/apps/v1", "/statefulsets/" + name_);
+  const auto number = [&](const char* path) { return object.value(json_path{path}, 0); };
+  if (number("/status/updatedReplicas") == number("/status/replicas")
+      || number("/spec/updateStrategy/rollingUpdate/partition") > 0
+      || object.value(json_path{"/spec/updateStrategy/type"}, "") == "OnDelete")
+    return {};
+  return object.value(json_path{"/status/updateRevision"}, "");
+}
+
 member_pod member_set::pod(std::size_t ordinal) const {
   const auto object = api_.get("api/v1", "/pods/" + pod_name(ordinal));
-  return {object.value(json_path{"/status/podIP"}, ""), is_terminating(object)};
+  const auto conditions = object.value(json_path{"/status/conditions"}, nlohmann::json::array());
+  const auto is_ready = [](const nlohmann::json& condition) {
+    return condition.value("type", "") == "Ready" && condition.value("status", "") == "True";
+  };
+  const auto containers =
+    object.value(json_path{"/status/containerStatuses"}, nlohmann::json::array());
+  const auto is_running = [](const nlohmann::json& container) {
+    return container.contains(json_path{"/state/running"});
+  };
+  return {.ip = object.value(json_path{"/status/podIP"}, ""),
+          .terminating = is_terminating(object),
+          .uid = object.value(json_path{"/metadata/uid"}, ""),
+          .revision = object.value(json_path{"/metadata/labels/controller-revision-hash"}, ""),
+          .running = !containers.empty() && std::ranges::all_of(containers, is_running),
+          .ready = std::ranges::any_of(conditions, is_ready)};
 }
 
 std::string member_set::pod_name(std::size_t ordinal) const {

@@ -23,6 +23,14 @@ struct member_pod {
   /// Empty if the pod does not exist or has no address yet.
   std::string ip;
   bool terminating = false;
+  /// Empty if the pod does not exist.
+  std::string uid;
+  /// The StatefulSet's revision from which the pod was created.
+  std::string revision;
+  /// The member's process runs.
+  bool running = false;
+  /// The pod's Ready condition.
+  bool ready = false;
 };
 
 /// The Kubernetes objects of one cluster: a StatefulSet, its pods, and the ConfigMap
@@ -32,6 +40,10 @@ class member_set {
 public:
   member_set(kubernetes_api api, std::string name, std::size_t founding_pods);
 
+  const kubernetes_api& api() const {
+    return api_;
+  }
+
   /// The pods with a lower ordinal found the cluster, and are never removed from it.
   std::size_t founding_pods() const {
     return founding_pods_;
@@ -40,6 +52,10 @@ public:
   /// Returns the replica count, but at least `founding_pods`. Returns nothing if the whole cluster
   /// is to stop, because the StatefulSet is scaled to 0, or it or its namespace is deleted.
   std::optional<std::size_t> wanted_size() const;
+
+  /// Returns the revision that Kubernetes is rolling out to all pods. Returns an empty string if
+  /// the rollout has ended, or is held back by a partition or the strategy OnDelete.
+  std::string rollout_revision() const;
 
   member_pod pod(std::size_t ordinal) const;
 

@@ -6,9 +6,14 @@
 #include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/statefulset/commands.hpp"
 #include "apps/troupectl/statefulset/member_set.hpp"
+#include "apps/troupectl/statefulset/rollout_repair.hpp"
 #include "apps/troupectl/transfer/metrics_page.hpp"
+#include "apps/troupectl/transfer/restoring.hpp"
+#include "storage/fs/posix_file_system.hpp"
 
 #include <algorithm>
+#include <filesystem>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <functional>
@@ -207,7 +212,26 @@ public:
   stop_gate(context& it, member_set objects, std::size_t own)
       : it_(it), objects_(std::move(objects)), own_(own) {}
 
-  poll_result check() try {
+  poll_result check() {
+    const auto now = std::chrono::steady_clock::now();
+    const auto denied_since = std::exchange(denied_since_, std::nullopt).value_or(now);
+    const auto confirmed_denials = std::exchange(confirmed_denials_, 0);
+    try {
+      return check_quorum();
+    } catch (const kubernetes_denied& failure) {
+      // An uninstall deletes the service account. An API server also denies while it starts, and
+      // each request may reach another one.
+      denied_since_ = denied_since;
+      if (objects_.api().is_ready())
+        confirmed_denials_ = confirmed_denials + 1;
+      if (confirmed_denials_ < 5 && now - denied_since < it_.flags().duration("denied-timeout"))
+        throw;
+      return {std::string{"stopping: "} + failure.what(), true};
+    }
+  }
+
+private:
+  poll_result check_quorum() {
     const bool had_quorum = std::exchange(had_quorum_, false);
     const auto size = objects_.wanted_size();
     if (!size)
@@ -240,12 +264,8 @@ public:
       return {"waiting to keep the quorum: " + count};
     // A pod that passed its gate just before this one began to terminate is still ready.
     return {(had_quorum ? "stopping: " : "checking again: ") + count, had_quorum};
-  } catch (const kubernetes_denied& failure) {
-    // An uninstall deletes the service account.
-    return {std::string{"stopping: "} + failure.what(), true};
   }
 
-private:
   /// The pod's Ready condition lags behind /readyz, by many seconds if its node is down.
   bool is_ready(const member_pod& pod) const {
     return http_status(page_of(pod, "/readyz")) == 200;
@@ -280,6 +300,8 @@ private:
   member_set objects_;
   std::size_t own_;
   bool had_quorum_ = false; // at the previous check
+  std::optional<std::chrono::steady_clock::time_point> denied_since_;
+  int confirmed_denials_ = 0; // consecutive ones, each followed by a ready API server
   std::chrono::steady_clock::time_point last_ready_ = std::chrono::steady_clock::now();
 };
 
@@ -288,12 +310,16 @@ const std::vector<flag> statefulset_control_flags{
   pair_flag,
   {"peer-urls", flag_kind::list, "", "Peer URL of each pod that may be a member, from pod 0 on"},
   account_dir_flag,
+  {"unready-timeout", flag_kind::duration, "20s",
+   "Delete a pod of an old revision once it has not been ready for this long"},
 };
 
 const std::vector<flag> statefulset_before_start_flags{poll_interval_flag, pair_flag,
                                                        account_dir_flag};
 
 const std::vector<flag> statefulset_before_stop_flags{
+  {"denied-timeout", flag_kind::duration, "30s",
+   "Let the member stop anyway once the Kubernetes API has denied access for this long"},
   poll_interval_flag,
   {"metrics-port", flag_kind::count, "2381", "Port on which each pod serves /readyz over HTTP"},
   pair_flag,
@@ -309,8 +335,14 @@ int statefulset_control(context& it) {
   if (peer_urls.size() < objects.founding_pods())
     throw command_failed(exit_bad_arguments, fmt::format("--peer-urls needs at least {} URLs",
                                                          objects.founding_pods()));
+  rollout_repair repair{objects, peer_urls.size(), it.flags().duration("unready-timeout")};
   membership_controller controller{it, std::move(objects), std::move(peer_urls)};
-  poll_until_done(it, [&] { return poll_result{controller.step()}; });
+  std::string repaired;
+  poll_until_done(it, [&] {
+    if (const auto done = repair.step(); std::exchange(repaired, done) != done && !done.empty())
+      it.out << it.for_out(done) << '\n' << std::flush;
+    return poll_result{controller.step()};
+  });
   return exit_success;
 }
 
@@ -330,6 +362,33 @@ int statefulset_before_stop(context& it) {
   return poll_until_done(it, [&] { return gate.check(); }) ? exit_success : exit_interrupted;
 }
 
+int statefulset_replace_data(context& it) try {
+  namespace fs = std::filesystem;
+  if (it.arguments.empty() || it.arguments.size() > 2)
+    throw command_failed(exit_bad_arguments, "expected a data directory, and at most one more");
+  const auto data = (fs::absolute(it.arguments[0]) / "").lexically_normal().parent_path();
+  const bool has_new = it.arguments.size() == 2;
+  if (has_new && !fs::exists(fs::path{it.arguments[1]} / data_directory::identity_name))
+    throw command_failed(exit_error, it.arguments[1] + " holds no member's data");
+  storage::posix_file_system files;
+  std::unique_ptr<storage::directory_lock> lock;
+  if (fs::exists(data)) {
+    // The chart has no --wal-dir, and the file that would name one may be corrupt.
+    fs::create_directory(data / "log");
+    lock = files.lock_directory(data / "log");
+    const auto aside =
+      fmt::format("{}.before-{:%Y%m%dT%H%M%S}Z", data.string(), fmt::gmtime(std::time(nullptr)));
+    fs::rename(data, aside);
+    it.out << "Moved the previous data to " << it.for_out(aside) << '\n';
+  }
+  if (has_new)
+    fs::rename(it.arguments[1], data);
+  files.sync_directory(data.parent_path());
+  return exit_success;
+} catch (...) {
+  rethrow_restore_error();
+}
+
 } // namespace
 
 std::vector<command> statefulset_commands() {
@@ -340,7 +399,8 @@ std::vector<command> statefulset_commands() {
      statefulset_control_flags,
      "statefulset control troupe --peer-urls=http://a:2380,http://b:2380,http://c:2380",
      "Adds one learner at a time and promotes it, and removes the members of surplus pods. The\n"
-     "founding pods always stay members. Records the members in the ConfigMap NAME-bootstrap."},
+     "founding pods always stay members. Records the members in the ConfigMap NAME-bootstrap.\n"
+     "Deletes pods that stay unready on an old revision, so that an update needs no quorum."},
     {"statefulset before-start", "[options] <pod>", "Waits until a pod has been added as a member",
      statefulset_before_start, statefulset_before_start_flags, "statefulset before-start troupe-3"},
     {"statefulset before-stop", "[options] <pod>",
@@ -348,6 +408,13 @@ std::vector<command> statefulset_commands() {
      statefulset_before_stop_flags, "statefulset before-stop troupe-2",
      "A pod beyond the replica count waits until its member is removed. No pod waits if the\n"
      "StatefulSet is deleted or scaled to 0."},
+    {"statefulset replace-data",
+     "<data-dir> [<restored-dir>]",
+     "Moves a stopped member's data aside, and restored data into its place",
+     statefulset_replace_data,
+     {},
+     "statefulset replace-data data data.restored",
+     "The previous data is kept in DATA-DIR.before-TIME. Fails while a member uses it."},
   };
 }
 

@@ -28,7 +28,7 @@ foreach(topic auth auth_tour tls)
     ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM} LABELS long)
 endforeach()
 troupe_python_test(troupectl_statefulset SCRIPT statefulset_test.py
-  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Hooks Scaling WAITS COST 10)
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Hooks Scaling Rollout WAITS COST 10)
 troupe_python_test(troupectl_statefulset_outages SCRIPT statefulset_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Outages Pair LABELS long)
 troupe_python_test(troupectl_undo_beside_etcd SCRIPT undo_test.py ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM}

@@ -7,6 +7,7 @@ import http.server
 import json
 import pathlib
 import shutil
+import socket
 import ssl
 import subprocess
 import sys
@@ -38,10 +39,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class Api(Handler):
     def do_GET(self):
         case = self.server.case
+        if self.path == "/readyz":
+            return self.respond(200 if case.api_ready else 403, {})
         if self.headers["Authorization"] != f"Bearer {case.token}":
             return self.respond(401, {"message": "Unauthorized"})
         if case.failing:
             return self.respond(500, {"message": "no storage"})
+        if case.denials:
+            case.denials -= 1
+            return self.respond(403, {"message": "no roles yet"})
         found = case.objects.get(self.path)
         return self.respond(200 if found else 404, found or {})
 
@@ -53,6 +59,14 @@ class Api(Handler):
         case.objects[self.path.partition("?")[0]] = document
         case.history.append((document["data"]["voters"], document["data"]["learners"]))
         return self.respond(200, document)
+
+    def do_DELETE(self):
+        case = self.server.case
+        options = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        if not case.writable:
+            return self.respond(403, {"message": "read only"})
+        case.history.append(options["preconditions"]["uid"])
+        return self.respond(200, case.objects.pop(self.path))
 
 
 class Readiness(Handler):
@@ -66,8 +80,8 @@ class Readiness(Handler):
 class Case(Running):
     def setUp(self):
         super().setUp()
-        self.objects, self.history, self.flags = {}, [], []
-        self.token, self.failing, self.writable = "first", False, True
+        self.objects, self.history, self.flags, self.api_ready = {}, [], [], False
+        self.token, self.failing, self.writable, self.denials = "first", False, True, 0
         authority = pki.Authority(self.directory / "pki")
         own = authority.issue("api")
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -154,6 +168,17 @@ class Hooks(Case):
         self.failing = False
         self.assert_ends(hook, "stopping: 2 of 3")
 
+    def test_a_member_stays_while_a_restarted_api_server_loads_its_roles(self):
+        self.ready.remove(0)
+        (hook,) = self.terminate(2)
+        self.assert_waits(hook, "1 of 3 voters stay ready")
+        for self.api_ready, self.denials in (False, 10), (True, 3), (True, 3):
+            until(lambda: not self.denials or hook.poll() is not None, hook.log)
+            self.assert_waits(hook, "1 of 3 voters stay ready")
+        self.assertIn("status 403", hook.log())
+        self.denials = 5
+        self.assert_ends(hook, "stopping: the Kubernetes API answered")
+
     def test_pods_that_terminate_together_stop_one_at_a_time(self):
         first, second, third = self.terminate(0, 1, 2)
         self.assert_ends(third, "checking again: 2 of 3 voters stay ready\nstopping: 2 of 3")
@@ -175,7 +200,7 @@ class Hooks(Case):
         self.assert_ends(founder, "stopping: 2 of 3")
 
     def test_nothing_holds_an_unready_member_or_a_cluster_that_is_stopped(self):
-        self.ready = {1}
+        self.ready, self.flags = {1}, ["--denied-timeout=200ms"]
         self.assert_ends(*self.terminate(2, timeout="100ms"), "this member is not ready")
         deleted = {"metadata": {"deletionTimestamp": "2030-01-01T00:00:00Z"}}
         for stop, text in ((lambda: self.scale(0), "scaled to 0"), (lambda: self.objects.pop(STATEFULSET), "deleted"),
@@ -209,6 +234,37 @@ class Hooks(Case):
         self.assert_ends(self.command("control", "db", "--peer-urls=http://127.0.0.1:1"), "at least 3", 128)
         self.environment = {}
         self.assert_ends(self.command("before-start", "db-3"), "KUBERNETES_SERVICE_HOST is not set", 1)
+
+
+class Rollout(Case):
+    """The members cannot be reached."""
+
+    def set_pod(self, ordinal, revision, state):
+        self.objects[f"{POD}{ordinal}"] = {
+            "metadata": {"uid": f"{revision}-{ordinal}", "labels": {"controller-revision-hash": revision}},
+            "status": {"conditions": [{"type": "Ready", "status": str(state == "ready")}],
+                       "containerStatuses": [{"state": {"running" if state == "ready" else state: {}}}]}}
+
+    def control(self):
+        self.objects[STATEFULSET] = {"status": {"replicas": 4, "updatedReplicas": 1, "updateRevision": "new"}}
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        return self.command("control", "db", f"--peer-urls={','.join(f'http://db-{n}:2380' for n in range(5))}",
+                            f"--endpoints=127.0.0.1:{silent}", "--dial-timeout=50ms", "--command-timeout=50ms",
+                            "--unready-timeout=100ms")
+
+    def test_replaces_unready_pods_but_running_ones_only_with_a_revision_that_starts(self):
+        for ordinal, state in enumerate(("waiting", "running", "ready")):
+            self.set_pod(ordinal, "old", state)
+        self.set_pod(3, "new", "waiting")
+        self.writable = False
+        controller = self.control()
+        until(lambda: "status 403" in controller.log(), controller.log)
+        self.writable = True
+        until(lambda: "deleted db-0" in controller.log(), controller.log)
+        self.assertEqual(self.history, ["old-0"])
+        self.set_pod(3, "new", "running")
+        until(lambda: "deleted db-1" in controller.log(), controller.log)
+        self.assertEqual(self.history, ["old-0", "old-1"])
 
 
 class Controlled(Case):
