@@ -8,7 +8,8 @@ install(FILES troupe.service troupe-backup.service DESTINATION lib/systemd/syste
 install(FILES troupe.sysusers DESTINATION lib/sysusers.d RENAME troupe.conf)
 install(CODE [[message(STATUS "The systemd units need their users. Before you start or restart one, run as root:\n"
   "     SYSTEMD_NSS_DYNAMIC_BYPASS=1 systemd-sysusers && systemctl daemon-reload")]])
-install(DIRECTORY monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe)
+# monitoring/alerts.yml is a link to the chart's file.
+install(FILES helm/troupe/files/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe/monitoring)
 include(cmake/Package.cmake)
 
 # Builds what `cmake --install` needs, without the tests.
