@@ -16,6 +16,7 @@ import bundle
 
 BUSYBOX = Path("/bin/busybox")
 # The procedures of the manual, and of earlier releases, need: date head ls mv rm sh sleep sync tar test xargs.
+# The backup's readiness probe needs awk and `busybox wget`.
 TOOLS = """[ awk base64 basename cat chgrp chmod chown cmp cp cut date dd df dirname du echo env expr false find grep
     gunzip gzip head hostname id kill ln ls mkdir mktemp mv printf ps pwd readlink realpath rm rmdir sed seq sh
     sha256sum sleep sort stat sync tail tar tee test timeout touch tr true uname uniq wc which xargs"""

@@ -71,20 +71,81 @@ class Chart(unittest.TestCase):
             for command in (control, pod["initContainers"][0]["command"], server["lifecycle"]["preStop"]):
                 self.assertIn("--pair", str(command))
 
-    def test_the_witness_changes_only_with_three_members(self):
-        # In this copy, the checks read the existing objects from the values.
-        chart = shutil.copytree(CHART, pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "troupe"))
+    def copy(self, *below):
+        """A copy of the chart as `cp -r` makes it."""
+        home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        return shutil.copytree(CHART, home.joinpath(*below, "troupe"), symlinks=True)
+
+    def refusal(self, values, existing, chart=None, root=None):
+        """Helm's error, from a copy whose checks read the objects in `existing` instead of a cluster."""
+        chart = chart or self.copy()
         checks = chart / "templates/checks.yaml"
         checks.write_text(re.sub(r'lookup \S+ ("\w+") \S+', r'index $.Values.global \1', checks.read_text()))
+        objects = {kind: {name: each for (its_kind, name), each in existing.items() if its_kind == kind}
+                   for kind in ("StatefulSet", "ConfigMap", "Pod")}
+        return helm("template", "db", root or chart, values=values | {"global": objects}).stderr
+
+    def test_the_witness_changes_only_with_three_members(self):
         three, other = PAIR | {"replicas": 3}, {"replicas": 2, "witness": {"urls": ["http://w:2379/k"]}}
-        for before, voters, after, refused in (
-                ({}, "0 1 2", three, False), (three, "0 1 2", PAIR, False), (PAIR, "0 1", three, False),
-                (three, "0 1 2", {}, False), ({}, "0 1 2 3", {}, False), ({}, "0 1 2", PAIR, True),
-                (PAIR, "0 1", {}, True), (PAIR, "0 1", other, True), (three, "0 1 2 3", three, True)):
-            existing = {"StatefulSet": {"db": render(before)["StatefulSet", "db"]},
-                        "ConfigMap": {"db-bootstrap": {"data": {"voters": voters}}}}
-            done = helm("template", "db", chart, values=after | {"global": existing})
-            self.assertEqual((done.returncode != 0, "three members" in done.stderr), (refused, refused), done.stderr)
+        for before, pods, voters, after, refused in (
+                ({}, {}, "0 1 2", three, False), (three, three, "0 1 2", PAIR, False),
+                (PAIR, PAIR, "0 1", three, False), (three, three, "0 1 2", {}, False), ({}, {}, "0 1 2 3", {}, False),
+                ({}, {}, "0 1 2", PAIR, True), (PAIR, PAIR, "0 1", {}, True), (PAIR, PAIR, "0 1", other, True),
+                (three, three, "0 1 2 3", three, True), (three, other, "0 1 2", PAIR, True),
+                (PAIR, PAIR, "0 1 2", {}, True)):
+            pod = pod_templates(render(pods))["db"] | {"metadata": {"name": "db-0"}}
+            error = self.refusal(after, render(before) | {("ConfigMap", "db-bootstrap"): {"data": {"voters": voters}},
+                                                          ("Pod", "db-0"): pod})
+            self.assertEqual((bool(error), "three members" in error), (refused, refused), error)
+
+    def test_names_the_way_to_change_the_storage(self):
+        for before, after, refused in (({"size": "1536Mi"}, {"size": "1.5Gi"}, False), ({}, {"size": "8G"}, True),
+                                       ({"size": "8G"}, {"size": "8000M"}, False), ({}, {"className": "ssd"}, True),
+                                       ({"className": "ssd"}, {"className": "ssd"}, False)):
+            error = self.refusal({"storage": after}, render({"storage": before}))
+            self.assertEqual((bool(error), "--cascade=orphan" in error), (refused, refused), error)
+
+    def test_a_copy_has_the_alerts(self):
+        self.assertEqual(render(EVERYTHING, self.copy()), render(EVERYTHING))
+
+    def test_a_dependency_needs_a_name_unless_it_exists(self):
+        chart = self.copy("charts")
+        parent = chart.parents[1]
+        (parent / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
+        own = EVERYTHING | {"fullnameOverride": "store", "openShift": True}
+        (parent / "values.yaml").write_text(json.dumps({"troupe": own}))
+        objects = render({}, parent)
+        self.assertNotRegex(json.dumps(list(objects.values())), r"\bdb\b|runAsUser|runAsGroup|fsGroup\b")
+        self.assertEqual(selected(objects["Service", "store"]["spec"]["selector"], objects), {"store"})
+        (parent / "values.yaml").unlink()
+        self.assertIn("needs troupe.fullnameOverride", self.refusal({}, {}, chart, parent))
+        self.assertEqual(self.refusal({}, render({}), chart, parent), "")
+
+    def test_relays_get_the_request_limit_and_a_list_is_joined(self):
+        values = EVERYTHING | {"flags": {"max-request-bytes": 10 << 20},
+                               "backup": EVERYTHING["backup"] | {"flags": {"encrypt-to": ["age1a", "age1b"]}}}
+
+        def arguments(name, **more):
+            return pod_templates(render(values | more))[name]["spec"]["containers"][0]["args"]
+        self.assertIn("--encrypt-to=age1a,age1b", arguments("db-backup"))
+        self.assertEqual(arguments("db-relay"), ["--max-request-bytes=10485760"])
+        self.assertEqual(arguments("db-relay", relay={"replicas": 1, "flags": {"max-request-bytes": "1M"}}),
+                         ["--max-request-bytes=1M"])
+
+    def test_both_server_certificates_have_the_full_and_the_further_names(self):
+        further = ["db.example.com", "192.0.2.1", "2001:DB8:0:0:0:0:0:1"]
+        tls = {"enabled": True, "certManager": {"enabled": True, "extraNames": further}}
+        spec = render({"clusterDomain": "k8s.test", "tls": tls})["Certificate", "db-server"]["spec"]
+        self.assertLessEqual({"db.ns.svc.k8s.test", "db-relay.ns.svc.k8s.test", "db-4.db-members.ns.svc.k8s.test",
+                              further[0]}, set(spec["dnsNames"]))
+        self.assertEqual(spec["ipAddresses"], further[1:])
+        with tempfile.TemporaryDirectory() as directory:
+            subprocess.run(["env", "CLUSTER_DOMAIN=k8s.test", ROOT / "deploy/kubernetes/tls/make-certificates", "ns",
+                            directory, "db", *further], check=True)
+            text = subprocess.check_output(["openssl", "x509", "-noout", "-ext", "subjectAltName", "-in",
+                                            f"{directory}/server/tls.crt"], text=True)
+        self.assertEqual(set(re.findall(r"(?:DNS|IP Address):([^,\s]+)", text)),
+                         {*spec["dnsNames"], *further, "127.0.0.1"})
 
     def test_each_pod_gets_its_own_priority(self):
         pod = pod_templates(render({"leaderPriorities": [4_000_000_000, 0], "witness": None}))["db"]
@@ -115,7 +176,7 @@ class Chart(unittest.TestCase):
                 self.assertNotEqual(done.returncode, 0)
                 self.assertIn(text, done.stderr.partition("Error")[2])
         for name in ("1db", "a.b", "x" * 41):
-            self.assertIn("the release name must", helm("template", name, CHART).stderr)
+            self.assertIn("must start with a letter", helm("template", name, CHART).stderr)
 
     def test_text_stays_text(self):
         text = "a: \"b\" 'c' {{ d }} #e\nmetadata:\n$(ETCD_NAME)"

@@ -6,16 +6,22 @@ Usage: helm_test.py TROUPE TROUPECTL [CLASS[.CASE] ...]
 import json
 import re
 import subprocess
+import sys
 import tempfile
 
 import yaml
-from kubernetes_case import CLIENT_TLS, KubernetesCase, block, main, wait_until
+from kubernetes_case import CLIENT_TLS, ROOT, KubernetesCase, block, container_image, main, wait_until
+
+sys.path.insert(1, str(ROOT / "test/upgrade"))
+import previous_release
 
 PAGE = "helm.md"
 UPGRADE = block(PAGE, "helm upgrade").strip()
 UPGRADE_NOW = UPGRADE.removesuffix(" --wait")
 INSTALL = block(PAGE, "helm install").splitlines()[0]
 CONTROLLER = "deploy/troupe-controller"
+RESTORE_BACKUP = block(PAGE, "troupe backup restore")
+RESTORE_SNAPSHOT = block(PAGE, "troupe snapshot restore")
 
 
 class Chart(KubernetesCase):
@@ -65,8 +71,34 @@ class Chart(KubernetesCase):
     def assert_removed_before_it_stopped(self, log):
         self.assertRegex(log, "permanently removed|stopping: this pod is not a voter")
 
-    def restore(self, command):
-        return self.shell(block(PAGE, "restore()") + command)
+    def save_snapshot(self):
+        """Returns the writes that backup.db is known to have."""
+        writes = self.acknowledged()
+        self.shell("kubectl exec client -- troupectl snapshot save /tmp/backup.db\n"
+                   "kubectl cp client:/tmp/backup.db backup.db")
+        return writes
+
+    def start_witness(self):
+        """Sets the values of a pair, with the key /pair of a new witness. Returns the witness's URL."""
+        self.start_pod("witness", ["troupe", "--data-dir=/tmp/data", "--listen-client-urls=http://0.0.0.0:2379",
+                                   "--advertise-client-urls=http://localhost:2379"], {})
+        self.shell("kubectl wait --for=condition=Ready --timeout=5m pod/witness")
+        url = f"http://{self.node.get('pod', 'witness')['status']['podIP']}:2379"
+        self.set_values(replicas=2, witness={"urls": [f"{url}/pair"]})
+        return url
+
+    def metrics(self, pod):
+        return self.node.run("curl", "-sSf", "-m30", f"http://{self.pods()[pod]['status']['podIP']}:2381/metrics")
+
+    def wait_for_witness(self, state="ready"):
+        wait_until(lambda: all(f'troupe_witness_state{{state="{state}"}} 1' in self.metrics(pod)
+                               for pod in ("troupe-0", "troupe-1")), f"the witness to be {state}", interval=2)
+
+    def assert_survives_the_loss_of_pod_0(self):
+        self.addCleanup(self.node.kubectl, "uncordon", "node")
+        self.shell("kubectl cordon node; kubectl delete pod troupe-0 --grace-period=1")
+        self.assert_writes_survive()
+        self.shell("kubectl uncordon node")
 
     def wait_for_backup(self, location):
         """Returns the writes that the backup is known to have."""
@@ -126,7 +158,7 @@ class Lifecycle(Chart):
         self.shell("kubectl delete pvc -l app.kubernetes.io/instance=troupe --wait=false\n"
                    "kubectl delete pod --grace-period=1 -l app.kubernetes.io/component=server")
         self.assert_waits_without_founding(*founders)
-        self.restore(block(PAGE, "restore backup restore"))
+        self.shell(RESTORE_BACKUP)
         self.assertNotEqual(self.wait_for_members(3)[0], cluster)
         self.assert_writes_survive(saved)
         self.wait_for_backup("s3://backups/prod")
@@ -239,13 +271,12 @@ class Reinstall(Chart):
     def test_founds_no_second_cluster_until_the_record_is_deleted(self):
         self.set_values(replicas=5)
         self.install()
-        self.shell("kubectl exec client -- troupectl snapshot save /tmp/backup.db\n"
-                   "kubectl cp client:/tmp/backup.db backup.db")
+        self.save_snapshot()
         self.uninstall(0, 1, 2)
         self.shell(INSTALL.removesuffix(" --wait"))
         self.assert_waits_without_founding("troupe-0", "troupe-1", "troupe-2")
 
-        self.restore(block(PAGE, "restore snapshot restore"))
+        self.shell(RESTORE_SNAPSHOT)
         self.wait_for_members(5)
         self.assertEqual(self.ctl("get", "greeting"), "greeting\nhello\n")
         self.assertIn("data.before-", self.shell("kubectl exec troupe-4 -- ls /var/lib/troupe"))
@@ -275,8 +306,8 @@ class Security(Chart):
             "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}))
         self.set_values("tls:", "auth:", "relay:", backup={"enabled": True, "claim": "backups", "to": "/backup/prod"})
         password = self.shell("kubectl get secret troupe-auth -o jsonpath='{.data.root-password}' | base64 -d")
-        cluster, _ = self.install(ETCDCTL_ENDPOINTS="https://troupe.troupe.svc:2379", ETCDCTL_USER=f"root:{password}",
-                                  **CLIENT_TLS)
+        cluster, _ = self.install(ETCDCTL_ENDPOINTS="https://troupe.troupe.svc.cluster.local:2379",
+                                  ETCDCTL_USER=f"root:{password}", **CLIENT_TLS)
         self.assertIn("Status: true", self.ctl("auth", "status"))
         self.assert_refused("kubectl exec client -- env -u ETCDCTL_CERT -u ETCDCTL_KEY troupectl get x", "TLS")
         self.assert_refused("kubectl exec client -- env -u ETCDCTL_USER ETCDCTL_ENDPOINTS=https://troupe-relay:2379 "
@@ -290,8 +321,9 @@ class Security(Chart):
         self.assert_replaces_a_lost_volume(PAGE, 5)
 
         saved = self.wait_for_backup("/backup/prod")
-        self.assert_refused(block(PAGE, "restore()") + "restore backup restore --from=/backup/typo", "/backup/typo")
-        self.restore("restore backup restore --from=/backup/prod --kubernetes")
+        self.assert_refused(RESTORE_BACKUP.replace("s3://backups/prod", "/backup/typo"), "no volume was changed")
+        self.assertEqual(self.wait_for_members(5)[0], cluster)
+        self.shell(RESTORE_BACKUP.replace("s3://backups/prod", "/backup/prod"))
         self.assertNotEqual(self.wait_for_members(5)[0], cluster)
         self.assert_writes_survive(saved)
         self.assert_relays_serve("https")
@@ -316,6 +348,164 @@ class Security(Chart):
         wait_until(lambda: "has 3 members" in self.node.kubectl("logs", CONTROLLER), "the controller", interval=2)
         self.assertEqual((self.members(), self.runs()), (founded, runs))
         self.assert_writes_survive()
+
+
+class Pair(Chart):
+    def wait_for_leader(self, pod):
+        wait_until(lambda: re.search(r"(?m)^etcd_server_is_leader 1", self.metrics(pod)), f"{pod} to lead", interval=2)
+
+    def test_fails_over_follows_priorities_changes_its_witness_and_restores(self):
+        witness = self.start_witness()
+        self.set_values(leaderPriorities=[200, 100])
+        self.shell(INSTALL)
+        self.start_writer()
+        founded = self.wait_for_members(2)
+        self.wait_for_witness()
+        self.wait_for_leader("troupe-0")
+        self.assert_survives_the_loss_of_pod_0()
+        self.assertEqual(self.wait_for_members(2), founded)
+        self.wait_for_leader("troupe-0")
+
+        self.set_values(leaderPriorities=[100, 200])
+        self.shell(UPGRADE)
+        self.assertEqual(self.wait_for_members(2), founded)
+        self.wait_for_leader("troupe-1")
+        self.assert_writes_survive()
+
+        moved = f"--set 'witness.urls={{{witness}/moved}}'"
+        self.assert_refused(f"{UPGRADE} {moved}", "three members")
+        self.shell(f"{UPGRADE} --set replicas=3")
+        self.wait_for_members(3)
+        self.wait_for_log(CONTROLLER, "has 3 members")
+        self.shell(f"kubectl cordon node; {UPGRADE_NOW} --set replicas=3 {moved}")
+        self.assert_refused(f"{UPGRADE} {moved}", "until the rollout has ended")
+        self.shell("kubectl uncordon node")
+        self.wait_for_members(3)
+        self.shell(f"{UPGRADE} {moved}")
+        self.assertEqual(self.wait_for_members(2), founded)
+        self.wait_for_witness()
+        self.assert_writes_survive()
+
+        saved = self.save_snapshot()
+        self.shell(RESTORE_SNAPSHOT)
+        self.assertNotEqual(self.wait_for_members(2)[0], founded[0])
+        self.assert_writes_survive(saved)
+        self.wait_for_witness("foreign")
+        self.shell("kubectl exec witness -- troupectl del /moved")
+        self.wait_for_witness()
+
+
+class Mistakes(Chart):
+    def test_an_upgrade_corrects_a_wrong_image_and_a_backup_that_stores_nothing(self):
+        self.shell(block(PAGE, "generic troupe-auth"))
+        self.set_values("auth:")
+        self.set_tag("missing")
+        self.shell(INSTALL.removesuffix(" --wait"))
+        wait_until(lambda: sum("ErrImage" in json.dumps(pod) for pod in self.pods().values()) == 3, "failed pulls",
+                   interval=2)
+        self.set_tag("next")
+        self.shell(UPGRADE)
+        self.assertIn("Status: true", self.shell(f"kubectl exec {CONTROLLER} -- troupectl auth status"))
+
+        self.write_backup_env()
+        self.shell(block(PAGE, "generic troupe-s3"))
+        self.set_values("backup:")
+        self.assert_refused(f"{UPGRADE} --set backup.to=s3://no-such-bucket/prod --timeout=45s", "UPGRADE FAILED")
+        self.shell(UPGRADE)
+        self.assertIn("timeline 1", self.shell(block(PAGE, "backup list")))
+
+    def test_restores_beside_an_agent_but_never_under_a_running_member(self):
+        apply = block(PAGE, "helm template").strip()
+        self.shell(apply)
+        self.start_writer()
+        cluster, _ = self.wait_for_members(3)
+        saved = self.save_snapshot()
+        self.ctl("put", "late", "lost")
+        self.assert_refused("""kubectl get configmap troupe-restore -o jsonpath='{.data.pod}' | sed s/@ORDINAL@/0/ |
+              kubectl create -f -
+            kubectl wait --for=condition=Ready --timeout=5m pod/troupe-restore
+            kubectl cp backup.db troupe-restore:/var/tmp/backup.db
+            kubectl exec troupe-restore -- sh /etc/troupe/restore/run snapshot restore backup.db""", "locked by")
+
+        self.shell(f"while sleep 5; do {apply}; done >/dev/null 2>&1 &\ntrap 'kill $!' EXIT\n{RESTORE_SNAPSHOT}")
+        self.assertNotEqual(self.wait_for_members(3)[0], cluster)
+        self.assertEqual(self.ctl("get", "late"), "")
+        self.assert_writes_survive(saved)
+
+    def test_runs_as_a_dependency_and_grows_its_volumes(self):
+        self.shell("rm -rf /root/shop; helm create /root/shop; cp -r deploy/helm/troupe /root/shop/charts")
+        upgrade = "helm upgrade --install shop /root/shop -f ../my-values.yaml --wait"
+        own, self.values = self.values, {"replicaCount": 0}
+        self.set_values(troupe=own)
+        self.assert_refused(upgrade, "needs troupe.fullnameOverride")
+        self.set_values(troupe=(own := own | {"fullnameOverride": "troupe"}))
+        self.shell(f"{upgrade}\nkubectl get service shop troupe")
+        self.start_writer()
+        founded, runs = self.wait_for_members(3), self.runs()
+        self.wait_for_log(CONTROLLER, "has 3 members")
+        self.assert_refused(f"{upgrade} --set troupe.fullnameOverride=other", "fullnameOverride cannot change")
+
+        self.set_values(troupe=own | yaml.safe_load(block(PAGE, "size: 16Gi")))
+        self.assert_refused(upgrade, "--cascade=orphan")
+        self.shell(block(PAGE, "--cascade=orphan").replace(UPGRADE, upgrade))
+        self.assertEqual({claim["spec"]["resources"]["requests"]["storage"] for claim in self.node.get("pvc")["items"]},
+                         {"16Gi"})
+        self.assertEqual((self.wait_for_members(3), self.runs()), (founded, runs))
+        self.assert_writes_survive()
+
+
+class Previous(Chart):
+    """Starts from the chart and the programs of the previous release."""
+
+    COMMIT = "9f5564c5"
+
+    @classmethod
+    def setUpClass(cls):
+        programs = previous_release.build(cls.COMMIT)
+        cls.node.load_image(container_image.make_archive(cls.node.testbed.directory / "previous", programs / "troupe",
+                                                         programs / "troupectl", "localhost/troupe:previous"))
+        with tempfile.TemporaryDirectory() as directory:
+            subprocess.run(["tar", "-x", "-C", directory], check=True,
+                           input=subprocess.check_output(["git", "-C", ROOT, "archive", cls.COMMIT, "deploy"]))
+            cls.node.copy_in(f"{directory}/deploy/helm/troupe", "/root/previous")
+
+    def install_previous(self):
+        self.set_tag("previous")
+        self.shell(INSTALL.replace("deploy/helm/troupe", "/root/previous"))
+        self.start_writer()
+        return self.wait_for_members(self.values.get("replicas", 3))
+
+    def assert_upgrades_in_place(self, founded):
+        def objects():
+            kinds = "statefulset,deployment,service,pvc,pdb,serviceaccount,role,configmap"
+            return {(each["kind"], each["metadata"]["name"]): each["metadata"]["uid"]
+                    for each in self.node.get(kinds)["items"]}
+        before = objects()
+        self.shell("helm upgrade troupe deploy/helm/troupe --reuse-values --set image.tag=next --wait --timeout=15m")
+        self.assertEqual((self.wait_for_members(len(founded[1])), objects()), (founded, before))
+        self.assert_writes_survive()
+
+    def test_three_members_with_a_backup_upgrade_in_place(self):
+        self.write_backup_env()
+        self.shell(block(PAGE, "generic troupe-s3"))
+        self.set_values("backup:")
+        founded = self.install_previous()
+        self.assert_refused(RESTORE_BACKUP, "upgrade it first")
+        self.assert_upgrades_in_place(founded)
+        self.wait_for_backup("s3://backups/prod")
+
+    def test_a_pair_upgrades_in_place_with_its_witness_record(self):
+        def created():
+            record = json.loads(self.shell("kubectl exec witness -- troupectl get /pair -w json"))
+            return record["kvs"][0]["create_revision"]
+        self.start_witness()
+        founded = self.install_previous()
+        self.wait_for_witness()
+        before = created()
+        self.assert_upgrades_in_place(founded)
+        self.wait_for_witness()
+        self.assertEqual(created(), before)
+        self.assert_survives_the_loss_of_pod_0()
 
 
 class Zones(Chart):

@@ -49,7 +49,15 @@ class KubernetesCase(unittest.TestCase):
     def setUp(self):
         self.node.add_volumes(14)
         self.node.shell(f"rm -rf /root/pki {SOURCE}/backup.db /var/lib/minio/backups/prod")
-        self.addCleanup(self.shell, "kubectl delete namespace troupe --ignore-not-found --timeout=5m")
+        self.addCleanup(self.delete_namespace)
+
+    def delete_namespace(self):
+        def is_gone():
+            # Unless the namespace changes, its controller may look at it only every 5 minutes.
+            self.node.attempt("kubectl", "annotate", "--overwrite", "namespace/troupe", f"seen={time.time()}")
+            return not self.node.kubectl("get", "namespace/troupe", "--ignore-not-found")
+        self.node.kubectl("delete", "namespace/troupe", "--ignore-not-found", "--wait=false")
+        wait_until(is_gone, "the deletion of the namespace", interval=3)
 
     def run(self, result=None):
         """Adds the state of the pods to a failure, before the cleanup deletes them."""
@@ -83,21 +91,23 @@ class KubernetesCase(unittest.TestCase):
                      "AWS_ACCESS_KEY_ID": minio_server.ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": minio_server.SECRET_KEY}
         self.node.write(f"{SOURCE}/backup.env", "".join(f"{name}={value}\n" for name, value in variables.items()))
 
-    def start_writer(self, **env):
-        """Starts the pod `client`, which puts one new key after another through the Service."""
-        env = {"ETCDCTL_ENDPOINTS": "http://troupe.troupe.svc:2379"} | env
+    def start_pod(self, name, command, env):
         self.node.kubectl("create", "-f", "-", input=json.dumps({
-            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "client"}, "spec": {
+            "apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": {
                 "restartPolicy": "Never", "enableServiceLinks": False, "terminationGracePeriodSeconds": 1,
                 "securityContext": {"runAsNonRoot": True, "fsGroup": 10001,
                                     "seccompProfile": {"type": "RuntimeDefault"}},
                 "containers": [{
-                    "name": "client", "image": IMAGE, "command": ["sh", "-c", WRITER],
-                    "env": [{"name": name, "value": value} for name, value in env.items()],
+                    "name": name, "image": IMAGE, "command": command,
+                    "env": [{"name": key, "value": value} for key, value in env.items()],
                     "resources": {"requests": {"cpu": "50m"}},
                     "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
                     "volumeMounts": [{"name": "tls", "mountPath": "/etc/troupe/client"}]}],
                 "volumes": [{"name": "tls", "secret": {"secretName": "troupe-client-tls", "optional": True}}]}}))
+
+    def start_writer(self, **env):
+        """Starts the pod `client`, which puts one new key after another through the Service."""
+        self.start_pod("client", ["sh", "-c", WRITER], {"ETCDCTL_ENDPOINTS": "http://troupe.troupe.svc:2379"} | env)
         self._reported = 0
         wait_until(self.acknowledged, "the first write", interval=2)
 

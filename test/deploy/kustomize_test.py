@@ -36,7 +36,7 @@ class Plain(KubernetesCase):
         output += self.shell(apply)
         self.assertEqual(output.splitlines(), [line for line in session if not line.startswith("$ ")])
         self.shell(block(PAGE, "rollout status"))
-        client = {"ETCDCTL_ENDPOINTS": f"{self.scheme}://troupe:2379", **self.client}
+        client = {"ETCDCTL_ENDPOINTS": f"{self.scheme}://troupe.troupe.svc.cluster.local:2379", **self.client}
         self.start_writer(**client)
         founded = self.wait_for_members(3)
 
@@ -50,6 +50,7 @@ class Plain(KubernetesCase):
         self.assert_replaces_a_lost_volume(PAGE, 3)
         listing = "kubectl exec deploy/troupe-continuous-backup -- troupectl backup list --from=s3://backups/prod"
         wait_until(lambda: "timeline 1" in self.shell(listing), "the continuous backup", interval=3)
+        self.shell("kubectl rollout status deploy/troupe-continuous-backup --timeout=5m")
 
         functions, _ = self.back_up()
         old = [f"troupe-2020010{day}T000000Z.db" for day in range(1, 9)]

@@ -6,8 +6,8 @@
         node.load_image("troupe.tar")
         node.kubectl("apply", "-f", "-", input=manifest)
 
-KUBEADM names kubeadm, with the other Kubernetes programs beside it, and COREDNS names CoreDNS. The default is PATH.
-Nothing can be pulled. Pods run on the first node only, and network policies are not enforced.
+KUBEADM names kubeadm, with the other Kubernetes programs beside it, and COREDNS names CoreDNS. The default is PATH,
+where kubectl may be too. Nothing can be pulled. Pods run on the first node only, and network policies are not enforced.
 """
 
 import json
@@ -62,7 +62,10 @@ def _find(name):
 
 
 def program(name):
-    return _find(name) if name == "coredns" else _find("kubeadm").with_name(name)
+    beside = _find("kubeadm").with_name(name)
+    if name == "coredns" or (name == "kubectl" and not beside.exists()):
+        return _find(name) or beside
+    return beside
 
 
 def require(*programs):
@@ -263,7 +266,7 @@ class KubernetesNode(SystemdHost):
         storage_class = {
             "apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",
             "metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
-            "volumeBindingMode": "WaitForFirstConsumer"}
+            "volumeBindingMode": "WaitForFirstConsumer", "allowVolumeExpansion": True}
         volumes = [{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": {
             "storageClassName": "local", "capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"],
             "local": {"path": f"/var/lib/volumes/{name}"},

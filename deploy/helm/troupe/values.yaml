@@ -1,5 +1,9 @@
 # The values of the chart, with their defaults. See docs/helm.md.
 
+# Replaces the release's name in the names of all objects, and is RELEASE below. A parent chart must set it. It cannot
+# change after the install.
+fullnameOverride: ""
+
 # The number of members, from 3 to 5. Three survive one failure, and five survive two. With a witness, 2 or 3.
 replicas: 3
 
@@ -24,13 +28,13 @@ image:
   # Names of secrets.
   pullSecrets: []
 
-# Each member's volume. Neither value can change after the install.
+# Each member's volume. See the manual before you change a value.
 storage:
   size: 8Gi
   # Empty: the default class.
   className: ""
 
-# Flags of the server, without the dashes.
+# Flags of the server, without the dashes. A list is joined with commas.
 flags:
   auto-compaction-retention: 1h
 
@@ -60,6 +64,11 @@ podSecurityContext:
   fsGroup: 10001
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+# Leaves out runAsUser, runAsGroup and fsGroup, which OpenShift assigns.
+openShift: false
+
+# The DNS domain of the Kubernetes cluster, for the names in cert-manager's server certificate.
+clusterDomain: cluster.local
 
 # Mutual TLS on the client and peer ports. `enabled` cannot change after the install.
 tls:
@@ -73,6 +82,8 @@ tls:
     enabled: false
     # The issuer of the server and client certificates, as {name, kind, group}. Empty: a CA of this release.
     issuerRef: {}
+    # More DNS names and IP addresses for the server certificate.
+    extraNames: []
 
 # Adds the user root, and enables authentication.
 auth:
@@ -101,7 +112,7 @@ backup:
 # Relays, behind the Service RELEASE-relay.
 relay:
   replicas: 0
-  # Flags of `troupe relay`.
+  # Flags of `troupe relay`. max-request-bytes defaults to that of the members.
   flags: {}
   resources:
     requests: {cpu: 100m, memory: 512Mi}

@@ -3,6 +3,10 @@ kind: PersistentVolumeClaim
 metadata:
   name: troupe-backups
   labels: {app.kubernetes.io/name: troupe}
+  # A GitOps agent must not delete the backups with the cluster.
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes: [ReadWriteOnce]
   # Needs room for KEEP + 1 backups.

@@ -28,6 +28,17 @@ spec:
             - secretRef: {name: troupe-backup}
           ports:
             - {name: metrics, containerPort: 2382}
+          # Ready while the backup has a base and is up to date.
+          readinessProbe:
+            exec:
+              command:
+                - sh
+                - -c
+                - >-
+                  busybox wget -Y off -qO- http://127.0.0.1:2382/metrics | awk '{ m[$1] = $2 }
+                  END { exit !(m["troupe_backup_revision"] > 0 && m["troupe_backup_age_seconds"] < 60) }'
+            periodSeconds: 5
+            timeoutSeconds: 10
           resources:
             requests: {cpu: 100m, memory: 128Mi}
             limits: {memory: 512Mi}

@@ -1,5 +1,6 @@
 #!/bin/sh
 # Adds the user root, and the user relay if RELAY_PASSWORD is set, and enables authentication. Keeps existing users.
+# The arguments are the controller's command. It runs meanwhile, because it may have to replace pods to get a quorum.
 trap 'exit 143' TERM
 for password in "$ETCDCTL_PASSWORD" "${RELAY_PASSWORD-unused}"; do
   case $password in
@@ -23,6 +24,7 @@ add_relay_user() {
   troupectl role grant-permission relay read '' --prefix && troupectl user grant-role relay relay
 }
 
+"$@" &
 until add_user root "$ETCDCTL_PASSWORD" && add_relay_user && troupectl auth enable; do
   sleep 2
 done

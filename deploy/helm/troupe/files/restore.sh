@@ -1,16 +1,20 @@
 #!/bin/sh
 # Replaces the data on the volume of the stopped pod MEMBER. The arguments are a restore command of troupectl. Only the
-# founders are restored; the controller adds the other pods again.
+# FOUNDERS are restored; the controller adds the other pods again. EXPECTED is how the first member's summary ended.
 set -eu
-volume=/var/lib/troupe
+volume=${VOLUME:-/var/lib/troupe}
 
 rm -rf "$volume/data.restored"
 case ,$FOUNDERS in
 *",$MEMBER="*)
-  troupectl "$@" --data-dir="$volume/data.restored" --name="$MEMBER" --initial-advertise-peer-urls="$PEER_URL" \
-    --initial-cluster="$FOUNDERS"
+  summary=$(troupectl "$@" --data-dir="$volume/data.restored" --name="$MEMBER" \
+    --initial-advertise-peer-urls="$PEER_URL" --initial-cluster="$FOUNDERS")
+  echo "$summary"
+  if ! echo "$summary" | grep -q "${EXPECTED-}\$"; then
+    echo "the first member got the data $EXPECTED, but $MEMBER other data: use --revision or an absolute --time" >&2
+    exit 1
+  fi
+  troupectl statefulset replace-data "$volume/data" "$volume/data.restored"
   ;;
+*) troupectl statefulset replace-data "$volume/data" ;;
 esac
-[ ! -e "$volume/data" ] || mv -vT "$volume/data" "$volume/data.before-$(date -u +%Y%m%dT%H%M%SZ)"
-[ ! -e "$volume/data.restored" ] || mv -T "$volume/data.restored" "$volume/data"
-sync "$volume"

@@ -1,3 +1,6 @@
+{{/* The start of each object's name, and the instance label. */}}
+{{- define "troupe.name" }}{{ .Values.fullnameOverride | default .Release.Name }}{{ end }}
+
 {{/* The pods 0 to 2 found the cluster. With at most five members, they are always a majority. With a witness, two
 pods found it, and it has at most three members. */}}
 {{- define "troupe.founders" }}{{ if (.Values.witness).urls }}2{{ else }}3{{ end }}{{ end }}
@@ -5,7 +8,7 @@ pods found it, and it has at most three members. */}}
 
 {{- define "troupe.scheme" }}{{ ternary "https" "http" .Values.tls.enabled }}{{ end }}
 
-{{- define "troupe.domain" }}{{ .Release.Name }}-members.{{ .Release.Namespace }}.svc{{ end }}
+{{- define "troupe.domain" }}{{ include "troupe.name" . }}-members.{{ .Release.Namespace }}.svc{{ end }}
 
 {{/* (list $ POD PORT) */}}
 {{- define "troupe.url" }}
@@ -15,14 +18,14 @@ pods found it, and it has at most three members. */}}
 {{/* (list $ COUNT PORT): the URLs of the first COUNT pods, separated by commas. */}}
 {{- define "troupe.urls" }}
 {{- range $n := until (int (index . 1)) }}
-{{- if $n }},{{ end }}{{ include "troupe.url" (list (first $) (printf "%s-%d" (first $).Release.Name $n) (last $)) }}
+{{- if $n }},{{ end }}{{ include "troupe.url" (list (first $) (printf "%s-%d" (include "troupe.name" (first $)) $n) (last $)) }}
 {{- end }}
 {{- end }}
 
 {{/* Neither this nor the endpoints depend on `replicas`, so scaling restarts no pod. */}}
 {{- define "troupe.initialCluster" }}
 {{- range $n, $url := include "troupe.urls" (list . (include "troupe.founders" .) 2380) | splitList "," }}
-{{- if $n }},{{ end }}{{ $.Release.Name }}-{{ $n }}={{ $url }}
+{{- if $n }},{{ end }}{{ include "troupe.name" $ }}-{{ $n }}={{ $url }}
 {{- end }}
 {{- end }}
 
@@ -30,14 +33,14 @@ pods found it, and it has at most three members. */}}
 
 {{/* (list $ COMPONENT): labels on one line. An empty component selects all pods of the release. */}}
 {{- define "troupe.labels" }}
-{{- $labels := dict "app.kubernetes.io/name" "troupe" "app.kubernetes.io/instance" (first .).Release.Name }}
+{{- $labels := dict "app.kubernetes.io/name" "troupe" "app.kubernetes.io/instance" (include "troupe.name" (first .)) }}
 {{- with last . }}{{ $_ := set $labels "app.kubernetes.io/component" . }}{{ end }}
 {{- toJson $labels }}
 {{- end }}
 
 {{/* (list $ SUFFIX): an object's metadata. */}}
 {{- define "troupe.metadata" -}}
-name: {{ print (first .).Release.Name (last .) | quote }}
+name: {{ print (include "troupe.name" (first .)) (last .) | quote }}
 namespace: {{ (first .).Release.Namespace | quote }}
 labels: {{ include "troupe.labels" (list (first .) "") }}
 {{- end }}
@@ -59,7 +62,7 @@ spec:
   {{- end }}
   {{- end }}
   {{- with $values.podSecurityContext }}
-  securityContext: {{ toJson . }}
+  securityContext: {{ empty $values.openShift | ternary . (omit . "runAsUser" "runAsGroup" "fsGroup") | toJson }}
   {{- end }}
   {{- with $values.image.pullSecrets }}
   imagePullSecrets:
@@ -87,7 +90,7 @@ expand $(NAME). */}}
 {{- define "troupe.arguments" }}
 {{- $arguments := list }}
 {{- range $name, $value := . }}
-{{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
+{{- $text := has (kindOf $value) (list "string" "slice") | ternary (join "," $value) (toJson $value) }}
 {{- $arguments = printf "--%s=%s" $name $text | replace "$" "$$" | append $arguments }}
 {{- end }}
 {{- toJson $arguments }}
@@ -107,9 +110,15 @@ expand $(NAME). */}}
 {{- include "troupe.arguments" $flags }}
 {{- end }}
 
+{{/* A quantity such as 8Gi, in bytes. */}}
+{{- define "troupe.bytes" }}
+{{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "m" 1e-3 }}
+{{- mulf (regexFind "^[0-9.]+" .) (regexFind "[a-zA-Z]*$" . | get $units | default 1) | int64 }}
+{{- end }}
+
 {{/* (list $ KIND): the name of the TLS secret of the kind server, peer or client. */}}
 {{- define "troupe.tlsSecret" }}
-{{- get (first .).Values.tls (print (last .) "Secret") | default (printf "%s-%s-tls" (first .).Release.Name (last .)) }}
+{{- get (first .).Values.tls (print (last .) "Secret") | default (printf "%s-%s-tls" (include "troupe.name" (first .)) (last .)) }}
 {{- end }}
 
 {{/* (list $ KIND...): with TLS, the volumes of these secrets, and their mounts. */}}
@@ -128,7 +137,7 @@ expand $(NAME). */}}
 
 {{/* (list $ USER): the source of a variable with this user's password. */}}
 {{- define "troupe.password" }}
-{{- $secret := (first .).Values.auth.secret | default (print (first .).Release.Name "-auth") -}}
+{{- $secret := (first .).Values.auth.secret | default (print (include "troupe.name" (first .)) "-auth") -}}
 {secretKeyRef: {name: {{ quote $secret }}, key: {{ last . }}-password}}
 {{- end }}
 

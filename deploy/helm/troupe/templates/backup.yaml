@@ -25,12 +25,12 @@ volumeMounts:
 {{- end }}
 {{- end }}
 
-{{- /* The procedure in docs/helm.md creates this pod for each volume. As an object of the release, a rollback could
-repeat a restore. */}}
+{{- /* The script `restore` creates this pod for each volume, and appends to its spec. As an object of the release, a
+rollback could repeat a restore. */}}
 {{- define "troupe.restorePod" -}}
 apiVersion: v1
 kind: Pod
-{{ include "troupe.pod" (list . "restore") | replace "metadata:\n" (printf "metadata:\n  name: %s-restore\n" .Release.Name) }}
+{{ include "troupe.pod" (list . "restore") | replace "metadata:\n" (printf "metadata:\n  name: %s-restore\n" (include "troupe.name" .)) }}
   {{- include "troupe.backupAccount" . | nindent 2 }}
   terminationGracePeriodSeconds: 1
   containers:
@@ -39,17 +39,18 @@ kind: Pod
       command: [sleep, infinity]
       workingDir: /var/tmp
       env:
-        - {name: MEMBER, value: "{{ .Release.Name }}-@ORDINAL@"}
+        - {name: MEMBER, value: "{{ include "troupe.name" . }}-@ORDINAL@"}
         - {name: PEER_URL, value: {{ include "troupe.url" (list . "$(MEMBER)" 2380) | quote }}}
         - {name: FOUNDERS, value: {{ include "troupe.initialCluster" . | quote }}}
-      resources: {{ toJson (.Values.resources | default dict) }}
+      # The member's pod stays on the node, and has reserved the memory.
+      resources: {requests: {cpu: 10m, memory: 64Mi}, limits: {{ (.Values.resources).limits | default dict | toJson }}}
       {{- include "troupe.backupAccess" . | nindent 6 }}
         - {name: data, mountPath: /var/lib/troupe}
         - {name: script, mountPath: /etc/troupe/restore}
   volumes:
     {{- include "troupe.backupVolumes" . | nindent 4 }}
-    - {name: data, persistentVolumeClaim: {claimName: "data-{{ .Release.Name }}-@ORDINAL@"}}
-    - {name: script, configMap: {name: {{ .Release.Name }}-restore}}
+    - {name: data, persistentVolumeClaim: {claimName: "data-{{ include "troupe.name" . }}-@ORDINAL@"}}
+    - {name: script, configMap: {name: {{ include "troupe.name" . }}-restore}}
 {{- end -}}
 
 apiVersion: v1
@@ -82,6 +83,17 @@ spec:
             {{- include "troupe.clientEnv" . | nindent 12 }}
           ports:
             - {name: metrics, containerPort: 2381}
+          # Ready while the backup has a base and is up to date. `interval` is at most an hour.
+          readinessProbe:
+            exec:
+              command:
+                - sh
+                - -c
+                - >-
+                  busybox wget -Y off -qO- http://127.0.0.1:2381/metrics | awk '{ m[$1] = $2 }
+                  END { exit !(m["troupe_backup_revision"] > 0 && m["troupe_backup_age_seconds"] < {{ if (.Values.backup.flags).interval }}3660{{ else }}60{{ end }}) }'
+            periodSeconds: 5
+            timeoutSeconds: 10
           resources: {{ toJson (.Values.backup.resources | default dict) }}
           {{- include "troupe.backupAccess" . | nindent 10 }}
             {{- include "troupe.tlsMounts" (list . "client") | indent 12 }}

@@ -1,5 +1,5 @@
 {{- if .Values.tls.certManager.enabled }}
-{{- $name := .Release.Name }}
+{{- $name := include "troupe.name" . }}
 {{- $issuer := .Values.tls.certManager.issuerRef }}
 {{- $members := list }}
 {{- range until (int (include "troupe.maxMembers" .)) }}
@@ -8,6 +8,14 @@
 {{- $services := list }}
 {{- range list $name (print $name "-relay") }}
 {{- $services = concat $services (list . (print . "." $.Release.Namespace) (print . "." $.Release.Namespace ".svc")) }}
+{{- end }}
+{{- $names := concat $members $services }}
+{{- range $names }}
+{{- if hasSuffix ".svc" . }}{{ $names = print . "." ($.Values.clusterDomain | default "cluster.local") | append $names }}{{ end }}
+{{- end }}
+{{- $addresses := list }}
+{{- range .Values.tls.certManager.extraNames }}
+{{- if regexMatch "^[0-9.]+$|:" . }}{{ $addresses = append $addresses . }}{{ else }}{{ $names = append $names . }}{{ end }}
 {{- end -}}
 apiVersion: cert-manager.io/v1
 kind: Issuer
@@ -53,7 +61,10 @@ spec:
   {{- if eq $kind "server" }}
   issuerRef: {{ toJson $issuer }}
   usages: [digital signature, server auth]
-  dnsNames: {{ concat $members $services (list "localhost") | toJson }}
+  dnsNames: {{ append $names "localhost" | uniq | toJson }}
+  {{- with $addresses }}
+  ipAddresses: {{ toJson . }}
+  {{- end }}
   {{- else if eq $kind "peer" }}
   issuerRef: {name: {{ $name }}-peer-ca}
   usages: [digital signature, server auth, client auth]

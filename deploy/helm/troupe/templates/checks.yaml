@@ -1,7 +1,25 @@
 {{- /* Refuses what the schema cannot express, and what would not fit the cluster that exists. It renders nothing. */}}
-{{- $name := .Release.Name }}
+{{- $name := include "troupe.name" . }}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" $name) }}
-{{- fail "the release name must start with a letter, and have at most 40 lower-case letters, digits and dashes" }}
+{{- fail "the release name, or fullnameOverride, must start with a letter, and have at most 40 lower-case letters, digits and dashes" }}
+{{- end }}
+
+{{- /* Another default would rename the objects of existing releases wherever `lookup` finds nothing. */}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $bootstrap := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-bootstrap") }}
+{{- $isOwn := eq (dig "metadata" "labels" "app.kubernetes.io/name" "" ($set | default dict)) "troupe" }}
+{{- if and (contains "/charts/" .Template.BasePath) (not (or .Values.fullnameOverride $isOwn $bootstrap)) }}
+{{- fail (printf "as a dependency, the chart needs %s.fullnameOverride, or its objects get the names of the parent's. Use %s-%s for a new cluster, and %s to keep one that was installed without it" .Chart.Name $name .Chart.Name $name) }}
+{{- end }}
+{{- if and .Release.IsUpgrade (not $isOwn) }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- $notes := .metadata.annotations | default dict }}
+{{- if and (eq (get $notes "meta.helm.sh/release-name") $.Release.Name) (eq (get $notes "troupe/chart" | default $.Chart.Name) $.Chart.Name) }}
+{{- if lookup "v1" "ConfigMap" $.Release.Namespace (print .metadata.name "-bootstrap") }}
+{{- fail (printf "fullnameOverride cannot change: an empty cluster would replace the one named %s" .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- $reserved := dict
@@ -40,20 +58,33 @@
 {{- end }}
 
 {{- /* `lookup` finds nothing under `helm template`. The pods then wait or exit instead, and change no data. */}}
-{{- $record := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-bootstrap")).data | default dict }}
+{{- $record := ($bootstrap).data | default dict }}
 {{- with get $record "first-peer-url" }}
 {{- if ne . (include "troupe.urls" (list $ 1 2380)) }}
 {{- fail (printf "tls.enabled cannot change: the members have peer URLs such as %s. Restore a backup into another release" .) }}
 {{- end }}
 {{- end }}
 
-{{- /* The rolling restart needs a third member, because only one of a pair would have the new witness. */}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if $isOwn }}
+{{- $claim := (first $set.spec.volumeClaimTemplates).spec }}
+{{- $size := $claim.resources.requests.storage }}
+{{- if or (ne (include "troupe.bytes" $size) (include "troupe.bytes" .Values.storage.size)) (ne (get $claim "storageClassName") (get .Values.storage "className" | default "")) }}
+{{- fail (printf "Kubernetes cannot change the storage of a StatefulSet (%s, class %q), and existing volumes never follow it. To use the values for new volumes, first run: kubectl -n %s delete statefulset %s --cascade=orphan" $size (get $claim "storageClassName") .Release.Namespace $name) }}
+{{- end }}
+
+{{- /* The rolling restart needs a third member until it ends, because only one of a pair would have the new witness. */}}
 {{- $pattern := `"--witness=[^"]*` }}
-{{- $before := (first .spec.template.spec.containers).args | toJson | regexFind $pattern }}
-{{- $after := include "troupe.serverArguments" $ | regexFind $pattern }}
-{{- if and (ne $before $after) $record (or (ne $replicas 3) (ne (get $record "voters") "0 1 2")) }}
+{{- $after := include "troupe.serverArguments" . | regexFind $pattern }}
+{{- $three := and (eq $replicas 3) (eq (int $set.spec.replicas) 3) (eq (get $record "voters") "0 1 2") }}
+{{- if and $record (not $three) (ne $after ((first $set.spec.template.spec.containers).args | toJson | regexFind $pattern)) }}
 {{- fail "witness.urls can change only while the cluster has three members. Upgrade to replicas=3 first, or uninstall and reinstall" }}
+{{- end }}
+{{- range until (and $record (eq $replicas 2) (gt (int $set.spec.replicas) 2) | empty | ternary 0 2) }}
+{{- with lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name .) }}
+{{- if ne $after ((first .spec.containers).args | toJson | regexFind $pattern) }}
+{{- fail (printf "%s still has the previous witness.urls. Keep three members until the rollout has ended" .metadata.name) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- if and $witness.urls (regexMatch "[34]" (print $record.voters $record.learners)) }}

@@ -1,3 +1,7 @@
+{{- $control := list "troupectl" "statefulset" "control" (include "troupe.name" .) }}
+{{- $pods := include "troupe.maxMembers" . }}
+{{- if (.Values.witness).urls }}{{ $control = append $control "--pair" }}{{ $pods = 3 }}{{ end }}
+{{- $control = include "troupe.urls" (list . $pods 2380) | print "--peer-urls=" | append $control -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,12 +12,13 @@ spec:
     matchLabels: {{ include "troupe.labels" (list . "controller") }}
   template:
     {{- include "troupe.pod" (list . "controller") | nindent 4 }}
-      serviceAccountName: {{ .Release.Name }}-controller
+      serviceAccountName: {{ include "troupe.name" . }}-controller
       {{- if .Values.auth.enabled }}
       initContainers:
         - name: enable-auth
           {{- include "troupe.container" . | nindent 10 }}
-          command: [sh, -c, {{ .Files.Get "files/enable-auth.sh" | toJson }}]
+          command: [sh, -c, {{ .Files.Get "files/enable-auth.sh" | toJson }}, sh]
+          args: {{ toJson $control }}
           env:
             {{- include "troupe.clientEnv" . | nindent 12 }}
             {{- if .Values.relay.replicas }}
@@ -25,17 +30,7 @@ spec:
       containers:
         - name: controller
           {{- include "troupe.container" . | nindent 10 }}
-          command:
-            - troupectl
-            - statefulset
-            - control
-            - {{ quote .Release.Name }}
-            {{- if (.Values.witness).urls }}
-            - --pair
-            - --peer-urls={{ include "troupe.urls" (list . 3 2380) }}
-            {{- else }}
-            - --peer-urls={{ include "troupe.urls" (list . (include "troupe.maxMembers" .) 2380) }}
-            {{- end }}
+          command: {{ toJson $control }}
           env:
             {{- include "troupe.clientEnv" . | nindent 12 }}
           resources: {{ include "troupe.smallResources" . }}

@@ -5,17 +5,19 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "troupe.metadata" (list . "") | nindent 2 }}
+  # Tells apart the aliases of this chart in one release.
+  annotations: {troupe/chart: {{ quote .Chart.Name }}}
 spec:
   # The controller makes the membership follow this number.
   replicas: {{ .Values.replicas }}
-  serviceName: {{ .Release.Name }}-members
+  serviceName: {{ include "troupe.name" . }}-members
   # A member is ready only with a quorum, so no pod may wait for another.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{ $labels }}
   template:
     {{- include "troupe.pod" (list . "server") | nindent 4 }}
-      serviceAccountName: {{ .Release.Name }}-member
+      serviceAccountName: {{ include "troupe.name" . }}-member
       terminationGracePeriodSeconds: {{ int64 .Values.terminationGracePeriodSeconds }}
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
@@ -45,6 +47,7 @@ spec:
             - sh
             - -c
             - |
+              [ -z "$RESTORING" ] || { echo "not starting: $RESTORING" >&2; exit 1; }
               if [ "${ETCD_NAME##*-}" -ge {{ include "troupe.founders" . }} ]; then
                 export ETCD_INITIAL_CLUSTER="$ETCD_INITIAL_CLUSTER,$ETCD_NAME=$ETCD_INITIAL_ADVERTISE_PEER_URLS"
                 export ETCD_INITIAL_CLUSTER_STATE=existing
@@ -66,7 +69,10 @@ spec:
             - {name: ETCD_INITIAL_CLUSTER, value: {{ include "troupe.initialCluster" . | quote }}}
             # The controller creates this ConfigMap. It is no part of the release, so no rollback or uninstall undoes it.
             - name: ETCD_INITIAL_CLUSTER_STATE
-              valueFrom: {configMapKeyRef: {name: {{ .Release.Name }}-bootstrap, key: state, optional: true}}
+              valueFrom: {configMapKeyRef: {name: {{ include "troupe.name" . }}-bootstrap, key: state, optional: true}}
+            # The script `restore` creates this one. A GitOps agent would undo a change to the StatefulSet.
+            - name: RESTORING
+              valueFrom: {configMapKeyRef: {name: {{ include "troupe.name" . }}-restoring, key: reason, optional: true}}
             - {name: ETCD_AUTO_REJOIN, value: "true"}
             {{- if .Values.tls.enabled }}
             - {name: ETCD_CERT_FILE, value: /etc/troupe/server/tls.crt}

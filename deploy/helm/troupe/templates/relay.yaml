@@ -21,7 +21,7 @@ spec:
             - --endpoints={{ include "troupe.endpoints" . }}
             - --listen-client-urls={{ $scheme }}://0.0.0.0:2379
             - --listen-metrics-urls=http://0.0.0.0:2381
-            - --advertise-client-urls={{ $scheme }}://{{ .Release.Name }}-relay.{{ .Release.Namespace }}.svc:2379
+            - --advertise-client-urls={{ $scheme }}://{{ include "troupe.name" . }}-relay.{{ .Release.Namespace }}.svc:2379
             {{- if .Values.tls.enabled }}
             - --cacert=/etc/troupe/client/ca.crt
             - --cert=/etc/troupe/client/tls.crt
@@ -30,7 +30,8 @@ spec:
             - --cert-file=/etc/troupe/server/tls.crt
             - --key-file=/etc/troupe/server/tls.key
             {{- end }}
-          args: {{ include "troupe.arguments" .Values.relay.flags }}
+          {{- $shared := pick (.Values.flags | default dict) "max-request-bytes" }}
+          args: {{ include "troupe.arguments" (merge dict (.Values.relay.flags | default dict) $shared) }}
           {{- if .Values.auth.enabled }}
           env:
             - {name: TROUPE_RELAY_USER, value: relay}

@@ -1,5 +1,5 @@
 {{- range $component := list "member" "controller" }}
-{{- $name := printf "%s-%s" $.Release.Name $component }}
+{{- $name := printf "%s-%s" (include "troupe.name" $) $component }}
 {{- $metadata := include "troupe.metadata" (list $ (print "-" $component)) | nindent 2 }}
 ---
 apiVersion: v1
@@ -12,7 +12,7 @@ metadata: {{- $metadata }}
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
-    resourceNames: [{{ quote $.Release.Name }}]
+    resourceNames: [{{ include "troupe.name" $ | quote }}]
     verbs: [get]
   - apiGroups: [""]
     resources: [namespaces]
@@ -20,19 +20,15 @@ rules:
     verbs: [get]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [{{ $.Release.Name }}-bootstrap]
-  {{- if eq $component "controller" }}
-    verbs: [get, create, patch]
-  {{- else }}
-    verbs: [get]
+    resourceNames: [{{ include "troupe.name" $ }}-bootstrap]
+    verbs: [get{{ if eq $component "controller" }}, create, patch{{ end }}]
   - apiGroups: [""]
     resources: [pods]
     resourceNames:
       {{- range until (int (include "troupe.maxMembers" $)) }}
-      - {{ $.Release.Name }}-{{ . }}
+      - {{ include "troupe.name" $ }}-{{ . }}
       {{- end }}
-    verbs: [get]
-  {{- end }}
+    verbs: [get{{ if eq $component "controller" }}, delete{{ end }}]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -1,0 +1,64 @@
+"""Runs the script that restores one volume of the chart or the kustomization, on local directories.
+
+Usage: restore_script_test.py TROUPECTL TROUPE
+"""
+
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "test/apps/troupe"))
+from running_cluster import Running, Server, ctl
+
+
+class RestoreScript(Running):
+    def setUp(self):
+        super().setUp()
+        self.member = self.enterContext(Server(self.program, self.directory))
+        self.ctl("put", "key", "saved")
+        self.ctl("snapshot", "save", str(self.directory / "backup.db"))
+        self.ctl("put", "key", "late")
+
+    def ctl(self, *arguments):
+        return ctl(TROUPECTL, [self.member], *arguments)
+
+    def restore(self, **variables):
+        environment = {"PATH": f"{TROUPECTL.parent}:{os.environ['PATH']}", "VOLUME": str(self.directory),
+                       "MEMBER": self.member.name, "PEER_URL": self.member.peer_url,
+                       "FOUNDERS": f"{self.member.name}={self.member.peer_url}"}
+        return subprocess.run(["sh", ROOT / "deploy/helm/troupe/files/restore.sh", "snapshot", "restore", "backup.db"],
+                              cwd=self.directory, env=environment | variables, capture_output=True, text=True,
+                              check=False)
+
+    def assert_refused(self, text, **variables):
+        done = self.restore(**variables)
+        self.assertEqual((done.returncode, text in done.stderr), (1, True), done)
+        self.assertEqual(list(self.directory.glob("data.before-*")), [])
+
+    def test_refuses_the_directory_of_a_running_member(self):
+        self.assert_refused("locked by another process")
+        self.assert_refused("locked by another process", MEMBER="no-founder")
+        self.member.kill()
+        self.member.start()
+        self.assertEqual(self.ctl("get", "key"), "key\nlate\n")
+
+    def test_refuses_other_data_than_the_first_member_got(self):
+        self.member.kill()
+        self.assert_refused("absolute --time", EXPECTED="revision 1")
+
+    def test_keeps_the_previous_data_even_if_it_is_corrupt(self):
+        self.member.kill()
+        (self.member.data_dir / "identity").write_text("corrupt")
+        done = self.restore(EXPECTED="revision 2")
+        self.assertEqual(done.returncode, 0, done)
+        self.assertEqual([path.read_text() for path in self.directory.glob("data.before-*Z/identity")], ["corrupt"])
+        self.member.start()
+        self.assertEqual(self.ctl("get", "key"), "key\nsaved\n")
+
+
+if __name__ == "__main__":
+    TROUPECTL, Running.program = pathlib.Path(sys.argv.pop(1)).resolve(), sys.argv.pop(1)
+    unittest.main()
