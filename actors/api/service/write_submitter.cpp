@@ -42,6 +42,10 @@ command_kind command_of(rpc_method method) {
   }
 }
 
+std::size_t cost_of_write(entry_kind kind, const blob& payload) {
+  return kind == entry_kind::command ? write_cost(payload) : operation_cost;
+}
+
 } // namespace
 
 write_submitter::write_submitter(const member_view& member)
@@ -110,8 +114,9 @@ void write_submitter::submit(call_id call, const call_metadata* metadata, const 
   const bool paced =
     is_command
     && (member_.limits.has_priority == nullptr || !member_.limits.has_priority(write.payload));
-  const auto cost = is_command ? write_cost(write.payload) : operation_cost;
+  const auto cost = cost_of_write(write.kind, write.payload);
   const auto timeout = now + member_.limits.request_timeout;
+  const auto until = std::min(timeout, client_deadline);
   pending_write next{.caller = {.counter = 0,
                                 .call = call,
                                 .deadline = timeout,
@@ -119,9 +124,9 @@ void write_submitter::submit(call_id call, const call_metadata* metadata, const 
                                 .paced = paced,
                                 .kind = write.kind,
                                 .payload = std::move(write.payload),
-                                .repeat_until = std::min(timeout, client_deadline)},
+                                .repeat_until = until},
                      .cost = cost,
-                     .overdue_at = now + ((std::min(timeout, client_deadline) - now) * 3 / 4),
+                     .overdue_at = now + ((until - now) * 3 / 4),
                      .client_deadline = client_deadline};
   if (has_leader && !is_paused_ && (!paced || writes_.is_open()))
     return send_write(std::move(next), out);
@@ -170,7 +175,7 @@ void write_submitter::on(const lost_writes& lost, service_output& out) {
   for (auto call : lost.calls) {
     is_paused_ |= call.term == member_.raft.term;
     const auto until = call.deadline = call.repeat_until;
-    const auto cost = call.kind == entry_kind::command ? write_cost(call.payload) : operation_cost;
+    const auto cost = cost_of_write(call.kind, call.payload);
     // They have had their turn, so each counts as a client of its own and need not wait for
     // another.
     const flow_id flow{.client = call.counter};
