@@ -11,9 +11,15 @@
 //    acts alone, which voids a release that is still in flight.
 // 5. A record that is missing or older than a known one is never used. The leader commits a new
 //    epoch on both members, and then creates the record of that epoch, with a single attempt.
+// 6. So is a record that another writer has put there (--rewrite). The key's version shows that.
+// 7. A release stores the commit index. A member with a shorter log is an old copy (--old-copy) and
+//    takes no lock.
+// 8. A member that learns of its removal (--force) never acts alone again.
+// 9. A single voter that adds a second (--grow) starts an epoch with that entry. It creates the
+//    record as soon as the entry is on its own disk.
 //
-// Each switch but the last breaks a rule. --restore shows the case that no member can detect: the
-// record returns to the state that the stale member saw last.
+// Those four switches add a scenario. The others break a rule, but for --restore. It shows the case
+// that no member can detect: a quiet witness returns to the state that the stale member saw last.
 
 #include <troupe/lab.hpp>
 
@@ -24,8 +30,11 @@ struct record {
   int epoch = 0; // 0: there is no record.
   int generation = 0;
   lab::node_id holder = 0;
+  std::size_t committed = 0;
+  /// The key's version differs from the generation.
+  bool is_rewritten = false;
   auto operator<=>(const record&) const = default;
-  TROUPE_LAB_FIELDS(record, epoch, generation, holder);
+  TROUPE_LAB_FIELDS(record, epoch, generation, holder, committed, is_rewritten);
 };
 
 struct swap_record {
@@ -73,17 +82,25 @@ struct appended {
   TROUPE_LAB_FIELDS(appended, term, size);
 };
 
+/// The response of a member that was restarted as a new cluster.
+struct removed {
+  int term = 0;
+  TROUPE_LAB_FIELDS(removed, term);
+};
+
 using witness = caf::typed_actor<caf::reacts_to<swap_record>>;
 using member =
   caf::typed_actor<caf::reacts_to<request_vote>, caf::reacts_to<vote>, caf::reacts_to<append>,
-                   caf::reacts_to<appended>, caf::reacts_to<swap_result>>;
+                   caf::reacts_to<appended>, caf::reacts_to<swap_result>, caf::reacts_to<removed>>;
 
 constexpr lab::node_id witness_id = 3;
 
 witness::behavior_type run_witness(witness::stateful_pointer<record> self, lab::node<witness> me) {
-  self->state = {.epoch = 1};
-  me.set_timer("lose the record", me.random(1s, 5s),
-               [=] { self->state = {.epoch = me.enabled("restore") ? 1 : 0}; });
+  self->state = {.epoch = me.enabled("grow") ? 0 : 1};
+  me.set_timer("lose the record", me.random(1s, 5s), [=] {
+    self->state = {.epoch = me.enabled("restore") || me.enabled("rewrite") ? 1 : 0,
+                   .is_rewritten = me.enabled("rewrite") && !me.enabled("trust-rewritten")};
+  });
   return {[=](const swap_record& request) {
     if (self->state == request.expected)
       self->state = request.next;
@@ -91,13 +108,16 @@ witness::behavior_type run_witness(witness::stateful_pointer<record> self, lab::
   }};
 }
 
+enum class standing : std::uint8_t { in_pair, old_copy, forced, forced_out };
+
 struct on_disk {
   int term = 0;
   entries log = {entry{}};
   /// The newest record that this member has seen.
   record seen;
+  standing is = standing::in_pair;
   auto operator<=>(const on_disk&) const = default;
-  TROUPE_LAB_FIELDS(on_disk, term, log, seen);
+  TROUPE_LAB_FIELDS(on_disk, term, log, seen, is);
 };
 
 enum class role : std::uint8_t { follower, candidate, leader };
@@ -135,9 +155,24 @@ struct rules {
     me.disk().sync();
   }
 
+  /// In the first epoch of --grow, member 1 is the only voter.
+  bool is_single() const {
+    return me.enabled("grow") && known().epoch == 1;
+  }
+
+  /// A peer refuses an old copy, and a new cluster refuses its former members.
+  bool accepts(int term) const {
+    if (s.disk.is == standing::forced)
+      me.send(peer(), removed{term});
+    return s.disk.is == standing::in_pair;
+  }
+
   void write_record(lab::node_id holder) const {
+    const auto stores_index = holder == 0 && me.enabled("old-copy");
     me.send<witness>(witness_id,
-                     swap_record{known(), {known().epoch, known().generation + 1, holder}});
+                     swap_record{known(),
+                                 {known().epoch, known().generation + 1, holder,
+                                  std::max(known().committed, stores_index ? s.committed : 0)}});
   }
 
   void read_record() const {
@@ -145,18 +180,23 @@ struct rules {
   }
 
   bool may_take_lock() const {
-    return known().holder != peer() || me.enabled("stale-vote");
+    return (known().holder != peer() || me.enabled("stale-vote"))
+           && (known().committed <= s.disk.log.size() || me.enabled("ignore-log-end"));
   }
 
   void await_peer() const {
     me.set_timer("silence", me.random(300ms, 600ms), [*this] {
       await_peer();
+      if (s.disk.is >= standing::forced || (is_single() && me.id() == 2))
+        return;
       if (s.as != role::leader) {
         adopt(s.disk.term + 1);
         s.as = role::candidate;
-        me.send(peer(), request_vote{s.disk.term, log_end()});
+        if (s.disk.is == standing::in_pair)
+          me.send(peer(), request_vote{s.disk.term, log_end()});
       }
       s.wants_lock = true;
+      s.is_alone = s.is_alone || is_single();
       if (s.is_alone)
         act_alone();
       else if (may_take_lock())
@@ -181,8 +221,19 @@ struct rules {
   void lead() const {
     me.note(s.is_alone ? "leads alone" : "leads");
     s.as = role::leader;
-    me.every("write", 200ms, [*this] { add_entry(known().epoch); });
+    me.every("write", 200ms, [*this] { is_single() ? promote() : add_entry(known().epoch); });
     add_entry(known().epoch);
+  }
+
+  void promote() const {
+    s.is_alone = false;
+    if (me.enabled("early-record")) {
+      s.disk.log.push_back({s.disk.term, 2});
+      me.send(peer(), append{s.disk.term, s.disk.log});
+    } else {
+      add_entry(2);
+    }
+    me.send<witness>(witness_id, swap_record{{}, known()});
   }
 
   void add_entry(int epoch) const {
@@ -240,11 +291,17 @@ struct rules {
       me.send<witness>(witness_id, swap_record{*std::exchange(s.replaces, {}), known()});
   }
 
+  void on(const removed&) const {
+    s.disk.is = standing::forced_out;
+    s.is_alone = s.wants_lock = me.enabled("ignore-removal") && s.wants_lock;
+    save();
+  }
+
   void on(const swap_result& result) const {
     if (result.expected != known() || result.current == known()
-        || result.current.epoch > known().epoch)
+        || result.current.epoch > known().epoch || is_single())
       return;
-    if (result.current < known())
+    if (result.current < known() || result.current.is_rewritten)
       return on_bad_record(result.current);
     s.disk.seen = result.current;
     save();
@@ -271,14 +328,28 @@ struct rules {
 member::behavior_type run_member(member::stateful_pointer<replica> self, lab::node<member> me) {
   const rules it{self->state, me};
   it.s.disk = me.disk().load<on_disk>("state").value_or(on_disk{});
+  if (me.enabled("old-copy") && me.id() == 2 && it.s.disk.seen.committed > 1)
+    it.s.disk = {.is = standing::old_copy};
   it.s.is_alone = me.enabled("trust-old-lock") && it.known().holder == me.id();
   it.await_peer();
   // Finds a bad record, or a lock whose response was lost.
   me.every("check", 1s, [it] { it.read_record(); });
-  return {[it](const request_vote& message) { it.on(message); },
-          [it](const vote& message) { it.on(message); },
-          [it](const append& message) { it.on(message); },
-          [it](const appended& message) { it.on(message); },
+  if (me.enabled("force") && me.id() == 2)
+    me.set_timer("force", me.random(1s, 5s), [it] {
+      it.adopt(it.s.disk.term + 1);
+      it.s.disk.is = standing::forced;
+      it.s.is_alone = it.s.wants_lock = false;
+      it.save();
+    });
+  const auto from_peer = [it](const auto& message) {
+    if (it.accepts(message.term))
+      it.on(message);
+  };
+  return {[=](const request_vote& message) { from_peer(message); },
+          [=](const vote& message) { from_peer(message); },
+          [=](const append& message) { from_peer(message); },
+          [=](const appended& message) { from_peer(message); },
+          [=](const removed& message) { from_peer(message); },
           [it](const swap_result& message) { it.on(message); }};
 }
 
@@ -303,6 +374,14 @@ int main(int argc, char** argv) {
   e.add_nodes("witness", 1, run_witness, {.reliable = true});
   e.merge_equal_states<replica>();
   e.merge_equal_states<record>();
+  e.add_switch("rewrite", "Another writer puts the first record again, as an undo does.");
+  e.add_switch("old-copy", "After a release, m2 restarts on its first disk.");
+  e.add_switch("force", "m2 becomes a new cluster, and tells m1 that it was removed.");
+  e.add_switch("grow", "m1 starts as the only voter, and promotes m2.");
+  e.add_switch("trust-rewritten", "Ignore the key's version.");
+  e.add_switch("ignore-log-end", "Take the lock with a log that ends before the stored index.");
+  e.add_switch("ignore-removal", "Keep trying to act alone after a removal.");
+  e.add_switch("early-record", "Create the record before the promotion is on disk.");
   e.add_switch("stale-vote", "Take the lock although the peer has it.");
   e.add_switch("early-release", "Release the lock before the peer has caught up.");
   e.add_switch("write-after-release", "Act alone until the release is confirmed.");
@@ -317,12 +396,19 @@ int main(int argc, char** argv) {
                || leaders.try_emplace(node.state.disk.term, node.id).first->second == node.id;
       });
     });
+  e.always("a removed member never acts alone", [](const lab::world& w) {
+    return std::ranges::none_of(w.states<replica>(), [](const auto& node) {
+      return node.state.is_alone && node.state.disk.is == standing::forced_out;
+    });
+  });
   e.eventually("the pair has a leader, and a free lock of its epoch", [](const lab::world& w) {
     const auto& stored = w.states<record>().front().state;
-    return stored.holder == 0 && std::ranges::any_of(w.states<replica>(), [&](const auto& node) {
-             const auto& log = node.state.disk.log;
-             return node.state.committed == log.size() && log.back().epoch == stored.epoch;
-           });
+    return std::ranges::any_of(w.states<replica>(), [&](const auto& node) {
+      const auto& log = node.state.disk.log;
+      return node.state.disk.is != standing::in_pair
+             || (stored.holder == 0 && node.state.committed == log.size()
+                 && log.back().epoch == stored.epoch);
+    });
   });
   e.sometimes("a member leads alone after a release", [](const lab::world& w) {
     return std::ranges::any_of(w.states<replica>(), [](const auto& node) {
