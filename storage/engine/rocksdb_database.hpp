@@ -3,6 +3,7 @@
 #include "storage/engine/engine.hpp"
 #include "storage/engine/rocksdb_durable_memo.hpp"
 #include "storage/engine/rocksdb_flush_gate.hpp"
+#include "storage/engine/rocksdb_guarded_env.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
 #include "storage/engine/rocksdb_write_throttle.hpp"
 
@@ -61,6 +62,7 @@ inline void count_nothing() {
 
 struct rocksdb_database {
   std::filesystem::path directory;
+  std::unique_ptr<rocksdb::Env> env = make_guarded_env();
   std::shared_ptr<rocksdb::Cache> cache;
   std::shared_ptr<const rocksdb::WriteBufferManager> write_buffers;
   std::unique_ptr<rocksdb::DB> db;

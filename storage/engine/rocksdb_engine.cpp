@@ -155,6 +155,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   db_->blobs_enabled = has_blob_files(directory);
   descriptors[1 + index(family::data)].options.enable_blob_files = db_->blobs_enabled;
   auto database = database_options(options, db_->cache);
+  database.env = db_->env.get();
   db_->write_buffers = database.write_buffer_manager;
   db_->pace = std::make_shared<rocksdb_pace>();
   db_->throttle = std::make_unique<rocksdb_write_throttle>(*db_, options.listener.on_write_stall);
@@ -425,7 +426,8 @@ void rocksdb_engine::checkpoint(const std::filesystem::path& directory) {
   constexpr auto no_flush = std::numeric_limits<std::uint64_t>::max();
   check(checkpoint->CreateCheckpoint(directory.string(), no_flush),
         "create a checkpoint in " + directory.string());
-  std::filesystem::permissions(directory, std::filesystem::perms::owner_all);
+  std::error_code no_modes;
+  std::filesystem::permissions(directory, std::filesystem::perms::owner_all, no_modes);
 }
 
 std::optional<std::string> rocksdb_engine::read_checkpoint(const std::filesystem::path& directory,

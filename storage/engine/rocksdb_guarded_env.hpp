@@ -1,0 +1,12 @@
+#pragma once
+
+#include <memory>
+#include <rocksdb/env.h>
+
+namespace troupe::storage {
+
+/// Returns an environment for one database. It opens and changes no file once the database's lock
+/// file was moved, deleted or replaced; see `pinned_paths`.
+std::unique_ptr<rocksdb::Env> make_guarded_env();
+
+} // namespace troupe::storage

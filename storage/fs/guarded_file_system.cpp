@@ -1,0 +1,87 @@
+#include "storage/fs/guarded_file_system.hpp"
+
+#include <chrono>
+#include <utility>
+
+namespace troupe::storage {
+
+namespace {
+
+class guarded_file final : public file {
+public:
+  guarded_file(std::unique_ptr<file> inner, std::shared_ptr<const pinned_paths> pins)
+      : inner_(std::move(inner)), pins_(std::move(pins)) {}
+
+  std::size_t read(std::uint64_t offset, std::span<std::byte> bytes) const override {
+    return inner_->read(offset, bytes);
+  }
+
+  void write_durable(std::uint64_t offset, std::span<const std::byte> bytes) override {
+    if (const auto now = std::chrono::steady_clock::now(); now >= check_at_) {
+      pins_->check();
+      check_at_ = now + std::chrono::milliseconds{100};
+    }
+    inner_->write_durable(offset, bytes);
+  }
+
+  std::uint64_t size() const override {
+    return inner_->size();
+  }
+
+private:
+  std::unique_ptr<file> inner_;
+  std::shared_ptr<const pinned_paths> pins_;
+  std::chrono::steady_clock::time_point check_at_;
+};
+
+class guarded_file_system final : public file_system {
+public:
+  guarded_file_system(std::shared_ptr<file_system> inner, std::shared_ptr<const pinned_paths> pins)
+      : inner_(std::move(inner)), pins_(std::move(pins)) {}
+
+  std::unique_ptr<file> open(const std::string& path, open_mode mode) override {
+    return std::make_unique<guarded_file>(checked().open(path, mode), pins_);
+  }
+
+  void rename(const std::string& from, const std::string& to) override {
+    checked().rename(from, to);
+  }
+
+  void remove(const std::string& path) override {
+    checked().remove(path);
+  }
+
+  std::vector<std::string> list(const std::string& directory) const override {
+    return checked().list(directory);
+  }
+
+  void sync_directory(const std::string& directory) override {
+    checked().sync_directory(directory);
+  }
+
+  void make_directory(const std::string& path) override {
+    checked().make_directory(path);
+  }
+
+  std::unique_ptr<directory_lock> lock_directory(const std::string& directory) override {
+    return checked().lock_directory(directory);
+  }
+
+private:
+  file_system& checked() const {
+    pins_->check();
+    return *inner_;
+  }
+
+  std::shared_ptr<file_system> inner_;
+  std::shared_ptr<const pinned_paths> pins_;
+};
+
+} // namespace
+
+std::shared_ptr<file_system> guard(std::shared_ptr<file_system> files,
+                                   std::shared_ptr<const pinned_paths> pins) {
+  return std::make_shared<guarded_file_system>(std::move(files), std::move(pins));
+}
+
+} // namespace troupe::storage
