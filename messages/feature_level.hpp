@@ -19,4 +19,7 @@ inline constexpr std::uint32_t topology_feature_level = 6;
 /// The level from which proposals are bound to a term, and members announce that they stop.
 inline constexpr std::uint32_t handover_feature_level = 7;
 
+/// The level from which witness records are bound to their key's metadata.
+inline constexpr std::uint32_t bound_witness_feature_level = 7;
+
 } // namespace troupe

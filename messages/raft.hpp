@@ -253,6 +253,21 @@ typename Inspector::result_type inspect(Inspector& f, stop_notice_v1& x) {
   return f(x.from, x.is_request);
 }
 
+/// Tests the links along a route, which starts and ends at a leader. Each member passes it on.
+struct link_probe_v1 {
+  member_id from;
+  std::vector<member_id> route;
+  /// The receiver's position in `route`.
+  std::uint64_t hop = 0;
+
+  friend bool operator==(const link_probe_v1&, const link_probe_v1&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, link_probe_v1& x) {
+  return f(x.from, x.route, x.hop);
+}
+
 /// To who forwarded them: these did not get into the log and never will by that message.
 struct forward_refused {
   /// Of the receiver, when it forwarded.
@@ -435,7 +450,10 @@ struct transfer_reply {
 };
 
 /// To member and the recipes: the node is about to stop. See `raft_status::delays_stop`.
-struct begin_stop {};
+struct begin_stop {
+  /// The cluster has removed this member.
+  bool is_removed = false;
+};
 
 /// To member, from the link to that peer: the connection broke; what was on its way is lost.
 struct link_lost {

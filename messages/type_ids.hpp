@@ -95,6 +95,7 @@ CAF_ADD_TYPE_ID(troupe, (troupe::progress_v1))
 // Between members, from feature level 7 on.
 CAF_ADD_TYPE_ID(troupe, (troupe::forward_propose_v2))
 CAF_ADD_TYPE_ID(troupe, (troupe::stop_notice_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::link_probe_v1))
 CAF_END_TYPE_ID_BLOCK(troupe)
 
 // caf::make_error(errc::..., context...) gives an error of this category.
@@ -133,7 +134,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::peer_features)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::feature_status)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::raft_status)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::member_health)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::witness_record)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::witness_memory)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::witness_response)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::get_raft_status)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::call_batch)

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <sstream>
 #include <utility>
+#include <vector>
 
 namespace troupe {
 
@@ -16,23 +17,27 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, witness_stat
     {"starting", "the witness record is not set up yet; that needs both members"},
     {"ready", "either member can continue without the other"},
     {"held", "the member holds the witness's lock, so its peer cannot continue without it"},
-    {"held_by_peer", "the peer holds the witness's lock and may have newer writes"},
+    {"held_by_peer", "the peer holds the witness's lock, or has newer writes"},
     {"unavailable", "the witness does not respond, or refuses requests"},
     {"missing", "the witness's key does not exist; creating it needs both members"},
-    {"outdated", "the witness record was restored or copied; replacing it needs both members"},
+    {"outdated", "the witness record is void, restored or a copy; replacing it needs both members"},
     {"foreign", "the witness's key holds a value of another cluster or membership"},
   }};
 
 /// Returns the fields of the text form, each with its prefix.
 template <class Record>
-auto witness_fields(Record& x) {
-  return std::array{std::pair{"troupe-witness-1 cluster=", &x.cluster.value},
-                    std::pair{" bootstrap=", &x.bootstrap.value},
-                    std::pair{" term=", &x.epoch.term.value},
-                    std::pair{" index=", &x.epoch.index.value},
-                    std::pair{" location=", &x.location},
-                    std::pair{" generation=", &x.generation},
-                    std::pair{" holder=", &x.holder.value}};
+auto witness_fields(Record& x, bool is_bound) {
+  std::vector<std::pair<const char*, decltype(&x.location)>> fields{
+    {is_bound ? "troupe-witness-2 cluster=" : "troupe-witness-1 cluster=", &x.cluster.value},
+    {" bootstrap=", &x.bootstrap.value},
+    {" term=", &x.epoch.term.value},
+    {" index=", &x.epoch.index.value},
+    {" location=", &x.location},
+    {" generation=", &x.generation},
+    {" holder=", &x.holder.value}};
+  if (is_bound)
+    fields.insert(fields.end(), {{" created=", &x.created}, {" commit=", &x.commit.value}});
+  return fields;
 }
 
 } // namespace
@@ -40,7 +45,7 @@ auto witness_fields(Record& x) {
 std::string encode(const witness_record& record) {
   std::ostringstream text;
   text.imbue(std::locale::classic());
-  for (const auto& [prefix, number] : witness_fields(record))
+  for (const auto& [prefix, number] : witness_fields(record, record.is_bound()))
     text << prefix << std::hex << *number;
   return text.str();
 }
@@ -49,7 +54,7 @@ std::optional<witness_record> decode_witness_record(std::string_view text) {
   witness_record record;
   std::istringstream input{std::string{text}};
   input.imbue(std::locale::classic());
-  for (const auto& [prefix, number] : witness_fields(record))
+  for (const auto& [prefix, number] : witness_fields(record, text.starts_with("troupe-witness-2")))
     input.ignore(std::ssize(std::string_view{prefix})) >> std::hex >> *number;
   return encode(record) == text ? std::optional{record} : std::nullopt;
 }

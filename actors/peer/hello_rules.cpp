@@ -123,6 +123,10 @@ member_id sender_of(const forward_propose_v2& what) {
   return what.what.from;
 }
 
+member_id sender_of(const link_probe_v1& what) {
+  return what.from;
+}
+
 member_id sender_of(const stop_notice_v1& what) {
   return what.from;
 }

@@ -88,6 +88,7 @@ member_id sender_of(const timeout_now& what);
 member_id sender_of(const forward_propose& what);
 member_id sender_of(const forward_propose_v2& what);
 member_id sender_of(const stop_notice_v1& what);
+member_id sender_of(const link_probe_v1& what);
 member_id sender_of(const forward_refused& what);
 member_id sender_of(const forward_read& what);
 member_id sender_of(const forward_read_reply& what);

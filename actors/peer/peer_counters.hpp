@@ -30,6 +30,8 @@ struct peer_figures {
   metrics::counter disconnects;
   /// 1 while the link to it is up.
   metrics::gauge active;
+  /// In the configuration in force, which may be uncommitted.
+  std::atomic<bool> is_voter = false;
   /// See `observed_member`. Only the link writes these two.
   std::atomic<term_t> acknowledged_in;
   std::atomic<log_index> acknowledged;

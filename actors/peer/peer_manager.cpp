@@ -91,7 +91,7 @@ using any_message =
                forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
                state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1, forward_propose_v2,
-               stop_notice_v1>;
+               stop_notice_v1, link_probe_v1>;
 
 raft::peer_handle::behavior_type way_back(raft::peer_handle::pointer self,
                                           const session_handle& session,
@@ -185,6 +185,8 @@ void on_configuration(manager_pointer self, const configuration_changed& changed
   state.others.insert(state.introduced.begin(), state.introduced.end());
   state.others.erase(state.host->own.member);
   state.rules->configured(ids_of(state.others));
+  for (const auto& [id, member] : state.others)
+    state.host->counters->of(id)->is_voter = changed.now.is_voter(id);
   // One that is not committed may be undone.
   if (changed.committed) {
     state.rules->removed(changed.now.removed);

@@ -65,7 +65,8 @@ using peer_handle = caf::typed_actor<
   caf::reacts_to<snapshot_request>, caf::reacts_to<snapshot_chunk>, caf::reacts_to<snapshot_end>,
   caf::reacts_to<forward_lease>, caf::reacts_to<forward_lease_reply>, caf::reacts_to<state_mark_v1>,
   caf::reacts_to<state_wanted_v1>, caf::reacts_to<lag_report_v1>, caf::reacts_to<apply_progress_v1>,
-  caf::reacts_to<forward_propose_v2>, caf::reacts_to<stop_notice_v1>>;
+  caf::reacts_to<forward_propose_v2>, caf::reacts_to<stop_notice_v1>,
+  caf::reacts_to<link_probe_v1>>;
 
 /// The ways to the other members; who is missing is not reached.
 struct peer_table {
@@ -105,7 +106,7 @@ using witness_sender = std::function<void(const witness_request&)>;
 /// Stores the newest witness record for the next start.
 using witness_file_handle = caf::typed_actor<
   // Sent whenever the record changes.
-  caf::reacts_to<witness_record>>;
+  caf::reacts_to<witness_memory>>;
 
 class reporter;
 

@@ -125,6 +125,7 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
     [=](const lag_report_v1&) { pass_to_role(self); },
     [=](const apply_progress_v1&) { pass_to_role(self); },
     [=](const stop_notice_v1&) { pass_to_role(self); },
+    [=](const link_probe_v1&) { pass_to_role(self); },
     [=](begin_stop) { pass_to_role(self); },
     [=](snapshot_offer& offer) { pass_offer(self, offer); },
     [=](const snapshot_request&) { pass_to(self, self->state.out.snapshots); },

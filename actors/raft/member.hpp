@@ -38,7 +38,7 @@ using member_actor = caf::typed_actor<
   caf::reacts_to<forward_propose>, caf::reacts_to<forward_refused>, caf::reacts_to<forward_read>,
   caf::reacts_to<forward_read_reply>, caf::reacts_to<lag_report_v1>,
   caf::reacts_to<apply_progress_v1>, caf::reacts_to<forward_propose_v2>,
-  caf::reacts_to<stop_notice_v1>,
+  caf::reacts_to<stop_notice_v1>, caf::reacts_to<link_probe_v1>,
   // The same, for who sends snapshots and who takes them in.
   caf::reacts_to<snapshot_offer>, caf::reacts_to<snapshot_request>, caf::reacts_to<snapshot_chunk>,
   caf::reacts_to<snapshot_end>,

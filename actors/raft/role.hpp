@@ -26,6 +26,8 @@ using role_actor = caf::typed_actor<
   caf::reacts_to<forward_read_reply>, caf::reacts_to<forward_propose_v2>,
   // From the node, and between a stopping member and its leader.
   caf::reacts_to<begin_stop>, caf::reacts_to<stop_notice_v1>,
+  // From the previous member on its route.
+  caf::reacts_to<link_probe_v1>,
   // From a member that lags, or in response to this one.
   caf::reacts_to<lag_report_v1>,
   // From a leader that paces its log, or in response to this one.

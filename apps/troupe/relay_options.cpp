@@ -3,9 +3,10 @@
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/flag_field.hpp"
 #include "apps/troupe/relay_flags.hpp"
+#include "storage/fs/secret_file.hpp"
 
 #include <algorithm>
-#include <fstream>
+#include <filesystem>
 #include <string_view>
 #include <utility>
 
@@ -57,17 +58,15 @@ server_options check_as_server(const settings& given) {
 /// Returns the first line, without a UTF-8 byte order mark and without the line ending.
 std::string read_password(const std::string& path) {
   const auto subject = "--password-file " + path + ": ";
-  std::string line;
-  if (std::ifstream file{path}; !std::getline(file, line))
-    throw option_error::transient(subject + "the file is empty or cannot be read");
-  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") || line.find('\0') != line.npos)
-    throw option_error(1, subject + "the file is UTF-16 or binary; save it as UTF-8");
-  if (constexpr std::string_view mark = "\xef\xbb\xbf"; line.starts_with(mark))
-    line.erase(0, mark.size());
-  line.resize(std::min(line.size(), line.find('\r')));
-  if (line.empty())
-    throw option_error(1, subject + "the first line is empty");
-  return line;
+  try {
+    return read_password_file(path);
+  } catch (const std::range_error& failure) {
+    // A secret may be mounted before it has its content.
+    if (std::error_code error; std::filesystem::file_size(path, error) != 0)
+      throw option_error(1, subject + failure.what());
+  } catch (const std::system_error&) { // NOLINT(bugprone-empty-catch): reported below
+  }
+  throw option_error::transient(subject + "the file is empty or cannot be read");
 }
 
 std::string password_of(const settings& given) {

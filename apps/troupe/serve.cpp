@@ -326,6 +326,8 @@ int serve(const options::server_options& wanted) {
     discover_cluster(wanted.discovery, config);
     return node::launch(config);
   }();
+  storage::pinned_paths pins;
+  pins.pin(config.data_dir);
   const watchdog pings{*running};
   constexpr std::chrono::milliseconds slice{100};
   bool ready = false;
@@ -354,7 +356,7 @@ int serve(const options::server_options& wanted) {
   log::info("closing etcd server", {{"name", config.name}, {"data-dir", config.data_dir}});
   running->shutdown(drain_time);
   running.reset();
-  stamp_stopped_member(config.data_dir);
+  stamp_stopped_member(config.data_dir, pins);
   log::info("closed etcd server", {{"name", config.name}, {"data-dir", config.data_dir}});
   return 0;
 }

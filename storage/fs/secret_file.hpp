@@ -1,9 +1,11 @@
 #pragma once
 
+#include <algorithm>
 #include <cerrno>
 #include <fstream>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <system_error>
 
 namespace troupe {
@@ -20,6 +22,20 @@ inline std::string read_secret_file(const std::string& path) {
   if (!file.eof())
     throw std::system_error{errno, std::generic_category()};
   return text;
+}
+
+/// Returns the first line of a password file, without a byte order mark.
+/// @throws as `read_secret_file`, and std::range_error if the line is empty or not text.
+inline std::string read_password_file(const std::string& path) {
+  auto line = read_secret_file(path);
+  line.resize(std::min(line.size(), line.find_first_of("\r\n")));
+  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") || line.find('\0') != line.npos)
+    throw std::range_error{"the file is UTF-16 or binary; save it as UTF-8"};
+  if (constexpr std::string_view mark = "\xef\xbb\xbf"; line.starts_with(mark))
+    line.erase(0, mark.size());
+  if (line.empty())
+    throw std::range_error{"the first line is empty"};
+  return line;
 }
 
 } // namespace troupe

@@ -132,7 +132,9 @@ class ExportedNames(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             directory = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
             authority = pki.Authority(directory / "pki")
-            member = Server(TROUPE, directory / "m1", [f"--memory-budget-bytes={MEMBER_BUDGET}"])
+            member = Server(TROUPE, directory / "m1", [
+                f"--memory-budget-bytes={MEMBER_BUDGET}", f"--witness=https://127.0.0.1:{free_port()}/unused",
+                f"--witness-trusted-ca-file={authority.root}"])
             stack.enter_context(member.secure(authority, mutual=False))
             flags = [f"--memory-budget-bytes={RELAY_BUDGET}", "--cacert", str(authority.root)]
             relay = Relay(TROUPE, directory / "r1", [member], flags)

@@ -63,12 +63,13 @@ bool writes_at_the_end(const simulation_report& report) {
   });
 }
 
-TEST(witness_pair, writes_the_witness_once_while_both_members_are_healthy) {
+TEST(witness_pair, does_not_write_the_witness_while_both_members_are_healthy) {
   for (const auto* script : {"", "2500 witness_down lasts=8000", "2500 witness_cut lasts=8000",
                              "2500 witness_slow lasts=8000 amount=4000"}) {
     const auto report = run_pair(script);
     EXPECT_EQ(report.failure, "") << script;
-    EXPECT_EQ(report.witness_writes, 1U) << script;
+    // Two create the record, and one follows the transfer.
+    EXPECT_LE(report.witness_writes, 3U) << script;
     EXPECT_TRUE(writes_at_the_end(report)) << script;
   }
 }
@@ -130,12 +131,36 @@ constexpr std::string_view stale_survivor =
   "2000 kill node=2 lasts=600; 5000 kill node=2 lasts=1500; 6200 kill node=1 lasts=4000;";
 
 TEST(witness_pair, a_stale_member_never_writes_alone) {
-  for (const std::string_view fault : {"down", "delete", "foreign lasts=4000", "copy amount=1",
-                                       "foreign lasts=4000 amount=1", "restore amount=1"}) {
+  for (const std::string_view fault :
+       {"down", "delete", "foreign lasts=4000", "copy amount=1", "foreign lasts=4000 amount=1",
+        "restore amount=1", "rewrite amount=1"}) {
     const auto report = run_pair(fmt::format("{} 6300 witness_{}", stale_survivor, fault));
     EXPECT_EQ(report.failure, "") << fault;
     EXPECT_FALSE(writes_at_the_end(report)) << fault;
     EXPECT_EQ(report.witness_restores > 0, fault.starts_with("restore")) << fault;
+  }
+}
+
+TEST(witness_pair, a_member_that_was_forced_out_never_acts_alone) {
+  // It learns of its removal from the record, or from its peer if that cannot reach the witness.
+  for (const auto* script :
+       {"3000 force node=2 lasts=500; 2900 witness_down lasts=1500; 3000 cut node=2 lasts=5000",
+        "3000 force node=2 lasts=500 amount=1; 2900 witness_cut node=2 peer=2 lasts=7000"}) {
+    const auto report = run_pair(script);
+    EXPECT_EQ(report.failure, "") << script;
+    EXPECT_EQ(report.departures, 1U) << script;
+    EXPECT_TRUE(writes_at_the_end(report)) << script;
+  }
+}
+
+TEST(witness_pair, keeps_writing_if_a_replacement_on_a_slow_link_fails) {
+  for (int killed_at = 4600; killed_at < 7000; killed_at += 400) {
+    const auto report =
+      run_pair(fmt::format("4000 lost_volume node=2 lasts=100; 4000 bandwidth "
+                           "peer=2 amount=40 lasts=6000; {} kill node=2 lasts=6000",
+                           killed_at));
+    EXPECT_EQ(report.failure, "") << killed_at;
+    EXPECT_TRUE(writes_at_the_end(report)) << killed_at;
   }
 }
 
@@ -222,6 +247,14 @@ TEST_P(leader_priorities, a_preferred_member_with_a_hung_store_leads_only_after_
   EXPECT_EQ(run_for(30s, "0 stall_apply node=1 lasts=30000"), 0U);
   EXPECT_EQ(leader(), 2U);
   EXPECT_EQ(run_for(25s), 1U);
+  EXPECT_EQ(leader(), 1U);
+}
+
+TEST_P(leader_priorities, a_preferred_member_leads_only_if_it_reaches_the_other_voters) {
+  const bool has_third = GetParam() > 2;
+  run_for(5s, "0 kill node=1 lasts=4000; 0 cut node=3 peer=1 lasts=30000");
+  EXPECT_EQ(run_for(24s), has_third ? 0U : 1U);
+  run_for(5s);
   EXPECT_EQ(leader(), 1U);
 }
 

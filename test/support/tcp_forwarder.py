@@ -45,11 +45,12 @@ def _copy_delayed(source: socket.socket, to: socket.socket, seconds: float) -> N
 @contextlib.contextmanager
 def forwarder(upstream: str, admit: Callable[[socket.socket], bool] = lambda _: True,
               bytes_per_second: int = 0, loses_response: Callable[[bytes], bool] = lambda _: False,
-              delay_seconds: float = 0) -> Iterator[str]:
+              delay_seconds: float = 0, upload_bytes_per_second: int = 0) -> Iterator[str]:
     """Yields its address. `admit` may talk to each client first, and returns whether to forward the connection.
 
-    `bytes_per_second` limits what each client receives. If `loses_response` is true for bytes of a client, the server
-    gets them, and the client is disconnected. `delay_seconds` delays each direction, and excludes those two options.
+    `bytes_per_second` limits what each client receives, and `upload_bytes_per_second` what it sends. If
+    `loses_response` is true for bytes of a client, the server gets them, and the client is disconnected.
+    `delay_seconds` delays each direction, and excludes those options.
     """
     host, port = upstream.rsplit(":", 1)
 
@@ -63,7 +64,7 @@ def forwarder(upstream: str, admit: Callable[[socket.socket], bool] = lambda _: 
                 if delay_seconds:
                     copy, up, down = _copy_delayed, (delay_seconds,), (delay_seconds,)
                 else:
-                    copy, up, down = _copy, (0, loses_response), (bytes_per_second,)
+                    copy, up, down = _copy, (upload_bytes_per_second, loses_response), (bytes_per_second,)
                 requests = threading.Thread(target=copy, args=(self.request, server, *up), daemon=True)
                 requests.start()
                 copy(server, self.request, *down)

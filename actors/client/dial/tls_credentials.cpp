@@ -1,9 +1,11 @@
 #include "actors/client/dial/tls_credentials.hpp"
 
+#include "actors/net/tls/certificate_fields.hpp"
 #include "actors/net/tls/certificate_files.hpp"
 #include "actors/net/tls/tls_error.hpp"
 #include "actors/runtime/log/log.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <cerrno>
@@ -76,9 +78,16 @@ tls::key_pair load_identity(const tls_flags& flags, tls::warnings& warnings) {
   return own;
 }
 
-tls::client_context load_context(const tls_flags& flags, tls::warnings& warnings) try {
+tls::client_context load_context(const tls_flags& flags, tls::warnings& warnings,
+                                 tls_credentials::expiry_times& expiries) try {
   const auto own = load_identity(flags, warnings);
-  return {own, load_ca(flags, warnings), flags.skip_verify};
+  const auto ca = load_ca(flags, warnings);
+  tls::client_context result{own, ca, flags.skip_verify};
+  const auto expiry = [](const auto& each) { return tls::expiry_of(*each); };
+  for (const auto& [file, list] : {std::pair{"certificate", &own.chain}, std::pair{"ca", &ca}})
+    if (!list->empty())
+      expiries[file] = expiry(std::ranges::min(*list, {}, expiry));
+  return result;
 } catch (const tls::tls_error& error) {
   throw bad_tls_file(flags.prefix + "cert " + flags.certificate + ": " + error.what());
 }
@@ -102,14 +111,14 @@ std::vector<std::int64_t> file_versions_of(const tls_flags& flags) {
 
 tls_credentials::tls_credentials(tls_flags flags)
     : flags_{std::move(flags)}, file_versions_{file_versions_of(flags_)},
-      context_{load_context(flags_, warnings_)} {}
+      context_{load_context(flags_, warnings_, expiries_)} {}
 
 tls::client_context tls_credentials::context() const {
   const std::lock_guard lock{mutex_};
   if (auto found = file_versions_of(flags_); !found.empty() && found != file_versions_) {
     try {
       tls::warnings skipped;
-      context_ = load_context(flags_, skipped);
+      context_ = load_context(flags_, skipped, expiries_);
       file_versions_ = std::move(found);
     } catch (const bad_tls_file& error) {
       log::warn("failed to reload the TLS files; using the previous ones",
@@ -117,6 +126,12 @@ tls::client_context tls_credentials::context() const {
     }
   }
   return context_;
+}
+
+tls_credentials::expiry_times tls_credentials::expiries() const {
+  context();
+  const std::scoped_lock lock{mutex_};
+  return expiries_;
 }
 
 std::shared_ptr<const tls_credentials> load_credentials(tls_flags flags) {

@@ -3,10 +3,12 @@
 #include "actors/net/tls/client_context.hpp"
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace troupe::dial {
@@ -49,6 +51,12 @@ public:
   /// a renewal, it logs a warning and returns the previous context.
   tls::client_context context() const;
 
+  /// By file, "certificate" or "ca": the earliest expiry as a Unix time.
+  using expiry_times = std::map<std::string_view, std::int64_t>;
+
+  /// Returns those of the current `context`.
+  expiry_times expiries() const;
+
   /// Returns a line for each PEM block that the constructor skipped.
   const std::vector<std::string>& warnings() const {
     return warnings_;
@@ -60,6 +68,7 @@ private:
   mutable std::mutex mutex_; // guards the members below
   /// Identifies the versions of the files from which `context_` was made.
   mutable std::vector<std::int64_t> file_versions_;
+  mutable expiry_times expiries_;
   mutable tls::client_context context_;
 };
 

@@ -56,6 +56,11 @@ members_of(const diagnostics_call& call, const cluster_report& report, const loc
   }
   for (auto& [id, member] : members) {
     member.set_id(id.value);
+    // A promotion counts from when it is appended, and may never be applied.
+    if (const auto link = local.peers->find(id); link && link->is_voter) {
+      member.set_learner(false);
+      member.set_awaits_promotion(false);
+    }
     if (report.reports.contains(id))
       copy_figures(report.reports.at(id), member);
     else if (local.is_connected(id))

@@ -124,15 +124,14 @@ remedy relieve(const ClusterStatus& cluster, const MemberStatus& slow, const std
 void report_stopped_pair(ClusterStatus& cluster, const pair_member& member) {
   const auto peer = display_name(member.peer);
   const remedy fix{
-    fmt::format(
-      "Start {0} or repair the network. Check its status first: it may still be serving. "
-      "Only if it is lost for good, delete the witness's key and restart {1} as below, which "
-      "loses all writes that {0} committed alone:",
-      peer, display_name(member.self)),
+    fmt::format("Start {0} or repair the network. Check its status first: it may still be serving. "
+                "Only if it is lost for good, restart {1} as below, which "
+                "loses all writes that {0} committed alone:",
+                peer, display_name(member.self)),
     {"troupe ITS_USUAL_FLAGS --force-new-cluster"}};
   if (member.self.witness() == MemberStatus::WITNESS_HELD_BY_PEER)
     add(cluster, "locked_out", Finding::CRITICAL, member.self,
-        "refuses writes: " + peer + " holds the witness's lock and may have newer writes", fix);
+        "refuses writes: " + peer + " holds the witness's lock, or has newer writes", fix);
   else
     add(cluster, "no_quorum", Finding::CRITICAL, member.self,
         "has no quorum: it needs " + peer + " or a usable witness", fix);
@@ -140,10 +139,15 @@ void report_stopped_pair(ClusterStatus& cluster, const pair_member& member) {
 
 void check_witness(ClusterStatus& cluster) {
   const auto pair = witness_pair(cluster);
-  for (const auto& [self, peer] : pair)
-    if (self.alone())
+  for (const auto& self : cluster.members())
+    if (const auto peer = std::ranges::find_if(
+          cluster.members(),
+          [&](const auto& other) {
+            return other.id() != self.id() && (!other.learner() || other.awaits_promotion());
+          });
+        self.alone() && peer != cluster.members().end())
       add(cluster, "single_copy", Finding::DEGRADED, self,
-          "commits without " + display_name(peer) + ", so new writes are on one disk",
+          "commits without " + display_name(*peer) + ", so new writes are on one disk",
           {"If it fails before its peer has caught up, the cluster stops until it returns. If its "
            "disk is lost, so are those writes."});
   for (const auto& [self, peer] : pair) {

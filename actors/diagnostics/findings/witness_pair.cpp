@@ -44,9 +44,10 @@ std::optional<witness_problem> witness_problem_of(const MemberStatus& member) {
     return {{"witness_missing", "Its key does not exist. The leader creates it once both members "
                                 "run. If this lasts, check that they have the same --witness."}};
   case MemberStatus::WITNESS_OUTDATED:
-    return {{"witness_outdated",
-             "Its record was restored or copied. The leader replaces it once both members run. If "
-             "this lasts, check that they have the same --witness."}};
+    return {
+      {"witness_outdated",
+       "Its record is void, restored or a copy. The leader replaces it once both members run. If "
+       "this lasts, check that they have the same --witness."}};
   case MemberStatus::WITNESS_FOREIGN:
     return {{"witness_foreign",
              "Its key holds a value of another cluster or membership, which is never overwritten. "

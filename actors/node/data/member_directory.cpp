@@ -111,7 +111,8 @@ void check_member_directory(const fs::path& data_dir) {
                 "To reset the member, empty the whole data directory and any --wal-dir");
 }
 
-void stamp_stopped_member(const fs::path& data_dir) try {
+void stamp_stopped_member(const fs::path& data_dir, const storage::pinned_paths& pins) try {
+  pins.check();
   if (!fs::exists(data_dir / member_stamp_name))
     return;
   storage::posix_file_system files;

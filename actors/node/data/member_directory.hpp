@@ -1,6 +1,7 @@
 #pragma once
 
 #include "storage/fs/file_system.hpp"
+#include "storage/fs/pinned_paths.hpp"
 
 #include <filesystem>
 
@@ -23,7 +24,8 @@ void stamp_member_directory(storage::file_system& files, const std::filesystem::
 void check_member_directory(const std::filesystem::path& data_dir);
 
 /// Stamps the directory of a member that has just stopped, which outdates the copies of `member/`
-/// from its run. If `member/` was changed meanwhile, or a write fails, it only logs a warning.
-void stamp_stopped_member(const std::filesystem::path& data_dir);
+/// from its run. If `member/` or a pinned path was changed meanwhile, or a write fails, it only
+/// logs a warning.
+void stamp_stopped_member(const std::filesystem::path& data_dir, const storage::pinned_paths& pins);
 
 } // namespace troupe

@@ -13,9 +13,11 @@
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
 #include "messages/membership.hpp"
+#include "messages/peer.hpp"
 #include "messages/proto/record.pb.h"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
+#include "storage/fs/whole_file.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/requests/membership.hpp"
@@ -75,6 +77,22 @@ std::optional<entry> forcing_entry(opened_data& data) {
   return entry{.id = {data.hard.term, data.log->last().index + 1},
                .kind = entry_kind::configuration,
                .payload = encode(alone)};
+}
+
+/// Records that this boot is forced. A flag that stays in a unit file would otherwise remove the
+/// new members at the next restart, while they continue as a cluster of their own.
+void refuse_repeated_force(storage::file_system& files, const opened_data& data) {
+  constexpr const char* name = "forced";
+  const auto text_of = [&](boot_count boot) {
+    return hex(data.identity.member) + " " + std::to_string(boot.value);
+  };
+  if (in_force(data).everyone().size() > 1
+      && storage::read_checked_file(files, data.directory, name) == text_of(data.hard.boot))
+    throw storage::storage_error{
+      errc::data_foreign,
+      "--force-new-cluster is still set from the last start, and would remove the members that "
+      "were added since: remove the flag. To force a new cluster again, start once without it"};
+  storage::write_checked_file(files, data.directory, name, text_of(data.hard.boot + 1));
 }
 
 /// Raises the boot count, and writes the first entry of a new log.
@@ -412,6 +430,8 @@ opened_data open_data(const node_config& config, storage::file_system& files,
                                    + ": the member has been permanently removed from the cluster"};
   check_not_removed(data.members(), data.identity.member, data.directory);
   check_initial_cluster(data, config);
+  if (config.force_new_cluster && data.log->last() != entry_id{})
+    refuse_repeated_force(files, data);
   start_boot(data, config);
   if (config.force_new_cluster)
     clear_diverged(files, data.directory);

@@ -4,6 +4,9 @@
 #include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
+#include <fmt/format.h>
+#include <sstream>
+
 namespace troupe {
 
 namespace {
@@ -12,10 +15,16 @@ constexpr const char* witness_file_name = "witness";
 
 } // namespace
 
-std::optional<witness_record> read_witness_file(storage::file_system& files,
+std::optional<witness_memory> read_witness_file(storage::file_system& files,
                                                 const std::string& directory) try {
-  return decode_witness_record(
-    storage::read_checked_file(files, directory, witness_file_name).value_or(""));
+  std::istringstream text{
+    storage::read_checked_file(files, directory, witness_file_name).value_or("")};
+  text.imbue(std::locale::classic());
+  std::string line;
+  witness_position position;
+  std::getline(text, line) >> position.term >> position.revision;
+  const auto record = decode_witness_record(line);
+  return record ? std::optional{witness_memory{*record, position}} : std::nullopt;
 } catch (const storage::storage_error& failure) {
   if (failure.code() != errc::data_damaged)
     throw;
@@ -23,8 +32,10 @@ std::optional<witness_record> read_witness_file(storage::file_system& files,
 }
 
 void write_witness_file(storage::file_system& files, const std::string& directory,
-                        const witness_record& record) try {
-  storage::write_checked_file(files, directory, witness_file_name, encode(record));
+                        const witness_memory& seen) try {
+  storage::write_checked_file(
+    files, directory, witness_file_name,
+    fmt::format("{}\n{} {}", encode(seen.record), seen.position.term, seen.position.revision));
 } catch (const storage::storage_error& failure) {
   log::warn("failed to store the witness record", {{"error", failure.what()}});
 }

@@ -10,11 +10,11 @@ namespace troupe {
 
 /// Returns the newest witness record that this member has seen; none if the file is missing or
 /// corrupt. @throws storage_error
-std::optional<witness_record> read_witness_file(storage::file_system& files,
+std::optional<witness_memory> read_witness_file(storage::file_system& files,
                                                 const std::string& directory);
 
 /// Logs a failure: without the file, the member only detects fewer rollbacks of the witness.
 void write_witness_file(storage::file_system& files, const std::string& directory,
-                        const witness_record& record);
+                        const witness_memory& seen);
 
 } // namespace troupe

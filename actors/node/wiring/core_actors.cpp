@@ -252,7 +252,7 @@ raft::witness_file_handle::behavior_type
 witness_file_behavior(raft::witness_file_handle::pointer,
                       const std::shared_ptr<witness_file_host>& host) {
   return {
-    [host](const witness_record& seen) { write_witness_file(host->disk, host->directory, seen); }};
+    [host](const witness_memory& seen) { write_witness_file(host->disk, host->directory, seen); }};
 }
 
 std::function<void(const node_failed&)> disowner(storage::file_system& disk,
@@ -470,7 +470,12 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
     seams.around_member(core, known);
 
   // From here on things move.
-  caf::anon_send(core.supervisor, removal_watch{data.identity.member, config.on_removed});
+  const auto on_removed = [local = core.member, report = config.on_removed] {
+    caf::anon_send(local, begin_stop{.is_removed = true});
+    if (report)
+      report();
+  };
+  caf::anon_send(core.supervisor, removal_watch{data.identity.member, on_removed});
   caf::anon_send(core.applier, apply::follow_members{core.supervisor});
   caf::anon_send(core.recipes, recipe::call_through{core.service});
   caf::anon_send(core.applier, apply::propose_to{core.member, core.service});

@@ -16,6 +16,7 @@
 #include "messages/ensure.hpp"
 #include "messages/type_ids.hpp"
 #include "storage/checkpoint/state_files.hpp"
+#include "storage/fs/guarded_file_system.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/storage_error.hpp"
 
@@ -131,7 +132,8 @@ void node_internals::launch(node_config config, node_attachments attachments,
   parts->attachments = std::move(attachments);
   parts->time = config.time ? config.time : std::make_shared<monotonic_clock>();
   parts->files = config.files ? config.files : std::make_shared<storage::posix_file_system>();
-  parts->files = metrics::measure(parts->files, {parts->time, parts->counters});
+  parts->files =
+    metrics::measure(storage::guard(parts->files, parts->pins), {parts->time, parts->counters});
   parts->states = std::make_shared<storage::directory_state_files>(*parts->files);
   parts->jwt = load_jwt_codec(config.auth_token);
   parts->witness_settings = load_witness_target(config.witness);
@@ -140,6 +142,9 @@ void node_internals::launch(node_config config, node_attachments attachments,
   try {
     check_for_etcd(absolute_path(parts->config.data_dir));
     std::filesystem::create_directories(absolute_path(parts->config.data_dir).parent_path());
+    // A volume without modes also leaves a new directory open.
+    if (!std::filesystem::exists(parts->config.data_dir))
+      parts->files->make_directory(absolute_path(parts->config.data_dir).string());
     warn_of_open_directory(parts->config.data_dir);
     prepare_auto_tls(*parts->files, parts->config.data_dir, "client", parts->config.client_tls);
     prepare_auto_tls(*parts->files, parts->config.data_dir, "peer", parts->config.peer_tls);
@@ -148,6 +153,7 @@ void node_internals::launch(node_config config, node_attachments attachments,
     const visit short_one;
     parts->launch();
   } catch (const std::runtime_error& failure) {
+    parts->release_outdated_lock();
     check_owner(failure.what(), parts->config.data_dir, parts->config.wal_dir);
     throw;
   }

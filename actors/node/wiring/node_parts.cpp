@@ -13,6 +13,7 @@
 #include "actors/node/wiring/embedded_edge.hpp"
 #include "actors/node/wiring/peering.hpp"
 #include "actors/node/wiring/v2_handler.hpp"
+#include "actors/node/witness/outdated_holder.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/scheduler/scheduler.hpp"
 #include "messages/type_ids.hpp"
@@ -43,8 +44,9 @@ constexpr std::chrono::years longest_drain{1};
 constexpr std::chrono::seconds witness_release_timeout{10};
 
 bool holds_witness_lock(const metrics::witness_counters& witness) {
-  return witness.state.value() == static_cast<std::int64_t>(witness_state::held)
-         || witness.alone.value() != 0;
+  const auto state = static_cast<witness_state>(witness.state.value());
+  return state == witness_state::held
+         || (state != witness_state::unused && witness.alone.value() != 0);
 }
 
 struct core_system_config : caf::actor_system_config {
@@ -71,6 +73,15 @@ void write_rocksdb(const storage::rocksdb_statistics& from, metrics::family_writ
   to.gauge("troupe_rocksdb_memory_bytes",
            "Memory of RocksDB's block cache and memtables, a share of --memory-budget-bytes.",
            static_cast<double>(from.memory_bytes));
+}
+
+void write_witness_certificates(const std::shared_ptr<const dial::tls_credentials>& from,
+                                metrics::family_writer& to) {
+  to.begin("troupe_witness_certificate_expiry_timestamp_seconds",
+           "Unix time of the earliest expiry in each certificate file for the witness.",
+           prometheus::MetricType::Gauge);
+  for (const auto& [file, unix_seconds] : from->expiries())
+    to.sample({{"file", file}}, static_cast<double>(unix_seconds));
 }
 
 /// Reports the behaviour in effect, also for the gates that Troupe does not let a user change.
@@ -158,6 +169,12 @@ node::parts::~parts() {
 }
 
 void node::parts::queue_callbacks() {
+  // The host may end the process in its callback.
+  if (config.on_fatal)
+    config.on_fatal = [this, report = std::move(config.on_fatal)](const std::string& reason) {
+      release_outdated_lock();
+      report(reason);
+    };
   lifecycle =
     std::make_shared<lifecycle_callbacks>(std::move(config.on_fatal), std::move(config.on_removed));
   config.on_removed = [this] { lifecycle->report_removal(); };
@@ -167,6 +184,11 @@ void node::parts::queue_callbacks() {
     lifecycle->report_fatal(reason);
     subscribers->fail();
   };
+}
+
+void node::parts::release_outdated_lock() const {
+  if (witness_settings)
+    release_lock_of_old_copy(config, *files, *witness_settings);
 }
 
 void node::parts::start() {
@@ -179,6 +201,8 @@ void node::parts::start() {
                    [relay = failures](const storage::storage_error& failure) {
                      relay->report(failure.what(), failure.code());
                    });
+  pins->pin(data.directory);
+  pins->pin(data_directory::existing(*files, data.directory).log_path() + "/LOCK");
   // Before this member can vote, or a leader can fill the gap in an old copy's log.
   if (is_launch && !config.force_new_cluster && data.hard.boot > boot_count{1})
     check_with_peers();
@@ -230,6 +254,9 @@ void node::parts::start() {
       return caf::actor_cast<raft::peer_manager_handle>(peers);
     };
   }
+  if (witness_settings && witness_settings->transport.credentials)
+    metrics->add_families(
+      std::bind_front(write_witness_certificates, witness_settings->transport.credentials));
   around.jwt = jwt;
   if (witness_settings)
     around.connect_witness = std::bind_front(&parts::connect_witness, this, *witness_settings);
@@ -399,6 +426,7 @@ void node::parts::restart() {
   // What the old state has failed with at its end concerns nobody.
   failures = std::make_shared<failure_relay>();
   try {
+    pins->check();
     if (rejoins) {
       // The wait has no bound, so it must not block the node's callers.
       lock.unlock();

@@ -23,6 +23,7 @@
 #include "messages/membership.hpp"
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/fs/file_system.hpp"
+#include "storage/fs/pinned_paths.hpp"
 
 #include <atomic>
 #include <caf/actor_control_block.hpp>
@@ -65,6 +66,9 @@ struct node::parts {
 
   /// Asks the peers whether the opened directory may be used. @throws storage_error if not.
   void check_with_peers();
+
+  /// See `release_lock_of_old_copy`.
+  void release_outdated_lock() const;
 
   /// Waits for admission, sets any old files aside and stores the new identity. No actor runs.
   void rejoin();
@@ -119,6 +123,8 @@ struct node::parts {
   std::mutex mutex;
   node_config config;
   std::shared_ptr<const clock> time;
+  /// `files` refuses changes once these paths lead elsewhere.
+  const std::shared_ptr<storage::pinned_paths> pins = std::make_shared<storage::pinned_paths>();
   std::shared_ptr<storage::file_system> files;
   std::shared_ptr<storage::state_files> states;
   std::shared_ptr<metrics::node_counters> counters = std::make_shared<metrics::node_counters>();
@@ -150,7 +156,7 @@ struct node::parts {
   std::shared_ptr<tls::tls_context> peer_certificates;
   /// Null for simple tokens. Its keys are read once, at launch.
   std::shared_ptr<const auth::jwt_codec> jwt;
-  /// Empty without a witness. The password is read once, at launch.
+  /// Empty without a witness.
   std::optional<witness_target> witness_settings;
   std::shared_ptr<witness_client> witness;
   std::unique_ptr<peer::peer_network> network;

@@ -116,6 +116,7 @@ void node::parts::check_with_peers() {
 }
 
 void node::parts::rejoin() {
+  pins->clear();
   const auto root = absolute_path(config.data_dir);
   old_files old{*files, root, config.wal_dir};
   refuse_diverged(*files, root.string());
@@ -130,6 +131,8 @@ void node::parts::rejoin() {
     config.wal_dir = directory.log_path();
   if (attempt.has_data)
     old.prepare();
+  // Keeps a restore out of the empty directory while this member waits.
+  const auto lock = attempt.has_data ? nullptr : files->lock_directory(root.string());
   auto admitted = await_admission(attempt);
   const auto& own = admitted.invited.identity;
   if (attempt.has_data)
@@ -183,6 +186,8 @@ rejoin_decision node::parts::await_admission(rejoin_attempt attempt) {
     if (std::exchange(logged, decision.why) != decision.why
         || attempt.round % rounds_per_reminder == 0)
       log::warn("waiting to found or rejoin the cluster", {{"reason", decision.why}});
+    if (attempt.round % rounds_per_reminder == 0)
+      release_outdated_lock();
     if (decision.next == action::replace)
       survey.send(decision.via, decision.request);
     std::this_thread::sleep_for(rejoin_interval);

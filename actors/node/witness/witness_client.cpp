@@ -2,8 +2,11 @@
 
 #include "actors/client/transport/grpc_channel.hpp"
 #include "actors/node/data/identity.hpp"
+#include "actors/node/launch_error.hpp"
+#include "actors/runtime/log/log.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <utility>
 
 namespace troupe {
@@ -19,16 +22,22 @@ constexpr std::chrono::milliseconds min_witness_silence{2000};
 etcdserverpb::TxnRequest witness_txn(const std::string& key, const witness_request& request,
                                      bool checks_writes) {
   etcdserverpb::TxnRequest txn;
+  const auto compare = [&](etcdserverpb::Compare::CompareTarget target) {
+    auto* added = txn.add_compare();
+    added->set_key(key);
+    added->set_target(target);
+    return added;
+  };
   if (request.next) {
-    auto& compare = *txn.add_compare();
-    compare.set_key(key);
-    if (request.expected) {
-      compare.set_target(etcdserverpb::Compare::VALUE);
-      compare.set_value(encode(*request.expected));
-    } else {
-      compare.set_target(etcdserverpb::Compare::CREATE);
-      compare.set_create_revision(0);
-    }
+    if (request.expected)
+      compare(etcdserverpb::Compare::VALUE)->set_value(encode(*request.expected));
+    if (!request.expected || request.next->is_bound())
+      compare(etcdserverpb::Compare::CREATE)
+        ->set_create_revision(static_cast<std::int64_t>(request.next->created));
+    if (request.next->is_bound())
+      compare(etcdserverpb::Compare::VERSION)
+        ->set_version(static_cast<std::int64_t>(request.next->generation - 1));
+    txn.add_failure()->mutable_request_range()->set_key(key);
     auto& put = *txn.add_success()->mutable_request_put();
     put.set_key(key);
     put.set_value(encode(*request.next));
@@ -36,7 +45,7 @@ etcdserverpb::TxnRequest witness_txn(const std::string& key, const witness_reque
     // This branch never runs, but permissions and alarms are checked for both.
     txn.add_failure()->mutable_request_put()->set_key(key);
   }
-  (request.next ? txn.add_failure() : txn.add_success())->mutable_request_range()->set_key(key);
+  txn.add_success()->mutable_request_range()->set_key(key);
   return txn;
 }
 
@@ -45,9 +54,7 @@ etcdserverpb::TxnRequest witness_txn(const std::string& key, const witness_reque
 witness_client::witness_client(witness_target target, cluster_id own_cluster,
                                std::chrono::milliseconds election_timeout, response_handler respond)
     : target_{std::move(target)}, own_cluster_{own_cluster}, election_timeout_{election_timeout},
-      respond_{std::move(respond)} {
-  reconnect();
-}
+      respond_{std::move(respond)} {}
 
 witness_client::~witness_client() {
   stop();
@@ -55,8 +62,8 @@ witness_client::~witness_client() {
 
 void witness_client::stop() {
   loop_->post([this] {
-    call_.reset();
-    connection_.reset();
+    hedge_timer_.reset();
+    attempts_.clear();
     respond_ = nullptr;
   });
   loop_->stop();
@@ -68,44 +75,74 @@ void witness_client::submit(const witness_request& request) {
     loop_->post([this] { send_queued(); });
 }
 
-void witness_client::reconnect() {
+std::unique_ptr<clients::connection> witness_client::connect() {
+  try {
+    // A pipe can be read only once.
+    if (std::error_code error; std::filesystem::is_regular_file(target_.password_file, error))
+      target_.password = read_witness_password(target_.password_file);
+  } catch (const launch_error& failure) {
+    log::warn("failed to reload the witness's password; using the previous one",
+              {{"error", failure.what()}});
+  }
   auto transport = target_.transport;
   transport.dial_timeout = 2 * election_timeout_;
-  connection_ = std::make_unique<clients::connection>(
+  return std::make_unique<clients::connection>(
     loop_, clients::make_grpc_channels(loop_, target_.addresses, transport),
     clients::connection_options{.user = target_.user,
                                 .password = target_.password,
                                 .connect_timeout = 2 * election_timeout_,
                                 .spread = spread_++});
-  reconnect_at_ = time_point::max();
 }
 
 void witness_client::send_queued() {
   std::unique_lock lock{mutex_};
   const auto request = std::exchange(queued_, std::nullopt);
   lock.unlock();
-  if (!request || !connection_)
+  if (!request || !respond_)
     return;
-  call_.reset();
+  hedge_timer_.reset();
+  attempts_.resize(1);
+  auto& first = attempts_.front();
+  first.call.reset();
   const auto now = loop_->now();
-  if (now >= reconnect_at_)
-    reconnect();
+  if (!first.connection || now >= reconnect_at_) {
+    first.connection = connect();
+    reconnect_at_ = time_point::max();
+  }
   if (reconnect_at_ == time_point::max())
     reconnect_at_ = now + std::max(2 * election_timeout_, min_witness_silence);
-  const bool checks_writes = now >= write_check_at_;
   // The member gives up after five timeouts, and would not learn the reason.
-  call_ = connection_->call(
-    witness_txn(target_.key, *request, checks_writes), {.deadline = now + 4 * election_timeout_},
-    [this, sent = *request, checks_writes](const auto& status, const auto& result) {
+  send(*request, now + 4 * election_timeout_);
+}
+
+void witness_client::send(const witness_request& request, time_point deadline) {
+  const auto index = attempts_.size() - 1;
+  const bool checks_writes = loop_->now() >= write_check_at_;
+  attempts_.back().call = attempts_.back().connection->call(
+    witness_txn(target_.key, request, checks_writes), {.deadline = deadline},
+    [=, this](const auto& status, const auto& result) {
+      if (index > 0 && !status.ok())
+        return;
+      hedge_timer_.reset();
       const bool is_transient =
         status.code == grpc_code::unavailable || status.code == grpc_code::deadline_exceeded;
       if (!status.ok() && !is_transient)
         write_check_at_ = time_point::min();
       else if (status.ok() && checks_writes)
         write_check_at_ = loop_->now() + write_check_interval;
-      if (status.code != grpc_code::deadline_exceeded || !status.connection_problem.empty())
+      // A new connection reads the password file again.
+      if (!status.ok() && !is_transient && !target_.user.empty())
+        reconnect_at_ = time_point::min();
+      else if (status.code != grpc_code::deadline_exceeded || !status.connection_problem.empty())
         reconnect_at_ = time_point::max();
-      finish(sent, status, result);
+      std::swap(attempts_.front(), attempts_[index]);
+      attempts_.resize(1);
+      finish(request, status, result);
+    });
+  if (request.is_urgent && attempts_.size() < target_.addresses.size())
+    hedge_timer_ = loop_->start_timer(loop_->now() + election_timeout_ / 4, [=, this] {
+      attempts_.push_back({connect(), nullptr});
+      send(request, deadline);
     });
 }
 
@@ -121,15 +158,19 @@ void witness_client::finish(const witness_request& request, const clients::call_
   if (cluster == own_cluster_)
     return fail("the witness has this member's own cluster ID; use another cluster, founded with "
                 "other peer URLs or another --initial-cluster-token");
-  witness_response response{.id = request.id,
-                            .location = derive_witness_location(cluster, target_.key)};
-  if (request.next && result.succeeded()) {
-    response.swapped = true;
-    response.value = encode(*request.next);
-  } else if (result.responses_size() != 1 || !result.responses(0).has_response_range()) {
+  const bool swapped = request.next && result.succeeded();
+  const int last = swapped ? 1 : 0;
+  if (result.responses_size() != last + 1 || !result.responses(last).has_response_range())
     return fail(clients::connection::malformed_response().message);
-  } else if (const auto& found = result.responses(0).response_range(); found.kvs_size() > 0) {
-    response.value = found.kvs(0).value();
+  witness_response response{.id = request.id,
+                            .location = derive_witness_location(cluster, target_.key),
+                            .swapped = swapped,
+                            .position = {result.header().raft_term(),
+                                         static_cast<std::uint64_t>(result.header().revision())}};
+  for (const auto& found : result.responses(last).response_range().kvs()) {
+    response.value = found.value();
+    response.created = static_cast<std::uint64_t>(found.create_revision());
+    response.version = static_cast<std::uint64_t>(found.version());
   }
   respond_(std::move(response));
 }

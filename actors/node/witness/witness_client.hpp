@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <vector>
 
 namespace troupe {
 
@@ -30,20 +31,29 @@ public:
   void stop();
 
 private:
-  void reconnect();
+  struct attempt {
+    std::unique_ptr<clients::connection> connection;
+    clients::operation_ptr call;
+  };
+
+  std::unique_ptr<clients::connection> connect();
   void send_queued();
+  /// Sends the request on the last attempt's connection. An urgent read that gets no prompt
+  /// response is also sent to the next endpoint.
+  void send(const witness_request& request, time_point deadline);
   void finish(const witness_request& request, const clients::call_status& status,
               const etcdserverpb::TxnResponse& result);
 
-  const witness_target target_;
+  witness_target target_;
   const cluster_id own_cluster_;
   const std::chrono::milliseconds election_timeout_;
   const std::shared_ptr<clients::event_loop> loop_ = clients::make_thread_loop();
   std::mutex mutex_; // guards `queued_`; the members after that belong to the loop
   std::optional<witness_request> queued_;
   response_handler respond_;
-  std::unique_ptr<clients::connection> connection_;
-  clients::operation_ptr call_;
+  /// At most one per endpoint. Only the first outlasts a request.
+  std::vector<attempt> attempts_;
+  clients::operation_ptr hedge_timer_;
   std::uint32_t spread_ = clients::next_spread();
   /// Set while calls get no response. From this time on, the connection counts as dead.
   time_point reconnect_at_ = time_point::max();

@@ -33,16 +33,15 @@ std::string witness_key_of(const std::string& url) {
   return key;
 }
 
+} // namespace
+
 std::string read_witness_password(const std::string& path) try {
-  const auto text = read_secret_file(path);
-  auto password = text.substr(0, text.find_first_of("\r\n"));
-  require_setting(!password.empty() && is_utf8(password), "the first line is empty or not UTF-8");
+  auto password = read_password_file(path);
+  require_setting(is_utf8(password), "the first line is not UTF-8");
   return password;
 } catch (const std::runtime_error& failure) {
   throw launch_error{"--witness-password-file " + path + ": " + failure.what()};
 }
-
-} // namespace
 
 std::optional<witness_target> load_witness_target(const witness_config& config) try {
   const dial::tls_flags tls{.ca = config.ca_file,
@@ -57,6 +56,7 @@ std::optional<witness_target> load_witness_target(const witness_config& config) 
   witness_target target{.addresses = dial::parse_addresses(config.urls, false),
                         .key = witness_key_of(config.urls.front()),
                         .user = config.user,
+                        .password_file = config.password_file,
                         .transport = {.tls_flag_prefix = witness_flag_prefix}};
   for (const auto& url : config.urls)
     require_setting(witness_key_of(url) == target.key,

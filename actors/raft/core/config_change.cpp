@@ -43,8 +43,7 @@ errc promote(configuration_step step, configuration& now, const change_condition
   if (!found->second.is_learner)
     return errc::member_not_learner;
   auto health = conditions.health.find(step.id);
-  if (health == conditions.health.end()
-      || health->second.match.value * 10 < conditions.last.value * 9)
+  if (health == conditions.health.end() || !health->second.has_caught_up)
     return errc::learner_not_ready;
   found->second.is_learner = false;
   found->second.awaits_vote = false;
@@ -185,6 +184,15 @@ std::variant<configuration, errc> judge_change(const configuration& now,
       next.removed.erase(id);
     }
   return next;
+}
+
+bool is_joining_pair(const configuration& now, member_id id) {
+  if (!now.is_joint() || !now.has_witness() || now.outgoing.contains(id))
+    return false;
+  const auto voters = now.voters();
+  return voters.size() == 3 && std::ranges::all_of(now.outgoing, [&](const auto& each) {
+           return voters.contains(each.first);
+         });
 }
 
 configuration leave_joint(configuration now) {

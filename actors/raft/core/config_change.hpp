@@ -17,14 +17,14 @@ struct member_activity {
   bool active = false;
   /// The part of the leader's log that it holds.
   log_index match;
+  /// A commit that needs its vote would not wait long.
+  bool has_caught_up = false;
 };
 
 /// By what a change is judged beside the configuration itself.
 struct change_conditions {
   /// Of every member, the leader included.
   std::map<member_id, member_activity> health;
-  /// The end of the leader's log.
-  log_index last;
   std::size_t max_learners = 1;
   /// Refuse what endangers the quorum (etcd's strict-reconfig-check).
   bool strict = true;
@@ -37,7 +37,7 @@ struct change_conditions {
 ///   member_exists, peer_url_exists    what is added is there already, or its URL
 ///   member_not_found                  who is meant is no member, or was removed for good
 ///   member_not_learner                only learners are promoted
-///   learner_not_ready                 it holds less than 90 % of the leader's log
+///   learner_not_ready                 it has not caught up
 ///   too_many_learners
 ///   not_enough_started_members        a majority of the new voters has never run, or none is left
 ///   unhealthy                         a majority of the new voters is not heard of just now
@@ -48,6 +48,10 @@ struct change_conditions {
 std::variant<configuration, errc> judge_change(const configuration& now,
                                                const configuration_change& change,
                                                const change_conditions& conditions);
+
+/// Whether `id` is becoming the third voter of a pair with a witness. It must not lead yet: it
+/// cannot use the lock, and with a longer log it would deny its vote to a survivor that can.
+bool is_joining_pair(const configuration& now, member_id id);
 
 /// What follows a joint configuration: its `members` alone.
 configuration leave_joint(configuration now);

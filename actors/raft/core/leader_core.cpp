@@ -27,6 +27,7 @@ leader_core::leader_core(replica state)
 
 output leader_core::start() {
   output step;
+  schedule_stamp();
   append_to_log(entry_kind::term_start, {state_.id(), state_.hard().boot, 0}, {});
   speak_to_all(step);
   return finish(std::move(step));
@@ -160,10 +161,14 @@ void leader_core::measure_followers() {
   }
 }
 
-bool leader_core::keeps_up(const progress& follower) const {
+bool leader_core::is_responsive(const progress& follower) const {
   return follower.has_answered && was_heard(follower) && !follower.is_disconnected
-         && follower.log_lag.lag() < state_.config().election_timeout_ticks
-         && follower.store_lag.stalled_for() < state_.config().time_unit_ticks();
+         && (follower.store_lag.stalled_for() < state_.config().time_unit_ticks()
+             || state_.store().feature_level < apply_progress_level);
+}
+
+bool leader_core::keeps_up(const progress& follower) const {
+  return is_responsive(follower) && follower.log_lag.lag() < state_.config().election_timeout_ticks;
 }
 
 bool leader_core::hears_quorum() const {
@@ -198,9 +203,10 @@ bool leader_core::disk_hangs() {
 output leader_core::on(const witness_response& response) {
   output step;
   auto& witness = state_.witness();
-  witness.on(response);
-  if (witness.needs_epoch() && may_change() && keeps_up(followers_.at(witness.peer()))
-      && state_.store().feature_level >= topology_feature_level) {
+  witness.on(response, state_.log().last().index);
+  if (const auto level = state_.store().feature_level;
+      level >= topology_feature_level && witness.needs_epoch(level >= bound_witness_feature_level)
+      && may_change() && keeps_up(followers_.at(witness.peer()))) {
     auto next = state_.membership().what;
     next.witness_epoch = {state_.term(), state_.log().last().index + 1};
     amend_configuration(next, step);
@@ -214,16 +220,21 @@ void leader_core::update_witness(output& step) {
   auto& witness = state_.witness();
   if (witness.peer() == member_id{})
     return;
-  if (state_.membership().what.witness_epoch.index <= state_.commit_index())
-    witness.create_record();
+  const auto epoch = state_.membership().what.witness_epoch;
+  const auto commit = std::min(state_.commit_index(), state_.durable_index());
+  if (epoch.index <= (epoch == lone_epoch_ ? state_.durable_index() : commit))
+    witness.create_record(commit, state_.store().feature_level >= bound_witness_feature_level);
   const auto& peer = followers_.at(witness.peer());
   const bool peer_leaves = now_ < peer.stopping_until && !state_.is_stopping();
   // If nothing was written since the peer stopped, either member may start first.
   if ((keeps_up(peer) && !peer_leaves) || (state_.is_stopping() && has_idle_lock())) {
     // Commits wait for the peer from now on, so it reaches the commit index under load too.
     witness.suspend();
-    if (has_committed_in_term() && peer.match_index >= state_.commit_index())
-      witness.release();
+    if (!has_committed_in_term() || peer.match_index < state_.commit_index())
+      return;
+    witness.release(commit);
+    if (now_ >= stamp_at_ && !state_.is_stopping())
+      witness.stamp(commit, stamp_mark_);
     return;
   }
   const std::uint64_t unit = state_.config().time_unit_ticks();
@@ -235,6 +246,12 @@ void leader_core::update_witness(output& step) {
   state_.try_to_act_alone();
   advance_commit(step);
   serve_reads(step);
+}
+
+// The delay keeps the write out of the way of a planned stop, which needs the lock at once.
+void leader_core::schedule_stamp() {
+  stamp_mark_ = state_.log().last().index + 1;
+  stamp_at_ = now_ + state_.config().election_timeout_ticks;
 }
 
 bool leader_core::has_idle_lock() const {

@@ -52,6 +52,7 @@ public:
   output on(const transfer_leadership& request);
   output on(const begin_stop& order);
   output on(const stop_notice_v1& notice);
+  output on(const link_probe_v1& probe);
   output on(const link_lost& link);
   output on(const link_found& link);
   output on(const snapshot_result& result);
@@ -139,7 +140,7 @@ private:
   void amend_configuration(const configuration& next, output& step);
   /// Appends the same configuration with a bootstrap id, if it has none.
   void record_bootstrap_id(output& step);
-  /// Gives those their vote that wait for it and hold most of the log, one after the other.
+  /// Gives those their vote that wait for it and have caught up, one after the other.
   void promote_who_caught_up(output& step);
   bool has_caught_up(const progress& follower) const;
   errc begin_change(const configuration_change& change, const entry_origin& origin);
@@ -157,6 +158,9 @@ private:
   // The witness.
   /// Takes the lock if the peer has failed or stops, and releases it when the peer has caught up.
   void update_witness(output& step);
+  /// A member has started or reconnected. Once another entry is committed, the record gets its
+  /// index, which every copy of a data directory from before now lacks.
+  void schedule_stamp();
   /// Whether this member has the lock, and its peer has every entry.
   bool has_idle_lock() const;
   /// Whether the lock was requested, and is worth staying the leader for.
@@ -171,6 +175,8 @@ private:
   }
   bool was_heard(const progress& follower) const;
   void measure_followers();
+  /// Whether this follower is connected, and its store does not hang.
+  bool is_responsive(const progress& follower) const;
   /// Whether a commit that needs this follower would not wait long.
   bool keeps_up(const progress& follower) const;
   bool hears_quorum() const;
@@ -197,6 +203,8 @@ private:
   void hand_over_if_degraded(output& step);
   void hand_over_if_outranked(output& step);
   void hand_over_if_stopping(output& step);
+  /// Whether `id` reaches every voter that this member reaches. Probes the links that are in doubt.
+  bool reaches_voters(member_id id, output& step) const;
   /// Turns a transfer without a named target to another voter if its own is gone, or has never
   /// responded. Ends the transfer if there is no candidate.
   void replace_lost_target(output& step);
@@ -254,6 +262,11 @@ private:
   /// The origin of the entry that ends a pair's joint configuration. The client gets its response
   /// with that entry, because a removed member is listed until then.
   std::optional<entry_origin> joint_origin_;
+  /// The epoch that this member started as the only voter.
+  entry_id lone_epoch_;
+  /// See `schedule_stamp`: the index, and the earliest tick.
+  log_index stamp_mark_;
+  std::uint64_t stamp_at_ = 0;
   std::optional<transfer> transfer_;
   /// A stopping leader tries one transfer, and serves until its end if that fails.
   bool has_tried_stop_transfer_ = false;

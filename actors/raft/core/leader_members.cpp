@@ -3,6 +3,7 @@
 #include "actors/raft/core/config_change.hpp"
 #include "actors/raft/core/leader_core.hpp"
 #include "messages/bootstrap_record.hpp"
+#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -76,11 +77,10 @@ void leader_core::amend_configuration(const configuration& next, output& step) {
     replicate_to(id, follower, step);
 }
 
-// Else a commit that needs its vote would wait until it has the rest.
 bool leader_core::has_caught_up(const progress& follower) const {
-  constexpr std::uint64_t most_missing = 10'000;
-  return follower.has_answered && was_heard(follower)
-         && follower.match_index + most_missing >= state_.log().last().index;
+  // The lag takes two ticks to measure.
+  return keeps_up(follower)
+         || (is_responsive(follower) && follower.match_index >= state_.commit_index());
 }
 
 void leader_core::promote_who_caught_up(output& step) {
@@ -108,14 +108,23 @@ errc leader_core::begin_change(const configuration_change& change, const entry_o
   auto judged = judge_change(state_.membership().what, change, conditions);
   if (const auto* refusal = std::get_if<errc>(&judged))
     return *refusal;
-  const auto& next = std::get<configuration>(judged);
+  auto& next = std::get<configuration>(judged);
   // A member repeats the announcement of its priority until it has the entry.
   if (origin.counter == 0 && next == state_.membership().what)
     return errc::none;
   if (next.is_joint() && next.has_witness())
     joint_origin_ = origin;
+  // The record then exists before the new voter is needed, which may fail at any moment.
+  const bool starts_epoch = state_.config().has_witness && !state_.membership().what.has_witness()
+                            && state_.is_only_voter() && !next.is_joint()
+                            && next.voters().size() == 2
+                            && state_.store().feature_level >= topology_feature_level;
+  if (starts_epoch)
+    lone_epoch_ = next.witness_epoch = {state_.term(), last + 1};
   append_to_log(entry_kind::configuration,
                 joint_origin_ ? entry_origin{self_, state_.hard().boot, 0} : origin, encode(next));
+  if (starts_epoch)
+    state_.witness().on_epoch_started();
   // Who is new begins with the entry that names it.
   meet_followers(last + 1);
   return errc::none;
@@ -124,7 +133,6 @@ errc leader_core::begin_change(const configuration_change& change, const entry_o
 change_conditions leader_core::conditions_of_change() const {
   const auto last = state_.log().last().index;
   change_conditions conditions{.health = {},
-                               .last = last,
                                .max_learners = state_.config().max_learners,
                                .strict = state_.config().strict_reconfig_check};
   for (const auto& [id, member] : state_.membership().what.members) {
@@ -134,7 +142,8 @@ change_conditions leader_core::conditions_of_change() const {
     else if (found != followers_.end())
       conditions.health[id] = {.started = found->second.has_answered || !member.name.empty(),
                                .active = found->second.has_answered && was_heard(found->second),
-                               .match = found->second.match_index};
+                               .match = found->second.match_index,
+                               .has_caught_up = has_caught_up(found->second)};
   }
   return conditions;
 }
@@ -261,9 +270,9 @@ void leader_core::hand_over_if_degraded(output& step) {
   hand_over_if_ready(step);
 }
 
-output leader_core::on(const begin_stop&) {
+output leader_core::on(const begin_stop& order) {
   output step;
-  state_.set_stop(stop_phase::announcing);
+  state_.on(order, stop_phase::announcing);
   update_witness(step);
   return finish(std::move(step));
 }
@@ -308,7 +317,8 @@ void leader_core::hand_over_if_outranked(output& step) {
   auto best = self_;
   for (const auto& [id, follower] : followers_)
     if (members.priority_of(id) > members.priority_of(best) && can_take_over(id)
-        && follower.steady_for >= state_.backoff().wait_for(id, is_urgent) && is_close(follower))
+        && follower.steady_for >= state_.backoff().wait_for(id, is_urgent) && is_close(follower)
+        && reaches_voters(id, step))
       best = id;
   if (best == self_)
     return;
@@ -318,6 +328,29 @@ void leader_core::hand_over_if_outranked(output& step) {
     .request = 0, .to = best, .since = now_, .asked = false, .alternatives = fallback::none};
   step.preferred = best;
   hand_over_if_ready(step);
+}
+
+bool leader_core::reaches_voters(member_id id, output& step) const {
+  if (state_.store().feature_level < handover_feature_level)
+    return true;
+  const auto& proofs = followers_.at(id).reaches_until;
+  bool result = true;
+  for (const auto& [other, follower] : followers_) {
+    if (other == id || !state_.voters().contains(other) || follower.is_disconnected
+        || !was_heard(follower) || (proofs.contains(other) && now_ < proofs.at(other)))
+      continue;
+    result = false;
+    if (now_ % state_.config().heartbeat_ticks == 0)
+      step.to_send_now.push_back({id, link_probe_v1{self_, {id, other, id, self_}, 0}});
+  }
+  return result;
+}
+
+output leader_core::on(const link_probe_v1& probe) {
+  if (probe.hop + 1 == probe.route.size() && probe.hop > 1 && followers_.contains(probe.route[1]))
+    if (const auto found = followers_.find(probe.route[0]); found != followers_.end())
+      found->second.reaches_until[probe.route[1]] = now_ + state_.config().election_timeout_ticks;
+  return role_core::on(probe);
 }
 
 // Among those that lack nothing another one each time: one of them may have no state either.
@@ -338,7 +371,7 @@ bool leader_core::can_take_over(member_id id) const {
   const auto found = followers_.find(id);
   return found != followers_.end() && std::ranges::binary_search(state_.voters().incoming, id)
          && !found->second.is_disconnected && was_heard(found->second)
-         && now_ >= found->second.stopping_until;
+         && now_ >= found->second.stopping_until && !is_joining_pair(state_.membership().what, id);
 }
 
 member_id leader_core::heir(fallback among) const {
@@ -378,6 +411,8 @@ output leader_core::on(const link_found& link) {
   if (auto found = followers_.find(link.peer); found != followers_.end()) {
     found->second.is_disconnected = false;
     found->second.stopping_until = 0;
+    if (link.peer == state_.witness().peer())
+      schedule_stamp();
     // Whatever kept it from taking a snapshot may be mended.
     found->second.snapshot_not_before = 0;
     found->second.on_heartbeat();

@@ -54,7 +54,8 @@ void leader_core::take(const std::vector<proposal>& proposals, member_id from, b
                     sizeof(delayed_proposal) + each.payload.size());
   }
   std::vector<delayed_proposal> excess;
-  while (delayed_.weight() > max_delayed_bytes)
+  // One proposal may be larger than the limit.
+  while (delayed_.size() > 1 && delayed_.weight() > max_delayed_bytes)
     excess.push_back(delayed_.pop_heaviest());
   refuse_delayed(excess, errc::too_many_requests, step);
   for (auto& [id, follower] : followers_)
@@ -158,7 +159,7 @@ output leader_core::on(const apply_progress_v1& report) {
 }
 
 void leader_core::update_pace() {
-  // At a lone leader's full speed, its peer might never catch up.
+  // At a lone leader's full speed, its peer or a second voter might never catch up.
   const auto peer = state_.witness().peer();
   const auto advances = [&](const progress& follower) {
     return was_heard(follower) && follower.state == progress::mode::replicate
@@ -166,8 +167,13 @@ void leader_core::update_pace() {
                 < state_.config().election_timeout_ticks / 2;
   };
   const bool waits_for_peer = state_.witness().is_alone() && advances(followers_.at(peer));
-  pacer_.update(waits_for_peer ? state_.membership().voters : state_.voters(),
-                state_.store().feature_level >= apply_progress_level);
+  const auto* voters = waits_for_peer ? &state_.membership().voters : &state_.voters();
+  electorate with_second;
+  if (state_.is_only_voter() && peer == member_id{})
+    for (const auto& [id, member] : state_.membership().what.members)
+      if (member.awaits_vote && id != self_ && advances(followers_.at(id)))
+        voters = &(with_second = {{std::min(self_, id), std::max(self_, id)}, {}});
+  pacer_.update(*voters, state_.store().feature_level >= apply_progress_level);
   state_.health().on_quorum_applied(pacer_.quorum_applied());
   // With the witness, the peer could continue without this member's store. That also counts while
   // the witness is unavailable: a comparison that begins late takes a hang for a large request.

@@ -18,7 +18,7 @@ namespace troupe::raft {
 using peer_message =
   std::variant<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
                forward_propose, forward_refused, forward_read, forward_read_reply, lag_report_v1,
-               apply_progress_v1, forward_propose_v2, stop_notice_v1>;
+               apply_progress_v1, forward_propose_v2, stop_notice_v1, link_probe_v1>;
 
 /// One message for another member. May be lost on its way; Raft repeats.
 struct envelope {

@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -83,6 +84,8 @@ struct progress {
   follower_lag store_lag;
   /// The ticks for which it has been connected, caught up and healthy without a break.
   std::uint64_t steady_for = 0;
+  /// For other voters, the tick before which a probe counts as proof that it reaches them.
+  std::map<member_id, std::uint64_t> reaches_until;
   /// It counts as stopping before this tick.
   std::uint64_t stopping_until = 0;
   /// The boot and the counter of its newest barrier.

@@ -1,5 +1,6 @@
 #include "actors/raft/core/replica.hpp"
 
+#include "actors/raft/core/config_change.hpp"
 #include "actors/raft/core/invariants.hpp"
 #include "actors/raft/core/output.hpp"
 #include "messages/ensure.hpp"
@@ -37,6 +38,9 @@ replica::replica(core_config config, recovered_state found, std::uint64_t seed)
   if (config_.has_witness)
     witness_ = {config_.id, config_.election_timeout_ticks, found.witness};
   witness_.configure(membership().what);
+  // After --force-new-cluster, the former peer must not find a lock that it could take.
+  if (is_only_voter())
+    witness_.abandon(log_.last());
   // Whoever is alone for sure has nobody to have promised anything to.
   if (!is_only_voter() || membership().at > commit_)
     bind();
@@ -58,8 +62,15 @@ bool replica::is_only_voter() const {
 }
 
 bool replica::may_campaign() const {
-  return std::ranges::any_of(
-    memberships_, [this](const auto& known) { return known.voters.contains(config_.id); });
+  return std::ranges::any_of(memberships_, [this](const auto& known) {
+    return known.voters.contains(config_.id) && !is_joining_pair(known.what, config_.id);
+  });
+}
+
+void replica::on(const begin_stop& order, stop_phase next) {
+  stop_ = next;
+  if (order.is_removed)
+    witness_.abandon(membership().what.witness_epoch);
 }
 
 void replica::follow(member_id leader) {

@@ -95,7 +95,7 @@ struct recovered_state {
   /// As of `applied`; without members if there is none yet, then every entry that the log still
   /// holds is asked for one.
   configuration membership;
-  std::optional<witness_record> witness = {};
+  std::optional<witness_memory> witness = {};
 };
 
 enum class stop_phase : std::uint8_t {
@@ -243,6 +243,9 @@ public:
   stop_phase stop() const {
     return stop_;
   }
+
+  /// Takes the order to stop. A removed member gives up the witness's lock for good.
+  void on(const begin_stop& order, stop_phase next);
 
   void set_stop(stop_phase next) {
     stop_ = next;

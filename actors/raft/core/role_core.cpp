@@ -71,8 +71,8 @@ output role_core::on(const transfer_leadership& request) {
   return finish(std::move(step));
 }
 
-output role_core::on(const begin_stop&) {
-  state_.set_stop(state_.leader() == member_id{} ? stop_phase::confirmed : stop_phase::announcing);
+output role_core::on(const begin_stop& order) {
+  state_.on(order, state_.leader() == member_id{} ? stop_phase::confirmed : stop_phase::announcing);
   return finish({});
 }
 
@@ -80,6 +80,13 @@ output role_core::on(const stop_notice_v1& notice) {
   if (!notice.is_request && state_.is_stopping())
     state_.set_stop(stop_phase::confirmed);
   return finish({});
+}
+
+output role_core::on(const link_probe_v1& probe) {
+  output step;
+  if (const auto next = probe.hop + 1; next < probe.route.size())
+    step.to_send_now.push_back({probe.route[next], link_probe_v1{state_.id(), probe.route, next}});
+  return finish(std::move(step));
 }
 
 output role_core::on(const link_lost&) {
@@ -99,7 +106,7 @@ output role_core::on(const log_read&) {
 }
 
 output role_core::on(const witness_response& response) {
-  state_.witness().on(response);
+  state_.witness().on(response, state_.log().last().index);
   return finish({});
 }
 

@@ -33,6 +33,7 @@ public:
   output on(const transfer_leadership& request);
   output on(const begin_stop& order);
   output on(const stop_notice_v1& notice);
+  output on(const link_probe_v1& probe);
   output on(const link_lost& link);
   output on(const link_found& link);
   output on(const snapshot_result& result);

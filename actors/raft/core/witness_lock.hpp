@@ -14,10 +14,11 @@ namespace troupe::raft {
 struct witness_output {
   std::optional<witness_request> request;
   /// To be stored for the next start. Nothing waits for that: it only helps to detect a rollback.
-  std::optional<witness_record> seen;
+  std::optional<witness_memory> seen;
   std::optional<witness_state> state;
-  /// With the state `unavailable`.
+  /// If not empty, replaces the explanation of `state`.
   std::string error;
+  /// Whether new writes are on one disk: the member holds the lock, or awaits its second voter.
   std::optional<bool> is_alone;
 };
 
@@ -30,7 +31,7 @@ public:
 
   /// @param stored the last `witness_output::seen` of an earlier run.
   witness_lock(member_id self, unsigned election_timeout_ticks,
-               std::optional<witness_record> stored);
+               std::optional<witness_memory> stored);
 
   /// Takes the configuration in force. A lock of another epoch is void.
   void configure(const configuration& members);
@@ -38,8 +39,8 @@ public:
   /// Reads the record from time to time.
   void on_tick();
 
-  /// Ignores all but the response to the newest request.
-  void on(const witness_response& response);
+  /// Ignores all but the response to the newest request. @param last the end of this member's log.
+  void on(const witness_response& response, log_index last);
 
   /// The other member of the pair; 0 if this member has no witness or is not one of a pair.
   member_id peer() const {
@@ -88,17 +89,26 @@ public:
   }
 
   /// @pre The peer has this member's term and every committed entry on its disk.
-  void release();
+  /// @param commit an index that is committed, and on this member's disk.
+  void release(log_index commit);
+
+  /// Stores `commit` in a free record whose index is below `mark`. @pre As for `release`.
+  void stamp(log_index commit, log_index mark);
+
+  /// Never uses a record of this or an earlier epoch again, and voids one that it finds.
+  void abandon(entry_id epoch);
 
   /// Whether the leader should start a new epoch, because the record is missing or outdated.
-  bool needs_epoch() const;
+  /// @param binds the feature level allows bound records. An unbound one is then replaced too.
+  bool needs_epoch(bool binds) const;
 
   /// This member has appended the entry that starts the configured epoch.
   void on_epoch_started();
 
   /// Creates the record of an epoch that this member started. A second attempt could free a lock
-  /// that was lost meanwhile, so there is only one. @pre The epoch's entry is committed.
-  void create_record();
+  /// that was lost meanwhile, so there is only one. @pre The epoch's entry is on the disks of all
+  /// earlier voters.
+  void create_record(log_index commit, bool binds);
 
   /// Returns null if there is no news.
   std::unique_ptr<witness_output> take_output() {
@@ -114,7 +124,13 @@ private:
   bool is_replaceable() const;
   /// Returns `ready` if `found_` is valid, and else what is wrong with it.
   witness_state judge(const witness_response& response) const;
-  void write_holder(member_id holder);
+  /// Whether the response shows that the witness was restored, although its record is valid.
+  bool is_restored(const witness_response& response) const;
+  void store();
+  void write_holder(member_id holder, log_index commit = {});
+  /// Writes a record without an epoch, which no member uses and any leader may replace.
+  void write_void();
+  void probe();
   void send(witness_request request);
   witness_output& output();
   std::unique_ptr<witness_output> collect_output();
@@ -126,14 +142,23 @@ private:
   witness_record initial_;
   /// The newest valid record; it may be of another epoch.
   witness_record seen_;
+  witness_position position_;
+  std::uint64_t stored_revision_ = 0;
   /// The record in the last response, and the verdict on that response.
   std::optional<witness_record> found_;
+  std::uint64_t key_created_ = 0;
+  std::uint64_t key_version_ = 0;
   witness_state verdict_ = witness_state::starting;
   std::string error_;
   /// A swap of this run took the lock, and no release was sent since. The swap has raised the
   /// generation, which voids any earlier release that is still in flight.
   bool is_held_ = false;
   bool is_alone_ = false;
+  /// This member's log ends before the record's commit index, so its data is an old copy.
+  bool is_behind_ = false;
+  /// The key may still hold an abandoned record.
+  bool must_void_ = false;
+  bool awaits_second_voter_ = false;
   bool may_create_ = false;
   unsigned failed_epochs_ = 0;
   std::uint64_t last_request_ = 0;
@@ -150,6 +175,7 @@ private:
   std::uint64_t due_at_ = 0;
   std::uint64_t next_write_at_ = 0;
   std::uint64_t next_epoch_at_ = 0;
+  std::uint64_t next_store_at_ = 0;
 
   std::optional<witness_output> output_;
   witness_state shown_state_ = witness_state::none;

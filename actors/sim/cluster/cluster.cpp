@@ -86,8 +86,9 @@ cluster::cluster(const cluster_config& config, trace& log, sim::stage* on, netwo
   }
   witness_.on_write = [this](node_number by, const witness_record& record) {
     trace_.line(now(), [&] { return fmt::format("n{} writes {}", by, encode(record)); });
-    recorder_.note(by, record.holder == member_id{} ? "freed the witness's lock"
-                                                    : "took the witness's lock");
+    if (record.epoch != entry_id{})
+      recorder_.note(by, record.holder == member_id{} ? "freed the witness's lock"
+                                                      : "took the witness's lock");
     guard([&] { oracle_.witnessed(record); });
   };
   if (config.way)
@@ -123,6 +124,8 @@ void cluster::report(const std::string& what) {
 
 void cluster::start(node_number number) {
   auto& node = this->node(number);
+  if (!may_return(node))
+    return restart_after(number, 100ms);
   try {
     node.start(doors_of(number));
   } catch (const launch_error& error) {
@@ -143,6 +146,8 @@ void cluster::start(node_number number) {
                        show(node.data().log->last()), show(found.applied));
   });
   recorder_.started(number);
+  if (node.forced_out && witness_.holder_in(node.forced_out->epoch))
+    caf::anon_send(node.core().supervisor, member_removed{});
   // It has read and checked all of its log that it needs.
   node.may_fail = node.rotten = false;
   seen_applied_[number] = found.applied;

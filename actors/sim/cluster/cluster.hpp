@@ -267,6 +267,9 @@ private:
   void power_cut(const fault& what);
   void rot(const fault& what);
   void strand(const fault& what);
+  void force(const fault& what);
+  /// Whether a member that was forced out can find that out, from the witness or its former peer.
+  bool may_return(sim_node& node);
   void for_links(const fault& what, const std::function<void(link_weather&)>& change);
   void flap(const fault& what, sim_time until);
   void tick_later(node_number number, std::size_t plan);

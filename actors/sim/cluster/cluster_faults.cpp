@@ -117,6 +117,42 @@ void cluster::rot(const fault& what) {
   restart_after(what.node, what.lasts);
 }
 
+void cluster::force(const fault& what) {
+  const auto members = oracle_.members();
+  auto& survivor = node(what.node);
+  const auto holder = witness_.holder_in(members.witness_epoch);
+  if (members.is_joint() || members.members.size() != 2 || !members.is_voter(survivor.id())
+      || !survivor.is_up() || (holder != member_id{} && holder != survivor.id())
+      || witness_.has_swaps_in_flight() || spoiled_)
+    return;
+  sim_node* peer = nullptr;
+  for (const auto& [id, member] : members.members) {
+    // The oracle knows one history only, so the survivor must have the newest term too.
+    auto* each = number_of(id) == 0 ? nullptr : &node(number_of(id));
+    const auto* state = each != nullptr && each->is_up() ? each->role().state : nullptr;
+    if (state == nullptr || each->may_fail || state->membership().what != members
+        || state->term() > survivor.data().log->state().term)
+      return;
+    peer = each == &survivor ? peer : each;
+  }
+  if (peer == nullptr)
+    return;
+  peer->forced_out = {members.witness_epoch, what.amount == 1 ? what.node : 0};
+  stop(peer->number(), std::nullopt, 0);
+  restart_after(peer->number(), what.lasts);
+  stop(what.node, std::nullopt, 0);
+  survivor.is_forced = true;
+  start(what.node);
+}
+
+bool cluster::may_return(sim_node& node) {
+  if (!node.forced_out || !witness_.holder_in(node.forced_out->epoch))
+    return true;
+  const auto survivor = node.forced_out->survivor;
+  return survivor != 0 && this->node(survivor).is_up() && reach_each_other(node.number(), survivor)
+         && refuses(this->node(survivor), node.id());
+}
+
 void cluster::announce(const fault& what) {
   trace_.line(now(), [&] { return "fault: " + print(what); });
   auto shown = what;
@@ -174,6 +210,8 @@ void cluster::inflict(const fault& what) {
                                                                    : disk_fault::io_error);
   case fault_kind::lost_volume:
     return lose_volume(what);
+  case fault_kind::force:
+    return force(what);
   case fault_kind::bit_rot:
     return rot(what);
   case fault_kind::pause:

@@ -58,6 +58,8 @@ constexpr std::array names{
   kind_name{fault_kind::witness_foreign, "witness_foreign"},
   kind_name{fault_kind::witness_copy, "witness_copy"},
   kind_name{fault_kind::witness_restore, "witness_restore"},
+  kind_name{fault_kind::witness_rewrite, "witness_rewrite"},
+  kind_name{fault_kind::force, "force"},
   kind_name{fault_kind::slow_cpu, "slow_cpu"},
   kind_name{fault_kind::bandwidth, "bandwidth"},
   kind_name{fault_kind::open_load, "open_load"},
@@ -73,7 +75,8 @@ public:
     std::vector<fault_kind> changes;
     for (auto kind : plan_.kinds)
       if (kind != fault_kind::bit_rot && kind != fault_kind::spoil
-          && kind != fault_kind::lost_volume && kind != fault_kind::stop && !affects_witness(kind))
+          && kind != fault_kind::lost_volume && kind != fault_kind::stop
+          && kind != fault_kind::force && !affects_witness(kind))
         (changes_members(kind) ? changes : weather).push_back(kind);
     auto script = draw(weather);
     if (!changes.empty() && (below(3) == 0 || script.empty()))
@@ -94,6 +97,11 @@ public:
     }
     if (plan_.kinds.contains(fault_kind::stop) && (below(3) == 0 || script.empty()))
       add_stops(script);
+    if (plan_.has_witness && plan_.kinds.contains(fault_kind::force)
+        && (below(8) == 0 || script.empty()))
+      script.push_back(one(fault_kind::force));
+    if (plan_.kinds.contains(fault_kind::delay))
+      add_slow_links(script);
     std::ranges::stable_sort(script, {}, &fault::at);
     return script;
   }
@@ -139,6 +147,18 @@ private:
       }
       script.push_back(next);
     }
+  }
+
+  /// Limits the bandwidth to a third of the members that join or replace another.
+  void add_slow_links(fault_script& script) {
+    for (const auto& each : fault_script{script})
+      if ((each.kind == fault_kind::lost_volume || each.kind == fault_kind::add_voter)
+          && below(3) == 0)
+        script.push_back({.at = each.at,
+                          .kind = fault_kind::bandwidth,
+                          .peer = each.node,
+                          .lasts = each.lasts + while_() + while_(),
+                          .amount = between(20, 100)});
   }
 
   /// Adds graceful stops in quick succession, as in a rolling restart or a power failure.
@@ -319,7 +339,11 @@ private:
       return {.at = f.at, .kind = kind};
     case fault_kind::witness_copy:
     case fault_kind::witness_restore:
+    case fault_kind::witness_rewrite:
       return {.at = f.at, .kind = kind, .amount = between(0, 2)};
+    case fault_kind::force:
+      f.amount = between(0, 1);
+      break;
     case fault_kind::witness_foreign:
       f.amount = between(0, 2);
       [[fallthrough]];
@@ -429,7 +453,7 @@ bool is_load(fault_kind kind) {
 }
 
 bool affects_witness(fault_kind kind) {
-  return kind >= fault_kind::witness_down && kind <= fault_kind::witness_restore;
+  return kind >= fault_kind::witness_down && kind <= fault_kind::witness_rewrite;
 }
 
 bool can_affect_all_machines(fault_kind kind) {

@@ -99,8 +99,14 @@ enum class fault_kind : std::uint8_t {
   /// The key returns to a record that is older than what every member has stored, if there is one;
   /// `amount` selects it. The members cannot detect any other restore.
   witness_restore,
+  /// Another writer puts the record of `amount` writes ago, as an undo does.
+  witness_rewrite,
+  /// If `node` is a member of a pair and has every committed entry, its peer is killed and it
+  /// restarts with --force-new-cluster. After `lasts` the peer starts again, as soon as the old
+  /// record is void or, if `amount` is 1, as soon as it reaches `node`.
+  force,
 
-  // Capacity and load. Only overload runs draw these.
+  // Capacity and load. Only overload runs draw these, but for the link of a new member.
   /// Each put takes the store `amount` milliseconds of CPU time; see `store_cpu`.
   slow_cpu,
   /// Directed like `cut`: each link carries `amount` kB per second.

@@ -55,6 +55,7 @@ std::string text_of(const raft::peer_message& message) {
         return fmt::format("forward_propose term={} boot={} proposals={}", x.term.value,
                            x.what.boot.value, x.what.proposals.size());
       },
+      [](const link_probe_v1& x) { return fmt::format("link_probe hop={}", x.hop); },
       [](const stop_notice_v1& x) {
         return std::string{x.is_request ? "stop_notice" : "stop_notice_reply"};
       },

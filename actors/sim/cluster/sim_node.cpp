@@ -62,7 +62,7 @@ sim_node::sim_node(stage& on, node_number number, node_config config, std::uint6
       config_(std::move(config)), seed_(seed), bug_(bug),
       shared_clock_(std::shared_ptr<const store_cpu>{}, &cpu) {
   config_.on_fatal = [this](const std::string& reason) { failure_ = reason; };
-  config_.on_removed = [this] { removed_ = true; };
+  config_.on_removed = [this] { removed_at_ = stage_.now(); };
   if (!config_.join_existing)
     id_ = derive_member_id(config_.advertise_peer_urls, config_.cluster_token);
   plant(bug_, disk);
@@ -80,6 +80,7 @@ void sim_node::wipe() {
 
 void sim_node::found(data_identity identity) {
   empty_disks();
+  forced_out.reset();
   identity.joined = true;
   id_ = identity.member;
   data_directory{disk, config_.data_dir.string()}.found(identity);
@@ -102,7 +103,9 @@ std::unique_ptr<storage::engine> sim_node::open_engine(const std::string& direct
 
 void sim_node::start(const doors& open) {
   failure_.clear();
-  wants_restart_ = removed_ = false;
+  wants_restart_ = false;
+  removed_at_.reset();
+  config_.force_new_cluster = std::exchange(is_forced, false);
   ++life_;
   std::map<member_id, configured_member> introduced;
   try {
@@ -255,7 +258,7 @@ bool sim_node::detects_rollback_to(const witness_record& record) {
   const auto stored = may_fail ? std::nullopt : read_witness_file(disk, config_.data_dir.string());
   return stored
          && std::pair{record.epoch, record.generation}
-              < std::pair{stored->epoch, stored->generation};
+              < std::pair{stored->record.epoch, stored->record.generation};
 }
 
 role_view sim_node::role() const {

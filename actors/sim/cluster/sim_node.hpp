@@ -92,9 +92,9 @@ public:
     return wants_restart_;
   }
 
-  /// It has heard that it was removed from the cluster.
+  /// It has learned that it was removed. One that was forced out has also drained its clients.
   bool was_removed() const {
-    return removed_;
+    return removed_at_ && stage_.now() >= *removed_at_ + std::chrono::seconds{forced_out ? 2 : 0};
   }
 
   /// Why the core has ended by itself; empty if it has not.
@@ -184,6 +184,17 @@ public:
   bool rejoins = false;
   /// How often it has come back after it was removed.
   unsigned returns = 0;
+  /// Its next start has --force-new-cluster.
+  bool is_forced = false;
+
+  /// See `fault_kind::force`.
+  struct former_pair {
+    entry_id epoch;
+    /// 0: only a void record lets this member start.
+    node_number survivor = 0;
+  };
+
+  std::optional<former_pair> forced_out;
 
 private:
   std::unique_ptr<storage::engine> open_engine(const std::string& directory);
@@ -216,7 +227,7 @@ private:
   /// Counts who has lived here.
   unsigned members_ = 1;
   bool wants_restart_ = false;
-  bool removed_ = false;
+  std::optional<sim_time> removed_at_;
   std::string failure_;
 };
 

@@ -25,24 +25,35 @@ void sim_witness::send(node_number from, member_id sender, const witness_request
 witness_response sim_witness::execute(node_number from, member_id sender, witness_request request) {
   witness_response response{
     .id = request.id, .location = location_, .value = plant(sender, request)};
-  if (request.next
-      && (request.expected ? response.value == encode(*request.expected) : !response.value)) {
+  const auto& next = request.next;
+  if (next && (request.expected ? response.value == encode(*request.expected) : !response.value)
+      && (!next->is_bound()
+          || (next->created == key_.created && next->generation == key_.version + 1))) {
+    put(encode(*next));
     response.swapped = true;
-    response.value = value_ = encode(*request.next);
+    response.value = key_.value;
     // A swap on a copy grants nothing.
-    if (request.next->location == location_)
-      on_write(from, history_.emplace_back(*request.next));
+    if (next->location == location_)
+      on_write(from, history_.emplace_back(*next));
   }
-  last_read_[sender] = response.value;
+  response.created = key_.created;
+  response.version = key_.version;
+  response.position.revision = revision_;
+  last_read_[sender] = {response.value, key_.created, key_.version};
   return response;
 }
 
+void sim_witness::put(std::string value) {
+  ++revision_;
+  key_ = {std::move(value), key_.value ? key_.created : ++keys_created_, key_.version + 1};
+}
+
 std::optional<std::string> sim_witness::plant(member_id sender, witness_request& request) {
-  if (bug_ == planted_bug::recreate_record && !value_)
-    value_ = last_read_[sender];
-  const auto record = decode_witness_record(value_.value_or(""));
+  if (bug_ == planted_bug::recreate_record && !key_.value)
+    key_ = last_read_[sender];
+  const auto record = decode_witness_record(key_.value.value_or(""));
   if (!record)
-    return value_;
+    return key_.value;
   auto released = *record;
   released.holder = {};
   if (bug_ == planted_bug::stale_takes_lock && record->holder != sender)
@@ -50,7 +61,7 @@ std::optional<std::string> sim_witness::plant(member_id sender, witness_request&
   ++released.generation;
   if (bug_ == planted_bug::release_early && record->holder == sender && !request.next)
     request = {.id = request.id, .expected = record, .next = released};
-  return value_;
+  return key_.value;
 }
 
 void sim_witness::inflict(const fault& what, const record_filter& may_restore) {
@@ -59,7 +70,7 @@ void sim_witness::inflict(const fault& what, const record_filter& may_restore) {
     down_until_ = std::max(down_until_, stage_.now() + what.lasts);
     break;
   case fault_kind::witness_delete:
-    value_.reset();
+    key_ = {};
     break;
   case fault_kind::witness_foreign: {
     // It would be a free lock, but for one of the two ids.
@@ -67,7 +78,7 @@ void sim_witness::inflict(const fault& what, const record_filter& may_restore) {
     ++(what.amount == 0 ? other.cluster.value : other.bootstrap.value);
     ++other.generation;
     other.holder = {};
-    value_ = foreign_value_ = what.amount < 2 ? encode(other) : "not a record";
+    put(foreign_value_ = what.amount < 2 ? encode(other) : "not a record");
     stage_.after(what.lasts, [this] { delete_foreign_value(); });
     break;
   }
@@ -77,6 +88,9 @@ void sim_witness::inflict(const fault& what, const record_filter& may_restore) {
     break;
   case fault_kind::witness_restore:
     restores_ += roll_back(what, may_restore) ? 1 : 0;
+    break;
+  case fault_kind::witness_rewrite:
+    rewrite(what);
     break;
   default:
     strike_links(what, true);
@@ -104,14 +118,26 @@ void sim_witness::strike_links(const fault& what, bool is_active) {
 bool sim_witness::roll_back(const fault& what, const record_filter& qualifies) {
   std::vector<witness_record> backups;
   std::copy_if(history_.rbegin(), history_.rend(), std::back_inserter(backups), qualifies);
-  if (!backups.empty())
-    value_ = encode(backups[static_cast<std::size_t>(what.amount) % backups.size()]);
-  return !backups.empty();
+  if (backups.empty())
+    return false;
+  const auto& old = backups[static_cast<std::size_t>(what.amount) % backups.size()];
+  key_ = {encode(old), old.is_bound() ? old.created : ++keys_created_, old.generation};
+  revision_ = 1;
+  return true;
+}
+
+void sim_witness::rewrite(const fault& what) {
+  if (history_.empty())
+    return;
+  const auto& old = history_.rbegin()[what.amount % std::ssize(history_)];
+  // After a restore, the version could match by chance.
+  if (old.is_bound() && (old.created != key_.created || old.generation != key_.version + 1))
+    put(encode(old));
 }
 
 void sim_witness::delete_foreign_value() {
-  if (value_ == foreign_value_)
-    value_.reset();
+  if (key_.value == foreign_value_)
+    key_ = {};
 }
 
 void sim_witness::heal() {
@@ -130,7 +156,10 @@ bool sim_witness::is_reachable(node_number from) {
 
 std::optional<member_id> sim_witness::holder_in(entry_id epoch) const {
   if (history_.empty() || history_.back().epoch != epoch || history_.back().location != location_
-      || value_ != encode(history_.back()))
+      || key_.value != encode(history_.back())
+      || (history_.back().is_bound()
+          && (history_.back().created != key_.created
+              || history_.back().generation != key_.version)))
     return std::nullopt;
   return history_.back().holder;
 }

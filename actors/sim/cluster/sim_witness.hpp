@@ -58,6 +58,12 @@ public:
   std::function<void(node_number, const witness_record&)> on_write;
 
 private:
+  struct stored_key {
+    std::optional<std::string> value;
+    std::uint64_t created = 0;
+    std::uint64_t version = 0;
+  };
+
   /// The witness's end of each link.
   static constexpr node_number own_number = 0;
 
@@ -67,19 +73,23 @@ private:
   void strike_links(const fault& what, bool is_active);
   /// Returns false if no record qualifies.
   bool roll_back(const fault& what, const record_filter& qualifies);
+  void rewrite(const fault& what);
+  void put(std::string value);
   void delete_foreign_value();
 
   stage& stage_;
   unsigned machines_;
   planted_bug bug_;
   network network_;
-  std::optional<std::string> value_;
+  stored_key key_;
+  std::uint64_t revision_ = 1;
+  std::uint64_t keys_created_ = 0;
   std::string foreign_value_;
   std::uint64_t location_ = 1;
   sim_time down_until_{0};
   std::vector<witness_record> history_;
-  /// The value in the last response to each member, for a planted bug.
-  std::map<member_id, std::optional<std::string>> last_read_;
+  /// The key in the last response to each member, for a planted bug.
+  std::map<member_id, stored_key> last_read_;
   unsigned swaps_in_flight_ = 0;
   std::uint64_t restores_ = 0;
 };

@@ -38,6 +38,7 @@ member_stand_in::listen(listener::pointer, const std::shared_ptr<notebook>& note
     [=](const forward_propose&) { another(); },
     [=](const forward_propose_v2&) { another(); },
     [=](const stop_notice_v1&) { another(); },
+    [=](const link_probe_v1&) { another(); },
     [=](const forward_refused& what) { note(notes, [&](heard& x) { x.refused.push_back(what); }); },
     [=](const forward_read&) { another(); },
     [=](const forward_read_reply&) { another(); },

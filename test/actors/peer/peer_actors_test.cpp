@@ -36,15 +36,15 @@ using member_recorder =
                  forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                  snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
                  state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1>;
+                 forward_propose_v2, stop_notice_v1, link_probe_v1>;
 using link_stand_in =
   test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
                  forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                  snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
                  state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1, link_found, tick, hello_v1, hello_refused_v1,
-                 pong_v1, features_v1, end_peers, status_request_v1, status_report_v1,
-                 status_details_v1>;
+                 forward_propose_v2, stop_notice_v1, link_probe_v1, link_found, tick, hello_v1,
+                 hello_refused_v1, pong_v1, features_v1, end_peers, status_request_v1,
+                 status_report_v1, status_details_v1>;
 using remote_link = test::recorder<hello_v1, hello_refused_v1, pong_v1, features_v1>;
 
 class peer_actors : public test::actor_fixture {

@@ -28,8 +28,8 @@ struct judged {
   judged() {
     now.members[us].peer_urls = {"a"};
     for (auto id : {us, second, third, fifth})
-      conditions.health[id] = {.started = true, .active = true, .match = {10}};
-    conditions.last = {10};
+      conditions.health[id] = {
+        .started = true, .active = true, .match = {10}, .has_caught_up = true};
   }
 
   std::variant<configuration, errc> of(std::vector<configuration_step> steps) const {
@@ -105,11 +105,11 @@ TEST(config_change, new_urls_never_change_a_vote_checklist_31) {
   EXPECT_THAT(next.members.at(fifth).peer_urls, ElementsAre("new"));
 }
 
-TEST(config_change, a_learner_is_promoted_with_nine_tenths_of_the_log) {
+TEST(config_change, promotes_a_learner_only_once_it_has_caught_up) {
   judged cluster;
-  cluster.conditions.health[fifth].match = {8};
+  cluster.conditions.health[fifth].has_caught_up = false;
   EXPECT_EQ(cluster.refusal({step_of(what::promote, fifth)}), errc::learner_not_ready);
-  cluster.conditions.health[fifth].match = {9};
+  cluster.conditions.health[fifth].has_caught_up = true;
   EXPECT_EQ(cluster.refusal({step_of(what::promote, fifth)}), errc::none);
 }
 

@@ -85,6 +85,10 @@ std::string text(const forward_propose_v2&) {
   return "forward_propose_v2";
 }
 
+std::string text(const link_probe_v1&) {
+  return "link_probe";
+}
+
 std::string text(const stop_notice_v1&) {
   return "stop_notice";
 }

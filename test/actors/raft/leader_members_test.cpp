@@ -360,8 +360,8 @@ TEST(leader_core, a_voter_that_comes_gets_its_vote_when_it_has_caught_up) {
   EXPECT_FALSE(leader.in_force().members.at(fourth).awaits_vote);
 }
 
-TEST(leader_core, a_voter_that_comes_waits_while_it_lacks_much_of_a_long_log) {
-  leading leader{{.term = 2, .log = std::vector<std::uint64_t>(150'000, 1)}};
+TEST(leader_core, promotes_by_the_time_that_a_new_voter_lags_whatever_the_count_of_entries) {
+  leading leader{{.term = 2, .log = std::vector<std::uint64_t>(50, 1)}};
   const auto commit_and_apply = [&](const output& step) {
     leader.written(step);
     const auto last = leader.core.state().log().last();
@@ -372,9 +372,12 @@ TEST(leader_core, a_voter_that_comes_waits_while_it_lacks_much_of_a_long_log) {
   commit_and_apply(leader.opening);
   const auto last = commit_and_apply(
     leader.core.on(change_to({{what::add_coming_voter, fourth, {"http://d"}, {}}})));
-  leader.accepted(last - 10'001, fourth);
-  EXPECT_THAT(leader.core.on(tick{}).to_append, IsEmpty());
-  leader.accepted(last - 10'000, fourth);
+  for (int i = 0; i < 30; ++i) {
+    leader.accepted(last, second);
+    leader.accepted(last - 1, fourth);
+    ASSERT_THAT(leader.core.on(tick{}).to_append, IsEmpty());
+  }
+  leader.accepted(last, fourth);
   EXPECT_EQ(leader.core.on(tick{}).to_append.size(), 1u);
 }
 

@@ -89,7 +89,7 @@ protected:
                  forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                  snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
                  state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1>
+                 forward_propose_v2, stop_notice_v1, link_probe_v1>
     peer{system};
   test::recorder<snapshot_wanted, snapshot_request, snapshot_end, leadership_ended, peer_table>
     sender{system};
@@ -304,7 +304,7 @@ TEST_F(member_test, new_ways_to_its_peers_count_for_this_role_and_the_next) {
                  forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
                  snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
                  state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1>
+                 forward_propose_v2, stop_notice_v1, link_probe_v1>
     elsewhere{system};
   send(member, peer_table{{{second, own(elsewhere.actor)}}});
   for (int i = 0; i < 20; ++i)

@@ -14,6 +14,13 @@ witness_record record_of(std::uint64_t generation, member_id holder = {}) {
   return {{1}, make_bootstrap_id(7), at(1, 1), 9, generation, holder};
 }
 
+/// In a key that was created at revision 3.
+witness_record bound(witness_record record, std::uint64_t commit) {
+  record.created = 3;
+  record.commit = {commit};
+  return record;
+}
+
 configuration pair_members() {
   auto members = with_bootstrap_id(members_of({us, second}), make_bootstrap_id(7));
   members.witness_epoch = at(1, 1);
@@ -23,14 +30,16 @@ configuration pair_members() {
 /// One member of a pair, whose disk, store and witness respond within the tick.
 template <class Core>
 struct paired {
-  explicit paired(const witness_record& stored = record_of(4), bool lacks_state = false)
-      : value{encode(stored)},
+  explicit paired(const witness_record& stored = record_of(4), bool lacks_state = false,
+                  const configuration& members = pair_members())
+      : value{encode(stored)}, version{stored.generation},
+        level{stored.is_bound() ? bound_witness_feature_level : topology_feature_level},
         core{replica{{.id = us, .lacks_state = lacks_state, .has_witness = true},
                      {.hard = {.term = {2}, .voted_for = us},
                       .entries = log_of({1}),
                       .applied = at(1, 1),
-                      .membership = pair_members(),
-                      .witness = stored},
+                      .membership = members,
+                      .witness = witness_memory{stored, {2, 100}}},
                      1}} {
     take(core.start());
   }
@@ -40,24 +49,30 @@ struct paired {
       next_role = step.next_role->role;
     if (step.witness && step.witness->request)
       requests.push_back(*step.witness->request);
+    if (step.witness && step.witness->seen)
+      remembered = step.witness->seen->record;
+    if (step.witness && step.witness->is_alone)
+      shows_one_disk = *step.witness->is_alone;
   }
 
   void serve(const witness_request& request) {
     const auto expected =
       request.expected ? std::optional{encode(*request.expected)} : std::nullopt;
     const bool swaps = request.next && expected == value;
-    if (swaps)
+    if (swaps) {
+      version = value ? version + 1 : 1;
       value = encode(*request.next);
+    }
     if (!request.next || responds_to_writes)
-      take(core.on(witness_response{request.id, {}, 9, swaps, value}));
+      take(core.on(witness_response{request.id, {}, 9, swaps, value, 3, version, position}));
   }
 
   void run(int ticks) {
     const auto& state = core.state();
     for (int i = 0; i < ticks && !next_role; ++i) {
       take(core.on(persisted{state.batch(), state.log().last()}));
-      take(core.on(applied{.upto = {state.term(), state.delivered_index()},
-                           .feature_level = topology_feature_level}));
+      take(
+        core.on(applied{.upto = {state.term(), state.delivered_index()}, .feature_level = level}));
       const auto match = std::min(peer_match, state.log().last().index);
       if (is_peer_up) {
         take(core.on(append_reply{state.term(), second, true, match}));
@@ -81,8 +96,17 @@ struct paired {
     return core.state().witness().state();
   }
 
+  witness_record record() const {
+    return decode_witness_record(value.value_or("")).value_or(witness_record{});
+  }
+
   std::optional<std::string> value;
+  std::uint64_t version;
+  std::uint32_t level;
+  witness_position position{2, 100};
   Core core;
+  witness_record remembered;
+  bool shows_one_disk = false;
   std::vector<witness_request> requests;
   std::optional<raft_role> next_role;
   bool is_peer_up = false;
@@ -289,6 +313,112 @@ TEST(witness, replacing_a_member_of_a_pair_is_joint_and_ends_the_epoch) {
   EXPECT_EQ(next.outgoing, pair_members().members);
   EXPECT_TRUE(next.has_witness());
   EXPECT_FALSE(leave_joint(next).has_witness());
+}
+
+TEST(witness, member_ignores_a_record_that_another_writer_has_put) {
+  paired<pre_candidate_core> member{bound(record_of(4), 1)};
+  member.version = 6;
+  member.run(200);
+  ASSERT_FALSE(member.next_role);
+  EXPECT_EQ(member.state(), witness_state::outdated);
+}
+
+TEST(witness, member_takes_no_lock_if_its_log_ends_before_the_stored_index) {
+  for (const std::uint64_t commit : {1, 2}) {
+    paired<pre_candidate_core> member{bound(record_of(4), commit)};
+    member.run(200);
+    EXPECT_EQ(member.next_role.has_value(), commit == 1);
+    EXPECT_EQ(member.record().holder, commit == 1 ? us : member_id{});
+  }
+}
+
+TEST(witness, leader_stores_the_commit_index_once_after_its_election_and_after_a_reconnection) {
+  paired<leader_core> leader{bound(record_of(4), 1)};
+  leader.is_peer_up = true;
+  leader.run(30);
+  ASSERT_TRUE(leader.commits_within(100));
+  EXPECT_EQ(leader.record(), bound(record_of(5), 2));
+  leader.take(leader.core.on(link_found{second}));
+  leader.run(30);
+  ASSERT_TRUE(leader.commits_within(30));
+  ASSERT_TRUE(leader.commits_within(100));
+  EXPECT_EQ(leader.record(), bound(record_of(6), 4));
+}
+
+TEST(witness, member_voids_a_valid_record_if_the_term_or_the_revision_of_the_witness_has_fallen) {
+  for (const auto position : {witness_position{1, 100}, witness_position{2, 99}}) {
+    paired<pre_candidate_core> member;
+    member.position = position;
+    member.run(200);
+    ASSERT_FALSE(member.next_role);
+    EXPECT_EQ(member.record().epoch, entry_id{});
+  }
+}
+
+TEST(witness, removed_member_never_acts_alone_again_even_after_a_restart) {
+  paired<leader_core> leader;
+  ASSERT_TRUE(leader.commits_within(15));
+  leader.is_witness_up = false;
+  leader.take(leader.core.on(begin_stop{.is_removed = true}));
+  EXPECT_FALSE(leader.commits_within(5));
+  paired<pre_candidate_core> restarted{leader.remembered};
+  restarted.value = leader.value;
+  restarted.run(200);
+  EXPECT_FALSE(restarted.next_role);
+}
+
+TEST(witness, forced_member_voids_the_old_record_but_not_a_later_one) {
+  for (const auto epoch : {at(1, 1), at(1, 2)}) {
+    auto old = record_of(5, second);
+    old.epoch = epoch;
+    paired<leader_core> leader{old, false, with_bootstrap_id(members_of({us}), old.bootstrap)};
+    leader.is_witness_up = false;
+    leader.run(200);
+    leader.is_witness_up = true;
+    leader.run(200);
+    EXPECT_EQ(leader.record().epoch, epoch == at(1, 1) ? entry_id{} : epoch);
+    EXPECT_EQ(leader.state(), witness_state::unused);
+  }
+}
+
+TEST(witness, single_voter_survives_the_loss_of_a_member_that_it_has_just_promoted) {
+  auto members = with_bootstrap_id(members_of({us, second}), make_bootstrap_id(7));
+  members.members[second].is_learner = members.members[second].awaits_vote = true;
+  paired<leader_core> leader{bound(record_of(4), 1), false, members};
+  leader.run(5);
+  EXPECT_TRUE(leader.shows_one_disk);
+  leader.is_peer_up = true;
+  leader.run(1);
+  ASSERT_TRUE(leader.core.state().membership().what.is_voter(second));
+  leader.is_peer_up = false;
+  EXPECT_TRUE(leader.commits_within(15));
+}
+
+TEST(witness, leader_replaces_a_free_record_of_format_1_at_the_new_feature_level) {
+  paired<leader_core> leader;
+  leader.is_peer_up = true;
+  leader.level = bound_witness_feature_level;
+  leader.run(70);
+  EXPECT_TRUE(leader.record().is_bound());
+  EXPECT_EQ(leader.record().generation, leader.version);
+  EXPECT_EQ(leader.state(), witness_state::ready);
+}
+
+TEST(witness, third_voter_does_not_campaign_before_the_joint_configuration_ends) {
+  auto joint = members_of({us, second, third});
+  joint.outgoing = members_of({second, third}).members;
+  joint.witness_epoch = at(1, 1);
+  EXPECT_FALSE(replica({.id = us}, {.membership = joint}, 1).may_campaign());
+  EXPECT_TRUE(replica({.id = second}, {.membership = joint}, 1).may_campaign());
+  EXPECT_TRUE(replica({.id = us}, {.membership = leave_joint(joint)}, 1).may_campaign());
+}
+
+TEST(witness, record_format_2_is_stable) {
+  const std::string text = "troupe-witness-2 cluster=1 bootstrap=b007570000000007 term=1 index=1 "
+                           "location=9 generation=1f holder=2 created=3 commit=a";
+  EXPECT_EQ(decode_witness_record(text), bound(record_of(31, second), 10));
+  for (std::size_t size = 0; size < text.size(); ++size)
+    EXPECT_FALSE(decode_witness_record(text.substr(0, size)));
 }
 
 TEST(witness, record_format_1_is_stable) {

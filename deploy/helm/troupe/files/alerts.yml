@@ -176,7 +176,8 @@ groups:
       - alert: TroupeCertificateExpiresSoon
         expr: >-
           (label_replace(troupe_client_certificate_expiry_timestamp_seconds, "listener", "client", "", "")
-          or label_replace(troupe_peer_certificate_expiry_timestamp_seconds, "listener", "peer", "", ""))
+          or label_replace(troupe_peer_certificate_expiry_timestamp_seconds, "listener", "peer", "", "")
+          or label_replace(troupe_witness_certificate_expiry_timestamp_seconds, "listener", "witness", "", ""))
           - time() < 14 * 86400 >= 2 * 86400
         labels:
           severity: warning
@@ -192,7 +193,8 @@ groups:
       - alert: TroupeCertificateExpiryImminent
         expr: >-
           (label_replace(troupe_client_certificate_expiry_timestamp_seconds, "listener", "client", "", "")
-          or label_replace(troupe_peer_certificate_expiry_timestamp_seconds, "listener", "peer", "", ""))
+          or label_replace(troupe_peer_certificate_expiry_timestamp_seconds, "listener", "peer", "", "")
+          or label_replace(troupe_witness_certificate_expiry_timestamp_seconds, "listener", "witness", "", ""))
           - time() < 2 * 86400
         labels:
           severity: critical
