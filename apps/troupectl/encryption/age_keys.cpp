@@ -18,6 +18,7 @@ constexpr std::size_t checksum_digits = 6;
 constexpr std::size_t key_digits = 52;
 constexpr std::string_view recipient_prefix = "age";
 constexpr std::string_view identity_prefix = "age-secret-key-";
+constexpr std::string_view post_quantum_prefix = "age-secret-key-pq-1";
 
 /// Regroups values of `from` bits into values of `to` bits, and pads the last one with zeros.
 std::string regroup_bits(std::string_view values, unsigned from, unsigned to) {
@@ -80,7 +81,14 @@ std::string decode_key(std::string_view prefix, std::string_view text) {
 } // namespace
 
 bool mentions_private_key(std::string_view text) {
-  return lower_case(text).find(std::string{identity_prefix} + '1') != std::string::npos;
+  const auto lower = lower_case(text);
+  return lower.find(std::string{identity_prefix} + '1') != std::string::npos
+         || lower.find(post_quantum_prefix) != std::string::npos;
+}
+
+bool is_unsupported_identity(std::string_view text) {
+  const auto lower = lower_case(text);
+  return lower.starts_with(post_quantum_prefix) || lower.starts_with("age-plugin-");
 }
 
 recipient parse_recipient(std::string_view text) {
@@ -92,7 +100,8 @@ recipient parse_recipient(std::string_view text) {
                                 "types are not supported");
   if (lower.size() > 2 * key_bytes && lower.rfind('1') > recipient_prefix.size()
       && lower.find(' ') == std::string::npos)
-    throw std::invalid_argument("only X25519 keys are supported, not those of age plugins");
+    throw std::invalid_argument(
+      "only X25519 keys are supported, not post-quantum keys or those of age plugins");
   recipient parsed{decode_key(recipient_prefix, lower)};
   const auto probe = random_bytes(key_bytes);
   if (!x25519(probe, x25519_public_key(probe), parsed.public_key))

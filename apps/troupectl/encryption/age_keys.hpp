@@ -29,6 +29,9 @@ struct keyring {
 /// Such text must not be printed.
 bool mentions_private_key(std::string_view text);
 
+/// Whether `text` is a post-quantum private key, or a plugin's.
+bool is_unsupported_identity(std::string_view text);
+
 /// Parses "age1...". @throws std::invalid_argument, whose text does not quote `text`.
 recipient parse_recipient(std::string_view text);
 

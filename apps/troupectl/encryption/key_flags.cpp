@@ -112,8 +112,12 @@ age::keyring keyring_of(const flag_values& flags) {
     refuse_keys(encrypt_to_flag, fmt::format("there are more than {} keys", max_recipients));
   for (const auto& path : key_arguments(flags, identity_flag))
     for_each_key(identity_flag, path, [&](std::string_view text) {
-      keys.identities.push_back(age::parse_identity(text));
+      if (!age::is_unsupported_identity(text))
+        keys.identities.push_back(age::parse_identity(text));
     });
+  if (flags.given(identity_flag.name) && keys.identities.empty())
+    refuse_keys(identity_flag,
+                "no X25519 key found; post-quantum keys and age plugins are not supported");
   return keys;
 }
 

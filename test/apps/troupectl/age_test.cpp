@@ -114,9 +114,17 @@ TEST_F(age_files, key_files_may_come_from_windows) {
   EXPECT_EQ(keys_of({"--encrypt-to", key + "," + path("public")}).recipients, keys.recipients);
 }
 
+TEST_F(age_files, identity_file_may_also_hold_unsupported_keys) {
+  const auto mixed = "AGE-SECRET-KEY-PQ-1QQQQ\nAGE-PLUGIN-YUBIKEY-1QQQQ\n" + read("key");
+  const auto found = keys_of({"--identity", write("mixed", mixed)}).identities;
+  ASSERT_EQ(found.size(), 1U);
+  EXPECT_EQ(found[0].as_recipient, keys.recipients.at(0));
+}
+
 TEST_F(age_files, bad_keys_are_refused_without_printing_a_private_one) {
   const auto key = to_string(keys.recipients.at(0));
   const auto secret = read("key").substr(read("key").find("AGE-SECRET"), 74);
+  const auto post_quantum = "AGE-SECRET-KEY-PQ-" + secret.substr(15);
   auto mistyped = key;
   mistyped[10] = key[10] == 'q' ? 'p' : 'q';
   for (const auto& [name, value, problem] : std::vector<std::array<std::string, 3>>{
@@ -126,6 +134,9 @@ TEST_F(age_files, bad_keys_are_refused_without_printing_a_private_one) {
          {"--encrypt-to", key.substr(0, 30), "incomplete"},
          {"--encrypt-to", to_string(age::recipient{std::string(32, '\0')}), "not a valid X25519"},
          {"--encrypt-to", "age1yubikey1" + key.substr(4), "age plugins"},
+         {"--encrypt-to", "age1pq1" + key.substr(4), "post-quantum"},
+         {"--identity", post_quantum, "must not be on the command line"},
+         {"--identity", write("post-quantum", post_quantum), "no X25519 key"},
          {"--encrypt-to", "ssh-ed25519 AAAA", "SSH keys"},
          {"--encrypt-to", secret, "must not be on the command line"},
          {"--encrypt-to", path("key"), "this is a private key"},
