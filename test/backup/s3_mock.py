@@ -1,4 +1,4 @@
-"""An S3 bucket and an STS server in memory, on loopback. They follow AWS's published behaviour."""
+"""S3 buckets and credentials servers in memory, on loopback. They follow their providers' published behaviour."""
 
 import base64
 import contextlib
@@ -7,6 +7,7 @@ import hashlib
 import hmac
 import http.server
 import itertools
+import json
 import re
 import threading
 import urllib.parse
@@ -83,9 +84,10 @@ def _signature(request: Request, scope: str, names: str, secret: str) -> str:
     lines = "".join(f"{name}:{request.headers[name]}\n" for name in sorted(names.split(";")))
     canonical = "\n".join([request.command, request.path.partition("?")[0], query, lines, names,
                            hashlib.sha256(request.body).hexdigest()])
-    text = "\n".join(["AWS4-HMAC-SHA256", request.headers["x-amz-date"], scope,
+    algorithm, date = ("GOOG4", "x-goog-date") if scope.endswith("/storage/goog4_request") else ("AWS4", "x-amz-date")
+    text = "\n".join([f"{algorithm}-HMAC-SHA256", request.headers[date], scope,
                       hashlib.sha256(canonical.encode()).hexdigest()])
-    key = f"AWS4{secret}".encode()
+    key = f"{algorithm}{secret}".encode()
     for step in (*scope.split("/"), text):
         key = hmac.digest(key, step.encode(), "sha256")
     return key.hex()
@@ -115,7 +117,9 @@ class Bucket:
 
     def __call__(self, request: Request) -> Response:
         with self.lock:
-            if request.command == "POST":
+            if request.path == "/v1/credentials":
+                return self._pod_identity(request.headers["Authorization"])
+            if request.command == "POST" and not request.query:
                 return self._assume_role(dict(urllib.parse.parse_qsl(request.body.decode())))
             if refusal := self._authenticate(request):
                 return refusal
@@ -123,18 +127,26 @@ class Bucket:
             key = path[1:] if request.headers["Host"].startswith("backups.") else path.removeprefix("/backups/")
             if not key:
                 return self._list(request.query)
-            return {"GET": self._get, "PUT": self._put, "DELETE": self._delete}[request.command](key, request)
+            return getattr(self, f"_{request.command.lower()}")(key, request)
 
     def _assume_role(self, form: dict[str, str]) -> Response:
         if form["WebIdentityToken"] != self.identity_token:
             return s3_error(400, "InvalidIdentityToken", f"cannot verify {form['WebIdentityToken']}")
+        return 200, {}, xml("AssumeRoleWithWebIdentityResponse",
+                            xml("Credentials", **self._new_session(form, "SessionToken"))).encode()
+
+    def _pod_identity(self, token: str) -> Response:
+        if token != self.identity_token:
+            return 400, {}, b"Service account token cannot be parsed"
+        return 200, {}, json.dumps(self._new_session({}, "Token")).encode()
+
+    def _new_session(self, form: dict[str, str], token_field: str) -> dict[str, str]:
         self.sessions.append(form)
         access, secret, token = (f"{name}-{len(self.sessions)}" for name in ("temporary", "secret", "session"))
         self.credentials[access] = secret, token
         expiry = datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=self.session_seconds)
-        return 200, {}, xml("AssumeRoleWithWebIdentityResponse", xml(
-            "Credentials", AccessKeyId=access, SecretAccessKey=secret, SessionToken=token,
-            Expiration=f"{expiry:%Y-%m-%dT%H:%M:%SZ}")).encode()
+        return {"AccessKeyId": access, "SecretAccessKey": secret, token_field: token,
+                "Expiration": f"{expiry:%Y-%m-%dT%H:%M:%SZ}"}
 
     def _authenticate(self, request: Request) -> Response | None:
         access, scope, names, signature = re.findall(r"Credential=(.*?)/(.*), SignedHeaders=(.*), Signature=(.*)",
@@ -198,3 +210,49 @@ class Bucket:
                 entries[name + slash] = (xml("CommonPrefixes", Prefix=prefix + name + slash) if slash
                                          else xml("Contents", Key=key, Size=len(body)))
         return 200, {}, xml("ListBucketResult", "".join(entries.values()), IsTruncated="false").encode()
+
+
+class R2Bucket(Bucket):
+    """Cloudflare R2 names a version for each object, but has no versioning."""
+
+    def __call__(self, request: Request) -> Response:
+        if request.query.keys() & {"versions", "versionId"}:
+            return s3_error(501, "NotImplemented")
+        status, headers, body = super().__call__(request)
+        return status, headers | {"x-amz-version-id": "7e"}, body
+
+
+class GoogleBucket(Bucket):
+    """Google Cloud Storage has its own precondition for writes, and none for a multipart upload."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.uploads: dict[str, bytes] = {}
+
+    def __call__(self, request: Request) -> Response:
+        families = {name.lower().split("-")[1] for name in request.headers if name.lower().startswith("x-")}
+        if families >= {"amz", "goog"}:
+            return s3_error(400, "ExcessHeaderValues", "Requests cannot specify both x-amz and x-goog headers.")
+        signed = re.findall(r"SignedHeaders=(.*),", request.headers["Authorization"])[0].split(";")
+        if any(name.startswith("x-") and name not in signed for name in request.headers):
+            return s3_error(400, "MalformedSecurityHeader")
+        status, headers, body = super().__call__(request)
+        return status, headers | {"X-GUploader-UploadID": "1"}, body
+
+    def _post(self, key: str, request: Request) -> Response:
+        if "uploads" in request.query:
+            self.uploads[key] = b""
+            return 200, {}, xml("InitiateMultipartUploadResult", UploadId="1").encode()
+        self._add(key, self.uploads.pop(key))
+        return 200, {}, xml("CompleteMultipartUploadResult").encode()
+
+    def _put(self, key: str, request: Request) -> Response:
+        if "partNumber" in request.query:
+            self.uploads[key] += request.body
+            return 200, {"ETag": "part"}, b""
+        if request.headers["x-goog-if-generation-match"] == "0" and self._current(key) is not None:
+            return s3_error(412, "PreconditionFailed")
+        body: bytes | None = request.body
+        if "compose" in request.query:
+            body = self._current(re.findall(r"<Name>(.*)</Name>", request.body.decode())[0])
+        return 200, self._add(key, body, request.headers.get("x-goog-meta-writer", "")), b""

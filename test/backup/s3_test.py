@@ -11,7 +11,7 @@ import subprocess
 import unittest.mock
 
 from backup_case import ENVIRONMENT, BackupCase, main
-from s3_mock import Bucket, s3_error, serve
+from s3_mock import Bucket, GoogleBucket, R2Bucket, s3_error, serve
 
 from minio_server import ACCESS_KEY, KMS_KEY, SECRET_KEY, Minio
 from server_process import free_port, wait_until
@@ -200,7 +200,50 @@ class OnMock(BackupCase):
             return 200, {}, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>"
 
         self.enterContext(serve(respond))
-        self.record([self.running_troupe()]).wait_for_log("ignores If-None-Match")
+        recorder = self.record([self.running_troupe()])
+        self.assertEqual(recorder.wait_for_exit(), 1)
+        self.assertIn("ignores If-None-Match", recorder.log())
+
+    def test_google_cloud_storage_keeps_two_writers_apart_and_takes_large_files(self):
+        self.respond = self.bucket = GoogleBucket()
+        member = self.running_troupe()
+        for _ in range(17):
+            self.put(member, os.urandom(1 << 20))
+        first = self.record([member])
+        first.sync()
+        second = self.record([member])
+        wait_until(lambda: "standing by" in first.log() + second.log(), second.log)
+        second.kill()
+        self.put(member, b"value")
+        first.stop()
+        self.assertEqual([key for key, kept in self.bucket.objects.items() if kept[-1].body and "/." in key], [])
+        self.assertEqual(self.value(self.restored()), b"value")
+
+    def test_r2_expires_files_without_a_warning_about_versions(self):
+        self.respond = self.bucket = R2Bucket()
+        _, recorder = self.backed_up(*QUICK_EXPIRY)
+        base = self.first_base()
+        wait_until(lambda: self.bucket.objects[base][-1].body is None, recorder.log)
+        recorder.stop()
+        self.assertNotIn("cannot delete old versions", recorder.log())
+
+    def test_renews_the_credentials_of_eks_pod_identity(self):
+        path = self.home / "token"
+        ENVIRONMENT.update(NO_KEYS, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=str(path),
+                           AWS_CONTAINER_CREDENTIALS_FULL_URI=f"http://{self.address}/v1/credentials")
+        self.assertIn(f"{path}: No such file", self.backup("list", code=1))
+        path.write_text("first.jwt\n")
+        with unittest.mock.patch.dict(ENVIRONMENT, http_proxy=f"http://127.0.0.1:{free_port()}", no_proxy=""):
+            self.assertRegex(self.backup("list", code=1), "cannot get container credentials from .*: HTTP 400")
+        self.bucket.identity_token = "first.jwt"
+        _, recorder = self.backed_up()
+        with self.bucket.lock:
+            path.write_text("second.jwt")
+            self.bucket.identity_token = "second.jwt"
+            self.bucket.credentials.clear()
+        recorder.stop()
+        self.assertEqual(len(self.bucket.sessions), 2)
+        self.assertEqual(self.value(self.restored()), b"value")
 
 
 class OnMinio(BackupCase):

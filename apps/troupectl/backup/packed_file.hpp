@@ -12,12 +12,6 @@ public:
   explicit backup_damaged(const std::string& text) : command_failed(exit_error, text) {}
 };
 
-/// The backup belongs to another cluster, has a newer format, or needs a key that was not given.
-class backup_refused : public command_failed {
-public:
-  explicit backup_refused(const std::string& text) : command_failed(exit_error, text) {}
-};
-
 backup_damaged missing_file_error(const std::string& name);
 backup_damaged corrupt_file_error(const std::string& name, const std::string& problem);
 backup_refused newer_format_error(const std::string& name);

@@ -18,6 +18,13 @@ public:
   explicit target_error(const std::string& text) : command_failed(exit_error, text) {}
 };
 
+/// The backup belongs to another cluster, has a newer format, needs a key that was not given, or
+/// is on a server that cannot store it safely. A retry does not help.
+class backup_refused : public command_failed {
+public:
+  explicit backup_refused(const std::string& text) : command_failed(exit_error, text) {}
+};
+
 /// Writes one new file in bounded memory. Readers see the file whole or not at all, and it is
 /// discarded unless committed. Must not outlive its target, or be used after it has thrown.
 class target_writer {

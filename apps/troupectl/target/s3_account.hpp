@@ -17,7 +17,7 @@ public:
 
   explicit s3_account(s3_identity identity);
 
-  /// Reads the credentials file each time, and renews a web identity's credentials after half of
+  /// Reads the credentials file each time, and renews temporary credentials after half of
   /// their lifetime, through `http`. If that fails, returns the previous ones, unless they were
   /// rejected. @throws target_error
   s3_credentials credentials(s3_http& http);
@@ -32,6 +32,10 @@ public:
 private:
   void read_file();
   void assume_role(s3_http& http);
+  void ask_container_agent(s3_http& http);
+  /// Takes the credentials from the response of `url`. `read_field` returns "" for a missing one.
+  void start_session(const std::string& url, const std::string& token_field,
+                     const std::function<std::string(const std::string&)>& read_field);
 
   const s3_identity identity_;
   /// Guards the members below. Held during a renewal, so that threads do not repeat it.

@@ -60,13 +60,15 @@ s3_client::s3_client(s3_settings settings, std::function<bool()> canceled)
       canceled_(canceled ? std::move(canceled) : [] { return false; }),
       http_(settings_.ca_file, canceled_), account_(s3_account::of(settings_.identity)) {
   try {
-    if (!settings_.identity.file.empty() && !account_.has_worked)
+    const auto& identity = settings_.identity;
+    if (!identity.file.empty() && identity.container_url.empty() && !account_.has_worked)
       account_.credentials(http_);
   } catch (const target_error& error) {
-    throw command_failed(exit_bad_arguments,
-                         std::string{"S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
-                                     "AWS_WEB_IDENTITY_TOKEN_FILE or a credentials file; "}
-                           + error.what());
+    throw command_failed(
+      exit_bad_arguments,
+      std::string{"S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
+                  "AWS_WEB_IDENTITY_TOKEN_FILE, container credentials or a credentials file; "}
+        + error.what());
   }
 }
 
@@ -78,6 +80,8 @@ s3_response s3_client::send(const s3_request& request,
     if (response.error.empty() || has_error(response, accepted)) {
       account_.has_worked = true;
       has_seen_versions_ |= response.headers.contains("x-amz-version-id");
+      is_google_ |= response.headers.contains("x-guploader-uploadid")
+                    || response.headers.contains("x-goog-generation");
       return response;
     }
     const bool busy = is_transient(response);

@@ -41,6 +41,11 @@ public:
     return has_seen_versions_;
   }
 
+  /// Whether any response has come from Google Cloud Storage.
+  bool is_google() const {
+    return is_google_;
+  }
+
   /// Describes the failure of the last request, without credentials.
   std::string problem_of(const s3_response& response) const;
 
@@ -60,6 +65,7 @@ private:
   /// Those of the last request.
   s3_credentials used_;
   bool has_seen_versions_ = false;
+  bool is_google_ = false;
 };
 
 } // namespace troupe::ctl

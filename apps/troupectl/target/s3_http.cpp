@@ -109,6 +109,8 @@ s3_response s3_http::send(const s3_http_request& request) {
   // libcurl knows only the CA file of the distribution that built it, and fails without that file.
   else if (curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, trust_system_cas) == CURLE_OK)
     curl_easy_setopt(curl, CURLOPT_CAINFO, static_cast<const char*>(nullptr));
+  if (request.bypasses_proxy)
+    curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
   curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
   curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, connect_timeout_s);
   curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);

@@ -21,6 +21,7 @@ struct s3_http_request {
   std::string_view body = {};
   /// The size of the requested data. A response beyond both this and 8 MiB is a failure.
   std::size_t expected_bytes = 0;
+  bool bypasses_proxy = false;
 };
 
 struct s3_response {

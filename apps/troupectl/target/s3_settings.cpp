@@ -2,6 +2,7 @@
 
 #include "actors/cli/value_text.hpp"
 #include "actors/grpc/url_text.hpp"
+#include "actors/net/port/host_and_port.hpp"
 #include "actors/net/port/url_parts.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/safe_text.hpp"
@@ -64,6 +65,23 @@ std::string bucket_url_of(const s3_settings& settings, const s3_variables& varia
   return url.insert(url.find("//") + 2, settings.bucket + ".");
 }
 
+std::string container_url_of(const s3_variables& variables) {
+  const auto path = variables.get("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+  const auto url = path.empty() ? variables.get("AWS_CONTAINER_CREDENTIALS_FULL_URI")
+                                : "http://169.254.170.2" + path;
+  if (url.empty() || url.starts_with("https://"))
+    return url;
+  // As in AWS's SDKs, the token travels without TLS only to this host or to the node's agent.
+  const auto authority = url.starts_with("http://") ? split_url(url)->authority() : "";
+  const auto address = parse_host_port(authority);
+  const auto host = address ? address->host : std::string{without_brackets(authority)};
+  require_setting(is_loopback(host) || host == "localhost" || host == "169.254.170.2"
+                    || host == "169.254.170.23" || host == "fd00:ec2::23",
+                  "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, a loopback address, or the "
+                  "address of the ECS or EKS agent");
+  return url;
+}
+
 s3_identity identity_of(const s3_variables& variables, const std::string& region) {
   const s3_credentials fixed{variables.get("AWS_ACCESS_KEY_ID"),
                              variables.get("AWS_SECRET_ACCESS_KEY"),
@@ -84,7 +102,11 @@ s3_identity identity_of(const s3_variables& variables, const std::string& region
   auto file = variables.get("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
   if (file.starts_with("~/"))
     file.replace(0, 1, variables.get("HOME", "~"));
-  return {.file = file, .profile = variables.get("AWS_PROFILE", "default")};
+  return {.file = file,
+          .profile = variables.get("AWS_PROFILE", "default"),
+          .container_url = container_url_of(variables),
+          .container_token = variables.get("AWS_CONTAINER_AUTHORIZATION_TOKEN"),
+          .container_token_file = variables.get("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE")};
 }
 
 } // namespace

@@ -17,6 +17,7 @@ struct s3_credentials {
 };
 
 /// Where the credentials come from: `fixed` if it is set, or else `token_file`, or else `file`.
+/// If that file does not exist, `container_url` applies.
 struct s3_identity {
   s3_credentials fixed = {};
   /// A web identity, which the STS server exchanges for temporary credentials.
@@ -27,6 +28,10 @@ struct s3_identity {
   /// A shared credentials file.
   std::string file = {};
   std::string profile = {};
+  /// The credentials server of EKS Pod Identity or ECS, and the token for it or its file.
+  std::string container_url = {};
+  std::string container_token = {};
+  std::string container_token_file = {};
 
   auto operator<=>(const s3_identity&) const = default;
 };

@@ -41,10 +41,15 @@ void sign_s3_request(s3_http_request& request, const s3_credentials& credentials
   const auto body_hash = hex_digits_of(digest_of(EVP_sha256(), request.body));
   auto& headers = request.headers;
   headers["host"] = url.authority();
-  headers["x-amz-content-sha256"] = body_hash;
-  headers["x-amz-date"] = stamp.data();
+  const bool is_google = headers.contains(google_generation_header);
+  const std::string prefix = is_google ? "x-goog-" : "x-amz-";
+  const std::string algorithm = is_google ? "GOOG4" : "AWS4";
+  const std::array<std::string, 4> scope_parts{day, region, is_google ? "storage" : "s3",
+                                               is_google ? "goog4_request" : "aws4_request"};
+  headers[prefix + "content-sha256"] = body_hash;
+  headers[prefix + "date"] = stamp.data();
   if (!credentials.session_token.empty())
-    headers["x-amz-security-token"] = credentials.session_token;
+    headers[prefix + "security-token"] = credentials.session_token;
   // Object Lock requires this checksum. In FIPS mode OpenSSL has no MD5.
   if (request.method == "PUT")
     if (const auto md5 = digest_of(EVP_md5(), request.body); !md5.empty())
@@ -53,7 +58,7 @@ void sign_s3_request(s3_http_request& request, const s3_credentials& credentials
   std::string lines, names;
   for (const auto& [name, value] : headers) {
     // Proxies may change the other headers.
-    if (name != "host" && name != "content-md5" && !name.starts_with("x-amz-"))
+    if (name != "host" && name != "content-md5" && !name.starts_with(prefix))
       continue;
     lines += name + ":" + value + "\n";
     names += (names.empty() ? "" : ";") + name;
@@ -62,15 +67,15 @@ void sign_s3_request(s3_http_request& request, const s3_credentials& credentials
   const auto canonical =
     fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path.empty() ? "/" : path, request.query,
                 lines, names, body_hash);
-  const auto scope = fmt::format("{}/{}/s3/aws4_request", day, region);
-  auto key = "AWS4" + credentials.secret_key;
-  for (const auto& step : std::array<std::string, 4>{day, region, "s3", "aws4_request"})
+  const auto scope = fmt::format("{}", fmt::join(scope_parts, "/"));
+  auto key = algorithm + credentials.secret_key;
+  for (const auto& step : scope_parts)
     key = age::hmac(key, step);
   const auto signature =
-    age::hmac(key, fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", stamp.data(), scope,
+    age::hmac(key, fmt::format("{}-HMAC-SHA256\n{}\n{}\n{}", algorithm, stamp.data(), scope,
                                hex_digits_of(digest_of(EVP_sha256(), canonical))));
   headers["authorization"] =
-    fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
+    fmt::format("{}-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}", algorithm,
                 credentials.access_key, scope, names, hex_digits_of(signature));
 }
 

@@ -7,6 +7,10 @@
 
 namespace troupe::ctl {
 
+/// The precondition of Google Cloud Storage, which accepts it only without x-amz- headers. A
+/// request that has it is therefore signed with Google's names for the headers and the algorithm.
+inline constexpr const char* google_generation_header = "x-goog-if-generation-match";
+
 /// Adds the checksums of the body and the headers of AWS Signature Version 4. Pure.
 ///
 /// libcurl 7.88 cannot do this: it sorts a header after one whose name extends it, such as

@@ -1,6 +1,7 @@
 #include "apps/troupectl/target/s3_target.hpp"
 
 #include "apps/troupectl/target/s3_client.hpp"
+#include "apps/troupectl/target/s3_signature.hpp"
 #include "apps/troupectl/target/s3_versions.hpp"
 
 #include <algorithm>
@@ -32,6 +33,14 @@ s3_fields with_encryption(const s3_client& client, s3_fields headers) {
   return headers;
 }
 
+/// Returns the headers of a PUT that fails if the object exists.
+s3_fields exclusive_put_headers(const s3_client& client, const std::string& writer_id) {
+  // Google Cloud Storage ignores If-None-Match in a write.
+  if (client.is_google())
+    return {{google_generation_header, "0"}, {"x-goog-meta-writer", writer_id}};
+  return with_encryption(client, {only_if_absent, {writer_id_header, writer_id}});
+}
+
 /// Sends `request` and returns what `extract` takes from the XML of the response.
 template <class Function>
 auto query_xml(s3_client& client, const s3_request& request, Function extract) {
@@ -51,15 +60,18 @@ public:
   s3_writer(s3_client& client, std::string name) : client_(client), name_(std::move(name)) {
     std::random_device random;
     id_ = fmt::format("{:08x}{:08x}", random(), random());
+    upload_name_ = client_.is_google() ? ".troupe-upload-" + id_ : name_;
   }
 
   ~s3_writer() override {
     try {
       if (!upload_id_.empty())
         client_.send({.method = "DELETE",
-                      .name = name_,
+                      .name = upload_name_,
                       .query = {{"uploadId", upload_id_}},
                       .retries = false});
+      if (part_count_ > 0 && upload_name_ != name_)
+        client_.send({.method = "DELETE", .name = upload_name_, .retries = false});
     } catch (const target_error&) { // NOLINT(bugprone-empty-catch): left to the lifecycle rule
     }
   }
@@ -75,7 +87,7 @@ public:
   }
 
   bool commit() override {
-    if (upload_id_.empty() ? put_whole() : complete_upload())
+    if (upload_id_.empty() ? put_if_absent({}, buffer_) : complete_upload())
       return true;
     // The object may be this writer's own, from an attempt whose response was lost.
     const auto found = client_.send({"GET", name_, {}, {{"range", "bytes=0-0"}}}, {"InvalidRange"});
@@ -83,25 +95,26 @@ public:
   }
 
 private:
-  s3_fields object_headers() const {
-    return with_encryption(client_, {{writer_id_header, id_}});
-  }
-
-  bool put_whole() {
-    auto headers = object_headers();
-    headers.insert(only_if_absent);
-    return client_.send({"PUT", name_, {}, headers, buffer_}, {name_taken}).error.empty();
+  bool put_if_absent(const s3_fields& query, std::string_view body) {
+    return client_
+      .send({"PUT", name_, query, exclusive_put_headers(client_, id_), body}, {name_taken})
+      .error.empty();
   }
 
   void send_part() {
     if (upload_id_.empty())
-      upload_id_ = query_xml(
-        client_, {"POST", name_, {{"uploads", ""}}, object_headers()}, [](const ptree& document) {
-          return document.get<std::string>("InitiateMultipartUploadResult.UploadId");
-        });
+      upload_id_ =
+        query_xml(client_,
+                  {"POST",
+                   upload_name_,
+                   {{"uploads", ""}},
+                   with_encryption(client_, {{writer_id_header, id_}})},
+                  [](const ptree& document) {
+                    return document.get<std::string>("InitiateMultipartUploadResult.UploadId");
+                  });
     const auto number = std::to_string(++part_count_);
-    const auto stored =
-      client_.send({"PUT", name_, {{"partNumber", number}, {"uploadId", upload_id_}}, {}, buffer_});
+    const auto stored = client_.send(
+      {"PUT", upload_name_, {{"partNumber", number}, {"uploadId", upload_id_}}, {}, buffer_});
     parts_ += fmt::format("<Part><PartNumber>{}</PartNumber><ETag>{}</ETag></Part>", number,
                           stored.header("etag"));
     buffer_.clear();
@@ -110,9 +123,20 @@ private:
   bool complete_upload() {
     send_part();
     const auto body = "<CompleteMultipartUpload>" + parts_ + "</CompleteMultipartUpload>";
-    const auto response =
-      client_.send({"POST", name_, {{"uploadId", upload_id_}}, {only_if_absent}, body},
-                   {name_taken, "NoSuchUpload"});
+    const bool is_staged = upload_name_ != name_;
+    const auto response = client_.send({"POST",
+                                        upload_name_,
+                                        {{"uploadId", upload_id_}},
+                                        is_staged ? s3_fields{} : s3_fields{only_if_absent},
+                                        body},
+                                       {name_taken, "NoSuchUpload"});
+    if (is_staged) {
+      upload_id_.clear();
+      return put_if_absent(
+        {{"compose", ""}},
+        fmt::format("<ComposeRequest><Component><Name>{}{}</Name></Component></ComposeRequest>",
+                    client_.settings().prefix, upload_name_));
+    }
     if (response.body.find("</CompleteMultipartUploadResult>") == std::string::npos)
       return false;
     upload_id_.clear();
@@ -122,6 +146,9 @@ private:
   s3_client& client_;
   std::string name_;
   std::string id_;
+  /// Where the parts go. Google Cloud Storage has no precondition for a multipart upload, so there
+  /// it is a temporary object, from which `name_` is composed.
+  std::string upload_name_;
   std::string buffer_;
   /// Empty unless a multipart upload is open.
   std::string upload_id_;
@@ -198,12 +225,13 @@ public:
 
 private:
   void check_conditional_writes() {
-    const s3_request probe{
-      "PUT", ".troupe-write-check", {}, with_encryption(client_, {only_if_absent})};
     for (int accepted = 0; !has_conditional_writes_; ++accepted) {
       if (accepted == 2)
-        client_.fail(probe, "the server ignores If-None-Match, so two writers could overwrite each "
-                            "other; use a server with conditional writes");
+        throw backup_refused(client_.settings().bucket_url
+                             + " ignores If-None-Match, so two writers could overwrite each "
+                               "other; use a server with conditional writes");
+      const s3_request probe{
+        "PUT", ".troupe-write-check", {}, exclusive_put_headers(client_, "check")};
       has_conditional_writes_ = client_.send(probe, {name_taken}).error == name_taken;
     }
   }

@@ -53,6 +53,11 @@ bool s3_versions::remove_version(const std::string& name, const std::string& ver
 bool s3_versions::check(const std::string& name, const s3_response& response) {
   if (response.error.empty())
     return true;
+  // Cloudflare R2 names a version for each object, but keeps no old ones.
+  if (response.error == "NotImplemented") {
+    paused_until_ = std::chrono::steady_clock::time_point::max();
+    return false;
+  }
   paused_until_ = std::chrono::steady_clock::now() + std::chrono::minutes{10};
   // Once per process, because a bucket may refuse by design.
   static std::atomic_flag has_warned;

@@ -38,12 +38,24 @@ TEST(s3_variables_test, keys_precede_a_web_identity_which_precedes_the_file) {
   EXPECT_EQ(s3_settings_with(variables).identity, (s3_identity{.fixed = {"a", "s"}}));
 }
 
+TEST(s3_variables_test, container_credentials_come_from_a_local_agent_or_over_tls) {
+  for (const auto* url : {"http://169.254.170.23/v1/credentials", "http://[fd00:ec2::23]/v1",
+                          "http://[::1]:80/", "https://example.com/"})
+    EXPECT_EQ(
+      s3_settings_with({{"AWS_CONTAINER_CREDENTIALS_FULL_URI", url}}).identity.container_url, url);
+  EXPECT_EQ(
+    s3_settings_with({{"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/v2/a"}}).identity.container_url,
+    "http://169.254.170.2/v2/a");
+}
+
 TEST(s3_variables_test, refuses_unknown_and_contradictory_values) {
   for (const auto& variables : std::initializer_list<std::map<std::string, std::string>>{
          {{"TROUPE_S3_ADDRESSING_STYLE", "dns"}},
          {{"TROUPE_S3_SSE", "yes"}},
          {{"TROUPE_S3_SSE", "AES256"}, {"TROUPE_S3_SSE_KMS_KEY_ID", "k"}},
          {{"AWS_MAX_ATTEMPTS", "0"}},
+         {{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://example.com/"}},
+         {{"AWS_CONTAINER_CREDENTIALS_FULL_URI", "file:///etc/hosts"}},
          {{"AWS_WEB_IDENTITY_TOKEN_FILE", "t"}}})
     EXPECT_THROW(s3_settings_with(variables), command_failed) << variables.begin()->first;
 }
