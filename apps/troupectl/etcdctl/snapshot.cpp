@@ -6,6 +6,7 @@
 #include "apps/troupectl/etcdctl/snapshot_input.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/output_path.hpp"
 #include "apps/troupectl/scratch_directory.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "apps/troupectl/transfer/snapshot_download.hpp"
@@ -163,12 +164,14 @@ int snapshot_save(context& it) try {
   if (it.arguments.size() != 1)
     throw command_failed(exit_bad_arguments, "snapshot save expects one argument");
   const auto& path = it.arguments[0];
+  refuse_member_files(path);
   const auto recipients = keyring_of(it.flags()).recipients;
   it.connection(); // prompts for a password before signals are blocked
   const auto version = retry_expired_token([&] { return receive(it, path, recipients); });
   it.out << "Snapshot saved at " << path << '\n';
   if (!version.empty())
     it.out << "Server version " << it.for_out(version) << '\n';
+  warn_of_open_file(it.err, path);
   return exit_success;
 } catch (const login_failed& error) {
   throw command_failed(exit_interrupted, error.what(), error.detail);

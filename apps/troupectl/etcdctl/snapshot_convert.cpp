@@ -1,9 +1,12 @@
+#include "apps/troupectl/etcdctl/snapshot_convert.hpp"
+
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/snapshot_input.hpp"
 #include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/output_path.hpp"
 #include "apps/troupectl/size_text.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/etcd/export_snapshot.hpp"
@@ -82,11 +85,22 @@ void print_conversion_warnings(context& it, const etcd::export_report& report) {
 
 } // namespace
 
+void print_conversion(context& it, const etcd::export_report& report, const std::string& path) {
+  if (it.json_lines())
+    print_converted_json(it, report);
+  else
+    print_converted(it, report, path);
+  it.out.flush();
+  print_conversion_warnings(it, report);
+  warn_of_open_file(it.err, path);
+}
+
 int snapshot_convert(context& it) {
   if (it.arguments.size() != 2 || it.flags().text("to").empty())
     throw command_failed(exit_bad_arguments, "snapshot convert needs a format and two files: "
                                              "snapshot convert --to etcd BACKUP SNAPSHOT");
-  const bool json = it.json_lines();
+  it.json_lines(); // refuses other formats before the work
+  refuse_member_files(it.arguments[1]);
   restore_progress shown{it};
   const interrupt on_signal{[&] { shown.cancel(); }};
   etcd::export_report report;
@@ -102,12 +116,7 @@ int snapshot_convert(context& it) {
     rethrow_restore_error();
   }
   shown.hide();
-  if (json)
-    print_converted_json(it, report);
-  else
-    print_converted(it, report, it.arguments[1]);
-  it.out.flush();
-  print_conversion_warnings(it, report);
+  print_conversion(it, report, it.arguments[1]);
   return exit_success;
 }
 

@@ -4,6 +4,7 @@
 #include "apps/troupectl/migrate/commands.hpp"
 #include "apps/troupectl/migrate/live_migration.hpp"
 #include "apps/troupectl/migrate/running_source.hpp"
+#include "apps/troupectl/output_path.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/etcd/database.hpp"
 #include "storage/etcd/import.hpp"
@@ -137,6 +138,7 @@ bool resolves_within(const std::string& inner, const std::string& outer) {
 
 /// Refuses a --save-snapshot that would fail only after the download.
 void check_snapshot_path(const std::string& path, const restore_order& order) {
+  refuse_member_files(path);
   if (std::filesystem::is_directory(path))
     throw command_failed(exit_bad_arguments,
                          "--save-snapshot " + path + " is a directory; name a file");

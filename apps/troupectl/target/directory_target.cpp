@@ -1,5 +1,6 @@
 #include "apps/troupectl/target/directory_target.hpp"
 
+#include "apps/troupectl/output_path.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/fs/publish_file.hpp"
 #include "storage/fs/write_all.hpp"
@@ -248,6 +249,7 @@ std::string expand_home(const std::string& path) {
 }
 
 std::unique_ptr<backup_target> open_directory_target(const std::string& path) {
+  refuse_member_files(expand_home(path));
   return std::make_unique<directory_target>(expand_home(path));
 }
 

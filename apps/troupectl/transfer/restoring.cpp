@@ -1,10 +1,12 @@
 #include "apps/troupectl/transfer/restoring.hpp"
 
+#include "actors/node/data/log_directory.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/launch_error.hpp"
 #include "apps/troupe/checks.hpp"
 #include "apps/troupe/command_line.hpp"
 #include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/output_path.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/storage_error.hpp"
 
@@ -138,6 +140,8 @@ restore_order restore_order_of(const context& it) {
     if (listed.name == order.name)
       verify_advertised_urls(listed.peer_urls, advertised);
   order.wal_dir = flags.text("wal-dir");
+  for (const auto& directory : {order.data_dir, order.wal_dir})
+    refuse_member_files(absolute_path(directory).parent_path());
   order.cluster_token = server.text("initial-cluster-token");
   order.import_options.ignore_corrupt_alarm = flags.boolean("ignore-corrupt-alarm");
   order.rules.mark_compacted = flags.boolean("mark-compacted");

@@ -1,0 +1,45 @@
+#include "apps/troupectl/output_path.hpp"
+
+#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/safe_text.hpp"
+#include "storage/raft_log/raft_log_segment.hpp"
+
+#include <ostream>
+
+namespace troupe::ctl {
+
+namespace {
+
+bool is_store_or_log(const std::filesystem::path& directory) {
+  std::error_code error;
+  if (!exists(directory / "LOCK", error))
+    return false;
+  for (std::filesystem::directory_iterator at{directory, error}; at != end(at); at.increment(error))
+    if (const auto name = at->path().filename().string();
+        name == "CURRENT" || storage::parse_segment_file_name(name))
+      return true;
+  return false;
+}
+
+} // namespace
+
+void refuse_member_files(const std::filesystem::path& path) {
+  std::error_code error;
+  for (auto at = weakly_canonical(absolute(path, error), error); at.has_relative_path();
+       at = at.parent_path())
+    if (is_store_or_log(at))
+      throw command_failed(exit_bad_arguments,
+                           "cannot write " + path.string() + ": " + at.string()
+                             + " holds a member's store or Raft log; choose a path outside it");
+}
+
+void warn_of_open_file(std::ostream& err, const std::filesystem::path& path) {
+  using std::filesystem::perms;
+  std::error_code error;
+  const auto mode = status(path, error).permissions();
+  if (!error && (mode & (perms::group_all | perms::others_all)) != perms::none)
+    err << "Warning: other users can access " << safe_line(path.string())
+        << ", because its file system does not set mode 0600\n";
+}
+
+} // namespace troupe::ctl
