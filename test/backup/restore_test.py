@@ -54,6 +54,18 @@ class Restore(DamageCase):
         repeated = self.backup("restore", *member_flags(second), *re.search("members with (.*)", output)[1].split())
         self.assertIn(re.search(r"of cluster \w+", output)[0], repeated)
 
+    def test_refuses_to_repeat_the_revisions_of_kubernetes_unless_told_to(self):
+        member = self.running_troupe()
+        recorder = self.record([member])
+        recorder.sync()
+        self.caller(member).call("KV/Put", key=b"/registry/namespaces/kube-system")
+        revision = self.put(member, b"value")
+        recorder.stop()
+        self.assertIn("add --kubernetes", self.backup("restore", "--data-dir=refused", code=128))
+        self.assertFalse((self.home / "refused").exists())
+        self.backup("restore", "--data-dir=bumped", "--bump-revision=1", "--mark-compacted")
+        self.assertEqual(revision_of(self.caller(self.restored("--kubernetes=false"))), revision)
+
     def test_reads_format_1(self):
         shutil.copytree(FIXTURE, self.location)
         self.assertIn("revisions 1 to 4; hashes matched: 3", self.backup("verify"))
@@ -81,6 +93,7 @@ class Restore(DamageCase):
             ("--revision=2 --time=14:05", 128, "only one of"),
             ("--accept-nearby", 128, "requires --time"),
             ("--segment=6", 1, "segment 6 is not in the backup"),
+            ("--revision=2 --bump-revision=2 --mark-compacted", 128, "must be above 2"),
             ("--revision-margin=5", 128, "requires --kubernetes"),
         ]:
             self.assertIn(text, self.backup("restore", *flags.split(), code=code))

@@ -60,8 +60,11 @@ restored_directory backup_restorer::restore(const backup_moment& moment, restore
     }
     order.backup = file.path();
     check_alarms(*base, order);
-    order.replay = [&](changes::replayer& store, const auto&, auto&) {
+    order.replay = [&, then = order.replay](changes::replayer& store, const auto& made,
+                                            auto& rules) {
       replay(*base, moment, store);
+      if (then)
+        then(store, made, rules);
     };
     return run_restore(order, shown_);
   }

@@ -24,7 +24,8 @@ public:
   /// Takes the time of `query` by the wall clock.
   backup_moment find(const moment_query& query);
 
-  /// Sets `backup` and `replay` of `order`, and runs it. Uses the newest intact base.
+  /// Sets `backup` of `order`, and runs it. Uses the newest intact base. The order's own `replay`,
+  /// if any, sees the complete state.
   restored_directory restore(const backup_moment& moment, restore_order order);
 
   /// The number of the cluster's hashes that replays have reproduced.

@@ -9,6 +9,7 @@ command backup_list_command();
 command backup_prune_command();
 command backup_verify_command();
 command backup_restore_command();
+command backup_export_command();
 
 /// The `backup` group, in the order of its examples in the help.
 inline std::vector<command> backup_commands() {
@@ -19,6 +20,7 @@ inline std::vector<command> backup_commands() {
     backup_prune_command(),
     backup_verify_command(),
     backup_restore_command(),
+    backup_export_command(),
   };
 }
 

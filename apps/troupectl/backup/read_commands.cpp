@@ -1,4 +1,4 @@
-// `troupectl backup list`, `verify` and `restore`.
+// `troupectl backup list`, `verify`, `restore` and `export`.
 
 #include "apps/troupectl/backup/commands.hpp"
 #include "apps/troupectl/backup/restore_records.hpp"
@@ -6,13 +6,17 @@
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
+#include "apps/troupectl/etcdctl/snapshot_convert.hpp"
 #include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/output_path.hpp"
+#include "storage/changes/replayer.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <ostream>
+#include <ranges>
 #include <set>
 
 namespace troupe::ctl {
@@ -68,6 +72,18 @@ std::span<const flag> backup_restore_flags() {
     std::ranges::find(flags, "skip-hash-check", &flag::name)->help =
       "Accepted as by 'snapshot restore'; checksums are always verified";
     std::ranges::sort(flags, {}, &flag::name);
+    return flags;
+  }();
+  return all;
+}
+
+std::span<const flag> backup_export_flags() {
+  static const auto all = [] {
+    std::vector<flag> flags;
+    for (const auto* name :
+         {"accept-nearby", "from", "identity", "revision", "segment", "time", "timeline"})
+      flags.push_back(*std::ranges::find(backup_restore_flags(), name, &flag::name));
+    flags.push_back({"to", flag_kind::text, "", "Path to the new snapshot file"});
     return flags;
   }();
   return all;
@@ -196,17 +212,12 @@ void verify_backup(context& it, backup_restorer& from, const restore_progress& s
   it.out << "The backup is intact\n";
 }
 
-moment_query restore_query_of(const flag_values& flags) {
-  const auto refuse_if = [](bool wrong, const char* text) {
-    if (wrong)
-      throw command_failed(exit_bad_arguments, text);
-  };
-  refuse_if(flags.given("revision") && flags.given("time"),
-            "set only one of --revision and --time");
-  refuse_if(flags.given("segment") && (flags.given("revision") || flags.given("time")),
-            "--segment cannot be used with --revision or --time");
-  refuse_if(flags.boolean("accept-nearby") && !flags.given("time"),
-            "--accept-nearby requires --time");
+void refuse_if(bool wrong, const std::string& text) {
+  if (wrong)
+    throw command_failed(exit_bad_arguments, text);
+}
+
+void check_bump_flags(const flag_values& flags) {
   refuse_if(flags.boolean("kubernetes") && flags.given("bump-revision"),
             "set only one of --kubernetes and --bump-revision");
   refuse_if(flags.given("revision-margin") && !flags.boolean("kubernetes"),
@@ -214,6 +225,15 @@ moment_query restore_query_of(const flag_values& flags) {
   const auto margin = flags.integer("revision-margin");
   refuse_if(margin < 1 || margin > std::int64_t{1} << 60,
             "--revision-margin must be between 1 and 2^60");
+}
+
+moment_query restore_query_of(const flag_values& flags) {
+  refuse_if(flags.given("revision") && flags.given("time"),
+            "set only one of --revision and --time");
+  refuse_if(flags.given("segment") && (flags.given("revision") || flags.given("time")),
+            "--segment cannot be used with --revision or --time");
+  refuse_if(flags.boolean("accept-nearby") && !flags.given("time"),
+            "--accept-nearby requires --time");
   moment_query query{.timeline = flags.count("timeline"),
                      .accept_nearby = flags.boolean("accept-nearby")};
   if (flags.given("segment"))
@@ -286,16 +306,55 @@ void warn_of_earlier_timelines(context& it, const backup_catalog& catalog, std::
       it.err << "  " << span_text(catalog, span) << '\n';
 }
 
-void restore_member(context& it, backup_restorer& from, const moment_query& query,
-                    restore_order order) {
+/// Finds the moment, and describes it on `out`.
+backup_moment announce_moment(context& it, std::ostream& out, backup_restorer& from,
+                              const moment_query& query) {
   if (query.time_ms)
-    it.out << "Understood --time as " << time_text(*query.time_ms) << '\n';
-  const auto moment = from.find(query);
-  it.out << "Restoring " << moment_text(from.catalog(), moment) << '\n' << std::flush;
+    out << "Understood --time as " << time_text(*query.time_ms) << '\n';
+  auto moment = from.find(query);
+  out << "Restoring " << moment_text(from.catalog(), moment) << '\n' << std::flush;
   if (!query.revision && !query.time_ms && !query.segment && query.timeline == 0)
     warn_of_earlier_timelines(it, from.catalog(), moment.end.base().timeline());
+  return moment;
+}
+
+void warn_of_partial_base(context& it, const backup_moment& moment, std::int64_t base_revision) {
+  if (!moment.end.base().complete())
+    it.err << "Warning: the cluster had no change feed, so users and roles are those of revision "
+           << base_revision << ", and etcd's v2 keys are missing\n";
+}
+
+void check_bump(const backup_catalog& catalog, const backup_moment& moment, std::int64_t bump) {
+  for (const auto& span : std::views::reverse(catalog.spans)) {
+    const auto later = span.end.position().revision() - moment.revision;
+    refuse_if(span.timeline() == moment.end.base().timeline() && bump <= later,
+              fmt::format("--bump-revision must be above {}: the backup has that many later "
+                          "revisions, which clients may have seen",
+                          later));
+  }
+}
+
+void refuse_kubernetes_data(changes::replayer& replayed) {
+  const auto state = replayed.store().snapshot();
+  for (const auto* key : {"compact_rev_key", "/registry/namespaces/kube-system"}) {
+    std::optional<mvcc::key_value> found;
+    refuse_if(state->get(key, state->revision(), found) == errc::none && found,
+              "the backup holds a Kubernetes cluster, whose caches break if revisions repeat; add "
+              "--kubernetes, or --kubernetes=false to keep the revision and the history");
+  }
+}
+
+void restore_member(context& it, backup_restorer& from, const moment_query& query,
+                    restore_order order) {
+  const auto moment = announce_moment(it, it.out, from, query);
   if (it.flags().boolean("kubernetes"))
     bump_for_kubernetes(it, from, moment, order);
+  else if (order.rules.mark_compacted)
+    check_bump(from.catalog(), moment, order.rules.bump_revision);
+  else if (!it.flags().given("kubernetes"))
+    order.replay = [](changes::replayer& store, const auto&, auto&) {
+      refuse_kubernetes_data(store);
+    };
   it.out.flush();
   auto made = from.restore(moment, order);
   record_restore(it, from.files(), moment, order, made);
@@ -304,9 +363,7 @@ void restore_member(context& it, backup_restorer& from, const moment_query& quer
   print_restored(it, made);
   if (order.initial_cluster.size() > 1)
     it.out << "Restore the other members with " << repeatable_flags(moment, order.rules) << '\n';
-  if (!moment.end.base().complete())
-    it.err << "Warning: the cluster had no change feed, so users and roles are those of revision "
-           << made.from.revision << ", and etcd's v2 keys are missing\n";
+  warn_of_partial_base(it, moment, made.from.revision);
   warn_of_single_member(it, order, made);
 }
 
@@ -324,12 +381,37 @@ int backup_verify(context& it) {
 int backup_restore(context& it) try {
   backup_location(it, "from");
   const auto query = restore_query_of(it.flags());
+  check_bump_flags(it.flags());
   const auto order = restore_order_of(it);
   check_restore_order(order);
   return with_backup(
     it, [&](backup_restorer& from, restore_progress&) { restore_member(it, from, query, order); });
 } catch (...) {
   rethrow_restore_error();
+}
+
+int backup_export(context& it) {
+  const auto& path = it.flags().text("to");
+  const auto query = restore_query_of(it.flags());
+  auto& notes = it.json_lines() ? it.err : it.out;
+  refuse_if(path.empty() || is_s3_location(path),
+            "expected --to=FILE, the path to the new snapshot");
+  refuse_member_files(path);
+  return with_backup(it, [&](backup_restorer& from, restore_progress& shown) {
+    // Reports an unusable path before the long replay.
+    static_cast<void>(etcd::staged_file{path});
+    const auto moment = announce_moment(it, notes, from, query);
+    auto saved = temporary_file::unnamed(scratch_directory());
+    scratch_store{from, moment}.save(saved, shown);
+    const auto report = etcd::export_snapshot(
+      saved.path(), path, {.on_progress = std::bind_front(&restore_progress::update, &shown)});
+    shown.hide();
+    print_conversion(it, report, path);
+    const auto later = from.catalog().tail.header.highest_revision() - moment.revision;
+    notes << "For Kubernetes, add --bump-revision=" << later + 1'000'000'000
+          << " --mark-compacted\n";
+    warn_of_partial_base(it, moment, moment.bases.back().position().revision());
+  });
 }
 
 } // namespace
@@ -369,6 +451,19 @@ command backup_restore_command() {
     "backup restore --from=s3://backups/prod --time=14:05 --kubernetes --data-dir=/var/lib/troupe",
     "The directory belongs to a member of a new cluster, as after 'snapshot restore'. Restore\n"
     "every member to the same moment: the first restore prints the flags for the others."};
+}
+
+command backup_export_command() {
+  return {"backup export",
+          "--from <location> --to <file> [options]",
+          "Writes any revision or time in a backup as a snapshot for etcd",
+          backup_export,
+          backup_export_flags(),
+          "backup export --from=/var/backups/troupe --to=etcd.db\n"
+          "backup export --from=s3://backups/prod --time=14:05 --to=etcd.db",
+          "Needs no server. The snapshot is that of 'snapshot convert', and its file must not "
+          "exist yet.\n"
+          "The moment is restored in $TMPDIR, or /var/tmp, which needs room for twice the store."};
 }
 
 } // namespace troupe::ctl

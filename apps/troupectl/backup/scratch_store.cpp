@@ -1,6 +1,7 @@
 #include "apps/troupectl/backup/scratch_store.hpp"
 
 #include "actors/node/data/stopped_store.hpp"
+#include "storage/backup/backup_writer.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/requests/key_value_message.hpp"
 
@@ -53,6 +54,16 @@ void scratch_store::check_keys(const restore_progress& shown) const {
   if (walk.result() != store.digest().keys)
     throw command_failed(exit_error, "the keys restored to " + directory_.path()
                                        + " do not match their hash; check that disk");
+}
+
+void scratch_store::save(temporary_file& file, const restore_progress& shown) const {
+  backup::backup_writer writer{restored_->store().pin(), {}};
+  for (std::string piece; !writer.done(); piece.clear()) {
+    shown.check_canceled();
+    writer.next(piece);
+    file.write(piece);
+  }
+  file.write(writer.digest());
 }
 
 } // namespace troupe::ctl

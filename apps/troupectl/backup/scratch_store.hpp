@@ -3,6 +3,7 @@
 #include "apps/troupectl/backup/backup_restorer.hpp"
 #include "apps/troupectl/transfer/range_pages.hpp"
 #include "storage/fs/temporary_directory.hpp"
+#include "storage/fs/temporary_file.hpp"
 
 #include <csignal>
 
@@ -25,6 +26,9 @@ public:
   /// Reads all keys back from disk, and compares them with the hash that the replay computed.
   /// @throws command_failed, restore_canceled
   void check_keys(const restore_progress& shown) const;
+
+  /// Writes the store as `snapshot save` does. @throws restore_canceled, std::system_error
+  void save(temporary_file& file, const restore_progress& shown) const;
 
 private:
   /// Ignores SIGPIPE while it lives, so that a closed pipe does not leave the directory behind.
