@@ -255,8 +255,6 @@ void prepare_directory(const std::filesystem::path& directory) {
     fs::create_directories(directory);
     std::error_code not_owned; // another user's, which this one may write to
     fs::permissions(directory, fs::perms::owner_all, not_owned);
-    if (not_owned && not_owned != std::errc::operation_not_permitted)
-      throw fs::filesystem_error{"permissions", directory, not_owned};
     for (const auto& entry : fs::directory_iterator{directory})
       if (const auto file = entry.path().filename().string();
           !made_by_rocksdb(file) && file != "lost+found" && !is_staging_name(file))

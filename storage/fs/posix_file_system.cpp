@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <system_error>
+#include <tuple>
 #include <unistd.h>
 #include <utility>
 
@@ -212,10 +213,9 @@ void posix_file_system::make_directory(const std::string& path) {
   const bool is_new = ::mkdir(path.c_str(), 0700) == 0;
   if (!is_new && errno != EEXIST)
     fail("create directory", path, errno);
-  // A directory from before may let others in, and the umask may have kept the owner out. Volumes
-  // of containers belong to somebody else, who has settled that.
-  if (::chmod(path.c_str(), 0700) < 0 && (is_new || errno != EPERM))
-    fail("set mode 0700", path, errno);
+  // A directory from before may let others in, and the umask may have kept the owner out. A volume
+  // of another owner, or one without modes such as an SMB share, refuses the change.
+  std::ignore = ::chmod(path.c_str(), 0700);
   sync_directory(path);
   const auto parent = parent_of(path);
   if (is_new || ::faccessat(AT_FDCWD, parent.c_str(), R_OK, AT_EACCESS) == 0)

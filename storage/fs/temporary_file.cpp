@@ -27,9 +27,19 @@ namespace {
 } // namespace
 
 temporary_file temporary_file::locked(const std::string& path) {
-  const int descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-  if (descriptor < 0 || ::flock(descriptor, LOCK_EX | LOCK_NB) < 0 || ::fchmod(descriptor, 0600) < 0
-      || ::ftruncate(descriptor, 0) < 0)
+  constexpr int flags = O_WRONLY | O_CREAT | O_CLOEXEC;
+  const int created = ::open(path.c_str(), flags | O_EXCL, 0600);
+  const int descriptor = created >= 0 ? created : ::open(path.c_str(), flags, 0600);
+  if (descriptor < 0 || ::flock(descriptor, LOCK_EX | LOCK_NB) < 0)
+    throw_file_error(path, descriptor);
+  // A volume may have no modes. But an older file may belong to another user, so it is replaced.
+  if (::fchmod(descriptor, 0600) < 0 && created < 0) {
+    if (::unlink(path.c_str()) < 0)
+      throw_file_error(path, descriptor);
+    ::close(descriptor);
+    return locked(path);
+  }
+  if (::ftruncate(descriptor, 0) < 0)
     throw_file_error(path, descriptor);
   return {descriptor, path, path};
 }

@@ -1,11 +1,17 @@
 set(programs $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>)
 
-add_library(clock_offset MODULE clock_offset.c)
-set_target_properties(clock_offset PROPERTIES UNITY_BUILD OFF)
-target_compile_options(clock_offset PRIVATE ${TROUPE_WARNINGS} -fno-sanitize=all)
+foreach(library clock_offset limited_volume)
+  add_library(${library} MODULE ${library}.c)
+  set_target_properties(${library} PROPERTIES UNITY_BUILD OFF)
+  target_compile_options(${library} PRIVATE ${TROUPE_WARNINGS} -fno-sanitize=all)
+endforeach()
 
 troupe_python_test(backup_run SCRIPT run_test.py ARGUMENTS ${programs} Run WAITS COST 10)
 troupe_python_test(backup_restore SCRIPT restore_test.py ARGUMENTS ${programs} Restore WAITS COST 5)
+troupe_python_test(limited_volume SCRIPT volume_test.py ARGUMENTS ${programs} LimitedVolume WAITS)
+troupe_python_test(live_directory SCRIPT volume_test.py ARGUMENTS ${programs} LiveDirectory WAITS)
+troupe_python_test(backup_export SCRIPT ways_out_test.py ARGUMENTS ${programs} Export WAITS)
+troupe_python_test(lost_region SCRIPT ways_out_test.py ARGUMENTS ${programs} LostRegion WAITS COST 10)
 troupe_python_test(backup_run_long SCRIPT run_test.py ARGUMENTS ${programs} LongRun LABELS long)
 troupe_python_test(backup_of_b4b2afb SCRIPT run_test.py ARGUMENTS ${programs} Release LABELS release SERIAL TIMEOUT 7200)
 troupe_python_test(backup_second_etcd SCRIPT ../judge/second_etcd.py
