@@ -41,6 +41,10 @@ public:
   /// prompt for a password. @throws command_failed
   const client_options& connection();
 
+  /// For a command that writes stored values back: leaves the size of requests to the server,
+  /// unless --max-request-bytes is set. Must precede the first client.
+  void allow_large_requests();
+
   /// @throws command_failed if there is no such format
   printer& display();
 

@@ -6,6 +6,7 @@
 #include "apps/troupectl/safe_text.hpp"
 #include "apps/troupectl/srv_endpoints.hpp"
 
+#include <limits>
 #include <sstream>
 #include <unistd.h>
 
@@ -65,6 +66,12 @@ const client_options& context::connection() {
     has_credentials_ = true;
   }
   return *connection_;
+}
+
+void context::allow_large_requests() {
+  read_settings();
+  if (connection_->max_request_bytes == 0)
+    connection_->max_request_bytes = std::numeric_limits<int>::max();
 }
 
 client& context::client() {

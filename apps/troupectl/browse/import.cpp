@@ -208,6 +208,7 @@ int import_keys(context& it) {
     throw command_failed(exit_bad_arguments, "import takes one file at most: import [FILE]");
   if (it.flags().integer("from-line") < 1)
     throw command_failed(exit_bad_arguments, "--from-line must be at least 1");
+  it.allow_large_requests();
   std::ifstream file;
   std::int64_t bytes = 0;
   bool from_file = !it.arguments.empty() && it.arguments[0] != "-";

@@ -229,6 +229,7 @@ int make_mirror(context& it) {
     throw command_failed(
       exit_bad_arguments,
       "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
+  it.allow_large_requests();
   client destination(destination_of(it));
   mirror mirroring(it, destination);
   auto start = it.flags().integer("rev") - 1;

@@ -6,7 +6,8 @@ namespace troupe::ctl {
 
 namespace {
 
-constexpr int greatest_answer = 64 << 20;
+/// Holds the largest key and value that a server accepts.
+constexpr int greatest_answer = 129 << 20;
 
 pb::RangeRequest request_for(const paged_range& wanted) {
   pb::RangeRequest request;

@@ -374,7 +374,9 @@ private:
         exit_error, "undo stopped with " + std::to_string(writer_.done_count) + " of "
                       + key_count_text(step_count_) + " acknowledged: " + it_.with_cause(error)
                       + (plan_.path().empty() ? "; run it again" : "; resume it as shown above")
-                      + (too_large ? " with a lower --max-txn-ops" : ""));
+                      + (!too_large  ? ""
+                         : count > 1 ? " with a lower --max-txn-ops"
+                                     : " without --max-request-bytes"));
     }
     plan_.mark_finished(count);
     progress_.update(writer_.done_count, step_count_);
@@ -405,6 +407,7 @@ private:
 
 int undo(context& it) {
   check_undo_arguments(it);
+  it.allow_large_requests();
   if (it.flags().given("from")) {
     interrupt_on_hangup();
     keep_signals();

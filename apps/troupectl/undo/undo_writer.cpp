@@ -35,7 +35,9 @@ void undo_writer::attempt(std::vector<undo_step>& steps) {
     done_count += std::ssize(steps);
     steps.clear();
   } catch (const call_failed& error) {
-    if (steps.size() == 1 && error.message == status_of(errc::request_too_large).text) {
+    if (steps.size() == 1
+        && (error.message == status_of(errc::request_too_large).text
+            || error.message.starts_with(status_of(errc::message_too_large).text))) {
       fail(steps.front(), "with its guard, it exceeds the server's --max-request-bytes");
       return steps.clear();
     }
