@@ -94,7 +94,8 @@ cache_config cache_config_of(const relay_config& config) {
 
 forwarder_config forwarder_config_of(const relay_config& config) {
   const auto budget = config.memory_budget_bytes;
-  return {.max_held_bytes = memory_plan::forwarded_calls.of_relay(budget),
+  return {.max_held_bytes = memory_plan::forwarded_calls.of_relay(budget)
+                            + large_request_allowance(config.max_request_bytes),
           .max_response_bytes = memory_plan::forwarded_responses.of_relay(budget),
           .advertise_client_urls = config.advertise_client_urls};
 }

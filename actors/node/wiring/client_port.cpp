@@ -32,6 +32,10 @@ edge_config edge_config_of(const node_config& config, std::uint32_t number) {
   // the gateway, and not by a connection that ends under its hands.
   result.limits.max_http_body_bytes =
     result.limits.max_message_bytes / 3 * 4 + (std::size_t{2} << 20);
+  const auto allowance = large_request_allowance(config.max_request_bytes);
+  result.limits.max_partial_bytes += allowance;
+  // A watch event may also hold the previous value.
+  result.limits.max_stream_unsent_bytes += 2 * allowance;
   result.limits.max_concurrent_streams = config.max_concurrent_streams;
   result.limits.keepalive_min_time = config.keepalive.min_client_interval;
   result.limits.keepalive_interval = config.keepalive.interval;

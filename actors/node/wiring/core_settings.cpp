@@ -193,8 +193,10 @@ lease::call_limits lease_limits_of(const node_config& config) {
 
 recipe::recipe_core recipe_core_of(const node_config& config) {
   // The service says itself when something takes too long; that comes first.
-  return recipe::recipe_core{
-    {.edge = recipe_edge, .inner_timeout = request_timeout(config) + std::chrono::seconds{1}}};
+  return recipe::recipe_core{{.edge = recipe_edge,
+                              .max_bytes = recipe::recipe_limits{}.max_bytes
+                                           + large_request_allowance(config.max_request_bytes),
+                              .inner_timeout = request_timeout(config) + std::chrono::seconds{1}}};
 }
 
 service::service_core service_core_of(const node_config& config, const opened_data& data,
@@ -212,6 +214,7 @@ service::service_core service_core_of(const node_config& config, const opened_da
   limits.required_levels[rpc_method::members_set_leader_priority] = topology_feature_level;
   limits.max_txn_ops = config.max_txn_ops;
   limits.max_request_bytes = config.max_request_bytes;
+  limits.max_waiting_bytes += large_request_allowance(config.max_request_bytes);
   limits.txn_reads = {config.max_txn_read_keys, config.max_txn_read_bytes};
   limits.request_timeout = request_timeout(config);
   limits.round_retry = round_retry(config);
@@ -233,8 +236,12 @@ service::service_core service_core_of(const node_config& config, const opened_da
 
 gateway::gateway_core gateway_core_of(const node_config& config, metrics::node_metrics& metrics,
                                       std::shared_ptr<output_budget> output) {
+  const gateway::gateway_config usual;
+  const auto allowance = large_request_allowance(config.max_request_bytes);
   return {{.edge = gateway_edge,
            .max_message_bytes = config.max_request_bytes + 524'288,
+           .max_object_bytes = usual.max_object_bytes + allowance,
+           .max_held_bytes = usual.max_held_bytes + allowance,
            .slow_call_duration = config.warning_unary_request_duration,
            .output = std::move(output)},
           metrics.add_caller()};

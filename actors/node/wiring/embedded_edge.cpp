@@ -43,6 +43,7 @@ open_embedded_edge(caf::actor_system& system, const node_config& config, const c
     .time = std::move(time),
     .output = actors.output,
     .counters = metrics.add_caller()};
+  settings.limits.max_stream_unsent_bytes += 2 * large_request_allowance(config.max_request_bytes);
   auto result = std::make_shared<embedded::edge>(
     std::move(settings),
     [service = actors.service](call_batch&& batch) { caf::anon_send(service, std::move(batch)); });
