@@ -118,6 +118,8 @@ class Chart(unittest.TestCase):
         self.assertNotRegex(json.dumps(list(objects.values())), r"\bdb\b|runAsUser|runAsGroup|fsGroup\b")
         self.assertEqual(selected(objects["Service", "store"]["spec"]["selector"], objects), {"store"})
         (parent / "values.yaml").unlink()
+        self.assertIn(("Service", "db"), render({}, parent))
+        (parent / "Chart.yaml").write_text("{apiVersion: v2, name: db, version: 1.0.0}")
         self.assertIn("needs troupe.fullnameOverride", self.refusal({}, {}, chart, parent))
         self.assertEqual(self.refusal({}, render({}), chart, parent), "")
 

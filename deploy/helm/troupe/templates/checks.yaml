@@ -4,11 +4,13 @@
 {{- fail "the release name, or fullnameOverride, must start with a letter, and have at most 40 lower-case letters, digits and dashes" }}
 {{- end }}
 
-{{- /* Another default would rename the objects of existing releases wherever `lookup` finds nothing. */}}
+{{- /* A parent from `helm create` names its objects after a release whose name contains its own. Another default would
+rename the objects of existing releases wherever `lookup` finds nothing. */}}
+{{- $parent := regexFind "[^/]+/charts/[^/]+/templates$" .Template.BasePath | splitList "/" | first }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $bootstrap := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-bootstrap") }}
 {{- $isOwn := eq (dig "metadata" "labels" "app.kubernetes.io/name" "" ($set | default dict)) "troupe" }}
-{{- if and (contains "/charts/" .Template.BasePath) (not (or .Values.fullnameOverride $isOwn $bootstrap)) }}
+{{- if and $parent (contains $parent $name) (not (or .Values.fullnameOverride $isOwn $bootstrap)) }}
 {{- fail (printf "as a dependency, the chart needs %s.fullnameOverride, or its objects get the names of the parent's. Use %s-%s for a new cluster, and %s to keep one that was installed without it" .Chart.Name $name .Chart.Name $name) }}
 {{- end }}
 {{- if and .Release.IsUpgrade (not $isOwn) }}
