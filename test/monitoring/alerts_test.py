@@ -128,7 +128,8 @@ CASES = {
     "TroupeCertificateExpiresSoon": [
         Firing({CLIENT_EXPIRY: NOW + 13 * DAY, PEER_EXPIRY: NOW + 15 * DAY}, "13d 0h 0m 0s", CLIENT_FILE),
         Firing({CLIENT_EXPIRY: NOW + 15 * DAY, PEER_EXPIRY: NOW + 2 * DAY}, "2d 0h 0m 0s", PEER_FILE),
-        Firing({PEER_EXPIRY.replace("peer", "witness"): NOW + 2 * DAY}, "2d 0h 0m 0s", PEER_FILE | {"listener": "witness"}),
+        Firing({PEER_EXPIRY.replace("peer", "witness"): NOW + 2 * DAY}, "2d 0h 0m 0s",
+               PEER_FILE | {"listener": "witness"}),
         {CLIENT_EXPIRY: NOW + 15 * DAY, PEER_EXPIRY: NOW + 15 * DAY},
     ],
     "TroupeCertificateExpiryImminent": [

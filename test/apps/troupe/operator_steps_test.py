@@ -290,9 +290,8 @@ class Witness(Steps):
         password.write_text(password_of("pair") + "\r\n", encoding="utf-8-sig")
         await_witness(members, "ready")
         expiry = members[0].metric('troupe_witness_certificate_expiry_timestamp_seconds{file="certificate"}')
-        expires = [subprocess.run(["openssl", "x509", "-in", witness.tls.certificate, "-checkend",
-                                   str(int(expiry - time.time()) + offset)], capture_output=True, check=False).returncode
-                   for offset in (-600, 600)]
+        check = ["openssl", "x509", "-noout", "-in", witness.tls.certificate, "-checkend"]
+        expires = [subprocess.call([*check, str(int(expiry - time.time()) + offset)]) for offset in (-600, 600)]
         self.assertEqual(expires, [0, 1])
 
 
