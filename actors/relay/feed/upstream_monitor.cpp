@@ -12,6 +12,8 @@ namespace {
 constexpr std::chrono::seconds poll_interval{1};
 constexpr std::chrono::milliseconds failed_read_delay{500};
 constexpr std::size_t max_unpublished_reads = 1024;
+/// A larger put might never be read back within the timeout, which would stall all watches.
+constexpr std::size_t max_witness_bytes = std::size_t{2} << 20;
 
 std::string digest_of(const std::string& value) {
   return std::to_string(std::hash<std::string>{}(value));
@@ -49,6 +51,8 @@ void upstream_monitor::on_watch_response(const etcdserverpb::ResponseHeader& hea
   if (events.empty() || events.back().change.kind != mvcc::event::type::put)
     return;
   const auto& kv = events.back().change.kv;
+  if (kv.key.size() + kv.value.size() > max_witness_bytes)
+    return;
   if (!witness_ || witness_->mod_revision < kv.mod_revision)
     witness_ = {.key = kv.key,
                 .value = digest_of(kv.value),

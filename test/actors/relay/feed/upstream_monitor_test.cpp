@@ -110,6 +110,12 @@ TEST_F(upstream_monitor_test, checks_only_the_revision_after_a_compaction) {
   EXPECT_TRUE(monitor.is_verified(read));
 }
 
+TEST_F(upstream_monitor_test, does_not_read_back_a_large_put) {
+  monitor.on_watch_response(response_at(11).header(), puts_between(11, 11));
+  monitor.on_watch_response(response_at(12).header(), puts_between(12, 12, std::size_t{3} << 20));
+  reconnect();
+}
+
 TEST_F(upstream_monitor_test, detects_another_cluster) {
   monitor.on_watch_created(response_at(99, 0xb).header());
   EXPECT_THAT(monitor.mismatch(), HasSubstr("from a to b"));
