@@ -29,6 +29,10 @@ troupe_python_test(troupe_tls_cluster SCRIPT tls_cluster_test.py ARGUMENTS $<TAR
 troupe_python_test(troupe_v3_discovery SCRIPT v3_discovery_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
 troupe_python_test(troupe_srv_discovery SCRIPT srv_discovery_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 20)
+troupe_python_test(troupe_limits SCRIPT limits_test.py
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Requests SmallLimits COST 30)
+troupe_python_test(troupe_limits_long SCRIPT limits_test.py
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> LargestRequests LargeLimits LABELS long SERIAL TIMEOUT 3600)
 troupe_python_test(troupe_kubeadm SCRIPT kubeadm_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_rotation SCRIPT rotation_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 10)
 troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
