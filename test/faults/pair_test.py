@@ -72,7 +72,7 @@ class PairRun(FaultRun):
         for process in (self.witness, *self.pair):
             process.wait_ready()
         self.all_serve("after healing")
-        wait_until(lambda: self.record().endswith(b"holder=0"), self.cluster.log_tails)
+        wait_until(lambda: b"holder=0" in self.record().split(), self.cluster.log_tails)
         await_witness(self.pair, "ready")
         leader = self.cluster[self.cluster.leader()]
         return {"leader": leader, "follower": self.peer_of(leader), "witness": self.witness}

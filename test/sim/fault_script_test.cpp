@@ -47,6 +47,7 @@ TEST(fault_script, every_kind_is_drawn_within_the_plan) {
       EXPECT_LE(each.node, changes_members(each.kind) ? 5u : 3u);
     }
   }
+  EXPECT_EQ(drawn.erase(fault_kind::bandwidth), 1U) << "new members get slow links";
   EXPECT_EQ(drawn, all_fault_kinds());
   EXPECT_EQ(last, 5u) << "members are added on two machines more";
 }

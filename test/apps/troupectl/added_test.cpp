@@ -270,7 +270,7 @@ TEST(RangeDifference, OrdersKeysByBytes) {
 }
 
 TEST(RangePages, BoundTheResponseSize) {
-  EXPECT_EQ(bounded({}).max_receive_bytes, 64 << 20);
+  EXPECT_EQ(bounded({}).max_receive_bytes, 129 << 20);
   EXPECT_EQ(bounded({.max_receive_bytes = 5}).max_receive_bytes, 5);
 }
 
