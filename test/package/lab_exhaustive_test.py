@@ -28,8 +28,14 @@ SEARCHES = {
         "--trust-old-lock": ("one leader per term", 19),
         "--recreate-record": ("one leader per term", 14),
         "--restore": ("one leader per term", 10),
+        "--rewrite --trust-rewritten": ("one leader per term", 10),
+        "--old-copy --ignore-log-end": ("no commit is lost", 20),
+        "--force --ignore-removal": ("a removed member never acts alone", 7),
+        "--grow --early-record": ("no commit is lost", 14),
     }),
 }
+# Switches that change the scenario, and break no rule.
+SCENARIOS = {"witness": ["--rewrite", "--old-copy", "--force", "--grow"]}
 
 
 class Exhaustive(unittest.TestCase):
@@ -38,9 +44,10 @@ class Exhaustive(unittest.TestCase):
         self.search = f"{shlex.quote(str(PROGRAM))} --exhaustive --bounds {bounds}"
 
     def test_correct_variant_passes(self):
-        report = run(self.search, 0)
-        print(report)
-        self.assertRegex(report, r"^PASSED \w+: all \d+ states, to depth \d+\n  reached ")
+        for scenario in ["", *SCENARIOS.get(PROGRAM.name, [])]:
+            report = run(f"{self.search} {scenario}", 0)
+            print(report)
+            self.assertRegex(report, r"^PASSED \w+: all \d+ states, to depth \d+\n  reached ")
 
     def test_each_bug_is_found_and_replayed(self):
         for switch, (violated, steps) in self.bugs.items():

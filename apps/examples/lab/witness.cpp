@@ -305,7 +305,7 @@ struct rules {
       return on_bad_record(result.current);
     s.disk.seen = result.current;
     save();
-    s.is_alone = s.wants_lock && known().holder == me.id();
+    s.is_alone = s.wants_lock && known().holder == me.id() && may_take_lock();
     if (s.is_alone)
       act_alone();
     else if (s.wants_lock && may_take_lock())
