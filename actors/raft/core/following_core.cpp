@@ -235,7 +235,7 @@ void following_core::wait(output& step) {
   state_.on_tick();
   // A leader has every committed entry.
   if (hears_leader() && state_.leader() == state_.witness().peer())
-    state_.witness().release(std::min(state_.commit_index(), state_.durable_index()));
+    state_.witness().release(state_.durable_commit());
   if (const auto announcement = state_.priority_announcement())
     forward(*announcement, step);
   announce_stop(step);

@@ -221,7 +221,7 @@ void leader_core::update_witness(output& step) {
   if (witness.peer() == member_id{})
     return;
   const auto epoch = state_.membership().what.witness_epoch;
-  const auto commit = std::min(state_.commit_index(), state_.durable_index());
+  const auto commit = state_.durable_commit();
   if (epoch.index <= (epoch == lone_epoch_ ? state_.durable_index() : commit))
     witness.create_record(commit, state_.store().feature_level >= bound_witness_feature_level);
   const auto& peer = followers_.at(witness.peer());
@@ -513,7 +513,7 @@ append leader_core::append_of(progress& follower, entry_id prev, std::vector<ent
     std::size_t bytes = 0;
     for (const auto& each : rpc.entries)
       bytes += cost_of(each);
-    follower.on_sent(rpc.entries.back().id, bytes, step_time());
+    follower.on_sent(prev, rpc.entries.back().id, bytes, step_time());
   }
   rpc.commit = std::min(state_.commit_index(), rpc.prev.index + rpc.entries.size());
   follower.commit_sent = std::max(follower.commit_sent, rpc.commit);

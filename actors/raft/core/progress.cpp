@@ -37,12 +37,13 @@ bool progress::has_room() const {
          && in_flight_.cost() < scaled(limits_.bytes, std::chrono::milliseconds{20});
 }
 
-void progress::on_sent(entry_id last, std::size_t bytes, time_point now) {
-  last_sent = last;
+void progress::on_sent(entry_id prev, entry_id last, std::size_t bytes, time_point now) {
   if (state == mode::probe) {
+    last_sent = prev;
     probe_sent_ = true;
     return;
   }
+  last_sent = last;
   next_index = last.index + 1;
   in_flight_.add(last.index.value, bytes, now);
 }
@@ -63,17 +64,19 @@ void progress::on_accepted(log_index match, log_index before_first, time_point n
 }
 
 void progress::on_rejected(log_index hint) {
-  if (state == mode::snapshot)
+  // A hint is below the rejected `prev`, so a higher one rejects an append from before the probe.
+  if (state == mode::snapshot || (state == mode::probe && hint + 1 >= next_index))
     return;
   // An old rejection may come late: never below what the follower has confirmed.
-  auto before = state == mode::probe ? next_index - 1 : next_index;
-  probe_from(std::min(before, hint + 1));
+  probe_from(std::min(next_index, hint + 1));
   // Who denies what it has confirmed is late, or has lost it: no haste, a heartbeat asks again.
   probe_sent_ = hint < match_index;
 }
 
 void progress::on_heartbeat() {
-  probe_sent_ = false;
+  // Without the entry before `next_index`, only a read of the log can make a probe.
+  if (last_sent.index + 1 != next_index)
+    probe_sent_ = false;
 }
 
 void progress::on_link_lost() {

@@ -62,7 +62,7 @@ struct progress {
   bool has_answered = false;
   /// The connection to it was lost in this term, and has not been established again.
   bool is_disconnected = false;
-  /// The newest entry that was sent; what comes behind it may not be in memory any more.
+  /// The entry before `next_index` as of the last append. It may not be in memory any more.
   entry_id last_sent;
   /// Entries for it are being read from our disk.
   bool reading = false;
@@ -99,8 +99,8 @@ struct progress {
     return std::max(in_flight_.limit(), min_flight_bytes) / 4;
   }
 
-  /// An append with entries up to `last` has left.
-  void on_sent(entry_id last, std::size_t bytes, time_point now);
+  /// An append with the entries after `prev` and up to `last` has left.
+  void on_sent(entry_id prev, entry_id last, std::size_t bytes, time_point now);
 
   /// @param match what the follower says is equal and on its disk.
   /// @param before_first what is kept begins behind it.
@@ -109,7 +109,7 @@ struct progress {
   /// @param hint the last index at which the logs may still meet.
   void on_rejected(log_index hint);
 
-  /// A heartbeat is due: what was sent may be lost, so probing goes on.
+  /// A heartbeat is due. It repeats a probe without its entries, which could flood a slow link.
   void on_heartbeat();
 
   /// What was on its way is lost.

@@ -259,7 +259,7 @@ void replica::finish(output& step) {
   step.batch = batch_;
   step.durable_batch = durable_batch_;
   step.term = hard_.term;
-  const auto ready = std::min(commit_, durable_);
+  const auto ready = durable_commit();
   if (ready > delivered_ && durable_batch_ >= settling_batch_) {
     step.committed = log_.slice(delivered_ + 1, ready, std::numeric_limits<std::size_t>::max());
     delivered_ = ready;

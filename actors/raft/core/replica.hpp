@@ -154,6 +154,11 @@ public:
     return durable_;
   }
 
+  /// The last entry that is both committed and on this member's disk.
+  log_index durable_commit() const {
+    return std::min(commit_, durable_);
+  }
+
   /// Everything up to here was handed to the applier.
   log_index delivered_index() const {
     return delivered_;

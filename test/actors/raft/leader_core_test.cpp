@@ -130,7 +130,6 @@ TEST(leader_core, no_append_names_a_commit_beyond_its_own_entries) {
   auto heartbeat = sent<append>(leader.core.on(read_index_request{1}), second, false);
   for (const auto& rpc : heartbeat)
     EXPECT_LE(rpc.commit, rpc.prev.index + rpc.entries.size());
-  probe = sent<append>(leader.core.on(tick{}), second, false);
   EXPECT_EQ(probe.at(0).prev, entry_id{});
   EXPECT_EQ(probe.at(0).commit, log_index{2});
 }
@@ -156,8 +155,10 @@ TEST(leader_core, an_old_rejection_never_goes_below_what_is_confirmed) {
 TEST(leader_core, sends_one_append_at_a_time_while_it_probes) {
   leading leader{{.term = 1}};
   EXPECT_EQ(entries_sent(leader.proposed("x"), second), 0u);
-  // Until the answer, or until a heartbeat finds that it may have been lost.
-  EXPECT_EQ(entries_sent(leader.core.on(tick{}), second), 2u);
+  const auto heartbeat = sent<append>(leader.core.on(tick{}), second, false);
+  ASSERT_EQ(heartbeat.size(), 1u);
+  EXPECT_THAT(heartbeat[0].entries, IsEmpty()) << "the probe may still be on a slow link";
+  EXPECT_EQ(entries_sent(leader.accepted(0), second), 2u) << "the probe was lost";
 }
 
 TEST(leader_core, appends_follow_each_other_once_the_logs_meet) {
@@ -385,14 +386,13 @@ TEST(leader_core, what_is_lost_is_sent_again_also_while_reads_make_it_speak_all_
   leading leader{{.term = 1, .limits = {.heartbeat_ticks = 2}}};
   leader.written(leader.opening);
   leader.accepted(1, third);
-  std::size_t sent_again = 0;
   for (std::uint64_t read = 1; read <= 4; ++read) {
-    sent_again += entries_sent(leader.core.on(tick{}), second);
+    leader.core.on(tick{});
     const auto step = leader.core.on(read_index_request{read});
-    sent_again += entries_sent(step, second);
+    EXPECT_EQ(sent<append>(step, second, false).at(0).prev, entry_id{}) << "it repeats the probe";
     leader.accepted(1, third, sent<append>(step, third, false).at(0).read_round);
   }
-  EXPECT_GT(sent_again, 0u);
+  EXPECT_EQ(entries_sent(leader.accepted(0), second), 1u);
 }
 
 TEST(leader_core, reads_that_wait_are_answered_when_it_steps_down) {

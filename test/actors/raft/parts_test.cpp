@@ -137,26 +137,29 @@ TEST(progress, replicates_optimistically_and_falls_back_to_probing) {
   progress follower{wide};
   follower.next_index = {5};
   EXPECT_TRUE(follower.may_send_entries());
-  follower.on_sent({{1}, {6}}, 1, {});
+  follower.on_sent({}, {{1}, {6}}, 1, {});
   EXPECT_EQ(follower.next_index, log_index{5}) << "a probe may be lost";
   EXPECT_FALSE(follower.may_send_entries());
   follower.on_accepted({6}, none, {});
   EXPECT_EQ(follower.state, progress::mode::replicate);
-  follower.on_sent({{1}, {8}}, 1, {});
+  follower.on_sent({}, {{1}, {8}}, 1, {});
   EXPECT_EQ(follower.next_index, log_index{9});
   follower.on_rejected({6});
   EXPECT_EQ(follower.state, progress::mode::probe);
   EXPECT_EQ(follower.next_index, log_index{7});
 }
 
-TEST(progress, each_rejected_probe_goes_back_at_least_one) {
+TEST(progress, ignores_rejections_of_appends_from_before_the_probe) {
   progress follower{wide};
-  follower.next_index = {5};
-  follower.on_rejected({9});
+  follower.next_index = {9};
+  follower.on_rejected({4});
+  follower.on_sent({{1}, {4}}, {{1}, {8}}, 1, {});
+  follower.on_rejected({4});
+  EXPECT_EQ(follower.next_index, log_index{5});
+  EXPECT_FALSE(follower.may_send_entries());
+  follower.on_rejected({3});
   EXPECT_EQ(follower.next_index, log_index{4});
-  for (int i = 0; i < 9; ++i)
-    follower.on_rejected({9});
-  EXPECT_EQ(follower.next_index, log_index{1});
+  EXPECT_TRUE(follower.may_send_entries());
 }
 
 TEST(progress, what_is_confirmed_never_falls) {
@@ -183,12 +186,12 @@ TEST(progress, what_is_on_its_way_is_bounded_by_number_and_bytes) {
   follower.on_accepted({4}, none, {});
   for (std::uint64_t i = 5; i < 9; ++i) {
     EXPECT_TRUE(follower.may_send_entries());
-    follower.on_sent({{1}, {i}}, 1, {});
+    follower.on_sent({}, {{1}, {i}}, 1, {});
   }
   EXPECT_FALSE(follower.may_send_entries());
   follower.on_accepted({5}, none, {});
   EXPECT_TRUE(follower.may_send_entries());
-  follower.on_sent({{1}, {9}}, 998, {});
+  follower.on_sent({}, {{1}, {9}}, 998, {});
   EXPECT_FALSE(follower.may_send_entries());
   follower.on_accepted({6}, none, {});
   EXPECT_FALSE(follower.may_send_entries());
@@ -202,13 +205,13 @@ TEST(progress, window_grows_with_the_fastest_round_trip_up_to_its_bounds) {
     follower.on_accepted({4}, none, {});
     time_point now;
     for (const int took_ms : {round_trip_ms, 400}) {
-      follower.on_sent({{1}, follower.next_index}, 1, now);
+      follower.on_sent({}, {{1}, follower.next_index}, 1, now);
       now += std::chrono::milliseconds{took_ms};
       follower.on_accepted(follower.last_sent.index, none, now);
     }
     int count = 0;
     for (; follower.may_send_entries(); ++count)
-      follower.on_sent({{1}, follower.next_index}, bytes, now);
+      follower.on_sent({}, {{1}, follower.next_index}, bytes, now);
     return count;
   };
   EXPECT_EQ(appends_sent(2, 1), 4);
