@@ -119,6 +119,7 @@ void node::parts::rejoin() {
   pins->clear();
   const auto root = absolute_path(config.data_dir);
   old_files old{*files, root, config.wal_dir};
+  pins->pin(root.string());
   refuse_diverged(*files, root.string());
   const rejoin_attempt attempt{.new_id = make_rejoin_id(draw_seed()),
                                .has_data = old.can_set_aside(),
@@ -134,6 +135,7 @@ void node::parts::rejoin() {
   // Keeps a restore out of the empty directory while this member waits.
   const auto lock = attempt.has_data ? nullptr : files->lock_directory(root.string());
   auto admitted = await_admission(attempt);
+  pins->check();
   const auto& own = admitted.invited.identity;
   if (attempt.has_data)
     old.set_aside(own);
