@@ -124,17 +124,7 @@ void witness_client::send(const witness_request& request, time_point deadline) {
       if (index > 0 && !status.ok())
         return;
       hedge_timer_.reset();
-      const bool is_transient =
-        status.code == grpc_code::unavailable || status.code == grpc_code::deadline_exceeded;
-      if (!status.ok() && !is_transient)
-        write_check_at_ = time_point::min();
-      else if (status.ok() && checks_writes)
-        write_check_at_ = loop_->now() + write_check_interval;
-      // A new connection reads the password file again.
-      if (!status.ok() && !is_transient && !target_.user.empty())
-        reconnect_at_ = time_point::min();
-      else if (status.code != grpc_code::deadline_exceeded || !status.connection_problem.empty())
-        reconnect_at_ = time_point::max();
+      schedule_checks(status, checks_writes);
       std::swap(attempts_.front(), attempts_[index]);
       attempts_.resize(1);
       finish(request, status, result);
@@ -144,6 +134,20 @@ void witness_client::send(const witness_request& request, time_point deadline) {
       attempts_.push_back({connect(), nullptr});
       send(request, deadline);
     });
+}
+
+void witness_client::schedule_checks(const clients::call_status& status, bool checked_writes) {
+  const bool is_refused = !status.ok() && status.code != grpc_code::unavailable
+                          && status.code != grpc_code::deadline_exceeded;
+  if (is_refused)
+    write_check_at_ = time_point::min();
+  else if (status.ok() && checked_writes)
+    write_check_at_ = loop_->now() + write_check_interval;
+  // A new connection reads the password file again.
+  if (is_refused && !target_.user.empty())
+    reconnect_at_ = time_point::min();
+  else if (status.code != grpc_code::deadline_exceeded || !status.connection_problem.empty())
+    reconnect_at_ = time_point::max();
 }
 
 void witness_client::finish(const witness_request& request, const clients::call_status& status,

@@ -41,6 +41,8 @@ private:
   /// Sends the request on the last attempt's connection. An urgent read that gets no prompt
   /// response is also sent to the next endpoint.
   void send(const witness_request& request, time_point deadline);
+  /// Sets the times of the next write check and the next connection from a call's outcome.
+  void schedule_checks(const clients::call_status& status, bool checked_writes);
   void finish(const witness_request& request, const clients::call_status& status,
               const etcdserverpb::TxnResponse& result);
 

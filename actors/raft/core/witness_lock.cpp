@@ -18,7 +18,7 @@ constexpr unsigned record_creation_time = 3;
 /// The revision of a busy witness is stored this often.
 constexpr unsigned position_store_interval = 60;
 
-/// No record is newer than one with this generation, which exists only in a member's memory.
+/// No record is newer than one with this generation, which is never sent to the witness.
 constexpr auto abandoned_generation = std::numeric_limits<std::uint64_t>::max();
 
 bool is_same_cluster(const witness_record& a, const witness_record& b) {

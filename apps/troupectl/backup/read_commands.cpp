@@ -44,6 +44,8 @@ std::chrono::milliseconds period_flag(const context& it, std::string_view name) 
 
 namespace {
 
+constexpr std::string_view default_revision_margin = "1000000000";
+
 const std::vector<flag> backup_read_flags{
   {"from", flag_kind::text, "", "Location of the backup: a directory or s3://BUCKET/PREFIX"},
 };
@@ -63,7 +65,7 @@ std::span<const flag> backup_restore_flags() {
        "Bump the revision to --revision-margin past the newest recorded one and any earlier "
        "restore, and mark it compacted"},
       {"revision", flag_kind::integer, "0", "Revision to restore (default: the newest)"},
-      {"revision-margin", flag_kind::integer, "1000000000",
+      {"revision-margin", flag_kind::integer, default_revision_margin,
        "With --kubernetes: more than the number of writes that the backup may have missed"},
       {"time", flag_kind::text, "",
        "Time to restore: '10m ago', RFC 3339, or local '[DATE] 14:05'"},
@@ -408,8 +410,8 @@ int backup_export(context& it) {
     shown.hide();
     print_conversion(it, report, path);
     const auto later = from.catalog().tail.header.highest_revision() - moment.revision;
-    notes << "For Kubernetes, add --bump-revision=" << later + 1'000'000'000
-          << " --mark-compacted\n";
+    notes << "For Kubernetes, add --bump-revision="
+          << later + std::stoll(std::string{default_revision_margin}) << " --mark-compacted\n";
     warn_of_partial_base(it, moment, moment.bases.back().position().revision());
   });
 }
