@@ -253,31 +253,26 @@ class Witness(Steps):
         self.write(stale)
 
     def test_member_asks_another_endpoint_while_one_hangs(self):
-        witness, hanging, requests, connections = self.new_witness(), set(), [], []
-
-        def admit(connection):
-            connections.append(connection)
-            return True
+        witness, hanging, requests = self.new_witness(), set(), []
 
         def endpoint(number):
             def hang(_):
                 requests.append(number)
                 until(lambda: number not in hanging, "the end of the test", 600)
 
-            return f"http://{self.enterContext(forwarder(witness.address, admit, loses_response=hang))}{WITNESS_KEY}"
+            return f"http://{self.enterContext(forwarder(witness.address, loses_response=hang))}{WITNESS_KEY}"
 
         urls = ",".join(endpoint(number) for number in range(3))
         self.addCleanup(hanging.clear)
-        # The timeout is long, so that the first request outlasts the wait for the others.
+        # The timeout is long, so that only the hedged read can end the wait before the member reports an error.
         leader, follower = self.pair(f"--witness={urls}", "--election-timeout=2000")
         leader.signal(signal.SIGSTOP)
         requests.clear()
-        connections.clear()
         hanging.update(range(3))
-        until(lambda: len(set(requests)) == 3, "a request at each endpoint")
-        hanging.remove(list(dict.fromkeys(requests))[1])
+        until(lambda: len(set(requests)) > 1, "a request at a second endpoint")
+        hanging.difference_update(set(requests) - {requests[0]})
         self.write(follower)
-        self.assertLessEqual(len(connections), 2, "the member asks the endpoints at once, not in turn")
+        self.assertNotIn("witness request failed", follower.log_path.read_text())
 
     def test_changed_password_and_certificate_need_no_restart(self):
         ca, password = Authority(self.directory / "pki"), self.directory / "password"
