@@ -79,20 +79,17 @@ std::optional<entry> forcing_entry(opened_data& data) {
                .payload = encode(alone)};
 }
 
-/// Records that this boot is forced. A flag that stays in a unit file would otherwise remove the
-/// new members at the next restart, while they continue as a cluster of their own.
-void refuse_repeated_force(storage::file_system& files, const opened_data& data) {
-  constexpr const char* name = "forced";
-  const auto text_of = [&](boot_count boot) {
-    return hex(data.identity.member) + " " + std::to_string(boot.value);
-  };
+constexpr const char* forced_name = "forced";
+
+/// A flag that stays in a unit file would remove the new members at the next restart, while they
+/// continue as a cluster of their own.
+void refuse_repeated_force(const storage::file_system& files, const opened_data& data) {
   if (in_force(data).everyone().size() > 1
-      && storage::read_checked_file(files, data.directory, name) == text_of(data.hard.boot))
+      && storage::holds_name(files, data.directory, forced_name))
     throw storage::storage_error{
       errc::data_foreign,
       "--force-new-cluster is still set from the last start, and would remove the members that "
       "were added since: remove the flag. To force a new cluster again, start once without it"};
-  storage::write_checked_file(files, data.directory, name, text_of(data.hard.boot + 1));
 }
 
 /// Raises the boot count, and writes the first entry of a new log.
@@ -320,6 +317,13 @@ configuration opened_data::members() const {
                     : apply::stored_configuration(*store, identity.cluster);
 }
 
+void allow_force(storage::file_system& files, const opened_data& data) {
+  if (!storage::holds_name(files, data.directory, forced_name))
+    return;
+  files.remove(data.directory + "/" + forced_name);
+  files.sync_directory(data.directory);
+}
+
 configuration in_force(const opened_data& data) {
   const auto newest =
     std::find_if(data.entries.rbegin(), data.entries.rend(),
@@ -433,8 +437,10 @@ opened_data open_data(const node_config& config, storage::file_system& files,
   if (config.force_new_cluster && data.log->last() != entry_id{})
     refuse_repeated_force(files, data);
   start_boot(data, config);
-  if (config.force_new_cluster)
+  if (config.force_new_cluster) {
+    storage::write_checked_file(files, data.directory, forced_name, hex(data.identity.member));
     clear_diverged(files, data.directory);
+  }
   data.incarnation = draw(config, data.identity.member, data.hard.boot);
   return data;
 }

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/node/data/data_directory.hpp"
-#include "actors/node/node_config.hpp"
 #include "actors/node/data/quarantine.hpp"
+#include "actors/node/node_config.hpp"
 #include "messages/features.hpp"
 #include "messages/membership.hpp"
 #include "messages/raft.hpp"
@@ -98,5 +98,8 @@ configuration in_force(const opened_data& data);
 opened_data open_data(const node_config& config, storage::file_system& files,
                       const engine_opener& open_engine, storage::state_files& states,
                       std::function<void(const storage::storage_error&)> on_store_failure);
+
+/// Records a launch without --force-new-cluster, after which the flag is accepted again.
+void allow_force(storage::file_system& files, const opened_data& data);
 
 } // namespace troupe

@@ -203,6 +203,8 @@ void node::parts::start() {
                    });
   pins->pin(data.directory);
   pins->pin(data_directory::existing(*files, data.directory).log_path() + "/LOCK");
+  if (is_launch && !config.force_new_cluster)
+    allow_force(*files, data);
   // Before this member can vote, or a leader can fill the gap in an old copy's log.
   if (is_launch && !config.force_new_cluster && data.hard.boot > boot_count{1})
     check_with_peers();

@@ -4,6 +4,7 @@ Usage: operator_steps_test.py TROUPE TROUPECTL [CLASS ...]
 """
 
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -90,6 +91,27 @@ class Force(Steps):
         forced.arguments.pop()
         forced.start()
         self.write(added)
+
+    def test_flag_is_still_refused_after_the_member_has_received_a_snapshot(self):
+        small_log = f"--quota-backend-bytes={512 << 20}"
+        (forced,) = self.found(1, [*TIMING, small_log, "--force-new-cluster"])
+        second = self.add("m2", [forced], small_log)
+        others = [second, self.add("m3", [forced, second], small_log)]
+        forced.signal(signal.SIGSTOP)
+        self.write(second)
+        with Caller(second) as caller:
+            for _ in range(100):
+                caller.call("KV/Put", key=b"large", value=os.urandom(1 << 20))
+        ctl(TROUPECTL, others, "defrag")
+        until(lambda: not any((each.data_dir / "log/0000000000000001.log").exists() for each in others),
+              "the release of the log")
+        forced.signal(signal.SIGCONT)
+        await_log(forced, "restarting the member")
+        self.write(forced)
+        self.stop(forced)
+        forced.start()
+        self.assertNotEqual(forced.wait_end(), 0)
+        self.assertIn("--force-new-cluster is still set", forced.log_tail())
 
 
 class Pair(Steps):
