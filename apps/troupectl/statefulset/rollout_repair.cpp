@@ -16,15 +16,16 @@ std::string rollout_repair::step() try {
   std::vector<member_pod> pods(revision.empty() ? 0 : max_pods_);
   for (std::size_t ordinal = 0; ordinal < pods.size(); ++ordinal)
     pods[ordinal] = objects_.pod(ordinal);
-  // A member that runs may only lack a quorum. It is not traded for a revision that cannot start.
+  // An unready member may recover by itself. It is not traded for a revision that cannot start.
   const bool revision_starts = std::ranges::none_of(pods, [&](const member_pod& pod) {
     return !pod.ready && (pod.terminating || (pod.revision == revision && !pod.running));
   });
+  if (!revision_starts)
+    return {};
   const auto now = std::chrono::steady_clock::now();
   for (auto ordinal = pods.size(); ordinal-- > 0;) {
     const auto& pod = pods[ordinal];
-    if (pod.uid.empty() || pod.ready || pod.terminating || pod.revision == revision
-        || (pod.running && !revision_starts))
+    if (pod.uid.empty() || pod.ready || pod.revision == revision)
       continue;
     const auto since = stuck_since_[pod.uid] = earlier.try_emplace(pod.uid, now).first->second;
     if (now - since >= timeout_) {

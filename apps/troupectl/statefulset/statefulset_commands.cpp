@@ -362,6 +362,20 @@ int statefulset_before_stop(context& it) {
   return poll_until_done(it, [&] { return gate.check(); }) ? exit_success : exit_interrupted;
 }
 
+/// Fails while a member runs on `data`. Works on corrupt data too.
+std::unique_ptr<storage::directory_lock> lock_log(storage::file_system& files,
+                                                  const std::filesystem::path& data) {
+  auto log = data / "log";
+  try {
+    if (const auto recorded = data_directory::existing(files, data).log_path();
+        std::filesystem::is_directory(recorded))
+      log = recorded;
+  } catch (const storage::storage_error&) { // NOLINT(bugprone-empty-catch): a corrupt identity
+  }
+  std::filesystem::create_directory(log);
+  return files.lock_directory(log);
+}
+
 int statefulset_replace_data(context& it) try {
   namespace fs = std::filesystem;
   if (it.arguments.empty() || it.arguments.size() > 2)
@@ -373,9 +387,10 @@ int statefulset_replace_data(context& it) try {
   storage::posix_file_system files;
   std::unique_ptr<storage::directory_lock> lock;
   if (fs::exists(data)) {
-    // The chart has no --wal-dir, and the file that would name one may be corrupt.
-    fs::create_directory(data / "log");
-    lock = files.lock_directory(data / "log");
+    if (has_new && *fs::relative(it.arguments[1], data).begin() != "..")
+      throw command_failed(exit_bad_arguments,
+                           "the restored data must be outside " + data.string());
+    lock = lock_log(files, data);
     const auto aside =
       fmt::format("{}.before-{:%Y%m%dT%H%M%S}Z", data.string(), fmt::gmtime(std::time(nullptr)));
     fs::rename(data, aside);

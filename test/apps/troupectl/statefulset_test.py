@@ -48,6 +48,7 @@ class Api(Handler):
         if case.denials:
             case.denials -= 1
             return self.respond(403, {"message": "no roles yet"})
+        case.pod_reads += self.path.startswith(POD)
         found = case.objects.get(self.path)
         return self.respond(200 if found else 404, found or {})
 
@@ -82,6 +83,7 @@ class Case(Running):
         super().setUp()
         self.objects, self.history, self.flags, self.api_ready = {}, [], [], False
         self.token, self.failing, self.writable, self.denials = "first", False, True, 0
+        self.pod_reads = 0
         authority = pki.Authority(self.directory / "pki")
         own = authority.issue("api")
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -252,19 +254,19 @@ class Rollout(Case):
                             f"--endpoints=127.0.0.1:{silent}", "--dial-timeout=50ms", "--command-timeout=50ms",
                             "--unready-timeout=100ms")
 
-    def test_replaces_unready_pods_but_running_ones_only_with_a_revision_that_starts(self):
+    def test_replaces_unready_pods_only_with_a_revision_that_starts(self):
         for ordinal, state in enumerate(("waiting", "running", "ready")):
             self.set_pod(ordinal, "old", state)
         self.set_pod(3, "new", "waiting")
-        self.writable = False
         controller = self.control()
+        until(lambda: self.pod_reads > 15, controller.log)
+        self.assertEqual(self.history, [])
+        self.writable = False
+        self.set_pod(3, "new", "running")
         until(lambda: "status 403" in controller.log(), controller.log)
         self.writable = True
         until(lambda: "deleted db-0" in controller.log(), controller.log)
-        self.assertEqual(self.history, ["old-0"])
-        self.set_pod(3, "new", "running")
-        until(lambda: "deleted db-1" in controller.log(), controller.log)
-        self.assertEqual(self.history, ["old-0", "old-1"])
+        self.assertEqual(self.history, ["old-1", "old-0"])
 
 
 class Controlled(Case):
