@@ -65,6 +65,10 @@ class Restore(DamageCase):
         self.assertFalse((self.home / "refused").exists())
         self.backup("restore", "--data-dir=bumped", "--bump-revision=1", "--mark-compacted")
         self.assertEqual(revision_of(self.caller(self.restored("--kubernetes=false"))), revision)
+        first = self.backup("restore", "--kubernetes=false", "--data-dir=a", "--name=a",
+                            "--initial-cluster=a=http://localhost:2380,b=http://localhost:2390")
+        self.assertRegex(first, r"Restore the other members with --segment=\d+ --kubernetes=false\n")
+        self.assertIn("--bump-revision=1000000001 ", self.backup("export", "--to=etcd.db"))
 
     def test_reads_format_1(self):
         shutil.copytree(FIXTURE, self.location)

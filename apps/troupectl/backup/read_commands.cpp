@@ -364,7 +364,10 @@ void restore_member(context& it, backup_restorer& from, const moment_query& quer
   made.imported.reset(); // it describes only the base
   print_restored(it, made);
   if (order.initial_cluster.size() > 1)
-    it.out << "Restore the other members with " << repeatable_flags(moment, order.rules) << '\n';
+    it.out << "Restore the other members with " << repeatable_flags(moment, order.rules)
+           << (it.flags().given("kubernetes") && !order.rules.mark_compacted ? " --kubernetes=false"
+                                                                             : "")
+           << '\n';
   warn_of_partial_base(it, moment, made.from.revision);
   warn_of_single_member(it, order, made);
 }
@@ -409,7 +412,9 @@ int backup_export(context& it) {
       saved.path(), path, {.on_progress = std::bind_front(&restore_progress::update, &shown)});
     shown.hide();
     print_conversion(it, report, path);
-    const auto later = from.catalog().tail.header.highest_revision() - moment.revision;
+    const auto later = std::max(from.catalog().tail.header.highest_revision(),
+                                read_raised_revision(from.files(), moment, {}).revision)
+                       - moment.revision;
     notes << "For Kubernetes, add --bump-revision="
           << later + std::stoll(std::string{default_revision_margin}) << " --mark-compacted\n";
     warn_of_partial_base(it, moment, moment.bases.back().position().revision());
