@@ -120,6 +120,9 @@ class Chart(unittest.TestCase):
         (parent / "values.yaml").unlink()
         self.assertIn(("Service", "db"), render({}, parent))
         (parent / "Chart.yaml").write_text("{apiVersion: v2, name: db, version: 1.0.0}")
+        self.assertIn(("Service", "db"), render({}, parent), "a wrapper has no names that could collide")
+        (parent / "templates").mkdir()
+        (parent / "templates/_helpers.tpl").write_text('{{ define "db.fullname" }}{{ .Release.Name }}{{ end }}')
         self.assertIn("needs troupe.fullnameOverride", self.refusal({}, {}, chart, parent))
         self.assertEqual(self.refusal({}, render({}), chart, parent), "")
 

@@ -33,9 +33,9 @@ class RestoreScript(Running):
                               cwd=self.directory, env=environment | variables, capture_output=True, text=True,
                               check=False)
 
-    def assert_refused(self, text, **variables):
+    def assert_refused(self, text, status=1, **variables):
         done = self.restore(**variables)
-        self.assertEqual((done.returncode, text in done.stderr), (1, True), done)
+        self.assertEqual((done.returncode, text in done.stderr), (status, True), done)
         self.assertEqual(list(self.directory.glob("data.before-*")), [])
 
     def test_refuses_the_directory_of_a_running_member(self):
@@ -45,9 +45,21 @@ class RestoreScript(Running):
         self.member.start()
         self.assertEqual(self.ctl("get", "key"), "key\nlate\n")
 
+    def test_refuses_a_running_member_whose_log_is_elsewhere(self):
+        self.member.kill()
+        self.member.arguments.append(f"--wal-dir={self.directory / 'wal'}")
+        self.member.start()
+        self.member.wait_ready()
+        self.assert_refused("locked by another process")
+
+    def test_refuses_to_replace_data_with_itself(self):
+        self.member.kill()
+        with self.assertRaisesRegex(AssertionError, "must be outside"):
+            self.ctl("statefulset", "replace-data", str(self.member.data_dir), str(self.member.data_dir))
+
     def test_refuses_other_data_than_the_first_member_got(self):
         self.member.kill()
-        self.assert_refused("absolute --time", EXPECTED="revision 1")
+        self.assert_refused("absolute --time", 75, EXPECTED="revision 1")
 
     def test_keeps_the_previous_data_even_if_it_is_corrupt(self):
         self.member.kill()

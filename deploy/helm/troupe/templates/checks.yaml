@@ -11,7 +11,10 @@ rename the objects of existing releases wherever `lookup` finds nothing. */}}
 {{- $bootstrap := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-bootstrap") }}
 {{- $isOwn := eq (dig "metadata" "labels" "app.kubernetes.io/name" "" ($set | default dict)) "troupe" }}
 {{- if and $parent (contains $parent $name) (not (or .Values.fullnameOverride $isOwn $bootstrap)) }}
-{{- fail (printf "as a dependency, the chart needs %s.fullnameOverride, or its objects get the names of the parent's. Use %s-%s for a new cluster, and %s to keep one that was installed without it" .Chart.Name $name .Chart.Name $name) }}
+{{- /* An empty definition does not replace the parent's. A wrapper without objects has none. */}}
+{{- if tpl (printf "{{ define %[1]q }}{{ end }}{{ include %[1]q . }}" (print $parent ".fullname")) . }}
+{{- fail (printf "as a dependency, the chart needs %s.fullnameOverride, or its objects get the names of the parent's. Use %s to keep a cluster that was installed without it. Any other name, such as %s-%s, starts an empty cluster" .Chart.Name $name $name .Chart.Name) }}
+{{- end }}
 {{- end }}
 {{- if and .Release.IsUpgrade (not $isOwn) }}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
