@@ -1,4 +1,4 @@
-# Three members on one machine, without TLS. Build the image first; see docs/deployment.md.
+# Three members on one machine, without TLS. Build the image first; see docs/operate/deployment.md.
 name: troupe
 
 x-member: &member

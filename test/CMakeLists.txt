@@ -27,7 +27,7 @@ if(TROUPE_CONSOLE)
   list(APPEND TROUPE_SMOKE_TESTS troupe_console_routes)
 endif()
 
-# Mirrors the source tree. Each folder registers its own tests; docs/testing.md explains the labels.
+# Mirrors the source tree. Each folder registers its own tests; docs/internals/testing.md explains the labels.
 foreach(folder support messages storage actors apps preload fuzz sim
     auth backup certificates judge v2 crash faults relay upgrade bench clients deploy migration monitoring docs package
     platforms)

@@ -4,8 +4,8 @@
 #include <cstddef>
 #include <cstdint>
 
-/// How a member and a relay divide `--memory-budget-bytes`. docs/sizing.md and docs/watchers.md say
-/// what happens when a share is full.
+/// How a member and a relay divide `--memory-budget-bytes`. docs/operate/sizing.md and
+/// docs/develop/watchers.md say what happens when a share is full.
 namespace troupe::memory_plan {
 
 /// One use of memory, in 32nds of the budget.

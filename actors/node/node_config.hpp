@@ -115,7 +115,7 @@ inline thread_config thread_config::none() {
 enum class console_mode : std::uint8_t { loopback, on, off };
 
 /// A key in another Troupe or etcd cluster, with which two voters survive the loss of either. See
-/// docs/topologies.md.
+/// docs/operate/topologies.md.
 struct witness_config {
   /// "https://host:port/key" or "http://host:port/key", for one or more members of that cluster.
   /// Empty: no witness.
@@ -270,7 +270,7 @@ struct node_config {
   std::shared_ptr<storage::file_system> files;
 
   /// Called at most once, when a broken invariant or a failed sync has stopped the node. See
-  /// "Threads and callbacks" in docs/library.md.
+  /// "Threads and callbacks" in docs/develop/library.md.
   std::function<void(const std::string& reason)> on_fatal;
 
   /// Called at most once, on any thread: the cluster has removed this member for good. It answers

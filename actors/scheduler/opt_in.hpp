@@ -1,5 +1,5 @@
 // Inline execution: an idle actor that has opted in runs on the thread that woke it, after the
-// sender's handler has returned. See "Inline execution" in docs/design.md.
+// sender's handler has returned. See "Inline execution" in docs/internals/design.md.
 
 #pragma once
 

@@ -27,8 +27,8 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// Each may be empty. See "Threads and callbacks" in docs/library.md. If a call takes over 5 s
-/// while the node has no memory for other clients' output, the subscription ends with
+/// Each may be empty. See "Threads and callbacks" in docs/develop/library.md. If a call takes over
+/// 5 s while the node has no memory for other clients' output, the subscription ends with
 /// `disconnected`. An exception ends it with `failed`.
 struct remote_calls {
   /// Once, first: everything above this revision comes as it happens.

@@ -8,7 +8,7 @@
 
 namespace troupe::watch {
 
-/// Each may be empty. See "Threads and callbacks" in docs/library.md.
+/// Each may be empty. See "Threads and callbacks" in docs/develop/library.md.
 struct subscriber_callbacks {
   /// Events of the interest, each once and in order; never empty. What one transaction changed
   /// comes together. May be kept: nobody changes a batch.

@@ -133,7 +133,7 @@ function(troupe_test_code name)
 endfunction()
 
 # troupe_test_properties(OUT DEFAULT_LABEL [LABELS label] [TIMEOUT seconds] [COST seconds] [WAITS] [SERIAL])
-# Sets OUT to the ctest properties for these options, which docs/testing.md explains. Other arguments are ignored.
+# Sets OUT to the ctest properties for these options, which docs/internals/testing.md explains. Other arguments are ignored.
 function(troupe_test_properties out default_label)
   cmake_parse_arguments(ARG "WAITS;SERIAL" "LABELS;TIMEOUT;COST" "" ${ARGN})
   if(NOT ARG_LABELS)

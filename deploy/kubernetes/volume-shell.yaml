@@ -1,4 +1,4 @@
-# An idle pod with one volume at /volume, to copy or restore a backup. See docs/deployment.md.
+# An idle pod with one volume at /volume, to copy or restore a backup. See docs/operate/deployment.md.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,4 +1,4 @@
-"""Regression tests for etcd's published advisories on authentication and permissions. See docs/testing.md."""
+"""Regression tests for etcd's published advisories on authentication and permissions. See docs/internals/testing.md."""
 
 from auth_case import AuthCase, log_lines, main
 from auth_client import BAD_TOKEN, DENIED, LOGIN_FAILED, NO_USER, OK, password_of, prefix

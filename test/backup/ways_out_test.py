@@ -71,7 +71,7 @@ class Export(WayOut):
 
 
 class LostRegion(WayOut):
-    """The procedure of docs/topologies.md."""
+    """The procedure of docs/operate/topologies.md."""
 
     def test_learner_becomes_a_cluster_that_the_old_voters_cannot_join(self):
         voters = Cluster(self.cluster(TROUPE, "near", 3))

@@ -39,9 +39,9 @@ def results(**setup):
 
 class SavedResults(unittest.TestCase):
     def setUp(self):
-        self.docs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "docs")
-        self.docs.mkdir()
-        self.readme = self.docs.parent / "README.md"
+        self.docs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "docs/start")
+        self.docs.mkdir(parents=True)
+        self.readme = self.docs.parents[1] / "README.md"
         self.page = self.docs / "performance.md"
         self.original = f"before\n{BEGIN}\nstale\n{END}\nafter\n"
         self.page.write_text(self.original)
@@ -121,7 +121,7 @@ class SavedResults(unittest.TestCase):
         self.assertAlmostEqual(float(loss.get("x")) + float(loss.get("width")), parity, delta=0.2)
 
     def test_the_manual_and_the_readme_have_the_markers(self):
-        for path in ("docs/performance.md", "README.md"):
+        for path in ("docs/start/performance.md", "README.md"):
             page = (measure.ROOT / path).read_text()
             self.assertIn("\nnew tables\n", matrix_table.replace_marked(page, "new tables"))
 

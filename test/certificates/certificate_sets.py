@@ -27,7 +27,7 @@ class Set:
     etcd: str
     chain: list[Certificate]
     trusted: list[Certificate] | None = None  # by default, the issuer of the chain's last certificate
-    # The differences from etcd. docs/compatibility.md lists them.
+    # The differences from etcd. docs/start/compatibility.md lists them.
     kept: str = ""  # places where Troupe accepts more, because b4b2afb did
     lacking: str = ""  # places where Troupe accepts less
     closed: str = ""  # places where b4b2afb allowed impersonation

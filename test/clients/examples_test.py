@@ -1,4 +1,4 @@
-"""Builds one program of apps/examples/clients with the commands in docs/clients.md, and runs it against a server.
+"""Builds one program of apps/examples/clients as docs/develop/clients.md says, and runs it against a server.
 
 Usage: examples_test.py SERVER {Go,Java,Python,curl} BUILD_DIRECTORY [unittest arguments]
 
@@ -23,7 +23,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "test/support"))
 from server_process import DIE_WITH_PARENT, Server, wait_until
 
-PAGE = (ROOT / "docs/clients.md").read_text()
+PAGE = (ROOT / "docs/develop/clients.md").read_text()
 SKIPPED = 77
 SHORT_TTL, LONG_TTL = 6, 600
 RECONNECTING = ("Go", "Java")

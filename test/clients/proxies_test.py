@@ -1,4 +1,4 @@
-"""nginx and HAProxy in front of three members, with the configurations of docs/proxies.md.
+"""nginx and HAProxy in front of three members, with the configurations of docs/operate/proxies.md.
 
 Only addresses and the directory of the certificates are replaced. NGINX_BIN and HAPROXY_BIN name other programs.
 
@@ -76,7 +76,7 @@ class BehindProxy:
         return False
 
     def start_proxy(self, upstreams):
-        manual = (SOURCE_ROOT / "docs/proxies.md").read_text()
+        manual = (SOURCE_ROOT / "docs/operate/proxies.md").read_text()
         (config,) = re.findall(rf"(?s)```{self.language}\n(.*?)```", manual)
         addresses = {f"10.0.0.{number}:2379": upstream for number, upstream in enumerate(upstreams, 1)}
         addresses |= {f"10.0.0.10:{port}": f"127.0.0.1:{free_port()}" for port in (2379, 2479)}

@@ -30,7 +30,7 @@ class Settings(unittest.TestCase):
         self.assertEqual(re.findall(r'(?m)^(?:version|appVersion): "?([^"\s]+)', chart), [VERSION, VERSION])
 
     def test_commands_in_the_manual_name_the_version_of_the_project(self):
-        pages = [DEPLOY.parent / "README.md", *DEPLOY.parent.glob("docs/*.md")]
+        pages = [DEPLOY.parent / "README.md", *DEPLOY.parent.glob("docs/*/*.md")]
         text = "\n".join(page.read_text() for page in pages if page.name != "upgrading.md")
         self.assertEqual(set(re.findall(r"\btroupe[:-](\d+\.\d+\.\d+)", text)), {VERSION})
 

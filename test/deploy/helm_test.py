@@ -1,4 +1,4 @@
-"""Runs the Helm chart under a real kubelet, with the commands and values of docs/helm.md.
+"""Runs the Helm chart under a real kubelet, with the commands and values of docs/operate/helm.md.
 
 Usage: helm_test.py TROUPE TROUPECTL [CLASS[.CASE] ...]
 """

@@ -1,4 +1,4 @@
-"""Runs docs/kubeadm.md on Kubernetes nodes. Usage: kubeadm_cluster_test.py TROUPE TROUPECTL"""
+"""Runs docs/operate/kubeadm.md on Kubernetes nodes. Usage: kubeadm_cluster_test.py TROUPE TROUPECTL"""
 
 import pathlib
 import sys

@@ -34,7 +34,7 @@ tail -n 8 /var/log/pods/troupe_*/*/*.log | cut -c -500"""
 
 def block(page, text):
     """The first code block of a page that contains `text`, for the registry `localhost`."""
-    blocks = re.findall(r"(?ms)^```\w*\n(.*?)^```", (ROOT / "docs" / page).read_text())
+    blocks = re.findall(r"(?ms)^```\w*\n(.*?)^```", (ROOT / "docs/operate" / page).read_text())
     return next(each for each in blocks if text in each).replace("REGISTRY", "localhost")
 
 

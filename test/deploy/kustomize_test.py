@@ -1,4 +1,4 @@
-"""Runs deploy/kubernetes under a real kubelet, with the commands of docs/deployment.md and docs/backup-targets.md.
+"""Runs deploy/kubernetes under a real kubelet, with the commands of deployment.md and backup-targets.md.
 
 Usage: kustomize_test.py TROUPE TROUPECTL [Plain | Tls]
 """

@@ -1,7 +1,7 @@
 """Checks that every numbered citation in the sources resolves to a page of the manual.
 
-`DESIGN N` needs a heading with that number in docs/design.md. Every other document needs a section of its name in
-docs/references.md, with a table row for each cited number and for no other.
+`DESIGN N` needs a heading with that number in docs/internals/design.md. Every other document needs a section of
+its name in docs/internals/references.md, with a table row for each cited number and for no other.
 
 Usage: citations_test.py ROOT
 """
@@ -63,14 +63,14 @@ def cited(root):
 
 
 def design_sections(root):
-    headings = re.findall(r"^#+ (\d+(?:\.\d+)*)\.? ", (root / "docs/design.md").read_text(), re.MULTILINE)
+    headings = re.findall(r"^#+ (\d+(?:\.\d+)*)\.? ", (root / "docs/internals/design.md").read_text(), re.MULTILINE)
     return {("design", number) for number in headings}
 
 
 def reference_entries(root):
     """Returns the (document, number) of each row that has a text, and (document, "") for each section."""
     result = set()
-    for section in re.split(r"^## ", (root / "docs/references.md").read_text(), flags=re.MULTILINE)[1:]:
+    for section in re.split(r"^## ", (root / "docs/internals/references.md").read_text(), flags=re.MULTILINE)[1:]:
         document = section.split()[0].removesuffix(".tsv")
         rows = re.findall(rf"^\| ({NUMBER}) \| [^|\s]", section, re.MULTILINE)
         result |= {(document, number) for number in ["", *rows]}
@@ -83,7 +83,7 @@ def problems(root):
     used = citations.keys() | {(document, "") for document, _ in citations}
     unresolved = citations.keys() - entries - design_sections(root)
     return [f"{citations[key]}: {' '.join(key).strip()} does not resolve" for key in sorted(unresolved)] + [
-        f"docs/references.md: {' '.join(key).strip()} is not cited" for key in sorted(entries - used)
+        f"docs/internals/references.md: {' '.join(key).strip()} is not cited" for key in sorted(entries - used)
     ]
 
 
@@ -124,9 +124,10 @@ class CanFail(unittest.TestCase):
     def problems_of(self, comment, references="## checklist\n\n| 7 | The commit index never decreases. |\n"):
         with tempfile.TemporaryDirectory() as directory:
             root = pathlib.Path(directory)
-            files = {"actors/a.hpp": comment, "docs/design.md": "## 5. Actors\n", "docs/references.md": references}
+            files = {"actors/a.hpp": comment, "docs/internals/design.md": "## 5. Actors\n",
+                     "docs/internals/references.md": references}
             for name, text in files.items():
-                (root / name).parent.mkdir(exist_ok=True)
+                (root / name).parent.mkdir(parents=True, exist_ok=True)
                 (root / name).write_text(text)
             return problems(root)
 
@@ -151,7 +152,8 @@ class CanFail(unittest.TestCase):
     def test_reports_an_uncited_entry(self):
         self.assertEqual(
             self.problems_of("// DESIGN 5"),
-            ["docs/references.md: checklist is not cited", "docs/references.md: checklist 7 is not cited"],
+            ["docs/internals/references.md: checklist is not cited",
+             "docs/internals/references.md: checklist 7 is not cited"],
         )
 
 

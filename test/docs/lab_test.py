@@ -1,4 +1,4 @@
-"""Runs the walk-through of docs/lab.md, and compares its output and picture with the page.
+"""Runs the walk-through of docs/develop/lab.md, and compares its output and picture with the page.
 
 Usage: lab_test.py PAGE BROKEN_PROGRAM FIXED_PROGRAM
 """
@@ -28,7 +28,7 @@ class WalkThrough(unittest.TestCase):
     def test_the_first_program_fails_as_shown(self):
         self.check(BROKEN, self.before, 1)
         self.assertEqual((self.directory / "vote.svg").read_text(), PAGE.with_name("vote.svg").read_text(),
-                         f"to update the picture: {BROKEN} --timeline docs/vote.svg")
+                         f"to update the picture: {BROKEN} --timeline docs/develop/vote.svg")
 
     def test_the_fixed_program_passes_as_shown(self):
         self.check(FIXED, self.after, 0)

@@ -39,8 +39,8 @@ def broken_links(page):
 
 
 def documented_rpcs():
-    """{(service, method)}, from the table in docs/compatibility.md."""
-    text = (ROOT / "docs/compatibility.md").read_text()
+    """{(service, method)}, from the table in docs/start/compatibility.md."""
+    text = (ROOT / "docs/start/compatibility.md").read_text()
     return {
         (service, method)
         for service, cell in re.findall(r"(?m)^\| `(\w+(?:\.\w+)+)` \|(.*)\|$", text)
@@ -75,7 +75,7 @@ class Pages(unittest.TestCase):
         self.assertLessEqual(len((ROOT / "README.md").read_text().splitlines()), MAX_README_LINES)
 
     def test_readme_links_every_page(self):
-        pages = {f"docs/{page.name}" for page in (ROOT / "docs").glob("*.md")}
+        pages = {str(page.relative_to(ROOT)) for page in ROOT.glob("docs/*/*.md")}
         self.assertEqual(pages - set(relative_links(ROOT / "README.md")), set())
 
     def test_rpc_table_matches_the_server(self):

@@ -184,36 +184,36 @@ class Session(unittest.TestCase):
         self.assertGreater(self.run_page("README.md"), 2)
 
     def test_getting_started(self):
-        self.assertGreater(self.run_page("docs/getting-started.md"), 25)
+        self.assertGreater(self.run_page("docs/start/getting-started.md"), 25)
 
     def test_troupectl(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.start_node()
-        self.assertGreater(self.run_page("docs/troupectl.md"), 10)
+        self.assertGreater(self.run_page("docs/operate/troupectl.md"), 10)
 
     def test_undo(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.start_node()
-        self.assertEqual(self.run_page("docs/undo.md"), 4)
+        self.assertEqual(self.run_page("docs/operate/undo.md"), 4)
 
     def test_security(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.start_node()
-        self.assertGreater(self.run_page("docs/security.md"), 10)
+        self.assertGreater(self.run_page("docs/operate/security.md"), 10)
 
     def test_relays(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
-        self.assertGreater(self.run_page("docs/watchers.md", until="## Subscribe in the same process"), 7)
+        self.assertGreater(self.run_page("docs/develop/watchers.md", until="## Subscribe in the same process"), 7)
 
     def test_migration(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.replace_server(ETCD)
         for value in ("hello", "bonjour"):
             self.run_step(Step(f"troupectl --endpoints=127.0.0.1:2379 put greeting {value}", ["OK"]))
-        self.assertEqual(self.run_page("docs/migration.md"), 4)
+        self.assertEqual(self.run_page("docs/operate/migration.md"), 4)
 
     def test_v2(self):
-        self.assertEqual(self.run_page("docs/v2.md"), 4)
+        self.assertEqual(self.run_page("docs/develop/v2.md"), 4)
 
     def test_only_variable_text_may_differ(self):
         shown = ["lease 286a4d2b21547609 {...} TTL(60s)"]

@@ -1,4 +1,4 @@
-"""Runs the example programs of docs/watchers.md and compares their output with the page.
+"""Runs the example programs of docs/develop/watchers.md and compares their output with the page.
 
 Usage: subscriptions_test.py PAGE TROUPE TROUPECTL EMBEDDED_NODE REMOTE_SUBSCRIBER
 """

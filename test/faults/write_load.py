@@ -27,7 +27,7 @@ DEADLINE_SECONDS = 8  # above the servers' default request timeout
 BACKOFF_SECONDS = 0.05
 # Further refused writes are not retried. Unbounded retries would overload this process instead of the servers.
 MAX_RETRYING = 32
-# These errors mean that the write was not applied. See "Unknown outcomes" in docs/guarantees.md.
+# These errors mean that the write was not applied. See "Unknown outcomes" in docs/start/guarantees.md.
 REFUSALS = ("no leader", "leader changed", "too many requests", "database space exceeded", "no connection available")
 
 

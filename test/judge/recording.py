@@ -23,7 +23,7 @@ from server_process import ServerFailed
 VERSION = re.search(r'etcd_version = "(.+)"', (SOURCE_ROOT / "messages/version.hpp").read_text())[1]
 DIRECTORY = pathlib.Path(__file__).with_name(f"etcd-{VERSION}")
 HELP = f"replays etcd {VERSION} instead of running --left; with TROUPE_RECORD=1, records it from --left"
-ADVICE = "If the judge's calls have changed, record them again; see docs/testing.md."
+ADVICE = "If the judge's calls have changed, record them again; see docs/internals/testing.md."
 
 
 class NotRecorded(ServerFailed):

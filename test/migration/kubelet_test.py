@@ -1,4 +1,4 @@
-"""Runs the kubeadm procedure of docs/migration.md, and its ways back, on Kubernetes nodes.
+"""Runs the kubeadm procedure of docs/operate/migration.md, and its ways back, on Kubernetes nodes.
 
 Usage: kubelet_test.py TROUPECTL TROUPE
 """

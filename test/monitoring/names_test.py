@@ -160,7 +160,7 @@ class ExportedNames(unittest.TestCase):
                          ["troupe_x_total", "alarm_type=X", "id=~1", "zone", "pod", "file"])
 
     def test_manual_lists_every_alert_and_only_exported_metrics(self):
-        page = (ROOT / "docs/monitoring.md").read_text()
+        page = (ROOT / "docs/operate/monitoring.md").read_text()
         self.assertEqual(set(re.findall(r"`(Troupe\w+)`", page)), {rule["alert"] for rule in alert_rules()})
         name = r"`((?:troupe|etcd)_\w+[a-z])`"
         missing = re.findall(r"^\|[^|]*", page.partition("These are not exported:")[2], re.MULTILINE)

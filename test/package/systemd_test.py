@@ -43,7 +43,7 @@ def deb(name):
 
 
 def page(name):
-    return (ROOT / "docs" / name).read_text()
+    return (ROOT / "docs/operate" / name).read_text()
 
 
 def block(name, text):

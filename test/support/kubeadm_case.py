@@ -29,7 +29,7 @@ done; wait; rm /run/stop-writing"""
 
 def blocks(page, language, heading=None):
     """The code blocks of a page of the manual, or of one of its sections."""
-    text = (container_image.ROOT / "docs" / page).read_text()
+    text = (container_image.ROOT / "docs/operate" / page).read_text()
     if heading:
         text = text.split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return [textwrap.dedent(block) for block in re.findall(rf"(?s)```{language}\n(.*?)```", text)]

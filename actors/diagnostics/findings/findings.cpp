@@ -21,7 +21,7 @@ using troupepb::ClusterStatus;
 using troupepb::Finding;
 using troupepb::MemberStatus;
 
-// docs/troubleshooting.md lists these thresholds.
+// docs/operate/troubleshooting.md lists these thresholds.
 constexpr std::int64_t minute = 60, hour = 60 * minute, day = 24 * hour;
 constexpr std::uint64_t max_lag = 5000;
 constexpr std::uint64_t max_fsync_us = 50'000, min_fsyncs = 10;

@@ -1,6 +1,7 @@
 #pragma once
 
-// The protocol lab: runs CAF actors under simulated faults and checks them. See docs/lab.md.
+// The protocol lab: runs CAF actors under simulated faults and checks them. See
+// docs/develop/lab.md.
 
 #include <troupe/lab/disk.hpp>
 #include <troupe/lab/experiment.hpp>

@@ -34,7 +34,7 @@ struct log_record {
 ///
 /// While the callback is slow or blocked, records are buffered up to a limit and then dropped. Any
 /// of the three functions that select a destination ends it; call one before destroying anything
-/// that it uses. See "Threads and callbacks" in docs/library.md.
+/// that it uses. See "Threads and callbacks" in docs/develop/library.md.
 void log_to_callback(log_level level, std::function<void(const log_record&)> callback);
 
 /// `automatic` is `console` on a terminal and `json` elsewhere.

@@ -77,7 +77,7 @@ struct relay_config {
   unsigned client_io_threads = default_threads().client_io_threads;
 
   /// Called at most once, when a broken invariant has stopped the relay. See "Threads and
-  /// callbacks" in docs/library.md.
+  /// callbacks" in docs/develop/library.md.
   std::function<void(const std::string& reason)> on_fatal = {};
 
   /// Time between reads of the member list, whose voters' client URLs are then used besides

@@ -22,8 +22,8 @@ struct witness_output {
   std::optional<bool> is_alone;
 };
 
-/// One member's view of the lock at the witness of a pair; docs/design.md has the rules. The roles
-/// decide when to take and release it, and repeat their calls at every tick. Pure.
+/// One member's view of the lock at the witness of a pair; docs/internals/design.md has the rules.
+/// The roles decide when to take and release it, and repeat their calls at every tick. Pure.
 class witness_lock {
 public:
   /// For a member without a witness.

@@ -9,7 +9,7 @@
 namespace troupe {
 
 /// Runs the host program's callbacks for one handle, in order and one at a time, on threads that
-/// queues share and that run nothing else. It implements the rules in docs/library.md.
+/// queues share and that run nothing else. It implements the rules in docs/develop/library.md.
 ///
 /// A subclass holds the callbacks, and is created with `std::make_shared`. A queue stays alive
 /// while it has tasks, so they may capture `this`. Thread-safe.

@@ -10,7 +10,7 @@ namespace troupe {
 /// @param root see `cgroup::cpu_limit`.
 unsigned available_cpus(const std::filesystem::path& root = "/");
 
-/// The default sizes of the thread pools. docs/sizing.md has the table.
+/// The default sizes of the thread pools. docs/operate/sizing.md has the table.
 struct thread_defaults {
   unsigned scheduler_workers = 0;
   unsigned client_io_threads = 0;

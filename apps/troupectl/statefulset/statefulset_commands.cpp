@@ -1,4 +1,5 @@
-// `troupectl statefulset`: the controller and the pod hooks of the Helm chart. See docs/helm.md.
+// `troupectl statefulset`: the controller and the pod hooks of the Helm chart. See
+// docs/operate/helm.md.
 
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"

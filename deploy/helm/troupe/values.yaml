@@ -1,4 +1,4 @@
-# The values of the chart, with their defaults. See docs/helm.md.
+# The values of the chart, with their defaults. See docs/operate/helm.md.
 
 # Replaces the release's name in the names of all objects, and is RELEASE below. A parent chart must set it. It cannot
 # change after the install.

@@ -1,4 +1,4 @@
-# Three members without TLS, and a daily backup. See docs/deployment.md.
+# Three members without TLS, and a daily backup. See docs/operate/deployment.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-# A patch of kubeadm's static pod for etcd. See docs/kubeadm.md.
+# A patch of kubeadm's static pod for etcd. See docs/operate/kubeadm.md.
 spec:
   containers:
     - name: etcd

@@ -1,4 +1,4 @@
-/// The threading rules of docs/library.md, for each kind of subscription with callbacks.
+/// The threading rules of docs/develop/library.md, for each kind of subscription with callbacks.
 
 #include "actors/watch/remote_subscription.hpp"
 #include "test/actors/cluster/embedding_fixture.hpp"

@@ -1,4 +1,4 @@
-/// The threading rules of docs/library.md, for nodes, relays, clusters and clients.
+/// The threading rules of docs/develop/library.md, for nodes, relays, clusters and clients.
 
 #include "actors/node/data/data_directory.hpp"
 #include "actors/watch/remote_subscription.hpp"

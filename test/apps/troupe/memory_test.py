@@ -104,8 +104,8 @@ class Sample(LoadCase):
             ("deploy/kubernetes/base/statefulset.yaml", words),
             ("deploy/monitoring/alerts.yml", f"({FACTOR} * troupe_memory_budget_bytes + {FIXED_MIB} * 1024 * 1024)"),
             ("deploy/monitoring/dashboard.json", words),
-            ("docs/monitoring.md", words),
-            ("docs/sizing.md", words),
+            ("docs/operate/monitoring.md", words),
+            ("docs/operate/sizing.md", words),
         ):
             self.assertTrue(text in (ROOT / path).read_text(), f"{path} lacks {text!r}")
 

@@ -1,5 +1,5 @@
 # Prometheus alert rules for Troupe members and relays. They complement etcd's mixin, which alerts on leaders, quorum,
-# latency and the quota. See docs/monitoring.md.
+# latency and the quota. See docs/operate/monitoring.md.
 groups:
   - name: troupe-corruption
     rules:
@@ -122,7 +122,7 @@ groups:
 
   - name: troupe-memory
     rules:
-      # docs/sizing.md recommends a limit of three times the budget plus 256 MiB. The `unless` leaves out relays.
+      # docs/operate/sizing.md recommends a limit of three times the budget plus 256 MiB. The `unless` leaves out relays.
       - alert: TroupeMemberMemoryHigh
         expr: >-
           process_resident_memory_bytes > 0.9 * (3 * troupe_memory_budget_bytes + 256 * 1024 * 1024)
@@ -139,7 +139,7 @@ groups:
             Look for large responses and for many connections or watchers, which the budget does not limit. Set
             --max-response-bytes, move watchers to relays, or raise the memory limit.
 
-      # docs/watchers.md allows for the budget, 2 KB per watcher and the program, here 200 MiB.
+      # docs/develop/watchers.md allows for the budget, 2 KB per watcher and the program, here 200 MiB.
       - alert: TroupeRelayMemoryHigh
         expr: >-
           process_resident_memory_bytes

@@ -1,4 +1,4 @@
-# Applied for the duration of a migration from etcd. See docs/migration.md.
+# Applied for the duration of a migration from etcd. See docs/operate/migration.md.
 #
 # Before a kubelet starts a changed static pod, it replaces the pod's mirror pod in the API. If that pod is the API
 # server's store, each such call waits for a timeout. With these objects, the API server refuses without its store.
