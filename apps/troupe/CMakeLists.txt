@@ -1,10 +1,8 @@
 # Flags, the environment and the configuration file, as plain values.
-set(main_sources gateway_command.cpp tcp_gateway.cpp
-  allocator.cpp discovery.cpp main.cpp preflight.cpp serve.cpp srv_discovery.cpp v3_discovery.cpp
-  rocksdb_crc32c.cpp thread_limit.cpp watchdog.cpp)
 troupe_library(troupe_options COLD
-  SOURCES *.cpp EXCEPT ${main_sources}
-    ALONE checks.cpp discovery_options.cpp relay_flags.cpp relay_options.cpp transport_security.cpp
+  SOURCES flags/*.cpp options/*.cpp
+    ALONE options/checks.cpp options/discovery_options.cpp flags/relay_flags.cpp options/relay_options.cpp
+      options/transport_security.cpp
   LINKS troupe_cli troupe_net)
 target_link_libraries(troupe_options PRIVATE PkgConfig::troupe_yaml)
 
@@ -21,6 +19,7 @@ add_custom_target(troupe_git_commit
   BYPRODUCTS ${version_source}
   VERBATIM)
 
+file(GLOB main_sources CONFIGURE_DEPENDS *.cpp discovery/*.cpp process/*.cpp)
 add_executable(troupe ${main_sources} ${version_source})
 add_dependencies(troupe troupe_git_commit)
 target_compile_options(troupe PRIVATE ${TROUPE_WARNINGS} ${TROUPE_COLD_OPTIMIZATION})

@@ -5,13 +5,13 @@
 #include "actors/client/dial/tls_credentials.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/descriptor_limit.hpp"
-#include "apps/troupe/command_line.hpp"
-#include "apps/troupe/help.hpp"
-#include "apps/troupe/relay_flags.hpp"
+#include "apps/troupe/flags/help.hpp"
+#include "apps/troupe/flags/relay_flags.hpp"
+#include "apps/troupe/options/command_line.hpp"
+#include "apps/troupe/process/watchdog.hpp"
 #include "apps/troupe/serve.hpp"
 #include "apps/troupe/tcp_gateway.hpp"
 #include "apps/troupe/version.hpp"
-#include "apps/troupe/watchdog.hpp"
 
 #include <iostream>
 #include <optional>

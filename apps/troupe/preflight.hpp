@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupe/server_options.hpp"
+#include "apps/troupe/options/server_options.hpp"
 
 namespace troupe {
 

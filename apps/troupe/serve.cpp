@@ -13,12 +13,12 @@
 #include "actors/runtime/resources/cgroup.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
 #include "apps/console/embedded_files.hpp"
-#include "apps/troupe/allocator.hpp"
-#include "apps/troupe/discovery.hpp"
-#include "apps/troupe/srv_discovery.hpp"
-#include "apps/troupe/thread_limit.hpp"
+#include "apps/troupe/discovery/discovery.hpp"
+#include "apps/troupe/discovery/srv_discovery.hpp"
+#include "apps/troupe/process/allocator.hpp"
+#include "apps/troupe/process/thread_limit.hpp"
+#include "apps/troupe/process/watchdog.hpp"
 #include "apps/troupe/version.hpp"
-#include "apps/troupe/watchdog.hpp"
 #include "messages/version.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/troupe/relay_options.hpp"
-#include "apps/troupe/server_options.hpp"
+#include "apps/troupe/options/relay_options.hpp"
+#include "apps/troupe/options/server_options.hpp"
 
 namespace troupe {
 

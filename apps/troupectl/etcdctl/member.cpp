@@ -1,5 +1,5 @@
 #include "actors/grpc/status_table.hpp"
-#include "apps/troupe/value.hpp"
+#include "apps/troupe/flags/value.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
 #include "apps/troupectl/etcdctl/ids.hpp"

@@ -1,6 +1,6 @@
 // The ways in which people and programs write a configuration file, and its errors and limits.
 
-#include "apps/troupe/yaml_document.hpp"
+#include "apps/troupe/options/yaml_document.hpp"
 #include "test/apps/troupe/options_fixture.hpp"
 
 #include <boost/algorithm/string/replace.hpp>

@@ -1,6 +1,6 @@
-#include "apps/troupe/checks.hpp"
-#include "apps/troupe/command_line.hpp"
-#include "apps/troupe/flag_field.hpp"
+#include "apps/troupe/flags/flag_field.hpp"
+#include "apps/troupe/options/checks.hpp"
+#include "apps/troupe/options/command_line.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

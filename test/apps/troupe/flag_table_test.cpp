@@ -1,7 +1,7 @@
-#include "apps/troupe/flag_set.hpp"
-#include "apps/troupe/flag_table.hpp"
-#include "apps/troupe/help.hpp"
-#include "apps/troupe/settings.hpp"
+#include "apps/troupe/flags/flag_set.hpp"
+#include "apps/troupe/flags/flag_table.hpp"
+#include "apps/troupe/flags/help.hpp"
+#include "apps/troupe/flags/settings.hpp"
 
 #include <fstream>
 #include <gmock/gmock.h>

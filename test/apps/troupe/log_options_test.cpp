@@ -1,4 +1,4 @@
-#include "apps/troupe/relay_options.hpp"
+#include "apps/troupe/options/relay_options.hpp"
 #include "test/apps/troupe/options_fixture.hpp"
 
 #include <gmock/gmock.h>

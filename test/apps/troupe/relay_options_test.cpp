@@ -1,5 +1,5 @@
-#include "apps/troupe/relay_flags.hpp"
-#include "apps/troupe/relay_options.hpp"
+#include "apps/troupe/flags/relay_flags.hpp"
+#include "apps/troupe/options/relay_options.hpp"
 
 #include <filesystem>
 #include <fstream>

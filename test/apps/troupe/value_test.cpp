@@ -1,4 +1,4 @@
-#include "apps/troupe/value.hpp"
+#include "apps/troupe/flags/value.hpp"
 
 #include <gtest/gtest.h>
 

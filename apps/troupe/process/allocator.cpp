@@ -1,0 +1,25 @@
+#include "apps/troupe/process/allocator.hpp"
+
+#include <cstddef>
+#include <sys/types.h>
+
+// Weak, because sanitizer builds do not link jemalloc.
+extern "C" [[gnu::weak]] int mallctl(const char* name, void* old_value, std::size_t* old_size,
+                                     void* new_value, std::size_t new_size);
+
+namespace troupe {
+
+void set_allocator_decay(std::chrono::milliseconds delay) {
+  constexpr ssize_t default_ms = 10'000;
+  ssize_t ms = 0;
+  std::size_t size = sizeof ms;
+  if (mallctl == nullptr || mallctl("opt.dirty_decay_ms", &ms, &size, nullptr, 0) != 0
+      || ms != default_ms)
+    return;
+  ms = delay.count();
+  // The default for new arenas, and the arena that exists already.
+  for (const char* name : {"arenas.dirty_decay_ms", "arena.0.dirty_decay_ms"})
+    mallctl(name, nullptr, nullptr, &ms, sizeof ms);
+}
+
+} // namespace troupe
