@@ -1,9 +1,9 @@
 #pragma once
 
-#include "apps/troupectl/client.hpp"
-#include "apps/troupectl/flags.hpp"
-#include "apps/troupectl/printer.hpp"
-#include "apps/troupectl/run.hpp"
+#include "apps/troupectl/command_line/flags.hpp"
+#include "apps/troupectl/command_line/run.hpp"
+#include "apps/troupectl/connection/client.hpp"
+#include "apps/troupectl/text/printer.hpp"
 
 #include <functional>
 #include <memory>

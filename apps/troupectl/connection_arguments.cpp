@@ -1,7 +1,7 @@
 #include "apps/troupectl/connection_arguments.hpp"
 
 #include "apps/troupectl/globals.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <cstdlib>
 

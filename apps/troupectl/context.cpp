@@ -1,10 +1,10 @@
 #include "apps/troupectl/command.hpp"
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/connection/srv_endpoints.hpp"
 #include "apps/troupectl/globals.hpp"
-#include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/password.hpp"
-#include "apps/troupectl/safe_text.hpp"
-#include "apps/troupectl/srv_endpoints.hpp"
+#include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <limits>
 #include <sstream>

@@ -1,10 +1,10 @@
 #include "apps/troupectl/dispatch.hpp"
 
 #include "actors/runtime/text/nearest.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/help.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/troupectl/command.hpp"
-#include "apps/troupectl/run.hpp"
+#include "apps/troupectl/command_line/run.hpp"
 
 namespace troupe::ctl {
 

@@ -1,7 +1,7 @@
 #include "apps/troupectl/globals.hpp"
 
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_json.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/text/go_json.hpp"
 
 #include <algorithm>
 #include <array>

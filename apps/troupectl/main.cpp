@@ -1,5 +1,5 @@
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/run.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/command_line/run.hpp"
 
 #include <csignal>
 #include <iostream>

@@ -2,7 +2,7 @@
 
 #include "apps/troupectl/backup/packed_file.hpp"
 #include "apps/troupectl/encryption/age_keys.hpp"
-#include "apps/troupectl/scratch_directory.hpp"
+#include "apps/troupectl/system/scratch_directory.hpp"
 #include "messages/proto/backup.pb.h"
 
 #include <chrono>

@@ -10,7 +10,7 @@
 #include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/backup/volume_record.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "storage/fs/temporary_file.hpp"
 
 #include <algorithm>

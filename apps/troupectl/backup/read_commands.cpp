@@ -7,9 +7,9 @@
 #include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/etcdctl/snapshot_convert.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/interrupt.hpp"
-#include "apps/troupectl/output_path.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
+#include "apps/troupectl/system/output_path.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "storage/changes/replayer.hpp"
 
 #include <algorithm>

@@ -7,7 +7,7 @@
 #include "apps/troupectl/backup/commands.hpp"
 #include "apps/troupectl/backup/metrics_listener.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
-#include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
 #include "apps/troupectl/target/s3_target.hpp"
 
 #include <csignal>

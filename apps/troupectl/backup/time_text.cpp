@@ -2,8 +2,8 @@
 
 #include "actors/runtime/text/go_duration.hpp"
 #include "actors/runtime/text/lower_case.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <ctime>
 #include <fmt/format.h>

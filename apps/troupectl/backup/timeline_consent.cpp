@@ -1,7 +1,7 @@
 #include "apps/troupectl/backup/timeline_consent.hpp"
 
 #include "apps/troupectl/backup/restore_records.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
 #include "apps/troupectl/backup/zstd_frame.hpp"
 
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 
 #include <zstd.h>
 

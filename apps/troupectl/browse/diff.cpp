@@ -1,8 +1,8 @@
 #include "apps/troupectl/browse/commands.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_json.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/progress.hpp"
+#include "apps/troupectl/text/go_json.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "apps/troupectl/transfer/range_difference.hpp"
 
 #include <ostream>

@@ -1,7 +1,7 @@
 #include "apps/troupectl/browse/commands.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/json_line.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/progress.hpp"
+#include "apps/troupectl/text/json_line.hpp"
 #include "apps/troupectl/transfer/range_pages.hpp"
 
 #include <ostream>

@@ -1,8 +1,8 @@
-#include "apps/troupectl/blocking_watch.hpp"
 #include "apps/troupectl/browse/commands.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_json.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/connection/blocking_watch.hpp"
+#include "apps/troupectl/text/go_json.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <condition_variable>
 #include <iomanip>

@@ -1,11 +1,11 @@
 #include "apps/troupectl/browse/commands.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/browse/put_batch.hpp"
+#include "apps/troupectl/browse/record_reader.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/password.hpp"
 #include "apps/troupectl/progress.hpp"
-#include "apps/troupectl/put_batch.hpp"
-#include "apps/troupectl/record_reader.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <atomic>
 #include <cstdlib>

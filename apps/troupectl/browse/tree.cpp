@@ -1,11 +1,11 @@
 #include "apps/troupectl/browse/commands.hpp"
+#include "apps/troupectl/browse/key_tree.hpp"
 #include "apps/troupectl/browse/list_pages.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_json.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/key_tree.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/progress.hpp"
-#include "apps/troupectl/size_text.hpp"
+#include "apps/troupectl/text/go_json.hpp"
+#include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/text/size_text.hpp"
 
 #include <algorithm>
 #include <cstdint>

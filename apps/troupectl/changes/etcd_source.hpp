@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/troupectl/blocking_watch.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
+#include "apps/troupectl/connection/blocking_watch.hpp"
 
 #include <atomic>
 #include <map>

@@ -1,7 +1,7 @@
 #include "apps/troupectl/changes/hidden_key.hpp"
 
-#include "apps/troupectl/blocking_watch.hpp"
 #include "apps/troupectl/changes/etcd_queries.hpp"
+#include "apps/troupectl/connection/blocking_watch.hpp"
 #include "storage/backup/sha256.hpp"
 
 namespace troupe::ctl {

@@ -1,9 +1,9 @@
 #include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/diagnose/commands.hpp"
 #include "apps/troupectl/diagnose/status_sources.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/safe_text.hpp"
-#include "apps/troupectl/size_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
+#include "apps/troupectl/text/size_text.hpp"
 #include "messages/membership.hpp"
 
 #include <algorithm>

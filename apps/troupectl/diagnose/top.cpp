@@ -1,10 +1,10 @@
 #include "actors/runtime/load/load_report.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/diagnose/commands.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_json.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/safe_text.hpp"
-#include "apps/troupectl/size_text.hpp"
+#include "apps/troupectl/text/go_json.hpp"
+#include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
+#include "apps/troupectl/text/size_text.hpp"
 #include "messages/proto/diagnostics.pb.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "apps/troupectl/encryption/age_primitives.hpp"
 
 #include "actors/net/tls/openssl_ptr.hpp"
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 
 #include <array>
 #include <openssl/core_names.h>

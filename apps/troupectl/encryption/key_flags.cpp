@@ -1,8 +1,8 @@
 #include "apps/troupectl/encryption/key_flags.hpp"
 
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/encryption/age_header.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "storage/fs/secret_file.hpp"
 
 #include <algorithm>

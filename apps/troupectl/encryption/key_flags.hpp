@@ -1,7 +1,7 @@
 #pragma once
 
+#include "apps/troupectl/command_line/flags.hpp"
 #include "apps/troupectl/encryption/age_keys.hpp"
-#include "apps/troupectl/flags.hpp"
 
 namespace troupe::ctl {
 

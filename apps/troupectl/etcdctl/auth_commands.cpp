@@ -1,9 +1,9 @@
 #include "apps/troupectl/etcdctl/auth_commands.hpp"
 
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/key_range.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/password.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/key_range.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <cctype>

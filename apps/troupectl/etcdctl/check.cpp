@@ -1,9 +1,9 @@
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 #include "apps/troupectl/etcdctl/load.hpp"
 #include "apps/troupectl/etcdctl/resident_memory.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <array>
 #include <cstdio>

@@ -1,9 +1,9 @@
 #include "apps/troupectl/etcdctl/deleting.hpp"
 
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/confirm.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_json.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_json.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "apps/troupectl/transfer/range_pages.hpp"
 
 #include <ostream>

@@ -1,8 +1,8 @@
 #include "apps/troupectl/etcdctl/dialog.hpp"
 
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <istream>
 #include <map>

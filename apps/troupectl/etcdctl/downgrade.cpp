@@ -1,5 +1,5 @@
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
-#include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/transfer/metrics_page.hpp"
 
 #include <ostream>

@@ -1,7 +1,7 @@
 #include "apps/troupectl/etcdctl/holding.hpp"
 
 #include "actors/client/recipes/lease_keeper.hpp"
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 
 namespace troupe::ctl {
 

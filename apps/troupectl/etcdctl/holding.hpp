@@ -2,8 +2,8 @@
 
 #include "actors/client/recipes/wait_queue.hpp"
 #include "apps/troupectl/command.hpp"
-#include "apps/troupectl/interrupt.hpp"
-#include "apps/troupectl/operation_runner.hpp"
+#include "apps/troupectl/connection/operation_runner.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
 
 #include <condition_variable>
 #include <mutex>

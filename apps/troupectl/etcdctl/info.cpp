@@ -1,7 +1,7 @@
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/completion.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "messages/version.hpp"
 
 #include <ostream>

@@ -1,9 +1,9 @@
 #include "actors/runtime/text/kubernetes_value.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/deleting.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <chrono>
 #include <istream>

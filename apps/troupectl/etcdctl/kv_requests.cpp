@@ -1,7 +1,7 @@
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <algorithm>
 #include <map>

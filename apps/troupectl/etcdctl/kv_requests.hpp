@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/client/transport/call_of.hpp"
-#include "apps/troupectl/flags.hpp"
-#include "apps/troupectl/key_range.hpp"
+#include "apps/troupectl/command_line/flags.hpp"
+#include "apps/troupectl/text/key_range.hpp"
 
 #include <functional>
 #include <string>

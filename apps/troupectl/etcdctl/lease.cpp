@@ -1,9 +1,9 @@
 #include "actors/client/recipes/lease_keeper.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/connection/operation_runner.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/ids.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/operation_runner.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <ostream>
 

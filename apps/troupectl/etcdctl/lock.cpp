@@ -1,7 +1,7 @@
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/holding.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/process.hpp"
+#include "apps/troupectl/system/process.hpp"
 
 #include <ostream>
 

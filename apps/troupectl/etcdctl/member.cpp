@@ -1,11 +1,11 @@
 #include "actors/grpc/status_table.hpp"
 #include "apps/troupe/flags/value.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
 #include "apps/troupectl/etcdctl/ids.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "messages/proto/members.pb.h"
 
 #include <fmt/format.h>

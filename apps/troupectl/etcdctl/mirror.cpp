@@ -1,7 +1,7 @@
-#include "apps/troupectl/blocking_watch.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/connection/blocking_watch.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
-#include "apps/troupectl/exit.hpp"
 #include "apps/troupectl/password.hpp"
 #include "apps/troupectl/progress.hpp"
 

@@ -1,7 +1,7 @@
 #include "apps/troupectl/etcdctl/offline.hpp"
 
 #include "actors/node/data/stopped_store.hpp"
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/backup/backup_file.hpp"
 #include "storage/etcd/file_hashes.hpp"

@@ -1,13 +1,13 @@
 #include "apps/troupectl/etcdctl/snapshot_convert.hpp"
 
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/snapshot_input.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/interrupt.hpp"
-#include "apps/troupectl/output_path.hpp"
-#include "apps/troupectl/size_text.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
+#include "apps/troupectl/system/output_path.hpp"
+#include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/text/size_text.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/etcd/export_snapshot.hpp"
 

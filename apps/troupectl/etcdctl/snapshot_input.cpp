@@ -1,8 +1,8 @@
 #include "apps/troupectl/etcdctl/snapshot_input.hpp"
 
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/encryption/age_cipher.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
-#include "apps/troupectl/exit.hpp"
 #include "storage/backup/backup_file.hpp"
 #include "storage/fs/temporary_file.hpp"
 

@@ -1,6 +1,6 @@
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/dialog.hpp"
-#include "apps/troupectl/exit.hpp"
 
 #include <ostream>
 

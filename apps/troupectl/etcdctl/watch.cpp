@@ -1,11 +1,11 @@
-#include "apps/troupectl/blocking_watch.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/connection/blocking_watch.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/dialog.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 #include "apps/troupectl/etcdctl/watch_arguments.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/process.hpp"
+#include "apps/troupectl/system/process.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <cstdlib>
 #include <istream>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/flags.hpp"
+#include "apps/troupectl/command_line/flags.hpp"
 
 #include <stdexcept>
 #include <string>

@@ -1,6 +1,6 @@
 #include "apps/troupectl/migrate/fence.hpp"
 
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 
 #include <algorithm>
 

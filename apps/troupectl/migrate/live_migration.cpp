@@ -4,11 +4,11 @@
 #include "apps/troupectl/changes/etcd_queries.hpp"
 #include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
-#include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/migrate/fence.hpp"
 #include "apps/troupectl/migrate/live_copy.hpp"
 #include "apps/troupectl/migrate/outage.hpp"
 #include "apps/troupectl/migrate/running_source.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
 #include "storage/backup/sha256.hpp"
 #include "storage/etcd/plain_records.hpp"
 

@@ -1,5 +1,5 @@
-#include "apps/troupectl/go_text.hpp"
 #include "apps/troupectl/printers/printers.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <ostream>
 

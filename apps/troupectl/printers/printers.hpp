@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/printer.hpp"
+#include "apps/troupectl/text/printer.hpp"
 
 /// What the formats are made of.
 namespace troupe::ctl {

@@ -1,6 +1,6 @@
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/printers/printers.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 namespace troupe::ctl {
 

@@ -1,7 +1,7 @@
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/key_range.hpp"
 #include "apps/troupectl/printers/printers.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/text/key_range.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <iomanip>
 #include <ostream>

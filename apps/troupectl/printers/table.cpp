@@ -1,6 +1,6 @@
 #include "actors/runtime/text/utf8.hpp"
 #include "apps/troupectl/printers/printers.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <ostream>

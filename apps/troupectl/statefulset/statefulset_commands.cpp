@@ -3,11 +3,11 @@
 
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/interrupt.hpp"
 #include "apps/troupectl/statefulset/commands.hpp"
 #include "apps/troupectl/statefulset/member_set.hpp"
 #include "apps/troupectl/statefulset/rollout_repair.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "apps/troupectl/transfer/metrics_page.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/fs/posix_file_system.hpp"

@@ -1,6 +1,6 @@
 #include "apps/troupectl/target/directory_target.hpp"
 
-#include "apps/troupectl/output_path.hpp"
+#include "apps/troupectl/system/output_path.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/fs/publish_file.hpp"
 #include "storage/fs/write_all.hpp"

@@ -1,9 +1,9 @@
 #include "apps/troupectl/target/s3_account.hpp"
 
 #include "actors/runtime/log/log.hpp"
-#include "apps/troupectl/safe_text.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_credentials_file.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 #include "storage/fs/secret_file.hpp"
 
 #include <algorithm>

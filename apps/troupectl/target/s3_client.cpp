@@ -2,10 +2,10 @@
 
 #include "actors/grpc/url_text.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "apps/troupectl/safe_text.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_signature.hpp"
 #include "apps/troupectl/target/s3_target.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <random>

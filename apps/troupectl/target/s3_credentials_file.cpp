@@ -1,6 +1,6 @@
 #include "apps/troupectl/target/s3_credentials_file.hpp"
 
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>

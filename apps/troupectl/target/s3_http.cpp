@@ -2,9 +2,9 @@
 
 #include "actors/grpc/url_text.hpp"
 #include "actors/net/tls/certificate_files.hpp"
-#include "apps/troupectl/safe_text.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_settings.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>

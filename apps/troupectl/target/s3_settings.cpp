@@ -4,8 +4,8 @@
 #include "actors/grpc/url_text.hpp"
 #include "actors/net/port/host_and_port.hpp"
 #include "actors/net/port/url_parts.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <cctype>

@@ -1,6 +1,6 @@
 #include "apps/troupectl/transfer/range_pages.hpp"
 
-#include "apps/troupectl/key_range.hpp"
+#include "apps/troupectl/text/key_range.hpp"
 
 namespace troupe::ctl {
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/client/recipes/range_pager.hpp"
-#include "apps/troupectl/client.hpp"
+#include "apps/troupectl/connection/client.hpp"
 
 #include <functional>
 

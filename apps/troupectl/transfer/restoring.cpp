@@ -5,8 +5,8 @@
 #include "actors/node/launch_error.hpp"
 #include "apps/troupe/options/checks.hpp"
 #include "apps/troupe/options/command_line.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/output_path.hpp"
+#include "apps/troupectl/system/output_path.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/storage_error.hpp"
 

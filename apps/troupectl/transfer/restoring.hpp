@@ -3,7 +3,7 @@
 #include "actors/node/data/restored_directory.hpp"
 #include "apps/troupectl/command.hpp"
 #include "apps/troupectl/progress.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <atomic>
 #include <exception>

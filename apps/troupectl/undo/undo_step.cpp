@@ -1,6 +1,6 @@
 #include "apps/troupectl/undo/undo_step.hpp"
 
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 namespace troupe::ctl {
 

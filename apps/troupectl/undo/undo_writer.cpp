@@ -1,7 +1,7 @@
 #include "apps/troupectl/undo/undo_writer.hpp"
 
 #include "actors/grpc/status_table.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 namespace troupe::ctl {
 

@@ -1,12 +1,12 @@
+#include "apps/troupectl/browse/put_batch.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/completion.hpp"
 #include "apps/troupectl/dispatch.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/json_line.hpp"
-#include "apps/troupectl/printer.hpp"
 #include "apps/troupectl/progress.hpp"
-#include "apps/troupectl/put_batch.hpp"
-#include "apps/troupectl/safe_text.hpp"
-#include "apps/troupectl/size_text.hpp"
+#include "apps/troupectl/text/json_line.hpp"
+#include "apps/troupectl/text/printer.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
+#include "apps/troupectl/text/size_text.hpp"
 #include "apps/troupectl/transfer/range_difference.hpp"
 
 #include <gmock/gmock.h>

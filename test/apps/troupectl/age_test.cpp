@@ -1,8 +1,8 @@
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/encryption/age_cipher.hpp"
 #include "apps/troupectl/encryption/age_primitives.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/process.hpp"
+#include "apps/troupectl/system/process.hpp"
 #include "storage/fs/temporary_directory.hpp"
 
 #include <fstream>

@@ -1,7 +1,7 @@
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/dialog.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 #include "apps/troupectl/etcdctl/watch_arguments.hpp"
-#include "apps/troupectl/exit.hpp"
 
 #include <gmock/gmock.h>
 #include <sstream>

@@ -1,7 +1,7 @@
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/completion.hpp"
 #include "apps/troupectl/dispatch.hpp"
 #include "apps/troupectl/etcdctl/resident_memory.hpp"
-#include "apps/troupectl/exit.hpp"
 
 #include <gmock/gmock.h>
 #include <set>

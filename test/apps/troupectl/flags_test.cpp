@@ -1,6 +1,6 @@
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/command_line/flags.hpp"
 #include "apps/troupectl/dispatch.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/flags.hpp"
 #include "apps/troupectl/globals.hpp"
 
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
-#include "apps/troupectl/endpoint.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/connection/endpoint.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "apps/troupectl/key_tree.hpp"
+#include "apps/troupectl/browse/key_tree.hpp"
 
 #include <gmock/gmock.h>
 

@@ -1,6 +1,6 @@
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_json.hpp"
-#include "apps/troupectl/printer.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/text/go_json.hpp"
+#include "apps/troupectl/text/printer.hpp"
 
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/target/s3_credentials_file.hpp"
 
 #include <gtest/gtest.h>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/runtime/text/json_string.hpp"
-#include "apps/troupectl/printer.hpp"
+#include "apps/troupectl/text/printer.hpp"
 
 #include <google/protobuf/message.h>
 #include <string>

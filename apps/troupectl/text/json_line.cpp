@@ -1,11 +1,11 @@
-#include "apps/troupectl/json_line.hpp"
+#include "apps/troupectl/text/json_line.hpp"
 
 #include "actors/runtime/text/base64.hpp"
 #include "actors/runtime/text/lower_case.hpp"
 #include "actors/runtime/text/nearest.hpp"
 #include "actors/runtime/text/utf8.hpp"
-#include "apps/troupectl/go_text.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <cctype>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/json_line.hpp"
+#include "apps/troupectl/text/json_line.hpp"
 
 #include <cstdint>
 #include <iosfwd>

@@ -1,7 +1,7 @@
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include "actors/runtime/text/utf8.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <algorithm>
 #include <cctype>

@@ -1,9 +1,9 @@
-#include "apps/troupectl/client.hpp"
+#include "apps/troupectl/connection/client.hpp"
 
 #include "actors/client/transport/grpc_channel.hpp"
-#include "apps/troupectl/endpoint.hpp"
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/go_json.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/connection/endpoint.hpp"
+#include "apps/troupectl/text/go_json.hpp"
 
 #include <algorithm>
 #include <atomic>

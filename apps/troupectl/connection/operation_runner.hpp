@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/client.hpp"
+#include "apps/troupectl/connection/client.hpp"
 
 #include <condition_variable>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "apps/troupectl/put_batch.hpp"
+#include "apps/troupectl/browse/put_batch.hpp"
 
 namespace troupe::ctl {
 

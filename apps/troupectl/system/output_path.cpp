@@ -1,7 +1,7 @@
-#include "apps/troupectl/output_path.hpp"
+#include "apps/troupectl/system/output_path.hpp"
 
-#include "apps/troupectl/exit.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 #include "storage/raft_log/raft_log_segment.hpp"
 
 #include <ostream>

@@ -1,10 +1,10 @@
-#include "apps/troupectl/flags.hpp"
+#include "apps/troupectl/command_line/flags.hpp"
 
 #include "actors/cli/go_arguments.hpp"
 #include "actors/cli/value_text.hpp"
 #include "actors/runtime/text/go_duration.hpp"
 #include "actors/runtime/text/lower_case.hpp"
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "apps/troupectl/operation_runner.hpp"
+#include "apps/troupectl/connection/operation_runner.hpp"
 
 #include <utility>
 

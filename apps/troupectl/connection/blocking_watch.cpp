@@ -1,4 +1,4 @@
-#include "apps/troupectl/blocking_watch.hpp"
+#include "apps/troupectl/connection/blocking_watch.hpp"
 
 #include <utility>
 

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "apps/troupectl/client.hpp"
-#include "apps/troupectl/flags.hpp"
+#include "apps/troupectl/command_line/flags.hpp"
+#include "apps/troupectl/connection/client.hpp"
 
 #include <iosfwd>
 

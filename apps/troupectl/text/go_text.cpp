@@ -1,4 +1,4 @@
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include "actors/cli/value_text.hpp"
 #include "actors/runtime/text/utf8.hpp"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 
 #include <cstdlib>
 #include <filesystem>

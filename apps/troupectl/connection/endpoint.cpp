@@ -1,4 +1,4 @@
-#include "apps/troupectl/endpoint.hpp"
+#include "apps/troupectl/connection/endpoint.hpp"
 
 #include <array>
 

@@ -1,7 +1,7 @@
-#include "apps/troupectl/go_json.hpp"
+#include "apps/troupectl/text/go_json.hpp"
 
 #include "actors/runtime/text/base64.hpp"
-#include "apps/troupectl/json_line.hpp"
+#include "apps/troupectl/text/json_line.hpp"
 
 #include <google/protobuf/descriptor.h>
 

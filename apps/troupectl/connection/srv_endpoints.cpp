@@ -1,7 +1,7 @@
-#include "apps/troupectl/srv_endpoints.hpp"
+#include "apps/troupectl/connection/srv_endpoints.hpp"
 
 #include "actors/client/dial/srv_records.hpp"
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 
 #include <ostream>
 #include <utility>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/client/recipes/resumable_watch.hpp"
-#include "apps/troupectl/client.hpp"
+#include "apps/troupectl/connection/client.hpp"
 
 #include <condition_variable>
 #include <deque>

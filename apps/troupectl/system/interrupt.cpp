@@ -1,4 +1,4 @@
-#include "apps/troupectl/interrupt.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
 
 #include <array>
 #include <csignal>

@@ -7,7 +7,7 @@
 #include "actors/client/transport/call_of.hpp"
 #include "actors/client/transport/connection.hpp"
 #include "actors/client/transport/response_clock.hpp"
-#include "apps/troupectl/exit.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
 
 #include <chrono>
 #include <functional>

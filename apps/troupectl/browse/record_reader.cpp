@@ -1,7 +1,7 @@
-#include "apps/troupectl/record_reader.hpp"
+#include "apps/troupectl/browse/record_reader.hpp"
 
 #include "actors/runtime/text/base64.hpp"
-#include "apps/troupectl/safe_text.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
 
 #include <streambuf>
 #include <utility>

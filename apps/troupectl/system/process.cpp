@@ -1,6 +1,6 @@
-#include "apps/troupectl/process.hpp"
+#include "apps/troupectl/system/process.hpp"
 
-#include "apps/troupectl/go_text.hpp"
+#include "apps/troupectl/text/go_text.hpp"
 
 #include <csignal>
 #include <cstring>
