@@ -98,7 +98,7 @@ class Sample(LoadCase):
         for path, text in (
             ("actors/admission/memory_plan.hpp", f"member_memory_per_budget = {FACTOR};"),
             ("actors/admission/memory_plan.hpp", f"member_fixed_memory = std::uint64_t{{{FIXED_MIB}}} << 20;"),
-            ("apps/troupe/flag_table.cpp", words),
+            ("apps/troupe/flags/flag_table.cpp", words),
             ("apps/troupe/serve.cpp", words.replace("budget", "memory budget")),
             ("deploy/helm/troupe/values.yaml", words),
             ("deploy/kubernetes/base/statefulset.yaml", words),
