@@ -6,6 +6,7 @@ option(TROUPE_TESTS "Build the tests and examples; needs test/packages-unit.txt"
 option(TROUPE_PROGRAMS "Build and install troupe, troupectl, troupe-bench and troupe-lab" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_INSTALL "Install the libraries, headers, CMake package and manual" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_CONSOLE "Embed the web console in troupe; needs esbuild, Chart.js and jsdiff" ${PROJECT_IS_TOP_LEVEL})
+option(TROUPE_COLD "In an -O2 build, compile code that no request runs with -O1, which takes less time" OFF)
 option(TROUPE_WERROR "Treat compiler warnings as errors" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Value for -fsanitize=, for example address,undefined")
 set(TROUPE_PROFILE "" CACHE STRING "Phase of deploy/packaging/profile_guided.py: generate or use")

@@ -19,7 +19,7 @@ COPY . .
 # profile-guided compiles the server twice, and runs it on loopback in between. release compiles it once.
 ARG SERVER_BUILD=profile-guided
 RUN --mount=type=cache,target=/var/cache/ccache \
-    cmake --preset release \
+    cmake --preset package -B build/release \
     && case "${SERVER_BUILD}" in \
     release) cmake --build build/release --target troupe troupectl ;; \
     profile-guided) cmake --build build/release --target troupe-bench troupectl \

@@ -56,9 +56,7 @@ set(TROUPE_COLD_OPTIMIZATION)
 set(TROUPE_TEST_OPTIMIZATION)
 if(CMAKE_CXX_FLAGS MATCHES "-O2")
   set(TROUPE_TEST_OPTIMIZATION -O0)
-  # In later versions -O2 also sets target flags, so a header precompiled with it is rejected at -O1.
-  # With a profile, the compiler knows what is cold.
-  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13 AND NOT TROUPE_PROFILE)
+  if(TROUPE_COLD)
     set(TROUPE_COLD_OPTIMIZATION -O1)
   endif()
 endif()
@@ -90,8 +88,8 @@ endfunction()
 
 # troupe_library(NAME [ACTORS] [COLD] [SOURCES arguments of troupe_sources] LINKS target...)
 # A static library whose includes are written from the root of the source tree. Without SOURCES: an interface library.
-# ACTORS: CAF's headers are precompiled too. COLD: not on the path of a put, a range or a watch event, so it is compiled
-# with -O1, which takes a quarter less time.
+# ACTORS: CAF's headers are precompiled too. COLD: not on the path of a put, a range or a watch event, so TROUPE_COLD
+# compiles it with -O1, which takes a third less time.
 function(troupe_library name)
   cmake_parse_arguments(ARG "ACTORS;COLD" "" "SOURCES;LINKS" ${ARGN})
   if(ARG_SOURCES)
@@ -99,14 +97,16 @@ function(troupe_library name)
     troupe_sources(${name} ${ARG_SOURCES})
     set(scope PUBLIC)
     target_compile_options(${name} PRIVATE ${TROUPE_WARNINGS})
-    if(ARG_COLD)
-      target_compile_options(${name} PRIVATE ${TROUPE_COLD_OPTIMIZATION})
-    endif()
+    set(headers troupe_common_headers)
     if(ARG_ACTORS)
-      target_precompile_headers(${name} REUSE_FROM troupe_actor_headers)
-    else()
-      target_precompile_headers(${name} REUSE_FROM troupe_common_headers)
+      set(headers troupe_actor_headers)
     endif()
+    # g++ uses the optimization level of the precompiled header, whatever the command line says.
+    if(ARG_COLD AND TROUPE_COLD_OPTIMIZATION)
+      target_compile_options(${name} PRIVATE ${TROUPE_COLD_OPTIMIZATION})
+      string(APPEND headers _cold)
+    endif()
+    target_precompile_headers(${name} REUSE_FROM ${headers})
   else()
     add_library(${name} INTERFACE)
     set(scope INTERFACE)

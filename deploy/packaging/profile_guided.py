@@ -53,7 +53,7 @@ SLOW_ELECTIONS = "--election-timeout=5000"
 def build(phase: str, model: Path) -> None:
     cache = (model / "CMakeCache.txt").read_text().splitlines()
     options = [f"-DTROUPE_PROFILE={phase}", *(f"-D{line}" for line in cache if line.partition(":")[0] in INHERITED)]
-    subprocess.run(["cmake", "-S", ROOT, "-B", TREE, "--preset=release", *options], check=True)
+    subprocess.run(["cmake", "-S", ROOT, "-B", TREE, "--preset=package", *options], check=True)
     subprocess.run(["cmake", "--build", TREE, "--target", "troupe"], check=True)
 
 

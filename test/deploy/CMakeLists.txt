@@ -33,3 +33,7 @@ set_tests_properties(image_remove PROPERTIES FIXTURES_CLEANUP image LABELS long)
 troupe_python_test(systemd_host SCRIPT systemd_host_test.py LABELS long TIMEOUT 900)
 troupe_python_test(kubeadm_cluster SCRIPT kubeadm_cluster_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>
   LABELS long TIMEOUT 3600 SERIAL)
+
+if(TROUPE_COLD_OPTIMIZATION)
+  add_subdirectory(cold)
+endif()
