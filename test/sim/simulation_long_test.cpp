@@ -1,6 +1,6 @@
 #include "actors/cli/progress_bar.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/sim/scenario/handover.hpp"
+#include "test/sim/handover.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/sim/checks/linearizability.hpp"
 #include "actors/sim/core/timeline.hpp"
-#include "actors/sim/scenario/handover.hpp"
+#include "test/sim/handover.hpp"
 #include "actors/sim/scenario/simulation.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "actors/sim/scenario/handover.hpp"
+#include "test/sim/handover.hpp"
 
 #include "actors/sim/scenario/clients.hpp"
 #include "actors/sim/cluster/cluster.hpp"
