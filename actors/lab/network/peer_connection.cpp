@@ -1,18 +1,15 @@
 #include "actors/lab/network/peer_connection.hpp"
 
 #include "actors/lab/network/gateway.hpp"
+#include "actors/runtime/monotonic_clock.hpp"
 
 #include <caf/io/middleman.hpp>
 #include <caf/io/scribe.hpp>
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
-#include <cerrno>
 #include <chrono>
 #include <fmt/format.h>
-#include <netdb.h>
 #include <random>
-#include <sys/socket.h>
-#include <system_error>
 #include <utility>
 
 namespace troupe::lab::detail {
@@ -22,36 +19,15 @@ namespace {
 /// For each of the TCP connection, CAF's handshake and the identity.
 constexpr std::chrono::seconds connect_timeout{2};
 
-/// Returns a connected socket, or none and the reason.
-unique_socket dial(const host_and_port& address, std::string& error) {
-  const addrinfo hints{.ai_flags = AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-  addrinfo* found = nullptr;
-  if (const int code =
-        getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found)) {
-    error = gai_strerror(code);
-    return {};
-  }
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner{found, freeaddrinfo};
-  for (const auto* next = found; next != nullptr; next = next->ai_next) {
-    unique_socket result{socket(next->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-    const timeval timeout{.tv_sec = connect_timeout.count()};
-    int code = ECONNREFUSED;
-    if (!result || setsockopt(result.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) != 0
-        || connect(result.get(), next->ai_addr, next->ai_addrlen) != 0)
-      code = errno == EINPROGRESS ? ETIMEDOUT : errno;
-    // TCP can connect a socket to itself if nothing listens on an ephemeral port.
-    else if (local_end(result.get()) != other_end(result.get()))
-      return result;
-    error = std::generic_category().message(code);
-  }
-  return {};
-}
-
 } // namespace
 
 peer_connection::peer_connection(caf::actor_system& system, caf::actor broker,
                                  peer_description peer, event_log& log)
     : system_{system}, broker_{std::move(broker)}, peer_{std::move(peer)}, log_{log},
+      dialer_{{{.where = peer_.address}},
+              {.patience = connect_timeout, .silence = 5 * connect_timeout},
+              std::make_shared<monotonic_clock>(),
+              nullptr},
       thread_{[this](const std::stop_token& stop) { run(stop); }} {}
 
 void peer_connection::send(caf::message message) {
@@ -98,8 +74,8 @@ void peer_connection::run(const std::stop_token& stop) {
 
 caf::actor peer_connection::connect() {
   std::string error;
-  auto socket = dial(peer_.address, error);
-  if (!socket) {
+  auto opened = dialer_.dial(error);
+  if (!opened) {
     report("peer", "is unreachable, retrying: " + error);
     return nullptr;
   }
@@ -107,7 +83,8 @@ caf::actor peer_connection::connect() {
   caf::actor gateway;
   self
     ->request(broker_, connect_timeout, caf::connect_atom::value,
-              system_.middleman().backend().new_scribe(socket.release()), peer_.address.port)
+              system_.middleman().backend().new_scribe(opened->socket.release()),
+              peer_.address.port)
     .receive(
       [&](const caf::node_id&, const caf::strong_actor_ptr& published,
           const std::set<std::string>&) { gateway = caf::actor_cast<caf::actor>(published); },

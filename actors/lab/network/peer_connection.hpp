@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/lab/network/event_log.hpp"
-#include "actors/net/port/tcp_socket.hpp"
+#include "actors/net/dialer.hpp"
 
 #include <caf/actor.hpp>
 #include <caf/message.hpp>
@@ -65,6 +65,7 @@ private:
   const caf::actor broker_;
   const peer_description peer_;
   event_log& log_;
+  peer::dialer dialer_;
   std::string status_;
   const std::shared_ptr<shared_state> state_ = std::make_shared<shared_state>();
   std::jthread thread_;
