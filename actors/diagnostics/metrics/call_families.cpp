@@ -1,6 +1,6 @@
 #include "actors/diagnostics/metrics/families.hpp"
+#include "actors/grpc/code_names.hpp"
 
-#include <array>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -8,14 +8,6 @@
 namespace troupe::metrics {
 
 namespace {
-
-// As grpc-go prints them.
-constexpr std::array<std::string_view, grpc_code_count> code_names = {
-  "OK",       "Canceled",        "Unknown",          "InvalidArgument",   "DeadlineExceeded",
-  "NotFound", "AlreadyExists",   "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
-  "Aborted",  "OutOfRange",      "Unimplemented",    "Internal",          "Unavailable",
-  "DataLoss", "Unauthenticated",
-};
 
 std::string_view type_of(const rpc_shape& shape) {
   if (shape.client_stream)
@@ -69,7 +61,7 @@ void write_handled(const all_calls& calls, family_writer& to) {
       continue;
     for (std::size_t code = 0; code < grpc_code_count; ++code)
       to.sample(
-        {{"grpc_code", code_names[code]},
+        {{"grpc_code", grpc_code_names[code]},
          {"grpc_method", shape.name},
          {"grpc_service", shape.service},
          {"grpc_type", type_of(shape)}},

@@ -1,6 +1,6 @@
 #include "apps/troupectl/connection/endpoint.hpp"
 
-#include <array>
+#include "actors/grpc/code_names.hpp"
 
 namespace troupe::ctl {
 
@@ -17,16 +17,10 @@ parsed_endpoints parse_endpoints(std::span<const std::string> endpoints, bool tl
 }
 
 std::string call_problem(int status, std::string_view message) {
-  static constexpr std::array<std::string_view, 17> names{
-    "OK",       "Canceled",        "Unknown",          "InvalidArgument",   "DeadlineExceeded",
-    "NotFound", "AlreadyExists",   "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
-    "Aborted",  "OutOfRange",      "Unimplemented",    "Internal",          "Unavailable",
-    "DataLoss", "Unauthenticated",
-  };
   if (message.starts_with("etcdserver: "))
     return std::string{message};
-  auto known = status >= 0 && status < static_cast<int>(names.size());
-  auto name = known ? std::string{names[status]} : "Code(" + std::to_string(status) + ")";
+  auto known = status >= 0 && status < static_cast<int>(grpc_code_names.size());
+  auto name = known ? std::string{grpc_code_names[status]} : "Code(" + std::to_string(status) + ")";
   return "rpc error: code = " + name + " desc = " + std::string{message};
 }
 
