@@ -53,7 +53,8 @@ constexpr auto added_globals = std::to_array<flag>({
    "With -o json, print keys and values in base64, as -w json does; with import, read them in "
    "base64",
    0, "", true},
-  {"version", flag_kind::boolean, "false", "Print the client and API versions", 0, "", true},
+  {"version", flag_kind::boolean, "false", "Print the client, API and Troupe versions", 0, "",
+   true},
 });
 
 /// The flag that a variable sets; null if there is none. --cluster is no global one, but etcdctl

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ostream>
+#include <set>
 
 namespace troupe::ctl {
 
@@ -57,6 +58,37 @@ void print_indented(std::string_view heading, std::string_view text, std::string
   }
 }
 
+/// A section of the program's list of commands.
+struct job {
+  std::string_view name;
+  /// The first words of its commands.
+  std::set<std::string_view> words;
+};
+
+const std::vector<job> jobs{
+  {"KEYS", {"compaction", "del", "get", "put", "txn", "watch"}},
+  {"BROWSING AND COPYING", {"diff", "export", "history", "import", "ls", "make-mirror", "tree"}},
+  {"LEASES AND LOCKS", {"elect", "lease", "lock"}},
+  {"DIAGNOSIS", {"check", "du", "endpoint", "status", "top"}},
+  {"THE CLUSTER", {"alarm", "defrag", "downgrade", "member", "move-leader"}},
+  {"BACKUP AND MIGRATION", {"backup", "migrate", "snapshot", "undo"}},
+  {"USERS AND ROLES", {"auth", "role", "user"}},
+  {"THE HELM CHART", {"statefulset"}},
+  {"THIS PROGRAM", {"completion", "help", "options", "version"}},
+};
+
+void print_by_job(const std::vector<two_columns>& lines, std::ostream& out) {
+  for (const auto& [name, words] : jobs) {
+    std::vector<two_columns> section;
+    for (const auto& line : lines)
+      if (const auto path = std::string_view{line.left}.substr(2);
+          words.contains(path.substr(0, path.find(' '))))
+        section.push_back(line);
+    out << "\nCOMMANDS FOR " << name << ":\n";
+    print_columns(section, out);
+  }
+}
+
 /// All that can be run below `path`, by name; `lease grant` is listed as itself under the program
 /// and as `grant` under its group.
 void print_commands(std::string_view path, std::string_view program, std::ostream& out) {
@@ -69,10 +101,11 @@ void print_commands(std::string_view path, std::string_view program, std::ostrea
       lines.push_back({"  " + std::string{one.path.substr(path.empty() ? 0 : path.size() + 1)},
                        std::string{one.brief}});
   }
-  std::ranges::sort(lines, {}, &two_columns::left);
   if (path.empty())
     lines.push_back({"  help", "Help about any command"});
   std::ranges::sort(lines, {}, &two_columns::left);
+  if (path.empty() && program != "etcdctl" && program != "etcdutl")
+    return print_by_job(lines, out);
   out << "\nCOMMANDS:\n";
   print_columns(lines, out);
 }

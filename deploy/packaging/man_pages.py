@@ -93,8 +93,8 @@ def help_of(program: list[str], command: str) -> str:
 
 
 def commands_in(text: str) -> list[str]:
-    listing = re.search(r"(?mi)^commands:\n((?: .*\n)+)", text)
-    entries = map(entry, listing[1].splitlines() if listing else [])
+    listings = re.findall(r"(?mi)^commands[\w ]*:\n((?: .*\n)+)", text)
+    entries = map(entry, "".join(listings).splitlines())
     return [found["term"] for found in entries if found and found["term"] != "help"]
 
 

@@ -237,7 +237,7 @@ std::vector<command> etcdctl_commands() {
      check_datascale, check_datascale_flags, "check datascale --load=s",
      "Reports the memory use of the first endpoint."},
     {"options", "", "Lists the global flags", list_global_flags, {}, "options"},
-    {"version", "", "Prints the client and API versions", version, {}, "version"},
+    {"version", "", "Prints the client, API and Troupe versions", version, {}, "version"},
     {"completion",
      "<bash|zsh|fish>",
      "Prints a shell completion script",

@@ -11,6 +11,8 @@ namespace troupe::ctl {
 int version(context& it) {
   it.out << it.how.program << " version: " << etcd_version
          << "\nAPI version: " << etcd_version.substr(0, etcd_version.rfind('.')) << '\n';
+  if (!it.how.as_etcdctl() && !it.how.as_etcdutl())
+    it.out << "Troupe version: " TROUPE_VERSION "\n";
   return exit_success;
 }
 

@@ -119,6 +119,20 @@ TEST(Run, MistakesInArgumentsComeBeforeThoseInTheConnection) {
   EXPECT_EQ(call("etcdctl", {"compaction", "x"}).code, exit_error);
 }
 
+TEST(Run, HelpListsEveryCommandUnderAJob) {
+  const auto help = call("troupectl", {"help"}).out;
+  EXPECT_THAT(help, HasSubstr("\nCOMMANDS FOR LEASES AND LOCKS:\n  elect\t"));
+  for (const auto& one : commands())
+    EXPECT_EQ(help.find("\n  " + std::string{one.path} + '\t') != help.npos, one.run != nullptr)
+      << one.path;
+  EXPECT_THAT(call("etcdctl", {"help"}).out, HasSubstr("\nCOMMANDS:\n  alarm disarm\t"));
+}
+
+TEST(Run, VersionNamesTroupesReleaseUnlessCalledAsEtcdctl) {
+  EXPECT_THAT(call("troupectl", {"version"}).out, HasSubstr("\nTroupe version: 0."));
+  EXPECT_TRUE(call("etcdctl", {"version"}).out.ends_with("\nAPI version: 3.6\n"));
+}
+
 TEST(Run, EveryCommandHasHelpWithExamplesAndKeepsToTheTable) {
   std::set<std::string_view> seen;
   for (const auto& one : commands()) {
