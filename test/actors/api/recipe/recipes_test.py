@@ -79,8 +79,9 @@ class Observer:
 class Side:
     """What the scenarios need of one server, and the transcript of what it said."""
 
-    def __init__(self, process):
+    def __init__(self, process, is_etcd):
         self._process = process
+        self.is_etcd = is_etcd
         self.kv = Client(process.address)
         self._channel = grpc.insecure_channel(
             process.address, options=[("grpc.use_local_subchannel_pool", 1)]
@@ -272,8 +273,9 @@ def waiters_that_leave(server):
     server.await_keys(b"leave/", 2)
     third = server.lock(b"leave", 32)
     server.await_keys(b"leave/", 3)
-    # Only the code: the text depends on whether the client or the server notices the deadline first.
-    server.say(server.said(server.lock(b"leave", 33, timeout=0.5).result()).partition(":")[0])
+    # The text depends on whether the client or the server notices the deadline first. With etcd, the code does too.
+    code = server.said(server.lock(b"leave", 33, timeout=0.5).result()).partition(":")[0]
+    server.say("DEADLINE_EXCEEDED" if server.is_etcd and code == "UNKNOWN" else code)
     server.await_keys(b"leave/", 3)
     second.cancel()
     server.await_keys(b"leave/", 2)
@@ -443,7 +445,7 @@ class Recipes(unittest.TestCase):
             process = served_by(binary, pathlib.Path(cls._directory.name) / name)
             cls.addClassCleanup(process.kill)
             process.__enter__()
-            cls.servers[name] = Side(process)
+            cls.servers[name] = Side(process, name == "etcd")
             cls.addClassCleanup(cls.servers[name].close)
 
     def test_both_say_the_same(self):
