@@ -1,7 +1,7 @@
 troupe_python_test(deploy_cluster SCRIPT cluster_script_test.py
   ARGUMENTS ${PROJECT_SOURCE_DIR}/deploy/cluster $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS)
 troupe_python_test(deploy_restore SCRIPT restore_script_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> WAITS)
-troupe_python_test(deploy_scripts SCRIPT run_scripts_test.py WAITS)
+troupe_python_test(deploy_scripts SCRIPT run_scripts_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(deploy_packages SCRIPT packages_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} LABELS unit)
 
 troupe_python_test(container_settings SCRIPT container_settings_test.py

@@ -1,4 +1,7 @@
-"""Runs copies of deploy/run and .ci/run in a tree where the tools and programs that they start are mocks."""
+"""Runs copies of deploy/run and .ci/run in a tree where the tools and programs that they start are mocks.
+
+Usage: run_scripts_test.py TROUPE
+"""
 
 import fcntl
 import os
@@ -13,7 +16,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(1, str(ROOT / "test/support"))
 
-from server_process import wait_until
+from server_process import free_port, wait_until
 
 # Like the real one, it handles SIGINT although a background job starts with that signal ignored.
 NINJA = f"""#!{sys.executable}
@@ -41,13 +44,16 @@ class InMockTree(unittest.TestCase):
 
 
 class DeployRun(InMockTree):
-    def start(self, cmake=":"):
+    def install_mocks(self, cmake=":", node='echo "node $$ $*"; exec sleep 300'):
         self.install("deploy/run", (ROOT / "deploy/run").read_text())
         self.install("deploy/setup", ":")
         self.install("bin/cmake", f"echo progress; {cmake}")
         self.install("bin/ninja", NINJA)
-        self.install("build/release/apps/troupe/troupe", 'echo "node $$ $*"; exec sleep 300')
+        self.install("build/release/apps/troupe/troupe", node)
         (self.tree / "build.ninja").touch()
+
+    def start(self, cmake=":"):
+        self.install_mocks(cmake)
         self.errors = self.home / "stderr"
         with self.errors.open("w") as errors:
             node = self.enterContext(subprocess.Popen(
@@ -94,6 +100,24 @@ class DeployRun(InMockTree):
                 self.assertEqual(node.wait(60), -number)
                 self.assertIn("starting the node", self.last_message())
 
+    def test_a_terminal_gets_a_text_log_and_then_the_addresses(self):
+        self.install_mocks(node=f'exec "{TROUPE}" "$@"')
+        url, screen = f"http://127.0.0.1:{free_port()}", bytearray()
+        reader, terminal = os.openpty()
+        self.addCleanup(os.close, reader)
+        node = self.enterContext(subprocess.Popen(
+            [self.home / "deploy/run", "--listen-client-urls", url, f"--advertise-client-urls={url}",
+             f"--listen-peer-urls=http://127.0.0.1:{free_port()}"], cwd=self.home, stdout=terminal, stderr=terminal,
+            env={"PATH": f"{self.home}/bin:{os.environ['PATH']}"}, start_new_session=True))
+        self.addCleanup(os.killpg, node.pid, signal.SIGKILL)
+        os.close(terminal)
+        while b"put greeting hello" not in screen:
+            screen += os.read(reader, 4096)
+        log, greeting = screen.decode().split("Troupe is serving")
+        self.assertIn("  info   starting Troupe", log)
+        for text in f"Console:  {url}/console/", f"PATH={self.tree}/bin:$PATH", f"--endpoints={url[7:]} put":
+            self.assertIn(text, greeting)
+
     def test_a_failed_build_of_the_server_starts_nothing(self):
         node = self.start(cmake="exit 3")
         self.assertEqual((node.stdout.read(), node.wait(60)), ("", 3))
@@ -121,4 +145,5 @@ class CiRun(InMockTree):
 
 if __name__ == "__main__":
     signal.signal(signal.SIGINT, signal.default_int_handler)  # children would inherit an ignored SIGINT
+    TROUPE = os.path.abspath(sys.argv.pop(1))
     unittest.main()

@@ -71,7 +71,7 @@ class Session(unittest.TestCase):
     def setUp(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.servers = self.enterContext(contextlib.ExitStack())
-        programs = self.directory / "build/release/apps/troupectl"
+        programs = self.directory / "build/release/bin"
         programs.mkdir(parents=True)
         (programs / "troupectl").symlink_to(TROUPECTL)
         self.environment = {"PATH": os.environ["PATH"], "LC_ALL": "C"}
