@@ -185,7 +185,7 @@ class Example(unittest.TestCase):
 
 class Page(unittest.TestCase):
     def test_excerpt_is_in_the_source(self):
-        path = re.search(rf"\]\(\.\./(apps/examples/clients/{SOURCE.name}/[^)]+)\)", PAGE)[1]
+        path = re.search(rf"`(apps/examples/clients/{SOURCE.name}/[^`]+)`", PAGE)[1]
         source = (ROOT / path).read_text().splitlines(keepends=True)
         (excerpt,) = (text for language, text in blocks(LANGUAGE) if language != "sh")
         count = excerpt.count("\n")
