@@ -1,0 +1,51 @@
+# Runs one of the project's scripts in a Debian container, for the other workflows. The scripts install their packages.
+name: Script
+
+on:
+  workflow_call:
+    inputs:
+      run:
+        description: The command, from the root of the tree
+        type: string
+        required: true
+      debian:
+        description: The Debian release
+        type: string
+        default: "12"
+      artifact:
+        description: If set, build/packages is kept under this name
+        type: string
+        default: ""
+
+permissions:
+  contents: read
+
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    container:
+      image: debian:${{ inputs.debian }}
+      # The tests create network namespaces, mounts and chroots, and need an init that reaps the processes they kill.
+      options: --privileged --init
+    env:
+      LANG: C.UTF-8
+      MAINTAINER: ${{ vars.PACKAGE_MAINTAINER }}
+    steps:
+      # Without git, the checkout would not be a clone.
+      - name: Install git
+        run: |
+          apt-get update -q
+          apt-get install -y -q --no-install-recommends ca-certificates git
+          git config --system --add safe.directory '*'
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - run: ${{ inputs.run }}
+      - if: inputs.artifact != ''
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ inputs.artifact }}
+          path: build/packages/
+          if-no-files-found: error
