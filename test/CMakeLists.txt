@@ -10,9 +10,11 @@ endif()
 list(REMOVE_ITEM troupe_grpc++_CFLAGS_OTHER -DNOMINMAX)
 set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS ${troupe_grpc++_CFLAGS_OTHER})
 
-# The process tests that `test/run` runs without arguments: one for each feature. They may need only the packages of
-# packages.txt and the programs in their arguments, and neither root nor a download. None is SERIAL.
+# The tests that `test/run` runs without arguments: the unit tests of the core, and one process test for each feature of
+# troupe and troupectl. They may need only the packages of packages.txt and the programs in their arguments, and neither
+# root nor a download. None is SERIAL.
 set(TROUPE_SMOKE_TESTS
+  raft_test raft_cluster_test storage_test lease_test watch_test
   judge_recorded service_judge_recorded # KV and maintenance
   troupe_watch watch_resume leases recipes gateway_live v2_http remote_subscription # the other APIs
   troupe_program troupe_maintenance crash fair_service # one member
@@ -22,7 +24,7 @@ set(TROUPE_SMOKE_TESTS
   troupectl_snapshot backup_restore backup_s3_errors backup_encryption troupectl_undo # recovery
   migration_command migration_live
   troupectl_status troupectl_top troupectl_du troupectl_listing # diagnosis
-  help troupe_bench_with_troupe docs_sessions docs_library docs_mesh docs_lab)
+  docs_sessions)
 if(TROUPE_CONSOLE)
   list(APPEND TROUPE_SMOKE_TESTS troupe_console_routes)
 endif()

@@ -8,8 +8,11 @@ add_custom_command(OUTPUT chart_assets.cpp
 # Troupe's members on simulated machines.
 troupe_library(troupe_sim_cluster ACTORS SOURCES cluster/*.cpp LINKS troupe_node_core troupe_sim_core)
 
-# The clients and administrators of that cluster, and the checks of what they saw.
-troupe_library(troupe_sim ACTORS SOURCES checks/*.cpp scenario/*.cpp UNITS checks LINKS troupe_sim_cluster)
+# The checks of what clients saw.
+troupe_library(troupe_sim_checks ACTORS SOURCES checks/*.cpp LINKS troupe_runtime troupe_storage)
+
+# The clients and administrators of that cluster.
+troupe_library(troupe_sim ACTORS SOURCES scenario/*.cpp LINKS troupe_sim_checks troupe_sim_cluster)
 
 if(TROUPE_SANITIZE MATCHES undefined)
   # CAF's mailbox, looked into from here, takes its end for a message before it compares the two.

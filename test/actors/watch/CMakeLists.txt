@@ -1,6 +1,6 @@
 troupe_test(watch_test ACTORS
   SOURCES *_test.cpp watch_storm.cpp ALONE cursor_test.cpp interest_index_test.cpp watch_workers_test.cpp
-  LINKS troupe_sim SWEEPS COST 10)
+  LINKS troupe_apply troupe_sim_checks troupe_watch SWEEPS COST 10)
 
 # The remote subscriber of process tests.
 troupe_test_program(print_subscription ACTORS SOURCES print_subscription.cpp LINKS troupe_watch_remote)
