@@ -186,6 +186,11 @@ class Session(unittest.TestCase):
     def test_getting_started(self):
         self.assertGreater(self.run_page("docs/start/getting-started.md"), 25)
 
+    def test_concepts(self):
+        self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
+        self.start_node()
+        self.assertEqual(self.run_page("docs/start/concepts.md"), 9)
+
     def test_troupectl(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.start_node()

@@ -18,7 +18,7 @@ class WithoutApt(unittest.TestCase):
             (self.home / name).symlink_to(ROOT / name)
         self.programs = self.home / "bin"
         self.programs.mkdir()
-        self.provide("dirname", "uname")
+        self.provide("dirname", "nproc", "uname")
 
     def provide(self, *programs):
         for program in programs:
