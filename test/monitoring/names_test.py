@@ -14,15 +14,15 @@ import subprocess
 import sys
 import tempfile
 import unittest
-import urllib.request
 
 import yaml
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 import pki
+from metrics_pages import backup_metrics, request
 from relay_process import Relay
-from server_process import DIE_WITH_PARENT, Server, free_port, wait_until
+from server_process import Server, free_port
 
 MEMBER_BUDGET, RELAY_BUDGET = 96 << 20, 32 << 20
 # Prometheus adds these labels, and the metric `up`.
@@ -36,26 +36,6 @@ GROUPING = re.compile(r"\b(?:by|without|on|ignoring) \(([^)]*)\)")
 SELECTOR = re.compile(rf'{STRING}|\b(?!(?:and|or|unless|offset)\b)([a-z_]\w*)\b(?!\s*\()(?:{{([^}}]*)}})?')
 NEW_LABEL = re.compile(rf'"(\w+)"(?:, {STRING}){{3}}\)')  # the last arguments of label_replace
 TEMPLATE_LABEL = re.compile(r"{{ ?(?:\$labels\.)?(\w+) ?}}")
-
-
-def request(server, path, body=None):
-    with urllib.request.urlopen(server.url + path, body, timeout=30, context=server.tls.context()) as response:
-        return response.read().decode()
-
-
-def backup_metrics(member, directory):
-    address = f"127.0.0.1:{free_port()}"
-
-    def page():
-        with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{address}/metrics", timeout=30) as response:
-            return response.read().decode()
-
-    with subprocess.Popen([*DIE_WITH_PARENT, TROUPECTL, "backup", "run", f"--to={directory}", *member.tls.ctl_flags(),
-                           f"--endpoints={member.url}", f"--listen-metrics={address}"]) as process:
-        try:
-            return wait_until(page, "the metrics of the backup")
-        finally:
-            process.terminate()
 
 
 def label_values(page):
@@ -139,7 +119,7 @@ class ExportedNames(unittest.TestCase):
             flags = [f"--memory-budget-bytes={RELAY_BUDGET}", "--cacert", str(authority.root)]
             relay = Relay(TROUPE, directory / "r1", [member], flags)
             stack.enter_context(relay.secure(authority, mutual=False))
-            backup_page = backup_metrics(member, directory / "backup")
+            backup_page = backup_metrics(TROUPECTL, member, directory / "backup")
             # An alarm has no series until it is raised.
             request(member, "/v3/maintenance/alarm", b'{"action": "ACTIVATE", "memberID": 1, "alarm": "CORRUPT"}')
             cls.member_page, cls.relay_page = request(member, "/metrics"), request(relay, "/metrics")

@@ -3,7 +3,7 @@ troupe_test(troupe_options_test
   LINKS troupe_options)
 target_compile_definitions(troupe_options_test PRIVATE
   ETCD_FLAGS="${CMAKE_CURRENT_SOURCE_DIR}/etcd_flags.tsv"
-  CONFIGURATION_PAGE="${PROJECT_SOURCE_DIR}/docs/operate/configuration.md")
+  CONFIGURATION_PAGE="${PROJECT_SOURCE_DIR}/docs/reference/flags.md")
 
 troupe_python_test(troupe_watch SCRIPT watch_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_watch_on_a_follower SCRIPT watch_test.py ARGUMENTS $<TARGET_FILE:troupe> MEMBERS 3

@@ -81,7 +81,7 @@ TEST(help, names_every_flag) {
       EXPECT_THAT(text, HasSubstr("\n  --" + std::string{one.name}));
 }
 
-/// The text of docs/operate/configuration.md from a second-level heading to the next.
+/// The text of docs/reference/flags.md from a second-level heading to the next.
 std::string manual_section(const std::string& heading) {
   std::ostringstream page;
   page << std::ifstream{CONFIGURATION_PAGE}.rdbuf();
