@@ -2,6 +2,8 @@ troupe_python_test(docs_pages SCRIPT pages_test.py ARGUMENTS ${PROJECT_SOURCE_DI
 troupe_python_test(docs_citations SCRIPT citations_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} LABELS unit)
 troupe_python_test(docs_sessions SCRIPT sessions_test.py
   ARGUMENTS ${PROJECT_SOURCE_DIR} $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
+troupe_python_test(docs_reference SCRIPT generate_reference
+  ARGUMENTS --check $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 
 # Builds the programs that a page shows. They use no precompiled header, which would hide a missing include.
 function(add_page_programs page)
@@ -17,7 +19,8 @@ function(add_page_programs page)
 endfunction()
 
 set(page ${PROJECT_SOURCE_DIR}/docs/develop/library.md)
-add_page_programs(${page} hello tour actor_tour)
+add_page_programs(${page} watch_prefix hello tour actor_tour)
+target_link_libraries(watch_prefix PRIVATE troupe::client)
 foreach(example hello tour actor_tour)
   target_link_libraries(${example} PRIVATE troupe::node)
 endforeach()

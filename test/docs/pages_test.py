@@ -1,4 +1,4 @@
-"""Checks the Markdown files: links, the README's length and page table, and the RPC table. Usage: pages_test.py ROOT"""
+"""Checks the Markdown files: links, the README's length, the index, and the RPC table. Usage: pages_test.py ROOT"""
 
 import collections
 import pathlib
@@ -39,13 +39,8 @@ def broken_links(page):
 
 
 def documented_rpcs():
-    """{(service, method)}, from the table in docs/start/compatibility.md."""
-    text = (ROOT / "docs/start/compatibility.md").read_text()
-    return {
-        (service, method)
-        for service, cell in re.findall(r"(?m)^\| `(\w+(?:\.\w+)+)` \|(.*)\|$", text)
-        for method in re.findall(r"`([A-Z][A-Za-z]+)`", cell)
-    }
+    """{(service, method)}, from the headings in docs/reference/api.md."""
+    return set(re.findall(r"(?m)^### ([\w.]+)/(\w+)$", (ROOT / "docs/reference/api.md").read_text()))
 
 
 def served_rpcs():
@@ -74,9 +69,15 @@ class Pages(unittest.TestCase):
     def test_readme_is_short(self):
         self.assertLessEqual(len((ROOT / "README.md").read_text().splitlines()), MAX_README_LINES)
 
-    def test_readme_links_every_page(self):
-        pages = {str(page.relative_to(ROOT)) for page in ROOT.glob("docs/*/*.md")}
-        self.assertEqual(pages - set(relative_links(ROOT / "README.md")), set())
+    def test_index_links_every_page(self):
+        pages = {str(page.relative_to(ROOT / "docs")) for page in ROOT.glob("docs/*/*.md")}
+        self.assertEqual(pages - set(relative_links(ROOT / "docs/README.md")), set())
+
+    def test_installed_manual_links_only_to_installed_files(self):
+        installed = {*ROOT.glob("*.md"), ROOT / "LICENSE", ROOT / "storage/format.md", *ROOT.glob("docs/**/*")}
+        self.assertEqual([f"{page.relative_to(ROOT)}: {link}" for page in installed if page.suffix == ".md"
+                          for link in relative_links(page)
+                          if link[0] != "#" and (page.parent / link.partition("#")[0]).resolve() not in installed], [])
 
     def test_rpc_table_matches_the_server(self):
         served = served_rpcs()
