@@ -74,7 +74,7 @@ constexpr server_flag old_flags[] = {
    "Deprecated form of --feature-gates LeaseCheckpointPersist=true."},
   {"experimental-enable-v2v3", text, "", refused,
    "Key prefix under which etcd's v2 API is emulated on the v3 store.",
-   "the v2 API is not available yet"},
+   "v2 on the v3 store is not supported: use --enable-v2"},
   {"experimental-initial-corrupt-check", boolean, "false", old,
    "Deprecated form of --feature-gates InitialCorruptCheck=true."},
   {"experimental-max-learners", integer, "1", old, "Deprecated name of --max-learners.", "",

@@ -140,7 +140,7 @@ constexpr server_flag proxy_own_flags[] = {
    "Keep the revisions of serializable reads from decreasing across endpoints.",
    "a relay does not order serializable reads; use linearizable reads"},
   {"experimental-leasing-prefix", text, "", refused, "Key prefix for leased, cached reads.",
-   "a relay does not cache reads"},
+   "a relay does not lease keys"},
   {"experimental-enable-grpc-logging", boolean, "false", refused, "Log all requests and responses.",
    "a relay does not log requests, which can hold passwords"},
 };
