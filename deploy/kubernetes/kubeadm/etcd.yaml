@@ -2,7 +2,7 @@
 spec:
   containers:
     - name: etcd
-      image: troupe:0.4.0
+      image: troupe:0.5.0
       securityContext:
         # Only root may read kubeadm's keys and /var/lib/etcd. As their owner, it needs no capability.
         runAsUser: 0
