@@ -70,4 +70,19 @@ check_directory(const node_config& config, const directory_summary& own,
   return std::nullopt;
 }
 
+std::string objection_to_force(const data_identity& own, bootstrap_id bootstrap, bool is_copy,
+                               std::span<const peer::inquiry_result> replies) {
+  for (const auto& reply : replies) {
+    if (!reply.belongs_to(own.cluster, bootstrap))
+      continue;
+    if (is_copy)
+      return "--force-new-cluster with --witness would take the witness from the member at "
+             + reply.url + ": start this copy without --witness";
+    if (is_part_of_quorum(reply, replies))
+      return "--force-new-cluster would remove a quorum that still runs, including " + reply.url
+             + ": remove the flag, or stop those members first";
+  }
+  return {};
+}
+
 } // namespace troupe

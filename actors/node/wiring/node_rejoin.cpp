@@ -2,6 +2,7 @@
 #include "actors/node/data/bootstrap_id_file.hpp"
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/identity.hpp"
+#include "actors/node/data/known_members.hpp"
 #include "actors/node/data/log_directory.hpp"
 #include "actors/node/data/member_directory.hpp"
 #include "actors/node/data/old_files.hpp"
@@ -66,6 +67,8 @@ void node::parts::launch() {
       check_new_wal_dir(absolute_path(config.wal_dir), root);
       rejoin();
     }
+    if (config.force_new_cluster)
+      check_force();
     start();
   } catch (const storage::storage_error& failure) {
     if (config.force_new_cluster || !can_rejoin_after(failure.code()))
@@ -113,6 +116,24 @@ void node::parts::check_with_peers() {
   if (failure->code() == errc::data_outdated)
     data_directory{*files, data.directory}.disown(failure->what());
   throw storage::storage_error{*failure};
+}
+
+void node::parts::check_force() {
+  const auto root = absolute_path(config.data_dir).string();
+  const auto own = data_directory{*files, root}.identity();
+  auto known = noted_members(*files, root);
+  if (!own || !known)
+    return;
+  const bool is_copy = member_with_own_urls(config, known->now) != own->member;
+  if (is_copy && !witness_settings)
+    return;
+  known->now.members.erase(own->member);
+  peer_survey survey{config, peer_certificates, time};
+  survey.add(known->now);
+  if (auto objection =
+        objection_to_force(*own, read_bootstrap_id(*files, root), is_copy, survey.ask_all(false));
+      !objection.empty())
+    throw launch_error{objection};
 }
 
 void node::parts::rejoin() {

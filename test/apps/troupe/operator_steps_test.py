@@ -75,6 +75,12 @@ class Directory(Steps):
         member.start()
         self.write(member)
 
+    def test_snapshot_does_not_replace_a_file_of_the_member(self):
+        (member,) = self.found(1, TIMING)
+        refused = attempt(TROUPECTL, [member], "snapshot", "save", member.data_dir / "identity")
+        self.assertIn("it is a member's file", refused.stderr)
+        ctl(TROUPECTL, [member], "snapshot", "save", member.data_dir / "backup.db")
+
 
 class Force(Steps):
     def test_flag_that_was_left_in_place_removes_no_new_member(self):
@@ -108,10 +114,21 @@ class Force(Steps):
         forced.signal(signal.SIGCONT)
         await_log(forced, "restarting the member")
         self.write(forced)
-        self.stop(forced)
+        second.kill()
+        forced.kill()
         forced.start()
         self.assertNotEqual(forced.wait_end(), 0)
         self.assertIn("--force-new-cluster is still set", forced.log_tail())
+
+    def test_flag_is_refused_while_the_others_have_a_quorum(self):
+        forced, *others = self.found(3, TIMING)
+        self.write(forced)
+        self.stop(forced)
+        forced.arguments.append("--force-new-cluster")
+        forced.start()
+        self.assertNotEqual(forced.wait_end(), 0)
+        self.assertIn("a quorum that still runs", forced.log_tail())
+        self.write(others[0])
 
 
 class Pair(Steps):
@@ -134,6 +151,26 @@ class Pair(Steps):
         holder.start()
         self.write(stale)
         self.assert_survives_either(*members)
+
+    def test_forced_copy_leaves_the_witness_to_the_running_member(self):
+        holder, copied = self.pair(self.flag)
+        copied.kill()
+        copy = Server(TROUPE, copied.directory, [self.flag, "--force-new-cluster"])
+        self.addCleanup(copy.kill)
+        copy.start()
+        self.assertNotEqual(copy.wait_end(), 0)
+        self.assertIn("start this copy without --witness", copy.log_tail())
+        self.write(holder)
+
+    def test_third_member_with_auto_rejoin_joins_the_holder_of_the_lock(self):
+        holder, lost = self.pair(self.flag, "--auto-rejoin")
+        lost.kill()
+        self.write(holder)
+        third = self.joiner("m3", [holder, lost])
+        third.arguments += [*TIMING, self.flag, "--auto-rejoin"]
+        retry([holder], "member", "add", "m3", f"--peer-urls={third.peer_url}")
+        third.start()
+        await_log(third, "joining a cluster")
 
     def force_without_the_witness(self):
         former, forced = self.pair(self.flag)
