@@ -182,8 +182,12 @@ private:
   /// be asked alone: its change is committed only if it gets the witness's lock.
   raft::electorate voters_for(member_id old_id) const {
     auto voters = raft::electorate_of(now_);
-    if (now_.has_witness())
-      std::erase(voters.incoming, old_id);
+    if (!now_.has_witness())
+      return voters;
+    const auto absent =
+      std::ranges::find_if(voters.incoming, [&](member_id id) { return !running_.contains(id); });
+    if (absent != voters.incoming.end())
+      std::erase(voters.incoming, now_.is_voter(old_id) ? old_id : member_id{*absent});
     return voters;
   }
 
