@@ -123,11 +123,15 @@ remedy relieve(const ClusterStatus& cluster, const MemberStatus& slow, const std
 /// @pre Of a pair, `member` is the only one that is connected, and it cannot commit alone.
 void report_stopped_pair(ClusterStatus& cluster, const pair_member& member) {
   const auto peer = display_name(member.peer);
+  const auto* newest = &member.self;
+  for (const auto& other : cluster.members())
+    if (other.learner() && other.commit_index() > newest->commit_index())
+      newest = &other;
   const remedy fix{
     fmt::format("Start {0} or repair the network. Check its status first: it may still be serving. "
                 "Only if it is lost for good, restart {1} as below, which "
                 "loses all writes that {0} committed alone:",
-                peer, display_name(member.self)),
+                peer, display_name(*newest)),
     {"troupe ITS_USUAL_FLAGS --force-new-cluster"}};
   if (member.self.witness() == MemberStatus::WITNESS_HELD_BY_PEER)
     add(cluster, "locked_out", Finding::CRITICAL, member.self,
@@ -174,12 +178,14 @@ void check_quorum(ClusterStatus& cluster) {
   if (const auto pair = witness_pair(cluster); lacks_quorum && !pair.empty())
     report_stopped_pair(cluster, pair[is_connected(pair[0].self) ? 0 : 1]);
   else if (lacks_quorum)
-    add(cluster, "no_quorum", Finding::CRITICAL,
-        "No quorum: this member cannot reach a majority of the voters",
-        {"Start the others or repair the network. Check their status first: they may have a "
-         "quorum without this member. Only if they are lost for good, restart one survivor as "
-         "below, which can lose acknowledged writes and splits the cluster if they return:",
-         {server_program(cluster) + " ITS_USUAL_FLAGS --force-new-cluster"}});
+    add(
+      cluster, "no_quorum", Finding::CRITICAL,
+      "No quorum: this member cannot reach a majority of the voters",
+      {"Start the others or repair the network. Check their status first: they may have a "
+       "quorum without this member. Only if they are lost for good, restart the survivor with the "
+       "least lag as below, which can lose acknowledged writes and splits the cluster if they "
+       "return:",
+       {server_program(cluster) + " ITS_USUAL_FLAGS --force-new-cluster"}});
   else if (cluster.leader() == 0)
     add(cluster, "no_leader", Finding::CRITICAL, "There is no leader",
         {"An election normally ends within seconds. If not, check the members' logs."});

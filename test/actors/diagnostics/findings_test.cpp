@@ -189,5 +189,14 @@ TEST_F(pair_findings, a_member_that_cannot_take_the_lock_says_why_writes_stop) {
   EXPECT_NE(cluster.findings(0).advice().find("loses all writes that 1"), std::string::npos);
 }
 
+TEST_F(pair_findings, a_learner_with_newer_entries_is_the_member_to_force) {
+  judge("", "HELD_BY_PEER leader: 0 commit_index: 5");
+  EXPECT_NE(cluster.findings(0).advice().find("restart 2 as"), std::string::npos);
+  cluster.add_members();
+  change(3, "id: 3 state: OK term: 2 learner: true commit_index: 9");
+  kinds();
+  EXPECT_NE(cluster.findings(0).advice().find("restart 3 as"), std::string::npos);
+}
+
 } // namespace
 } // namespace troupe::diagnostics
