@@ -25,6 +25,14 @@ bool is_store_or_log(const std::filesystem::path& directory) {
 
 void refuse_member_files(const std::filesystem::path& path) {
   std::error_code error;
+  if (exists(path.parent_path() / "identity", error)
+      && is_store_or_log(absolute(path).parent_path() / "state"))
+    for (const auto* name :
+         {"identity", "members", "bootstrap-id", "member-stamp", "witness", "quarantine"})
+      if (path.filename() == name)
+        throw command_failed(exit_bad_arguments,
+                             "cannot write " + path.string()
+                               + ": it is a member's file; choose another name");
   for (auto at = weakly_canonical(absolute(path, error), error); at.has_relative_path();
        at = at.parent_path())
     if (is_store_or_log(at))
