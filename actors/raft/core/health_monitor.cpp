@@ -92,6 +92,8 @@ std::optional<lag_report_v1> health_monitor::on(const lag_report_v1& report) {
   peer.degraded_until = until(!report.healthy);
   if (report.window_ms != 0)
     return report_over(reported_duration(report.window_ms));
+  if (now_ - std::exchange(peer.responded_at, now_) >= election_timeout_)
+    contact_at_ = now_;
   peer.faster_until = until(report.healthy && report.applied >= faster_peer_applied_
                             && lag_ratio * log_lag <= log_.peak(window()));
   return std::nullopt;
@@ -183,7 +185,7 @@ member_health health_monitor::judge() const {
   // that was behind already cannot tell how long the quorum took, and waits longer.
   if (const auto stall = apply_.stalled_for();
       stall >= (behind > stall + unit_ ? unwritable_after : stalled_after) * unit_
-      && lag_ratio * (stall - behind) <= stall)
+      && behind >= unit_ && lag_ratio * (std::min(stall, now_ - contact_at_) - behind) <= stall)
     return {.cause = apply_stalled, .serving = false, .writable = false};
   if (sample_.locked_out || last_append_ - replicated_at_ >= replication_stalled_after * unit_)
     return {.cause = replication_stalled, .serving = false, .writable = false};

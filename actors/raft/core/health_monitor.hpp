@@ -107,6 +107,7 @@ private:
     duration lagged_at{0};
     duration waits_for_log_until{0};
     duration degraded_until{0};
+    duration responded_at{0};
   };
 
   /// The recent past over which logs are compared.
@@ -135,6 +136,8 @@ private:
 
   /// Voters only.
   std::map<member_id, peer_lag> peers_;
+  /// When a peer last responded after a silence. It may have applied its entries long before.
+  duration contact_at_{0};
   duration next_report_{0};
   /// A peer that has applied less is idle or behind, not faster.
   log_index faster_peer_applied_;

@@ -51,7 +51,8 @@ protected:
       std::array applied{leader.apply.done, second.apply.done, third.apply.done};
       std::ranges::sort(applied);
       for (auto* each : {&third, &second, &leader}) {
-        each->monitor.on_quorum_applied({applied[1]});
+        if (!is_cut)
+          each->monitor.on_quorum_applied({applied[1]});
         advance(*each);
       }
       handovers += leader.monitor.take_handover() ? 1 : 0;
@@ -70,7 +71,7 @@ protected:
                                              .store = one.store});
     reports += report ? 1 : 0;
     for (auto* other : {&leader, &second, &third})
-      if (report && other != &one)
+      if (report && other != &one && !is_cut)
         one.monitor.on(other->monitor.on(*report).value());
   }
 
@@ -81,6 +82,7 @@ protected:
   int reports = 0;
   std::uint64_t entries_per_tick = 1;
   unsigned handovers = 0;
+  bool is_cut = false;
 };
 
 TEST_F(health_monitors, healthy_members_exchange_no_reports) {
@@ -140,6 +142,16 @@ TEST_F(health_monitors, a_large_request_that_the_followers_finish_first_moves_no
   run_for(4s);
   EXPECT_EQ(leader.monitor.verdict(), member_health{});
   EXPECT_EQ(handovers, 0U);
+}
+
+TEST_F(health_monitors, a_store_that_hung_during_a_partition_hands_over_soon_after_it) {
+  is_cut = true;
+  leader.apply.takes = hung;
+  run_for(4s);
+  EXPECT_EQ(handovers, 0U);
+  is_cut = false;
+  run_for(2s);
+  EXPECT_EQ(handovers, 1U);
 }
 
 TEST_F(health_monitors, a_quorum_that_falls_behind_one_fast_member_keeps_serving) {
