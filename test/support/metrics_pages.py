@@ -20,7 +20,8 @@ def backup_metrics(troupectl, member, directory):
             return response.read().decode()
 
     with subprocess.Popen([*DIE_WITH_PARENT, troupectl, "backup", "run", f"--to={directory}", *member.tls.ctl_flags(),
-                           f"--endpoints={member.url}", f"--listen-metrics={address}"]) as process:
+                           f"--endpoints={member.url}", f"--listen-metrics={address}"],
+                          stderr=subprocess.DEVNULL) as process:
         try:
             return wait_until(page, "the metrics of the backup")
         finally:

@@ -156,7 +156,7 @@ TEST(grpc_proxy_options, refuses_flags_whose_behaviour_a_relay_lacks) {
 TEST(configuration_page, names_every_flag_of_the_relay_commands) {
   std::stringstream page;
   page << std::ifstream{CONFIGURATION_PAGE}.rdbuf();
-  const auto text = page.str().substr(page.str().find("\n## Relays\n"));
+  const auto text = page.str().substr(page.str().find("\n## troupe relay\n"));
   for (const auto* flags : {&relay_flags(), &grpc_proxy_flags()})
     for (const auto& section : flags->sections)
       for (const auto& one : section.flags)
