@@ -197,6 +197,8 @@ void node::parts::start() {
   const bool is_launch = !std::exchange(prepared, true);
   if (is_launch)
     prepare_directory();
+  if (config.force_new_cluster)
+    check_force();
   data = open_data(config, *files, rocksdb_opener(config), *states,
                    [relay = failures](const storage::storage_error& failure) {
                      relay->report(failure.what(), failure.code());

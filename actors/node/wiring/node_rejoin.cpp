@@ -67,8 +67,6 @@ void node::parts::launch() {
       check_new_wal_dir(absolute_path(config.wal_dir), root);
       rejoin();
     }
-    if (config.force_new_cluster)
-      check_force();
     start();
   } catch (const storage::storage_error& failure) {
     if (config.force_new_cluster || !can_rejoin_after(failure.code()))
