@@ -36,6 +36,15 @@ std::size_t direct_write_bytes(int socket) {
                                max_bytes);
 }
 
+/// Whether the kernel has output left after a shutdown, and has sent some within `patience`.
+bool is_still_sending(int socket, std::chrono::nanoseconds patience) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) == 0
+         && info.tcpi_state == TCP_FIN_WAIT1
+         && std::chrono::milliseconds{info.tcpi_last_data_sent} < patience;
+}
+
 } // namespace
 
 client_sockets::client_sockets(caf::io::abstract_broker& broker, edge_rounds& rounds,
@@ -473,6 +482,10 @@ void client_sockets::retry_reads(heard& out) {
 }
 
 void client_sockets::check(accepted_client& c, time_point now, heard& out) {
+  // A reset would discard the end of the last response.
+  if (c.closing_due <= now && real_
+      && is_still_sending(static_cast<int>(c.handle.id()), config_.write_stall_timeout))
+    c.closing_due = now + config_.linger_timeout;
   if (c.closing ? c.closing_due <= now
                 : c.unsent > 0 && c.last_progress + patience_with(c) <= now) {
     cut(c, "write timed out: the client is not reading from its socket");

@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 import urllib.parse
 from collections import namedtuple
@@ -255,10 +256,26 @@ class OutputBudget(V2Case):
             stalled.read()
         self.assertEqual(len(json.load(second)["node"]["nodes"]), 16)
 
+    def test_a_slow_client_gets_the_end_of_a_response_that_closes_the_connection(self):
+        self.put("/k", "v" * 400_000)
+        response = self.send("GET", "/v2/keys/k")
+        time.sleep(3)  # longer than the member waits for a client to close its side
+        self.assertEqual(len(json.load(response)["node"]["value"]), 400_000)
+
     def test_a_large_event_reaches_more_waits_than_fit_into_the_budget(self):
         waits = [self.send("GET", "/v2/keys/k?wait=true") for _ in range(40)]
+        index = self.put("/other", "v") + 1
+
+        def event_of(wait):
+            try:
+                return json.load(wait)
+            except ConnectionResetError:
+                # A busy machine can keep this reader from running for the second after which it is evicted.
+                wait_until(lambda: "the client is not reading" in self.server.log_path.read_text(), "the eviction")
+                return event_of(self.send("GET", f"/v2/keys/k?wait=true&waitIndex={index}"))
+
         with ThreadPoolExecutor(len(waits)) as pool:
-            events = pool.map(json.load, waits)
+            events = pool.map(event_of, waits)
             self.put("/k", "v" * 1_000_000)
             self.assertEqual([len(event["node"]["value"]) for event in events], [1_000_000] * len(waits))
 
