@@ -243,7 +243,12 @@ TEST_F(peer_actors, whoever_has_said_hello_can_be_answered_without_a_link) {
   ASSERT_EQ(leader.all<append_reply>().size(), 1u);
   EXPECT_EQ(leader.all<append_reply>().front().term, term_t{4});
   configure({{{1}, "a"}}, {{2}});
-  EXPECT_FALSE(table()->contains({2})) << "removed for good";
+  EXPECT_FALSE(table()) << "it has yet to learn the outcome of its proposals";
+  sched.advance_time(1s);
+  run();
+  ways = table();
+  ASSERT_TRUE(ways);
+  EXPECT_FALSE(ways->contains({2})) << "removed for good";
 }
 
 TEST_F(peer_actors, a_member_without_a_usable_url_is_not_in_the_table) {
