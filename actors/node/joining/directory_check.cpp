@@ -70,8 +70,9 @@ check_directory(const node_config& config, const directory_summary& own,
   return std::nullopt;
 }
 
-std::string objection_to_force(const data_identity& own, bootstrap_id bootstrap, bool is_copy,
-                               std::span<const peer::inquiry_result> replies) {
+std::optional<std::string> objection_to_force(const data_identity& own, bootstrap_id bootstrap,
+                                              bool is_copy,
+                                              std::span<const peer::inquiry_result> replies) {
   for (const auto& reply : replies) {
     if (!reply.belongs_to(own.cluster, bootstrap))
       continue;

@@ -26,9 +26,10 @@ std::optional<storage::storage_error>
 check_directory(const node_config& config, const directory_summary& own,
                 std::span<const peer::inquiry_result> replies);
 
-/// Returns why --force-new-cluster would stop a cluster that still runs, or an empty text. Pure.
+/// Returns why --force-new-cluster would stop a cluster that still runs, if it would. Pure.
 /// @param is_copy the member has other peer URLs than it had, so its peers will not reach it.
-std::string objection_to_force(const data_identity& own, bootstrap_id bootstrap, bool is_copy,
-                               std::span<const peer::inquiry_result> replies);
+std::optional<std::string> objection_to_force(const data_identity& own, bootstrap_id bootstrap,
+                                              bool is_copy,
+                                              std::span<const peer::inquiry_result> replies);
 
 } // namespace troupe

@@ -2,7 +2,9 @@
 
 #include "actors/node/joining/joining.hpp"
 
+#include <algorithm>
 #include <future>
+#include <thread>
 #include <utility>
 
 namespace troupe {
@@ -38,6 +40,16 @@ std::vector<peer::inquiry_result> peer_survey::ask_all(bool detect_etcd) {
   for (auto& each : pending)
     result.push_back(each.get());
   return result;
+}
+
+bool peer_survey::await_retry(const std::vector<peer::inquiry_result>& replies,
+                              time_point deadline) const {
+  if (time_->now() >= deadline || std::ranges::none_of(replies, [](const auto& reply) {
+        return reply.resolving || reply.unverified;
+      }))
+    return false;
+  std::this_thread::sleep_for(std::chrono::milliseconds{200});
+  return true;
 }
 
 void peer_survey::send(const std::string& url, const rejoin_request_v1& request) {

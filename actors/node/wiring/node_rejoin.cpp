@@ -26,10 +26,6 @@ namespace {
 
 constexpr std::chrono::milliseconds rejoin_interval{200};
 
-/// How long a start waits for peers that are slow to resolve, or that do not yet find this
-/// member's address under the name in its certificate.
-constexpr std::chrono::seconds survey_timeout{5};
-
 /// An unchanged reason for waiting is logged again after this many rounds.
 constexpr std::size_t rounds_per_reminder = 150;
 
@@ -99,16 +95,8 @@ void node::parts::check_with_peers() {
   survey.add(others);
   const directory_summary own{data.identity, data.features.bootstrap, data.hard.boot,
                               data.log->last().index, data.hard.term};
-  std::optional<storage::storage_error> failure;
-  for (const auto deadline = time->now() + survey_timeout;;) {
-    const auto replies = survey.ask_all(false);
-    failure = check_directory(config, own, replies);
-    if (failure || time->now() >= deadline || std::ranges::none_of(replies, [](const auto& reply) {
-          return reply.resolving || reply.unverified;
-        }))
-      break;
-    std::this_thread::sleep_for(rejoin_interval);
-  }
+  const auto failure = survey.find_objection(
+    [&](const auto& replies) { return check_directory(config, own, replies); });
   if (!failure)
     return;
   if (failure->code() == errc::data_outdated)
@@ -128,10 +116,10 @@ void node::parts::check_force() {
   known->now.members.erase(own->member);
   peer_survey survey{config, peer_certificates, time};
   survey.add(known->now);
-  if (auto objection =
-        objection_to_force(*own, read_bootstrap_id(*files, root), is_copy, survey.ask_all(false));
-      !objection.empty())
-    throw launch_error{objection};
+  const auto bootstrap = read_bootstrap_id(*files, root);
+  if (const auto objection = survey.find_objection(
+        [&](const auto& replies) { return objection_to_force(*own, bootstrap, is_copy, replies); }))
+    throw launch_error{*objection};
 }
 
 void node::parts::rejoin() {

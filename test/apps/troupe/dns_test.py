@@ -73,14 +73,27 @@ class Names(Running):
         (first,) = self.found_by_name(1)
         self.join(first, named_url, lambda joiner: joiner.initial_cluster)
 
-    def test_slow_dns_does_not_skip_the_check_for_a_second_bootstrap(self):
-        members = founding(2, PROGRAM, self.directory)
+    def found_with_advertised_names(self, count):
+        members = founding(count, PROGRAM, self.directory)
         for member in members:
             member.initial_cluster = named_cluster(members)
             member.arguments = ["--initial-advertise-peer-urls", named_url(member)]
             member.environment = dns()
         self.start(members)
         etcdctl(members[:1], "put", "k", "v")
+        return members
+
+    def test_slow_dns_does_not_skip_the_check_of_a_forced_start(self):
+        forced, *_ = self.found_with_advertised_names(3)
+        forced.kill()
+        forced.environment = dns(SLOW_MS)
+        forced.arguments.append("--force-new-cluster")
+        forced.start()
+        self.assertEqual(forced.wait_end(), 1)
+        self.assertIn("a quorum that still runs", forced.log_tail())
+
+    def test_slow_dns_does_not_skip_the_check_for_a_second_bootstrap(self):
+        members = self.found_with_advertised_names(2)
         members[1].kill()
         shutil.rmtree(members[1].data_dir)
         members[1].environment = dns(SLOW_MS)
