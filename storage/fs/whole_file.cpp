@@ -49,6 +49,13 @@ std::optional<std::string> read_checked_file(file_system& files, const std::stri
   return bytes.substr(head);
 }
 
+void remove_whole_file(file_system& files, const std::string& directory, const std::string& name) {
+  if (!holds_name(files, directory, name))
+    return;
+  files.remove(directory + "/" + name);
+  files.sync_directory(directory);
+}
+
 void copy_file(file_system& files, const std::string& from, const std::string& to) {
   const auto source = files.open(from, open_mode::existing);
   const auto target = files.open(to, open_mode::create);

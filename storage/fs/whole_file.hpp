@@ -27,6 +27,9 @@ void write_checked_file(file_system& files, const std::string& directory, const 
 std::optional<std::string> read_checked_file(file_system& files, const std::string& directory,
                                              const std::string& name);
 
+/// Removes a file if it exists. The removal is durable on return.
+void remove_whole_file(file_system& files, const std::string& directory, const std::string& name);
+
 /// Copies a file to a new name. The content is durable on return; the caller syncs the directory.
 void copy_file(file_system& files, const std::string& from, const std::string& to);
 

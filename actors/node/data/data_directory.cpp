@@ -63,6 +63,12 @@ void check_empty(const storage::file_system& files, const std::string& directory
 
 } // namespace
 
+bool is_member_file(std::string_view name) {
+  return name == data_directory::identity_name || name == "bootstrap-id" || name == "forced"
+         || name == "installation" || name == "members" || name == "quarantine"
+         || name == "witness";
+}
+
 bool is_data_name(const std::string& name) {
   return name != "lost+found" && name != "LOCK";
 }

@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace troupe {
@@ -21,6 +22,10 @@ struct data_identity {
 
 /// Returns false for the names that a directory without data may hold: lost+found and a lock file.
 bool is_data_name(const std::string& name);
+
+/// Whether a file of this name in a data directory describes its member, and so has to move with
+/// it.
+bool is_member_file(std::string_view name);
 
 /// The places in a node's data directory:
 ///
@@ -39,6 +44,7 @@ bool is_data_name(const std::string& name);
 ///   restoring  empty: what is here is half of a restored backup
 ///   disowned   why the directory is not used any more, for people
 ///   diverged   committed entries conflict with the leader's; see divergence_marker.hpp
+///   forced     empty: the last start had --force-new-cluster
 ///   set-aside-N/  the files of a member that was replaced; see old_files.hpp
 class data_directory {
 public:

@@ -25,10 +25,7 @@ void refuse_diverged(const storage::file_system& files, const std::string& direc
 }
 
 void clear_diverged(storage::file_system& files, const std::string& directory) {
-  if (!storage::holds_name(files, directory, diverged_name))
-    return;
-  files.remove(directory + "/" + diverged_name);
-  files.sync_directory(directory);
+  storage::remove_whole_file(files, directory, diverged_name);
 }
 
 } // namespace troupe

@@ -117,9 +117,7 @@ void old_files::move_all() {
   if (const auto guard = root_ / etcd_guard_path; guard.parent_path() == log_)
     fs::remove(guard);
   for (const auto& name : names_in(root_))
-    if (storage::is_staging_name(name) || name == "installation" || name == "quarantine"
-        || name == "bootstrap-id" || name == "members" || name == "witness"
-        || name == data_directory::identity_name)
+    if (storage::is_staging_name(name) || is_member_file(name))
       move_into(draft_, root_ / name);
   if (fs::exists(draft_)) {
     auto kept = draft_;

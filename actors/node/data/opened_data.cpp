@@ -318,10 +318,7 @@ configuration opened_data::members() const {
 }
 
 void allow_force(storage::file_system& files, const opened_data& data) {
-  if (!storage::holds_name(files, data.directory, forced_name))
-    return;
-  files.remove(data.directory + "/" + forced_name);
-  files.sync_directory(data.directory);
+  storage::remove_whole_file(files, data.directory, forced_name);
 }
 
 configuration in_force(const opened_data& data) {
@@ -438,7 +435,7 @@ opened_data open_data(const node_config& config, storage::file_system& files,
     refuse_repeated_force(files, data);
   start_boot(data, config);
   if (config.force_new_cluster) {
-    storage::write_checked_file(files, data.directory, forced_name, hex(data.identity.member));
+    storage::write_whole_file(files, data.directory, forced_name, {});
     clear_diverged(files, data.directory);
   }
   data.incarnation = draw(config, data.identity.member, data.hard.boot);

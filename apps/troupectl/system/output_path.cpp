@@ -1,5 +1,7 @@
 #include "apps/troupectl/system/output_path.hpp"
 
+#include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/text/safe_text.hpp"
 #include "storage/raft_log/raft_log_segment.hpp"
@@ -25,14 +27,12 @@ bool is_store_or_log(const std::filesystem::path& directory) {
 
 void refuse_member_files(const std::filesystem::path& path) {
   std::error_code error;
-  if (exists(path.parent_path() / "identity", error)
+  if (const auto name = path.filename().string();
+      (is_member_file(name) || name == member_stamp_name)
+      && exists(path.parent_path() / data_directory::identity_name, error)
       && is_store_or_log(absolute(path).parent_path() / "state"))
-    for (const auto* name :
-         {"identity", "members", "bootstrap-id", "member-stamp", "witness", "quarantine"})
-      if (path.filename() == name)
-        throw command_failed(exit_bad_arguments,
-                             "cannot write " + path.string()
-                               + ": it is a member's file; choose another name");
+    throw command_failed(exit_bad_arguments, "cannot write " + path.string()
+                                               + ": it is a member's file; choose another name");
   for (auto at = weakly_canonical(absolute(path, error), error); at.has_relative_path();
        at = at.parent_path())
     if (is_store_or_log(at))
