@@ -188,7 +188,8 @@ void check_quorum(ClusterStatus& cluster) {
        {server_program(cluster) + " ITS_USUAL_FLAGS --force-new-cluster"}});
   else if (cluster.leader() == 0)
     add(cluster, "no_leader", Finding::CRITICAL, "There is no leader",
-        {"An election normally ends within seconds. If not, check the members' logs."});
+        {"An election normally ends within seconds. If not, check the members' logs, for example "
+         "for rejected peer certificates."});
   if (elections > max_elections)
     add(cluster, "frequent_elections", Finding::WARNING,
         fmt::format("{} elections in the last 10 minutes", elections),

@@ -231,6 +231,8 @@ private:
   /// process.
   bool has_other_writer() {
     if (last_.number() > 0 && last_.writer() != id_) {
+      if (!standing_by_)
+        log::info("waiting to see whether another process is writing the backup");
       sleep_until(steady_clock::now()
                     + takeover_intervals * std::chrono::milliseconds{last_.interval_ms()},
                   finish_);

@@ -97,7 +97,9 @@ void print_verdict(std::ostream& out, const troupepb::ClusterStatus& cluster) {
                      cluster.degraded()           ? "DEGRADED"
                      : cluster.findings().empty() ? "healthy"
                                                   : "working, with warnings");
-  if (spare > 0)
+  if (spare >= 0 && cluster.leader() == 0)
+    out << "It has no leader.\n";
+  else if (spare > 0)
     out << fmt::format("It tolerates {} more member failure{}.\n", spare, spare > 1 ? "s" : "");
   else
     out << (spare == 0 ? "It cannot tolerate a member failure.\n"
@@ -106,7 +108,7 @@ void print_verdict(std::ostream& out, const troupepb::ClusterStatus& cluster) {
     out
       << "The leader is pinned by move-leader, until the next election or change of a priority.\n";
   if (cluster.restricted())
-    out << "Names are hidden, because this member cannot check credentials now.\n";
+    out << "Names are hidden, because this member cannot check now who may see them.\n";
   out << '\n';
 }
 
