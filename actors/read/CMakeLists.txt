@@ -1,1 +1,1 @@
-troupe_library(troupe_read ACTORS SOURCES *.cpp LINKS troupe_lease)
+troupe_library(troupe_read ACTORS SOURCES *.cpp LINKS troupe_etcd_files troupe_lease)

@@ -25,7 +25,7 @@ function(troupe_fuzz name)
 endfunction()
 
 troupe_fuzz(edge_fuzz CORPUS edge SOURCES edge_fuzz.cpp LINKS troupe_api)
-troupe_fuzz(etcd_fuzz CORPUS etcd RUNS 3000 SOURCES etcd_fuzz.cpp LINKS troupe_storage)
+troupe_fuzz(etcd_fuzz CORPUS etcd RUNS 3000 SOURCES etcd_fuzz.cpp LINKS troupe_etcd_files)
 troupe_fuzz(gateway_fuzz CORPUS gateway SOURCES gateway_fuzz.cpp LINKS troupe_api)
 troupe_fuzz(jwt_fuzz CORPUS jwt SOURCES jwt_fuzz.cpp LINKS troupe_auth)
 troupe_fuzz(kubernetes_fuzz CORPUS kubernetes RUNS 10000 SOURCES kubernetes_fuzz.cpp LINKS troupe_runtime)
