@@ -34,6 +34,9 @@ set(programs --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>)
 troupe_python_test(compare_etcd_short SCRIPT compare_etcd
   ARGUMENTS ${programs} --floor $<TARGET_FILE:put_floor> --short --results ${CMAKE_CURRENT_BINARY_DIR}/compare_etcd.json
   LABELS long TIMEOUT 1200)
+troupe_python_test(cost_judge_self_test SCRIPT cost_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-bench>
+  LABELS long)
+troupe_python_test(cost_judge_short SCRIPT cost_judge ARGUMENTS ${programs} --seeds 1-2 --shrink 10 LABELS long)
 troupe_python_test(compare_etcd_self_test SCRIPT matrix_test.py LABELS long)
 troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${programs} --calls 2000 --rounds 1
   LABELS long)

@@ -23,14 +23,17 @@ def delete(prefix: bytes) -> Step:
     return step
 
 
-def compact(server: Server) -> None:
-    """Compacts to the current revision, and waits until the server has finished its first compaction.
+def compact_to(server: Server, caller: Caller, revision: int, physical: bool = False) -> None:
+    """Compacts, and waits until the server has finished that."""
+    finished = server.metric(FINISHED_COMPACTIONS)
+    caller.call("KV/Compact", revision=revision, physical=physical)
+    wait_until(lambda: server.metric(FINISHED_COMPACTIONS) > finished, "the end of the compaction", 300)
 
-    Like Kubernetes, it does not ask for a physical compaction, for which Troupe would rewrite more of its files.
-    """
+
+def compact(server: Server) -> None:
+    """Like Kubernetes, it does not ask for a physical compaction, for which Troupe would rewrite more of its files."""
     with Caller(server) as caller:
-        caller.call("KV/Compact", revision=caller.call("KV/Range", key=b"any").header.revision)
-    wait_until(lambda: server.metric(FINISHED_COMPACTIONS), "the end of the compaction", 300)
+        compact_to(server, caller, caller.call("KV/Range", key=b"any").header.revision)
 
 
 def expect_keys(prefix: bytes, count: int, version: int = 1) -> Step:

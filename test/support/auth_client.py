@@ -141,9 +141,9 @@ class Caller:
             return Reply(f"{answer.code} {answer.text}")
         return Reply(OK, new_response(method).FromString(answer.payload))
 
-    def begin(self, method: str, payload: bytes) -> Any:
+    def begin(self, method: str, *payloads: bytes) -> Any:
         """Starts a gRPC call without waiting. Pass the result to `finish`."""
-        return self._client.stream(_grpc_path(method), iter([payload]), self._metadata(), TIMEOUT_SECONDS)
+        return self._client.stream(_grpc_path(method), iter(payloads), self._metadata(), TIMEOUT_SECONDS)
 
     @staticmethod
     def finish(method: str, call: Any) -> Reply:
