@@ -91,7 +91,7 @@ def svg(results: Results) -> str:
     title = "Three members under overload, by offered load as a multiple of capacity"
     parts = [text(MARGIN, 24, title, style="heading")]
     for index, (server, version) in enumerate({server: series["version"] for _, server, series in every}.items()):
-        left = MARGIN + COLUMN * index
+        left = MARGIN + 1.5 * COLUMN * index  # Troupe's version is wider than a column
         parts += [*line(server, [(left + 3, 44), (left + 33, 44)]), text(left + 44, 48, version)]
     for column, scenario in enumerate(scenarios):
         parts.append(text(LEFT + COLUMN * column + PLOT_WIDTH / 2, TOP - 42, SCENARIOS[scenario], "middle", "heading"))
