@@ -68,7 +68,9 @@ class Refusals(unittest.TestCase):
         self.assertIn("is shadowed by corresponding command-line flag", result.stderr)
 
     def test_joining_without_data(self):
-        result = run("--initial-cluster-state", "existing")
+        client, peer = (f"http://127.0.0.1:{free_port()}" for _ in range(2))
+        result = run("--initial-cluster-state", "existing", "--listen-client-urls", client, "--advertise-client-urls",
+                     client, "--listen-peer-urls", peer)
         self.assertEqual(result.returncode, 1)
         self.assertIn("cannot join: --initial-cluster lists no other member", result.stderr)
         self.assertNotIn("ready to serve", result.stderr)
