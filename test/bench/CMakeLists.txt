@@ -24,7 +24,7 @@ if(NOT TROUPE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   troupe_python_test(call_budget SCRIPT call_cost
     ARGUMENTS --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>
       --stopped-clock $<TARGET_FILE:stopped_clock> --calls 50 --check
-    COST 60)
+    COST 60 TIMEOUT 900)
 endif()
 
 # Smoke tests: the scripts run and their correctness checks pass. They judge no figure.

@@ -117,6 +117,8 @@ def founding(count, binary, directory, arguments=(), peer_scheme="http", authori
 class Cluster(list):
     """A list of servers that start together. As a context manager it starts and kills them."""
 
+    start_seconds = 60.0
+
     def __enter__(self):
         try:
             self.start()
@@ -133,7 +135,7 @@ class Cluster(list):
         for server in self:
             server.start()
         for server in self:
-            server.wait_ready()
+            server.wait_ready(self.start_seconds)
 
     def kill(self):
         """Signals all servers before it waits for any, so that they crash together."""
