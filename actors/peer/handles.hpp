@@ -67,6 +67,9 @@ struct hello_judged {
   /// What this member says in turn.
   hello_v1 answer;
   features_v1 features;
+  /// The encoded configuration in force. A link passes it on, so that a peer that has missed a
+  /// change of this member's URLs can connect back.
+  blob configuration = {};
 };
 
 /// From a session to the manager.
@@ -94,7 +97,8 @@ using peer_manager_actor =
                    caf::reacts_to<follow_peer_features>,
                    // From a session: its peer's announcement has changed.
                    caf::reacts_to<features_v1>, caf::replies_to<describe_v1>::with<description_v1>,
-                   caf::replies_to<judge_hello>::with<hello_judged>,
+                   // From a session: the configuration in force at its peer.
+                   caf::reacts_to<description_v1>, caf::replies_to<judge_hello>::with<hello_judged>,
                    caf::replies_to<rejoin_query>::with<rejoin_status_v1>,
                    // Start links that are missing: from itself, and
                    // once when there is all that a link needs.

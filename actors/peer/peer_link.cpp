@@ -214,6 +214,15 @@ void on_features(link_pointer self, const features_v1& features) {
     self->send(caf::actor_cast<session_face>(state.remote), features);
 }
 
+void announce_urls(link_pointer self, const hello_judged& judged) {
+  constexpr std::uint32_t min_feature_level = 7;
+  using receiver = caf::typed_actor<caf::reacts_to<description_v1>>;
+  if (self->state.peer_features.supported_level >= min_feature_level)
+    self->send(
+      caf::actor_cast<receiver>(self->state.remote),
+      description_v1{judged.answer.cluster, judged.answer.member, judged.configuration, {}});
+}
+
 void on_hello(link_pointer self, const hello_v1& said) {
   if (!from_other_end(self) || self->state.core->now_in() != link_core::phase::greeting)
     return;
@@ -228,10 +237,10 @@ void on_hello(link_pointer self, const hello_v1& said) {
       [=](const hello_judged& judged) {
         if (!is_present())
           return;
-        if (judged.refusal == hello_refusal::none)
-          carry_out(self, self->state.core->greeted(now(self)));
-        else
-          refuse(self, judged.refusal, false);
+        if (judged.refusal != hello_refusal::none)
+          return refuse(self, judged.refusal, false);
+        announce_urls(self, judged);
+        carry_out(self, self->state.core->greeted(now(self)));
       },
       [=](const caf::error& error) {
         if (is_present())

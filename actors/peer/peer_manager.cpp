@@ -6,6 +6,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 
+#include <algorithm>
 #include <caf/exit_reason.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/send.hpp>
@@ -49,7 +50,7 @@ bool end_unwanted_links(manager_pointer self) {
 /// for as long as it holds.
 void give_up_old_ways(manager_pointer self) {
   for (auto& [peer, entry] : self->state.links) {
-    const auto& urls = self->state.others.at(peer).peer_urls;
+    const auto urls = self->state.urls_of(peer);
     if (entry.urls == urls)
       continue;
     entry.urls = urls;
@@ -65,12 +66,12 @@ bool start_missing_links(manager_pointer self) {
     if (state.links.contains(peer))
       continue;
     auto link = state.host->start_link(peer_manager_actor{self}, peer, state.rules->hello_to(peer),
-                                       member.peer_urls);
+                                       state.urls_of(peer));
     if (!link)
       continue;
     self->monitor(link);
     self->send(link, state.rules->features());
-    state.links[peer] = {member.peer_urls, std::move(link)};
+    state.links[peer] = {state.urls_of(peer), std::move(link)};
     any = true;
   }
   return any;
@@ -184,6 +185,9 @@ void on_configuration(manager_pointer self, const configuration_changed& changed
     state.others = changed.now.everyone();
   state.others.insert(state.introduced.begin(), state.introduced.end());
   state.others.erase(state.host->own.member);
+  state.configuration = encode(changed.now);
+  std::erase_if(state.announced_urls,
+                [&](const auto& each) { return !state.others.contains(each.first); });
   state.rules->configured(ids_of(state.others));
   for (const auto& [id, member] : state.others)
     state.host->counters->of(id)->is_voter = changed.now.is_voter(id);
@@ -199,6 +203,16 @@ void on_configuration(manager_pointer self, const configuration_changed& changed
   const auto started = start_missing_links(self);
   if (mend_ways_back(self) || ended || started)
     send_table(self);
+}
+
+/// A member that has missed a change of the leader's URLs could otherwise never acknowledge an
+/// entry, and so never receive that change.
+void on_peer_configuration(manager_pointer self, const description_v1& theirs) {
+  const auto decoded = decode_configuration(theirs.configuration);
+  if (!decoded || !decoded->contains(theirs.member) || !self->state.others.contains(theirs.member))
+    return;
+  self->state.announced_urls[theirs.member] = decoded->everyone().at(theirs.member).peer_urls;
+  give_up_old_ways(self);
 }
 
 void on_members(manager_pointer self, const members_applied& news) {
@@ -231,7 +245,8 @@ void on_down(manager_pointer self, const caf::down_msg& down) {
 hello_judged on_hello(manager_pointer self, const judge_hello& asked) {
   auto& state = self->state;
   hello_judged result{state.rules->judge(asked.said, asked.expected, asked.features),
-                      state.rules->hello_to(asked.said.member), state.rules->features()};
+                      state.rules->hello_to(asked.said.member), state.rules->features(),
+                      state.configuration};
   const auto peer = asked.said.member;
   if (result.refusal != hello_refusal::none || !asked.session
       || (!state.rules->is_configured(peer) && !state.sessions.contains(peer)
@@ -270,6 +285,15 @@ rejoin_status_v1 on_rejoin(manager_pointer self, const rejoin_query& query) {
 }
 
 } // namespace
+
+std::vector<std::string> manager_state::urls_of(member_id peer) const {
+  auto urls = others.at(peer).peer_urls;
+  if (const auto found = announced_urls.find(peer); found != announced_urls.end())
+    for (const auto& url : found->second)
+      if (std::ranges::find(urls, url) == urls.end())
+        urls.push_back(url);
+  return urls;
+}
 
 rejoin_status_v1 manager_state::rejoin_status() const {
   auto status = host->status;
@@ -310,6 +334,7 @@ manager_behavior(manager_pointer self, const std::shared_ptr<const manager_host>
     },
     [=](const features_v1& theirs) { on_announcement(self, theirs); },
     [=](const describe_v1&) { return self->state.description; },
+    [=](const description_v1& theirs) { on_peer_configuration(self, theirs); },
     [=](const judge_hello& asked) { return on_hello(self, asked); },
     [=](const rejoin_query& query) { return on_rejoin(self, query); },
     [=](const tick&) {

@@ -43,6 +43,9 @@ struct manager_state {
 
   rejoin_status_v1 rejoin_status() const;
 
+  /// The configured URLs of one of `others`, and then those that only it has announced.
+  std::vector<std::string> urls_of(member_id peer) const;
+
   struct entry {
     std::vector<std::string> urls;
     peer_link_actor link;
@@ -57,6 +60,10 @@ struct manager_state {
   std::map<member_id, configured_member> introduced;
   /// The others of the configuration in force.
   std::map<member_id, configured_member> others;
+  /// The configuration in force, encoded.
+  blob configuration;
+  /// The URLs of each of `others` by its own configuration, which may be newer than this member's.
+  std::map<member_id, std::vector<std::string>> announced_urls;
   std::map<member_id, entry> links;
   /// The newest session of each member that has said hello.
   std::map<member_id, session_handle> sessions;

@@ -194,6 +194,10 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
     [=](const describe_v1& question) {
       return self->delegate(self->state.host->network.manager, question);
     },
+    [=](const description_v1& theirs) {
+      if (from_other_end(self) && theirs.member == self->state.peer)
+        self->send(self->state.host->network.manager, theirs);
+    },
     [=](const rejoin_request_v1& request) {
       const auto& own = *self->state.host;
       return self->delegate(own.network.manager, rejoin_query{request, own.config.trusted});

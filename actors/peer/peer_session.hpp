@@ -25,6 +25,7 @@ namespace troupe::peer {
 using peer_session_actor =
   session_face::extend<caf::reacts_to<tick>, caf::reacts_to<end_session>, caf::reacts_to<say_back>,
                        caf::reacts_to<status_request_v1>, caf::reacts_to<status_details_v1>,
+                       caf::reacts_to<description_v1>,
                        caf::replies_to<rejoin_request_v1>::with<rejoin_status_v1>>;
 
 struct session_config {

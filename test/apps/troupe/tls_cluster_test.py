@@ -167,6 +167,22 @@ class PeerCertificates(Case):
         for member in members:
             restart(member, f"--listen-peer-urls={secure[member]}", f"--initial-advertise-peer-urls={secure[member]}")
 
+    def test_a_member_that_was_down_finds_the_new_peer_urls_of_the_others(self):
+        members = self.members(3, "http")
+        self.start(members)
+        self.assert_connected(members)
+        absent, *others = members
+        absent.kill()
+        for member in others:
+            url = f"http://127.0.0.1:{free_port()}"
+            request = API.MemberUpdateRequest(ID=int(self.id_of(member), 16), peerURLs=[url])
+            until(lambda member=member, request=request: call(member, "Cluster/MemberUpdate", request).ok, "the update")
+            member.kill()
+            member.arguments += [f"--listen-peer-urls={url}", f"--initial-advertise-peer-urls={url}"]
+            self.start([member])
+        self.start([absent])
+        self.assert_connected(members)
+
 
 class AutoTls(Case):
     def test_members_with_self_signed_peer_certificates_form_a_cluster(self):
