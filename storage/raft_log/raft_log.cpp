@@ -14,6 +14,8 @@ namespace {
 // More would hold disk space that the machine may need elsewhere.
 constexpr std::size_t spare_files = 2;
 
+constexpr std::uint64_t max_pieces_per_chore = 4;
+
 /// Room for the batch, padding included; a cut record for each group is counted in.
 std::size_t batch_bytes(std::span<const log_group> groups) {
   auto bytes = batch_record_bytes + hard_state_record_bytes + groups.size() * cut_record_bytes;
@@ -306,8 +308,12 @@ std::optional<log_chore> raft_log::next_chore() {
   if (chore_is_out_)
     return std::nullopt;
   log_chore chore{.files = &files_, .directory = directory_};
-  const auto due = next_file_bytes_due();
-  const bool needs_next = due > (next_file_ ? next_file_bytes_ : 0);
+  // The newest segment cannot end while a chore has the next file. So such chores are short, and
+  // none follows once it is full.
+  const auto filled = next_file_ ? next_file_bytes_ : 0;
+  const auto piece = std::max<std::uint64_t>(options_.fill_bytes, block_bytes);
+  const auto due = std::min(next_file_bytes_due(), filled + (max_pieces_per_chore * piece));
+  const bool needs_next = due > filled && !(next_file_ && is_full(block_bytes));
   if (needs_next && (!spare_paths_.empty() || released_.empty())) {
     chore.to = path_of(segments_.back().number() + 1);
     chore.bytes = due;

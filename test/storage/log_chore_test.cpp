@@ -71,6 +71,19 @@ TEST_F(LogChores, AFileThatIsOnlyBegunIsWrittenAllTheSame) {
   expect_all_entries();
 }
 
+TEST_F(LogChores, AFullSegmentWaitsForOneShortChoreAtMost) {
+  append(60);
+  auto slow = log->next_chore().value();
+  append(10);
+  slow.run();
+  log->take_back(std::move(slow));
+  EXPECT_EQ(blocks_of(2), 24U);
+  EXPECT_FALSE(log->next_chore());
+  append(10);
+  EXPECT_EQ(blocks_of(1), 71U);
+  expect_all_entries();
+}
+
 TEST_F(LogChores, LargeEntriesGrowTheFilesWithoutZeroFill) {
   // With its record and batch headers, each entry takes 10 blocks.
   const auto entries = make_entries(1, 8, 1, 9 * block_bytes);
