@@ -35,15 +35,14 @@ errc query(const auth_state& state, const etcdserverpb::AuthUserGetRequest& requ
 
 errc query(const auth_state& state, const etcdserverpb::AuthUserListRequest& /*request*/,
            etcdserverpb::AuthUserListResponse& response) {
-  for (const auto& entry : state.users)
-    response.add_users(entry.first);
+  state.users.visit({}, [&](const std::string& name, const auto&) { response.add_users(name); });
   return errc::none;
 }
 
 errc query(const auth_state& state, const etcdserverpb::AuthRoleGetRequest& request,
            etcdserverpb::AuthRoleGetResponse& response) {
-  const auto role = state.roles.find(request.role());
-  if (role == state.roles.end())
+  const auto* grants = state.find_role(request.role());
+  if (grants == nullptr)
     return errc::role_not_found;
   if (request.role() == root_role) {
     auto& everything = *response.add_perm();
@@ -51,7 +50,7 @@ errc query(const auth_state& state, const etcdserverpb::AuthRoleGetRequest& requ
     everything.set_range_end(std::string(1, '\0'));
     return errc::none;
   }
-  for (const auto& [type, key, range_end] : *role->second) {
+  for (const auto& [type, key, range_end] : *grants) {
     auto& permission = *response.add_perm();
     permission.set_permtype(static_cast<authpb::Permission::Type>(type));
     permission.set_key(key);
@@ -62,8 +61,7 @@ errc query(const auth_state& state, const etcdserverpb::AuthRoleGetRequest& requ
 
 errc query(const auth_state& state, const etcdserverpb::AuthRoleListRequest& /*request*/,
            etcdserverpb::AuthRoleListResponse& response) {
-  for (const auto& entry : state.roles)
-    response.add_roles(entry.first);
+  state.roles.visit({}, [&](const std::string& name, const auto&) { response.add_roles(name); });
   return errc::none;
 }
 

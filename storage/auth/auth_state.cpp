@@ -7,6 +7,15 @@
 
 namespace troupe::auth {
 
+namespace {
+
+/// The length keeps the keys of different roles apart, whatever the names are.
+std::string holder_prefix(const std::string& role) {
+  return std::to_string(role.size()) + ':' + role;
+}
+
+} // namespace
+
 errc auth_state::check_identity(const caller& sender) const {
   if (is_exempt(sender))
     return errc::none;
@@ -66,12 +75,26 @@ const permissions& auth_state::permissions_of(const caller& sender) const {
   const bool named =
     sender.proven_by != caller::proof::none && sender.proven_by != caller::proof::invalid_token;
   const auto* found = named ? find_user(sender.user) : nullptr;
-  return found == nullptr ? nothing : found->granted;
+  return found == nullptr ? nothing : *found->granted;
 }
 
 const user* auth_state::find_user(std::string_view name) const {
-  const auto found = users.find(name);
-  return found == users.end() ? nullptr : found->second.get();
+  const auto* found = users.find(name);
+  return found == nullptr ? nullptr : found->get();
+}
+
+const std::vector<grant>* auth_state::find_role(std::string_view name) const {
+  const auto* found = roles.find(name);
+  return found == nullptr ? nullptr : found->get();
+}
+
+std::vector<std::string> auth_state::holders_of(const std::string& role) const {
+  const auto prefix = holder_prefix(role);
+  std::vector<std::string> names;
+  holders_.visit(prefix, [&](const std::string& key, std::monostate) {
+    names.push_back(key.substr(prefix.size()));
+  });
+  return names;
 }
 
 bool auth_state::is_superseded(std::string_view name, std::uint64_t issued) const {
@@ -79,32 +102,60 @@ bool auth_state::is_superseded(std::string_view name, std::uint64_t issued) cons
   return issued < disabled_revision || (found != nullptr && issued < found->password_revision);
 }
 
-void auth_state::set_user(const std::string& name, user value) {
+std::shared_ptr<const permissions>
+auth_state::grants_of(const std::vector<std::string>& held) const {
   using authpb::Permission;
   std::vector<mvcc::key_range> readable;
   std::vector<mvcc::key_range> writable;
-  for (const auto& held : value.roles) {
-    const auto role = roles.find(held);
-    if (role == roles.end())
+  for (const auto& name : held) {
+    const auto* grants = find_role(name);
+    if (grants == nullptr)
       continue;
-    for (const auto& [type, key, range_end] : *role->second) {
+    for (const auto& [type, key, range_end] : *grants) {
       if (type == Permission::READ || type == Permission::READWRITE)
         readable.push_back(mvcc::key_range::of(key, range_end));
       if (type == Permission::WRITE || type == Permission::READWRITE)
         writable.push_back(mvcc::key_range::of(key, range_end));
     }
   }
-  value.granted = {.unrestricted = std::ranges::binary_search(value.roles, root_role),
-                   .readable = range_set{std::move(readable)},
-                   .writable = range_set{std::move(writable)}};
-  users[name] = std::make_shared<const user>(std::move(value));
+  return std::make_shared<const permissions>(
+    permissions{.unrestricted = std::ranges::binary_search(held, root_role),
+                .readable = range_set{std::move(readable)},
+                .writable = range_set{std::move(writable)}});
+}
+
+void auth_state::set_user(const std::string& name, user value) {
+  const auto* old = find_user(name);
+  const auto before = old != nullptr ? old->roles : std::vector<std::string>{};
+  for (const auto& role : before)
+    if (!std::ranges::binary_search(value.roles, role))
+      holders_.erase(holder_prefix(role) + name);
+  for (const auto& role : value.roles)
+    if (!std::ranges::binary_search(before, role))
+      holders_.set(holder_prefix(role) + name, {});
+  value.granted =
+    last_set_ && last_set_->roles == value.roles ? last_set_->granted : grants_of(value.roles);
+  last_set_ = std::make_shared<const user>(std::move(value));
+  users.set(name, last_set_);
+}
+
+void auth_state::erase_user(const std::string& name) {
+  for (const auto& role : find_user(name)->roles)
+    holders_.erase(holder_prefix(role) + name);
+  users.erase(name);
+  last_set_.reset();
 }
 
 void auth_state::set_role(const std::string& name, std::vector<grant> grants) {
-  roles[name] = std::make_shared<const std::vector<grant>>(std::move(grants));
-  for (const auto& [user_name, holder] : users)
-    if (std::ranges::binary_search(holder->roles, name))
-      set_user(user_name, *holder);
+  roles.set(name, std::make_shared<const std::vector<grant>>(std::move(grants)));
+  last_set_.reset();
+  for (const auto& holder : holders_of(name))
+    set_user(holder, *find_user(holder));
+}
+
+void auth_state::erase_role(const std::string& name) {
+  roles.erase(name);
+  last_set_.reset();
 }
 
 } // namespace troupe::auth

@@ -3,13 +3,13 @@
 #include "messages/auth.hpp"
 #include "messages/errc.hpp"
 #include "storage/auth/range_set.hpp"
+#include "storage/auth/shared_map.hpp"
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 namespace troupe::auth {
@@ -54,17 +54,14 @@ struct user {
   std::uint64_t password_revision = 0;
   /// Sorted.
   std::vector<std::string> roles;
-  /// The union of the grants of `roles`.
-  permissions granted;
+  /// The union of the grants of `roles`. Users with the same roles may share it.
+  std::shared_ptr<const permissions> granted;
 };
 
 /// Users, roles and permissions as of one log entry, and the checks of a caller against them. Pure,
 /// and immutable once it is shared. Copies share their users and roles.
 class auth_state {
 public:
-  template <class T>
-  using by_name = std::map<std::string, std::shared_ptr<const T>, std::less<>>;
-
   /// Checks that the caller has proven a name, which need not be that of a user.
   /// @returns none, user_empty, invalid_auth_token or auth_old_revision.
   errc check_identity(const caller& sender) const;
@@ -89,6 +86,12 @@ public:
   /// Returns null if there is no such user.
   const user* find_user(std::string_view name) const;
 
+  /// Returns the grants of a role, or null if there is no such role.
+  const std::vector<grant>* find_role(std::string_view name) const;
+
+  /// Returns the names of the users that hold `role`, in order.
+  std::vector<std::string> holders_of(const std::string& role) const;
+
   /// Returns whether a token that was issued to `name` at auth revision `issued` has since been
   /// invalidated by a new password, by a new user of that name, or by disabling auth.
   bool is_superseded(std::string_view name, std::uint64_t issued) const;
@@ -96,21 +99,34 @@ public:
   /// Adds or replaces a user, and computes its `granted` from the current roles.
   void set_user(const std::string& name, user value);
 
+  /// @pre the user exists.
+  void erase_user(const std::string& name);
+
   /// Adds or replaces a role, and updates the users that hold it.
   void set_role(const std::string& name, std::vector<grant> grants);
+
+  /// The caller then takes the role from its holders.
+  void erase_role(const std::string& name);
 
   bool enabled = false;
   std::uint64_t revision = 1;
   /// The auth revision at which auth was last disabled.
   std::uint64_t disabled_revision = 0;
-  by_name<user> users;
+  shared_map<std::shared_ptr<const user>> users;
   /// The grants of each role, sorted by key.
-  by_name<std::vector<grant>> roles;
+  shared_map<std::shared_ptr<const std::vector<grant>>> roles;
 
 private:
   bool is_exempt(const caller& sender) const {
     return !enabled || sender.proven_by == caller::proof::trusted;
   }
+
+  std::shared_ptr<const permissions> grants_of(const std::vector<std::string>& held) const;
+
+  /// Has one key for each role of each user.
+  shared_map<std::monostate> holders_;
+  /// The last user that was set since a role changed. The next one may share its permissions.
+  std::shared_ptr<const user> last_set_;
 };
 
 using auth_state_ptr = std::shared_ptr<const auth_state>;

@@ -150,8 +150,9 @@ errc auth_store::add_user(const etcdserverpb::AuthUserAddRequest& request) {
 errc auth_store::delete_user(const std::string& name) {
   if (state_.enabled && name == root_user)
     return errc::invalid_auth_management;
-  if (state_.users.erase(name) == 0)
+  if (state_.find_user(name) == nullptr)
     return errc::user_not_found;
+  state_.erase_user(name);
   store_.erase(family::auth, record_key(user_prefix, name));
   return finish_change();
 }
@@ -172,7 +173,7 @@ errc auth_store::grant_role(const std::string& name, const std::string& role) {
   const auto* found = state_.find_user(name);
   if (found == nullptr)
     return errc::user_not_found;
-  if (role != root_role && !state_.roles.contains(role))
+  if (role != root_role && state_.find_role(role) == nullptr)
     return errc::role_not_found;
   if (holds(*found, role))
     return errc::none;
@@ -198,7 +199,7 @@ errc auth_store::revoke_role(const std::string& name, const std::string& role) {
 errc auth_store::add_role(const std::string& name) {
   if (name.empty())
     return errc::role_empty;
-  if (state_.roles.contains(name))
+  if (state_.find_role(name) != nullptr)
     return errc::role_exists;
   save_role(name, {});
   return finish_change();
@@ -207,15 +208,14 @@ errc auth_store::add_role(const std::string& name) {
 errc auth_store::delete_role(const std::string& name) {
   if (state_.enabled && name == root_role)
     return errc::invalid_auth_management;
-  if (state_.roles.erase(name) == 0)
+  if (state_.find_role(name) == nullptr)
     return errc::role_not_found;
+  state_.erase_role(name);
   store_.erase(family::auth, record_key(role_prefix, name));
-  for (const auto& [user_name, holder] : state_.users) {
-    if (!holds(*holder, name))
-      continue;
-    auto changed = *holder;
+  for (const auto& holder : state_.holders_of(name)) {
+    auto changed = *state_.find_user(holder);
     std::erase(changed.roles, name);
-    save_user(user_name, std::move(changed));
+    save_user(holder, std::move(changed));
   }
   return finish_change();
 }
@@ -226,10 +226,10 @@ errc auth_store::grant_permission(const etcdserverpb::AuthRoleGrantPermissionReq
   const auto& wanted = request.perm();
   if (wanted.key().empty() || mvcc::key_range::of(wanted.key(), wanted.range_end()).empty())
     return errc::invalid_auth_management;
-  const auto role = state_.roles.find(request.name());
-  if (role == state_.roles.end())
+  const auto* role = state_.find_role(request.name());
+  if (role == nullptr)
     return errc::role_not_found;
-  auto grants = *role->second;
+  auto grants = *role;
   // As in etcd, only the first grant with this key can be replaced. Any other gets a duplicate.
   const auto same_key = std::ranges::equal_range(grants, wanted.key(), {}, &grant::key);
   if (!same_key.empty() && same_key.front().range_end == wanted.range_end())
@@ -241,10 +241,10 @@ errc auth_store::grant_permission(const etcdserverpb::AuthRoleGrantPermissionReq
 }
 
 errc auth_store::revoke_permission(const etcdserverpb::AuthRoleRevokePermissionRequest& request) {
-  const auto role = state_.roles.find(request.role());
-  if (role == state_.roles.end())
+  const auto* role = state_.find_role(request.role());
+  if (role == nullptr)
     return errc::role_not_found;
-  auto grants = *role->second;
+  auto grants = *role;
   const auto revoked = std::erase_if(grants, [&](const grant& one) {
     return one.key == request.key() && one.range_end == request.range_end();
   });

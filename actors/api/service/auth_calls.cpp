@@ -102,7 +102,7 @@ errc auth_calls::prepare_login(auth::password_job& job) const {
                              "a password was given for a user without a password");
     return errc::no_password_user;
   }
-  job.account = user != nullptr ? member_.auth_state->users.at(login.user()) : nullptr;
+  job.account = user != nullptr ? *member_.auth_state->users.find(login.user()) : nullptr;
   job.applied_index = member_.replay.applied().value;
   login.set_auth_revision(member_.auth_state->revision);
   return errc::none;

@@ -46,13 +46,13 @@ void session_core::check_permissions(session_output& out) {
 void session_core::cancel_forbidden(const auth::auth_state& current, session_output& out) {
   const auto& sender = caller_of(user_);
   const auto& granted = current.permissions_of(sender);
-  if (checked_ && &checked_->granted == &granted)
+  if (checked_ && checked_->granted.get() == &granted)
     return;
   checked_ = nullptr;
   if (granted.unrestricted)
     return;
-  if (const auto found = current.users.find(sender.user); found != current.users.end())
-    checked_ = found->second;
+  if (const auto* found = current.users.find(sender.user))
+    checked_ = *found;
 
   std::vector<std::int64_t> forbidden;
   for (const auto& [id, open] : watches_) {

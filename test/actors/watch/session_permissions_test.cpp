@@ -101,7 +101,7 @@ TEST_F(session_permissions_test, a_revocation_cancels_only_the_watches_it_concer
 
 TEST_F(session_permissions_test, deleting_the_user_cancels_its_watches) {
   const auto lost = open(watch_of("b"));
-  change([](auth::auth_state& state) { state.users.clear(); });
+  change([](auth::auth_state& state) { state.erase_user("alice"); });
   EXPECT_EQ(canceled(), (reasons{{lost.watch, denied}}));
 }
 

@@ -67,6 +67,25 @@ TEST_F(auth_store_test, a_published_state_does_not_change) {
   EXPECT_TRUE(after->find_user("alice")->roles.empty());
 }
 
+TEST_F(auth_store_test, a_grant_updates_only_the_holders_and_they_share_the_result) {
+  enable();
+  // Without a separator, role "ap" of user "palice" would look like role "app" of alice.
+  for (const auto* command :
+       {"user_add { name: 'bob' }", "user_grant_role { user: 'bob' role: 'app' }",
+        "role_add { name: 'ap' }", "user_add { name: 'palice' }",
+        "user_grant_role { user: 'palice' role: 'ap' }", "user_add { name: 'carol' }",
+        "user_grant_role { user: 'carol' role: 'app' }", "user_delete { name: 'carol' }",
+        "user_revoke_role { name: 'palice' role: 'ap' }"})
+    ASSERT_EQ(apply(command), errc::none) << command;
+  EXPECT_EQ(state().holders_of("app"), (std::vector<std::string>{"alice", "bob"}));
+  EXPECT_TRUE(state().holders_of("ap").empty());
+  const auto before = users.take_update().value().state;
+  apply("role_grant_permission { name: 'app' perm { permType: READ key: 'x' } }");
+  EXPECT_TRUE(state().find_user("bob")->granted->allow(access::read, "x"));
+  EXPECT_EQ(state().find_user("bob")->granted, state().find_user("alice")->granted);
+  EXPECT_EQ(state().find_user("palice"), before->find_user("palice"));
+}
+
 TEST_F(auth_store_test, tokens_die_with_the_password_the_user_and_auth_itself) {
   enable();
   const std::vector<std::vector<std::string>> changes = {

@@ -132,13 +132,13 @@ TEST_P(permission_model, agrees_on_keys_ranges_and_leases_after_every_change_and
   for (std::uint64_t step = 1; step <= 60; ++step) {
     change_something();
     for (const auto wanted : {access::read, access::write})
-      expect_same_verdicts(users.state().find_user("u")->granted, wanted);
+      expect_same_verdicts(*users.state().find_user("u")->granted, wanted);
     store.commit({{1}, {step}});
   }
   const auth_store reloaded{store};
   EXPECT_EQ(reloaded.state().revision, users.state().revision);
   for (const auto wanted : {access::read, access::write})
-    expect_same_verdicts(reloaded.state().find_user("u")->granted, wanted);
+    expect_same_verdicts(*reloaded.state().find_user("u")->granted, wanted);
   EXPECT_GT(allowed, 0);
   EXPECT_GT(denied, 0);
 }

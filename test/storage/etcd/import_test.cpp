@@ -317,12 +317,12 @@ TEST_F(import_test, keeps_users_roles_and_auth_state) {
   const auto state = auth::auth_store{*store}.state();
   EXPECT_TRUE(state.enabled);
   EXPECT_EQ(state.revision, 12);
-  const auto& alice = *state.users.at("alice");
+  const auto& alice = *state.find_user("alice");
   EXPECT_EQ(alice.password_hash, "hash of alice");
   EXPECT_THAT(alice.roles, ElementsAre("app", "other"));
-  EXPECT_TRUE(alice.granted.allow(auth::access::write, "z"));
-  EXPECT_FALSE(alice.granted.allow(auth::access::read, "b"));
-  EXPECT_EQ(state.roles.at("app")->front().key, "a");
+  EXPECT_TRUE(alice.granted->allow(auth::access::write, "z"));
+  EXPECT_FALSE(alice.granted->allow(auth::access::read, "b"));
+  EXPECT_EQ(state.find_role("app")->front().key, "a");
   EXPECT_TRUE(state.is_superseded("alice", 11));
   EXPECT_FALSE(state.is_superseded("alice", 12));
 }
