@@ -12,29 +12,33 @@
 namespace troupe::auth {
 
 /// Returns whether `granted` covers every key that is attached to `lease`. It seeks once per
-/// granted range that holds such a key, however many keys there are.
+/// granted range that holds such a key, however many keys it has or once had.
 /// @param view a `storage::read_view` or an `mvcc::store`.
 template <class View>
 bool allows_lease(const permissions& granted, access wanted, const View& view, lease_id lease) {
   if (granted.unrestricted)
     return true;
   const auto& ranges = wanted == access::read ? granted.readable : granted.writable;
-  const auto attachments = mvcc::attachments_of(lease);
-  auto from = attachments.begin;
-  for (;;) {
-    std::optional<std::string> key;
-    view.visit(storage::family::lease, from, attachments.end,
-               [&key](std::string_view attachment, std::string_view) {
-                 key = mvcc::attached_key(attachment);
-                 return false;
-               });
-    if (!key)
-      return true;
-    const auto* range = ranges.find(*key);
-    if (range == nullptr || !range->end)
-      return range != nullptr;
-    from = mvcc::attachment_key(lease, *range->end);
+  const auto end = mvcc::attachments_of(lease).end.value();
+  auto from = mvcc::attachment_key(lease, std::string(1, '\0')); // no key is empty
+  while (const auto position = view.seek(storage::family::lease, from, end)) {
+    const std::string key{mvcc::attached_key(*position)};
+    const auto rest = ranges.overlapping({key, std::nullopt});
+    if (!rest.empty() && rest.front().begin <= key) {
+      from = rest.front().end ? mvcc::attachment_key(lease, *rest.front().end) : end;
+      continue;
+    }
+    // The position is not granted, but may be that of a deleted key.
+    from = rest.empty() ? end : mvcc::attachment_key(lease, rest.front().begin);
+    bool has_key = false;
+    view.visit(storage::family::lease, *position, from, [&](std::string_view, std::string_view) {
+      has_key = true;
+      return false;
+    });
+    if (has_key)
+      return false;
   }
+  return true;
 }
 
 /// Returns none, or why the caller may not access the keys of `lease`. As in etcd, a JWT of an

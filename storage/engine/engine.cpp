@@ -73,6 +73,16 @@ read_view::found read_view::visit_known(std::span<const std::string_view> keys, 
   return found::yes;
 }
 
+std::optional<std::string> read_view::seek(family where, std::string_view begin,
+                                           std::string_view end) const {
+  std::optional<std::string> first;
+  visit(where, begin, end, [&](std::string_view key, std::string_view) {
+    first = key;
+    return false;
+  });
+  return first;
+}
+
 std::uint32_t read_feature_level(const read_view& view) {
   return read_number(view, feature_level_key);
 }

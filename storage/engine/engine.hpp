@@ -113,6 +113,12 @@ public:
   virtual void visit(family where, std::string_view begin, std::optional<std::string_view> end,
                      const shower& show) const = 0;
 
+  /// Returns a position in [begin, end) below which that range has no key, or none if it has no
+  /// key at all. The position is the first key or a deleted one, so unlike in `visit` the cost does
+  /// not depend on the number of tombstones.
+  virtual std::optional<std::string> seek(family where, std::string_view begin,
+                                          std::string_view end) const;
+
   /// Visits one range after the other, cheaply where each lies little above the one before. Nothing
   /// is written to the engine while it lives. Used by one thread at a time.
   class walker {
@@ -228,8 +234,8 @@ public:
   virtual std::int64_t floor() const = 0;
 
   /// Removes from the disk what is erased or replaced below the floor: in `events` always, in
-  /// `data` and `v2` if `data_too`, at the price of reading and writing all of them. Long; makes a
-  /// flush point.
+  /// `data`, `lease` and `v2` if `data_too`, at the price of reading and writing all of them. Long;
+  /// makes a flush point.
   virtual void compact(bool data_too) = 0;
 
   /// A running or later `compact` returns soon, its work undone or half done; from any thread.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "storage/engine/engine.hpp"
+#include "storage/engine/rocksdb_cache_cleaner.hpp"
 #include "storage/engine/rocksdb_durable_memo.hpp"
 #include "storage/engine/rocksdb_flush_gate.hpp"
 #include "storage/engine/rocksdb_guarded_env.hpp"
@@ -64,6 +65,7 @@ struct rocksdb_database {
   std::filesystem::path directory;
   std::unique_ptr<rocksdb::Env> env = make_guarded_env();
   std::shared_ptr<rocksdb::Cache> cache;
+  std::shared_ptr<rocksdb_cache_cleaner> cache_cleaner = std::make_shared<rocksdb_cache_cleaner>();
   std::shared_ptr<const rocksdb::WriteBufferManager> write_buffers;
   std::unique_ptr<rocksdb::DB> db;
   rocksdb::ColumnFamilyHandle* unused_default = nullptr;

@@ -160,6 +160,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   db_->pace = std::make_shared<rocksdb_pace>();
   db_->throttle = std::make_unique<rocksdb_write_throttle>(*db_, options.listener.on_write_stall);
   database.listeners.push_back(db_->gate);
+  database.listeners.push_back(db_->cache_cleaner);
   database.listeners.push_back(db_->durable);
   database.listeners.push_back(db_->pace);
   database.rate_limiter = db_->pace;
@@ -174,6 +175,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   if (has_one_timestamp_per_revision(*latest_))
     db_->per_revision = 1;
   db_->floor = read_floor(*db_);
+  db_->cache_cleaner->add_files(sizes().on_disk);
   check_format(*this);
 }
 
@@ -251,6 +253,12 @@ void rocksdb_engine::flush() {
     if (failure.code() != errc::disk_full) // else the next flush tries again
       throw;
   }
+  clean_cache();
+}
+
+void rocksdb_engine::clean_cache() {
+  if (db_->cache_cleaner->take_due(sizes().on_disk, db_->cache->GetCapacity()))
+    db_->cache->EraseUnRefEntries();
 }
 
 void rocksdb_engine::flush_memtables() {
@@ -406,15 +414,21 @@ void rocksdb_engine::compact(bool data_too) {
   if (const auto blobs = blob_listing::of(*db_);
       data_too || blobs.garbage_bytes * 4 >= blobs.bytes + blobs.table_bytes)
     collect_blobs(blobs.last_with_garbage);
-  if (!data_too)
-    return;
-  bool has_v2_keys = false;
-  latest_->visit(family::v2, {}, std::nullopt, [&](std::string_view, std::string_view) {
-    has_v2_keys = true;
-    return false;
+  for (const auto where : {family::lease, family::v2})
+    if (data_too && has_garbage(where))
+      run(where, nullptr);
+  clean_cache();
+}
+
+/// Whether a plain family has flushed tombstones. Any key of `v2` counts, as it may be overwritten.
+bool rocksdb_engine::has_garbage(family where) const {
+  rocksdb::TablePropertiesCollection tables;
+  check(db_->db->GetPropertiesOfAllTables(db_->handle(where), &tables),
+        "read table properties in " + db_->directory.string());
+  return std::ranges::any_of(tables, [&](const auto& file) {
+    // One entry is the marker.
+    return file.second->num_deletions > 0 || (where == family::v2 && file.second->num_entries > 1);
   });
-  if (has_v2_keys)
-    run(family::v2, nullptr);
 }
 
 void rocksdb_engine::checkpoint(const std::filesystem::path& directory) {

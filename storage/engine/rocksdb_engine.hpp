@@ -85,6 +85,8 @@ private:
   void flush_memtables();
   void enable_blobs();
   void collect_blobs(std::uint64_t last_file);
+  bool has_garbage(family where) const;
+  void clean_cache();
 
   std::unique_ptr<rocksdb_database> db_;
   std::unique_ptr<rocksdb_view> latest_;

@@ -4,6 +4,8 @@
 #include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 
+#include <algorithm>
+
 namespace troupe::storage {
 
 namespace {
@@ -214,6 +216,29 @@ void rocksdb_view::visit(family where, std::string_view begin, std::optional<std
          live = live || get(where, key, unused);
          return !live || show(key, value);
        });
+}
+
+std::optional<std::string> rocksdb_view::seek(family where, std::string_view begin,
+                                              std::string_view end) const {
+  ensure(where != family::data, "the column family is unversioned");
+  if (end <= begin)
+    return std::nullopt;
+  count_nothing();
+  const auto bound = slice(end);
+  auto options = read_options();
+  options.iterate_upper_bound = &bound;
+  options.max_skippable_internal_keys = 4;
+  const auto entry = make_iterator(options, where);
+  entry->Seek(slice(begin));
+  if (entry->Valid())
+    return entry->key().ToString();
+  if (!entry->status().IsIncomplete()) {
+    check(entry->status(), db_, "scan", where);
+    return std::nullopt;
+  }
+  std::string reached;
+  check(entry->GetProperty("rocksdb.iterator.internal-key", &reached), db_, "scan", where);
+  return std::max(reached, std::string{begin});
 }
 
 rocksdb::ReadOptions rocksdb_view::read_options() const {

@@ -33,6 +33,8 @@ public:
   bool get(family where, std::string_view key, std::string& value) const override;
   void visit(family where, std::string_view begin, std::optional<std::string_view> end,
              const shower& show) const override;
+  std::optional<std::string> seek(family where, std::string_view begin,
+                                  std::string_view end) const override;
   std::unique_ptr<read_view::walker> walk(family where) const override;
   void visit_all_versions(std::string_view begin, std::optional<std::string_view> end,
                           bool fill_cache, const version_visitor& visitor) const override;

@@ -85,9 +85,11 @@ errc committed::count(const key_range& range, std::int64_t at, std::int64_t& key
   keys = 0;
   if (range.empty())
     return errc::none;
-  const auto inner = range.single() ? std::nullopt : counts_.count(range, at);
-  if (!inner)
+  if (range.single())
     return walk(range, at, keys);
+  const auto inner = counts_.count(range, at);
+  if (!inner)
+    return count_unindexed(range, at, keys);
   if (const auto result = walk({range.begin, inner->begin}, at, keys); result != errc::none)
     return result;
   if (inner->end)
@@ -95,6 +97,20 @@ errc committed::count(const key_range& range, std::int64_t at, std::int64_t& key
       return result;
   keys += inner->keys;
   return errc::none;
+}
+
+errc committed::count_unindexed(const key_range& range, std::int64_t at, std::int64_t& keys) const {
+  // A smaller range is cheap to read again.
+  constexpr std::int64_t min_kept_keys = 256;
+  if (at < engine_.floor())
+    return errc::compacted;
+  const auto earlier = counts_.recall_count(range, at);
+  const auto error = walk(earlier ? key_range{earlier->begin, range.begin} : range, at, keys);
+  if (earlier)
+    keys = earlier->keys - keys;
+  if (error == errc::none && keys > min_kept_keys)
+    counts_.remember_count(at, {keys, range.begin, range.end});
+  return error;
 }
 
 errc committed::walk(const key_range& range, std::int64_t at, std::int64_t& keys) const {

@@ -16,7 +16,7 @@ namespace troupe::mvcc {
 /// engine's floor.
 class committed {
 public:
-  committed(const storage::engine& engine, const count_index& counts, range_cache& ranges)
+  committed(const storage::engine& engine, count_index& counts, range_cache& ranges)
       : engine_(engine), view_(engine.latest()), counts_(counts), ranges_(ranges) {}
 
   /// See `snapshot::with`.
@@ -42,11 +42,12 @@ public:
 private:
   errc scan(const key_range& range, std::int64_t at, scan_fields fields,
             const range_scan::visitor& show) const;
+  errc count_unindexed(const key_range& range, std::int64_t at, std::int64_t& keys) const;
   errc walk(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
   const storage::engine& engine_;
   const storage::read_view& view_;
-  const count_index& counts_;
+  count_index& counts_;
   range_cache& ranges_;
   scan_mode mode_ = scan_mode::cached;
   scan_meter* meter_ = nullptr;

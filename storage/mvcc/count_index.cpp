@@ -16,6 +16,7 @@ constexpr std::size_t max_buckets_per_chunk = 256;
 constexpr std::size_t merges_per_lock = 16;
 constexpr std::size_t max_boundary_bytes = 1024;
 constexpr std::size_t max_hints = 1024;
+constexpr std::size_t max_old_counts = 16;
 
 std::size_t cost(const count_index::change& c) {
   return sizeof c + c.key.size();
@@ -158,6 +159,22 @@ std::optional<count_index::part> count_index::count(const key_range& range, std:
       if (c.at > at && counted.contains(c.key))
         inner.keys -= c.by;
   return inner;
+}
+
+void count_index::remember_count(std::int64_t at, part counted) {
+  const std::lock_guard lock{mutex_};
+  old_counts_.emplace_front(at, std::move(counted));
+  if (old_counts_.size() > max_old_counts)
+    old_counts_.pop_back();
+}
+
+std::optional<count_index::part> count_index::recall_count(const key_range& range,
+                                                           std::int64_t at) const {
+  const std::lock_guard lock{mutex_};
+  for (const auto& [revision, counted] : old_counts_)
+    if (revision == at && counted.end == range.end && counted.begin <= range.begin)
+      return counted;
+  return std::nullopt;
 }
 
 /// Blocks that together have every change after `at`, at or above the horizon.

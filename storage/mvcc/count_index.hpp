@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe::mvcc {
@@ -59,6 +60,13 @@ public:
 
   /// @returns none if every key of the range has to be read.
   std::optional<part> count(const key_range& range, std::int64_t at) const;
+
+  /// Keeps the result of a count that had to read its whole range. Only the last few are kept.
+  void remember_count(std::int64_t at, part counted);
+
+  /// Returns a kept count at `at` that has the end of `range`, and starts at or before it. So each
+  /// page of a list at an old revision needs to read only the previous page.
+  std::optional<part> recall_count(const key_range& range, std::int64_t at) const;
 
   /// Shows the keys of the range at a fixed revision, ascending, until told to stop.
   using key_reader =
@@ -139,6 +147,8 @@ private:
   std::deque<std::string> sparse_;
   /// Turns round over the chunks while there are too many buckets.
   std::size_t next_merge_ = 0;
+  /// For `recall_count`, by revision; the newest first.
+  std::deque<std::pair<std::int64_t, part>> old_counts_;
 };
 
 } // namespace troupe::mvcc

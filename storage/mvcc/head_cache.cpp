@@ -6,6 +6,11 @@ head_cache::head_cache(std::size_t budget_bytes) : budget_(budget_bytes) {}
 
 head_cache::slot& head_cache::at(std::string_view key) {
   auto& order = entries_.get<1>();
+  // Deleted keys would fill the cache of a store whose key names change.
+  if (!order.empty() && order.front().what.is != known::present && order.front().key != key) {
+    bytes_ -= cost(order.front());
+    order.pop_front();
+  }
   if (const auto found = entries_.get<0>().find(key); found != entries_.get<0>().end()) {
     order.relocate(order.begin(), entries_.project<1>(found));
     return found->what;

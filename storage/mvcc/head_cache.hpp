@@ -13,8 +13,8 @@
 
 namespace troupe::mvcc {
 
-/// What the store knows by heart of the keys used last: their heads, or that they do not exist. The
-/// writer's own; it holds what the open batch has made of a key.
+/// Caches the metadata of recently used keys, as of the open batch. Of the keys that do not exist
+/// it keeps only the last one. Writer thread only.
 class head_cache {
 public:
   enum class known : std::uint8_t { no, absent, present };
@@ -33,6 +33,11 @@ public:
 
   /// The key's slot, to read and to write until the next call; new if nothing is known.
   slot& at(std::string_view key);
+
+  /// The estimated memory in use.
+  std::size_t memory_bytes() const {
+    return bytes_;
+  }
 
 private:
   struct entry {

@@ -258,6 +258,16 @@ void open_batch::visit(family where, std::string_view begin, std::optional<std::
   });
 }
 
+std::optional<std::string> open_batch::seek(family where, std::string_view begin,
+                                            std::string_view end) const {
+  auto below = engine_.latest().seek(where, begin, end);
+  const auto& changes = plain_[index(where)];
+  const auto changed = changes.lower_bound(begin);
+  if (changed != changes.end() && changed->first < (below ? *below : end))
+    return changed->first;
+  return below;
+}
+
 class open_batch::walker final : public storage::read_view::walker {
 public:
   walker(const plain_overlay& changes, std::unique_ptr<storage::read_view::walker> below)

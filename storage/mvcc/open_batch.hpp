@@ -71,6 +71,8 @@ public:
   bool get(storage::family where, std::string_view key, std::string& value) const;
   void visit(storage::family where, std::string_view begin, std::optional<std::string_view> end,
              const storage::read_view::shower& show) const;
+  std::optional<std::string> seek(storage::family where, std::string_view begin,
+                                  std::string_view end) const;
 
   /// As `storage::read_view::walk`, with all that is written meanwhile. Ends before the next
   /// commit.

@@ -432,6 +432,11 @@ void store::visit(family where, std::string_view begin, std::optional<std::strin
   state_->batch.visit(where, begin, end, show);
 }
 
+std::optional<std::string> store::seek(family where, std::string_view begin,
+                                       std::string_view end) const {
+  return state_->batch.seek(where, begin, end);
+}
+
 lease_walk store::walk_leases() const {
   return lease_walk{state_->batch};
 }

@@ -124,6 +124,9 @@ public:
   bool get(storage::family where, std::string_view key, std::string& value) const;
   void visit(storage::family where, std::string_view begin, std::optional<std::string_view> end,
              const storage::read_view::shower& show) const;
+  /// As `storage::read_view::seek`.
+  std::optional<std::string> seek(storage::family where, std::string_view begin,
+                                  std::string_view end) const;
 
   lease_walk walk_leases() const;
 

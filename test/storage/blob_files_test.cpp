@@ -61,6 +61,25 @@ struct blob_files : testing::Test {
   std::int64_t revision = 0;
 };
 
+TEST_F(blob_files, leave_the_cache_when_they_are_deleted) {
+  const auto cached_bytes = [&] {
+    return dynamic_cast<rocksdb_engine&>(*store).statistics().memory_bytes;
+  };
+  store.reset();
+  store = std::make_unique<rocksdb_engine>(machine.path("store"), rocksdb_options{});
+  set_level(blob_feature_level);
+  constexpr std::int64_t versions = 200;
+  put(std::string(versions, 'a'));
+  const auto cold = cached_bytes();
+  for (std::int64_t at = 1; at <= versions; ++at)
+    ASSERT_TRUE(has("a", at, at));
+  put("b");
+  EXPECT_GT(cached_bytes(), versions * value_bytes) << "the blobs of live files stay";
+  compact();
+  EXPECT_LT(cached_bytes(), cold + (10 * value_bytes));
+  EXPECT_TRUE(has("a", versions));
+}
+
 TEST_F(blob_files, wait_for_the_feature_level_and_then_take_older_values_too) {
   set_level(blob_feature_level - 1);
   put("ab");

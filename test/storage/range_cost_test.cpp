@@ -1,4 +1,6 @@
 // Counts RocksDB's steps for range reads on a store with history and deletions.
+#include "storage/auth/lease_access.hpp"
+#include "storage/mvcc/head_cache.hpp"
 #include "storage/mvcc/store.hpp"
 #include "storage/requests/kv_apply.hpp"
 #include "storage/requests/range_query.hpp"
@@ -188,6 +190,70 @@ TEST_P(range_cost, pages_at_an_older_revision_skip_history_while_the_range_is_wr
   EXPECT_LE(list_pages(), 2U * keys);
 }
 
+TEST_P(range_cost, pages_at_a_revision_before_a_restart_read_each_key_a_few_times) {
+  constexpr int keys = 3000;
+  put('p', 0, keys);
+  const auto at = kv->revision();
+  erase('p', 0, 1);
+  reopen();
+  run_background_work();
+  std::uint64_t steps = 0;
+  for (int first = 0; first < keys; first += 50) {
+    steps += list({key('p', first), "q"}, 50, at);
+    ASSERT_EQ(response.count(), keys - first);
+  }
+  EXPECT_LE(steps, 4U * keys);
+  list({"p", "q"}, 1, at - 1);
+  EXPECT_EQ(response.count(), keys - 1) << "another revision";
+  list({"p", key('p', 1000)}, 1, at);
+  EXPECT_EQ(response.count(), 1000) << "another end";
+}
+
+TEST_P(range_cost, permission_check_of_a_lease_skips_its_deleted_keys) {
+  constexpr lease_id lease{1};
+  const auth::permissions granted{.writable = auth::range_set{{under('b'), under('d')}}};
+  const auto attach_and_delete = [&](char prefix, int keys) {
+    for (int i = 0; i < keys; ++i)
+      kv->begin()->put(key(prefix, i), "", lease, false);
+    commit();
+    erase(prefix, 0, keys);
+    run_background_work();
+  };
+  const auto expect_verdict = [&](const auto& view, bool allowed) {
+    const auto steps = engine_steps(
+      [&] { EXPECT_EQ(auth::allows_lease(granted, auth::access::write, view, lease), allowed); });
+    EXPECT_LE(steps, 200U);
+  };
+  const auto keeps_tombstones = engine->snapshot();
+  attach_and_delete('b', 2000);
+  for (const char forbidden : {'a', 'c', 'e'})
+    attach_and_delete(forbidden, 10);
+  expect_verdict(*kv, true);
+  for (const char prefix : {'a', 'b', 'c', 'd', 'e'}) {
+    SCOPED_TRACE(prefix);
+    const bool allowed = prefix == 'b' || prefix == 'd';
+    kv->begin()->put(key(prefix, 5000), "", lease, false);
+    expect_verdict(*kv, allowed);
+    commit();
+    expect_verdict(engine->latest(), allowed);
+    kv->begin()->delete_range(under(prefix));
+    expect_verdict(*kv, true);
+    commit();
+  }
+}
+
+TEST_P(range_cost, defragmentation_removes_the_deleted_keys_of_a_lease) {
+  constexpr lease_id lease{1};
+  for (int i = 0; i < 2000; ++i)
+    kv->begin()->put(key('a', i), "", lease, false);
+  commit();
+  erase('a', 0, 1999);
+  run_background_work();
+  kv->defragment();
+  commit();
+  EXPECT_LE(engine_steps([&] { EXPECT_EQ(kv->walk_leases().keys_of(lease, 10).size(), 1U); }), 10U);
+}
+
 TEST_P(range_cost, counts_and_key_lists_read_no_values) {
   put('a', 0, 600, uncached_bytes);
   run_background_work();
@@ -251,6 +317,19 @@ TEST_P(range_cost, transaction_steps_over_a_deleted_key_once) {
     EXPECT_EQ(result.responses().rbegin()->response_range().count(), writes ? 0 : 1);
     EXPECT_LT(steps, 2 * one_scan);
   }
+}
+
+TEST(head_cache, does_not_grow_with_deleted_keys) {
+  head_cache heads{1 << 20};
+  heads.at("live").is = head_cache::known::present;
+  const auto one_key = heads.memory_bytes();
+  for (int i = 0; i < 1000; ++i) {
+    heads.at(std::to_string(i)).is = head_cache::known::present;
+    ASSERT_EQ(heads.at("live").is, head_cache::known::present);
+    heads.at(std::to_string(i)).is = head_cache::known::absent;
+    ASSERT_EQ(heads.at(std::to_string(i)).is, head_cache::known::absent);
+  }
+  EXPECT_EQ(heads.memory_bytes(), 2 * one_key);
 }
 
 INSTANTIATE_TEST_SUITE_P(history, range_cost, testing::Bool(),
