@@ -326,6 +326,7 @@ int serve(const options::server_options& wanted) {
     discover_cluster(wanted.discovery, config);
     return node::launch(config);
   }();
+  start_allocator_thread();
   storage::pinned_paths pins;
   pins.pin(config.data_dir);
   const watchdog pings{*running};

@@ -1,6 +1,8 @@
 #include "apps/troupe/process/allocator.hpp"
 
 #include <cstddef>
+#include <cstdlib>
+#include <cstring>
 #include <sys/types.h>
 
 // Weak, because sanitizer builds do not link jemalloc.
@@ -20,6 +22,17 @@ void set_allocator_decay(std::chrono::milliseconds delay) {
   // The default for new arenas, and the arena that exists already.
   for (const char* name : {"arenas.dirty_decay_ms", "arena.0.dirty_decay_ms"})
     mallctl(name, nullptr, nullptr, &ms, sizeof ms);
+}
+
+void start_allocator_thread() {
+  const char* options = std::getenv("MALLOC_CONF");
+  if (mallctl == nullptr
+      || (options != nullptr && std::strstr(options, "background_thread") != nullptr))
+    return;
+  std::size_t threads = 1;
+  mallctl("max_background_threads", nullptr, nullptr, &threads, sizeof threads);
+  bool enabled = true;
+  mallctl("background_thread", nullptr, nullptr, &enabled, sizeof enabled);
 }
 
 } // namespace troupe
