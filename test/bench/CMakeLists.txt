@@ -37,6 +37,7 @@ troupe_python_test(compare_etcd_short SCRIPT compare_etcd
 troupe_python_test(cost_judge_self_test SCRIPT cost_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-bench>
   LABELS long)
 troupe_python_test(cost_judge_short SCRIPT cost_judge ARGUMENTS ${programs} --seeds 1-2 --shrink 10 LABELS long)
+troupe_python_test(soak SCRIPT soak ARGUMENTS ${programs} LABELS long TIMEOUT 1800)
 troupe_python_test(compare_etcd_self_test SCRIPT matrix_test.py LABELS long)
 troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${programs} --calls 2000 --rounds 1
   LABELS long)
