@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import measure  # noqa: F401  (adds test/support to the path)
 from auth_client import password_of, prefix
-from cost_past import LONG_TTL_SECONDS, USER, Group, stop
+from cost_past import LONG_TTL_SECONDS, USER, Group
 from cost_trial import Trial
 from server_process import Server, wait_until
 from store_steps import compact_to, key_range
@@ -268,7 +268,7 @@ def start(trial: Trial) -> None:
     if trial.draw("after-kill", [False, True]):
         trial.server.kill()
     else:
-        stop(trial.server)
+        trial.server.stop()
     with trial.measured():
         trial.server.start()
         trial.server.wait_ready()

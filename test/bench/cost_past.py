@@ -4,7 +4,6 @@ import dataclasses
 import itertools
 import math
 import random
-import signal
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -54,7 +53,10 @@ class Group:
         ways = ["key", "queue"] + ["range"] * (deleted != "alternate") + ["revoke"] * (leases == keys)
         per_revision = rng.choice([10, 100] if padding or leases else [1, 1, 100])
         per_revision = min(per_revision, measure.MIB // (32 + padding + value_bytes))
-        return cls(number, keys, versions, padding, value_bytes, per_revision, leases, deleted, rng.choice(ways))
+        way = rng.choice(ways)
+        if way == "queue" and deleted != "none":
+            per_revision = max(10, per_revision)
+        return cls(number, keys, versions, padding, value_bytes, per_revision, leases, deleted, way)
 
     def shrunk(self, factor: float) -> "Group":
         """Divides the larger of the numbers of keys and versions."""
@@ -141,14 +143,14 @@ def write_group(group: Group, server: Server, caller: Caller, load: str) -> None
 
     batches = [range(first, min(first + batch, group.keys)) for first in range(0, group.keys, batch)]
     is_queue = group.deleted_by == "queue" and group.deleted != "none"
-    if group.puts_per_revision == 1 and not is_queue:
-        flags = f"--prefix {group.prefix.decode()} --key-size 15 --key-space {group.keys}"
-        flags += f" --value-size {group.value_bytes} --total {group.keys * group.versions}"
-        bench(load, f"put {flags} --connections 1 --streams 200", server)
-    elif is_queue:
+    if is_queue:
         for _, indexes in itertools.product(range(group.versions), batches):
             caller.call("KV/Txn", success=[put(index) for index in indexes])
             delete(indexes)
+    elif group.puts_per_revision == 1:
+        flags = f"--prefix {group.prefix.decode()} --key-size 15 --key-space {group.keys}"
+        flags += f" --value-size {group.value_bytes} --total {group.keys * group.versions}"
+        bench(load, f"put {flags} --connections 1 --streams 200", server)
     else:
         for versions in range(0, group.versions, 64):
             rounds = itertools.product(range(min(64, group.versions - versions)), batches)
@@ -176,11 +178,6 @@ def add_users(past: Past, caller: Caller) -> None:
     caller.enable_auth()
 
 
-def stop(server: Server) -> None:
-    server.signal(signal.SIGTERM)
-    server.wait_end()
-
-
 def build(past: Past, server: Server, load: str) -> int:
     """Returns the oldest revision that the store keeps. `load` is the path of troupe-bench."""
     with Caller(server) as caller:
@@ -194,7 +191,7 @@ def build(past: Past, server: Server, load: str) -> int:
         if past.users:
             add_users(past, caller)
     if past.last_step == "restart":
-        stop(server)
+        server.stop()
         server.start()
         server.wait_ready()
     return oldest

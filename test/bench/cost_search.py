@@ -2,7 +2,7 @@
 
 import random
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 import measure
@@ -52,11 +52,11 @@ class Result(NamedTuple):
         return (self.troupe.cpu_seconds + floor) / (self.small.cpu_seconds + floor) / responses
 
 
-def run_loads(command: str, programs: Programs, past: Past, loads: dict[str, str]) -> Iterator[Trial]:
-    """Builds the past on a new server, and yields each finished trial. `loads` maps seeds to names of loads."""
+def run_loads(command: str, programs: Programs, past: Past, loads: Iterable[tuple[str, str]]) -> Iterator[Trial]:
+    """Builds the past on a new server, and yields each finished trial. A load is a seed and a name."""
     with cluster(command, 1, programs.directory, FLAGS) as (server,):
         oldest = build(past, server, programs.load)
-        for seed, name in loads.items():
+        for seed, name in loads:
             with Trial(name, seed, past, shlex.split(command), server, oldest) as trial:
                 if LOADS[name].through_relay:
                     trial.use_relay()
@@ -76,7 +76,8 @@ def run_seed(seed: int, programs: Programs, only: tuple[str, ...] = (), shrink: 
         return []
 
     def costs(command: str, of: Past, chosen: dict[str, str]) -> dict[str, Cost]:
-        return dict(zip(chosen, [trial.cost() for trial in run_loads(command, programs, of, chosen)], strict=True))
+        trials = run_loads(command, programs, of, chosen.items())
+        return dict(zip(chosen, [trial.cost() for trial in trials], strict=True))
 
     troupe, small = (costs(programs.server, each, loads) for each in (past, past.shrunk(GROWTH)))
     shared = {key: name for key, name in loads.items() if LOADS[name].in_etcd}

@@ -4,13 +4,14 @@ import os
 import random
 import sys
 import unittest
+from unittest import mock
 
 import measure  # noqa: F401  (adds test/support to the path)
 from auth_client import API
 from cost_loads import LOADS
 from cost_past import Past
 from cost_search import Programs, Result, run_loads
-from cost_trial import Cost
+from cost_trial import Cost, Trial
 
 TROUPE, BENCH = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
 
@@ -49,14 +50,27 @@ class Ranking(unittest.TestCase):
 class Loads(unittest.TestCase):
     def test_succeed_and_call_every_rpc(self):
         past = next(each for seed in range(100) if (each := Past.draw(random.Random(seed))).users).shrunk(100)
-        rounds = {"range": 16, "lease": 12, "accounts": 12, "maintenance": 18, "status": 6, "lock": 3, "browse": 5}
-        rounds |= {"diagnostics": 3}
-        loads = {f"{name}/{number}": name for name in LOADS for number in range(rounds.get(name, 1))}
-        called = set()
-        for trial in run_loads(TROUPE, Programs(TROUPE, "", BENCH, None), past, loads):
-            called |= trial.methods
-            self.assertEqual(trial.cost().errors, (), trial.cost().load)
-            self.assertGreater(trial.cost().cpu_seconds, 0, trial.cost().load)
+        untried = {}
+
+        def draw(trial, name, choices):
+            if name not in ("call", "of", "via", "election"):  # these select the RPC
+                return draw_at_random(trial, name, choices)
+            left = untried.setdefault(name, list(dict.fromkeys(choices)))
+            return draw_at_random(trial, name, [left.pop()] if left else choices)
+
+        def loads():
+            for name in LOADS:
+                untried.clear()
+                yield name, name
+                while any(untried.values()):
+                    yield f"{name}/{untried}", name
+
+        called, draw_at_random = set(), Trial.draw
+        with mock.patch.object(Trial, "draw", draw):
+            for trial in run_loads(TROUPE, Programs(TROUPE, "", BENCH, None), past, loads()):
+                called |= trial.methods
+                self.assertEqual(trial.cost().errors, (), trial.cost().load)
+                self.assertGreater(trial.cost().cpu_seconds, 0, trial.cost().load)
         self.assertEqual(set(API.methods) - called, UNMEASURED)
 
 

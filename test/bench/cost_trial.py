@@ -3,7 +3,6 @@
 import contextlib
 import pathlib
 import random
-import time
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
@@ -12,8 +11,9 @@ import grpc
 import measure  # noqa: F401  (adds test/support to the path)
 from auth_client import OK, Caller, new_request, new_response, password_of
 from cost_past import USER, Group, Past
+from process_usage import wait_for_compactions
 from relay_process import Relay
-from server_process import Server, wait_until
+from server_process import Server
 
 QUIET_SECONDS = 0.12  # longer than etcd delays a commit of its backend
 
@@ -27,20 +27,6 @@ class Cost(NamedTuple):
     peak_rss_bytes: int
     response_bytes: int
     errors: tuple[str, ...]
-
-
-def cpu_seconds(server: Server) -> float:
-    """Reads the process's CPU clock (see clock_getcpuclockid), because /proc counts only in ticks of 10 ms."""
-    return time.clock_gettime(~server.pid << 3 | 2)
-
-
-def wait_idle(servers: list[Server]) -> None:
-    def is_idle() -> bool:
-        before = sum(map(cpu_seconds, servers))
-        time.sleep(QUIET_SECONDS)
-        return sum(map(cpu_seconds, servers)) - before <= QUIET_SECONDS / 20 * len(servers)
-
-    wait_until(is_idle, "idle servers", 600)
 
 
 class Trial(contextlib.ExitStack):
@@ -115,15 +101,16 @@ class Trial(contextlib.ExitStack):
     def measured(self) -> Iterator[None]:
         """A process that starts inside, and is in `servers` at the end, counts from its start."""
         running = [each for each in self.servers if each.running]
-        wait_idle(running)
         for each in running:
+            wait_for_compactions(each, QUIET_SECONDS)
             pathlib.Path(f"/proc/{each.pid}/clear_refs").write_text("5")  # resets the peak RSS
-        cpu, written = sum(map(cpu_seconds, running)), sum(each.written_bytes() for each in running)
+        cpu, written = sum(each.cpu_seconds() for each in running), sum(each.written_bytes() for each in running)
         self._response_bytes = 0
         yield
-        wait_idle(self.servers)
+        for each in self.servers:
+            wait_for_compactions(each, QUIET_SECONDS)
         self._usage = (
-            sum(map(cpu_seconds, self.servers)) - cpu,
+            sum(each.cpu_seconds() for each in self.servers) - cpu,
             sum(each.written_bytes() for each in self.servers) - written,
             sum(each.peak_resident_bytes() for each in self.servers),
         )

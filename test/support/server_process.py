@@ -307,6 +307,11 @@ class Server:
             self._process.kill()
             self._process.wait()
 
+    def stop(self):
+        """Sends SIGTERM, and returns the exit status."""
+        self.signal(signal.SIGTERM)
+        return self.wait_end()
+
     def wait_end(self, timeout_seconds=60.0):
         """Exit status (negative: the signal that ended it)."""
         try:
@@ -354,8 +359,7 @@ class Server:
 
     def cpu_seconds(self):
         """User and system time of all its threads so far."""
-        fields = pathlib.Path(f"/proc/{self.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / CLOCK_TICKS
+        return time.clock_gettime(~self.pid << 3 | 2)  # see clock_getcpuclockid; /proc counts only in ticks
 
     def resident_bytes(self):
         pages = pathlib.Path(f"/proc/{self.pid}/statm").read_text().split()[1]
