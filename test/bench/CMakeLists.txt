@@ -72,6 +72,6 @@ troupe_python_test(relays_short SCRIPT relays
 troupe_python_test(fleet_short SCRIPT fleet
   ARGUMENTS member-tls follower-plain restart-plain relay-plain cluster-password quiet-100mb ${programs} ${on_disk}
     --clients 9 --history 1 --ttl 600 --timeout 60 --check
-  LABELS long TIMEOUT 600)
+  LABELS long)
 troupe_python_test(leader_changes_go SCRIPT leader_changes
   ARGUMENTS * ${programs} ${on_disk} --events 5 --etcd= --check LABELS release TIMEOUT 900)

@@ -45,7 +45,7 @@ troupe_python_test(faults_pair_long ${pair}
   slow_or_absent_witness no_ingress leases LABELS long TIMEOUT 1800)
 troupe_python_test(kube_apiserver_pair ${pair} kubernetes LABELS long TIMEOUT 1800)
 if(NOT TROUPE_SANITIZE)
-  troupe_python_test(faults_pair_disks ${pair} hung_log hung_store LABELS long TIMEOUT 600)
+  troupe_python_test(faults_pair_disks ${pair} hung_log hung_store LABELS long)
 endif()
 
 # They check that the history stays linearizable; the failover times are only printed.
@@ -53,4 +53,4 @@ troupe_python_test(leader_kill_default SCRIPT leader_kill ARGUMENTS ${troupe} LA
 troupe_python_test(leader_kill_fast SCRIPT leader_kill
   ARGUMENTS ${troupe} --heartbeat-ms 20 --election-ms 200 LABELS long TIMEOUT 1800)
 troupe_python_test(leader_transfer SCRIPT leader_kill ARGUMENTS ${troupe} --transfer --rounds 20
-  LABELS long TIMEOUT 600)
+  LABELS long)

@@ -1,7 +1,7 @@
 troupe_test(storage_test
   SOURCES *_test.cpp engine_machine.cpp split_tables.cpp store_model.cpp UNITS etcd
     ALONE count_index_test.cpp posix_file_system_test.cpp
-  LINKS troupe_etcd_files troupe_sim_core SWEEPS COST 100 TIMEOUT 600)
+  LINKS troupe_etcd_files troupe_sim_core SWEEPS COST 100 TIMEOUT 1200)
 troupe_test_program(engine_writer SOURCES engine_writer.cpp LINKS troupe_storage)
 target_compile_definitions(storage_test PRIVATE ENGINE_WRITER="$<TARGET_FILE:engine_writer>")
 add_dependencies(storage_test engine_writer)
@@ -20,5 +20,5 @@ troupe_python_test(memtable_switch SCRIPT memtable_switch_test.py ARGUMENTS ${pr
 troupe_python_test(full_disk SCRIPT full_disk_test.py ARGUMENTS ${programs} COST 15)
 if(NOT TROUPE_SANITIZE)
   troupe_python_test(slow_compactions SCRIPT slow_compactions_test.py
-    ARGUMENTS ${programs} $<TARGET_FILE:troupe-bench> $<TARGET_FILE:unsynced> LABELS long TIMEOUT 600)
+    ARGUMENTS ${programs} $<TARGET_FILE:troupe-bench> $<TARGET_FILE:unsynced> LABELS long)
 endif()

@@ -6,7 +6,7 @@ troupe_test(watch_test ACTORS
 troupe_test_program(print_subscription ACTORS SOURCES print_subscription.cpp LINKS troupe_watch_remote)
 target_link_options(print_subscription PRIVATE -Wl,--as-needed) # the default, except under sanitizers
 
-troupe_python_test(unsent_output SCRIPT unsent_output_test.py ARGUMENTS $<TARGET_FILE:troupe> TIMEOUT 240)
+troupe_python_test(unsent_output SCRIPT unsent_output_test.py ARGUMENTS $<TARGET_FILE:troupe>)
 troupe_python_test(remote_subscription SCRIPT remote_subscription_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:print_subscription>)
 troupe_python_test(remote_subscription_to_6dc6fa1 SCRIPT remote_subscription_test.py

@@ -8,7 +8,7 @@ target_compile_definitions(troupe_options_test PRIVATE
 troupe_python_test(troupe_watch SCRIPT watch_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_watch_on_a_follower SCRIPT watch_test.py ARGUMENTS $<TARGET_FILE:troupe> MEMBERS 3
   WAITS COST 15)
-troupe_python_test(troupe_maintenance SCRIPT maintenance_test.py ARGUMENTS $<TARGET_FILE:troupe> TIMEOUT 240)
+troupe_python_test(troupe_maintenance SCRIPT maintenance_test.py ARGUMENTS $<TARGET_FILE:troupe>)
 troupe_python_test(troupe_cluster SCRIPT cluster_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 35)
 troupe_python_test(troupe_cluster_maintenance SCRIPT cluster_maintenance_test.py
@@ -20,7 +20,7 @@ troupe_python_test(troupe_peer_port SCRIPT peer_port_test.py ARGUMENTS $<TARGET_
 troupe_python_test(troupe_rejoin SCRIPT rejoin_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Basic WAITS COST 15)
 troupe_python_test(troupe_rejoin_long SCRIPT rejoin_test.py
-  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Long LABELS long TIMEOUT 600)
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Long LABELS long)
 troupe_python_test(troupe_witness SCRIPT witness_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> Basic WAITS COST 20)
 troupe_python_test(troupe_witness_long SCRIPT witness_test.py
