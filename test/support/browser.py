@@ -35,6 +35,8 @@ def start_browser(profile):
         options.add_argument(flag)
     if os.geteuid() == 0:
         options.add_argument("--no-sandbox")
+    # Chromium's own start page writes to the log when it loads slowly.
+    options.add_experimental_option("prefs", {"session": {"restore_on_startup": 4, "startup_urls": ["about:blank"]}})
     options.set_capability("goog:loggingPrefs", {"browser": "ALL"})
     options.ignore_local_proxy_environment_variables()
     return webdriver.Chrome(service=Service(program("chromedriver", "chromium-driver")), options=options)
