@@ -179,12 +179,18 @@ def check(files: list[Path], jobs: int) -> bool:
         pending = {key: batch for key, batch in zip(keys, groups, strict=True) if not (passes / key).exists()}
         count = sum(map(len, pending.values()))
         print(f"clang-tidy: {count} files to check, {len(files) - count} cached", flush=True)
-        results = dict(zip(pending, pool.map(tidy.findings, pending.values()), strict=True))
-        # A batch that was edited during the run has a new key, and is not cached.
-        for key in set(keys) & set(tidy.cache_keys(groups, dependencies)):
-            if not results.get(key):
+        for key in set(keys) - set(pending):
+            (passes / key).touch()
+
+        def check_batch(key: str) -> list[str]:
+            """Caches a pass at once, so that an interrupted run keeps its work."""
+            found = tidy.findings(pending[key])
+            # A batch that was edited during the run has a new key, and is not cached.
+            if not found and tidy.cache_keys([pending[key]], dependencies) == [key]:
                 (passes / key).touch()
-    findings = set(forward_declarations(files)).union(*results.values())
+            return found
+
+        findings = set(forward_declarations(files)).union(*pool.map(check_batch, pending))
     for text in sorted(findings):
         print(text.replace(f"{Path.cwd()}/", ""))
     return not findings
