@@ -55,7 +55,16 @@ class Members(CommandCase):
     def test_commands_take_a_name_even_if_it_is_hexadecimal(self):
         learner, added = self.add_learner("db2")
         self.assertIn(f"{added:x} updated", self.ctl("member", "update", "db2", f"--peer-urls={learner.peer_url}")[0])
-        self.assertIn(f"{added:x} promoted", self.ctl("member", "promote", "db2")[0])
+
+        def promote():
+            """Like etcd, the leader refuses until the learner has acknowledged the update."""
+            try:
+                return self.ctl("member", "promote", "db2")[0]
+            except AssertionError as refusal:
+                self.assertIn("in sync with leader", str(refusal))
+                return None
+
+        self.assertIn(f"{added:x} promoted", wait_until(promote, "the promotion"))
         self.assertIn(f"to {added:x}", self.ctl("move-leader", "db2")[0])
         self.assertIn("Leadership transferred", self.ctl("move-leader", "--find-leader", "m1")[0])
         self.assertIn("member not found", self.ctl("member", "remove", "db2", program=self.etcdctl, code=1)[1])
