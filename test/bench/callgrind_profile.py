@@ -12,6 +12,7 @@ COMPONENTS = {
     "CAF": r"^caf::|/libcaf",
     "Protobuf": r"^(google::protobuf|etcdserverpb|mvccpb)::|/libprotobuf",
     "nghttp2": r"/libnghttp2",
+    "OpenSSL": r"/lib(ssl|crypto)\.",
     "allocator": r"/libjemalloc",
     "Troupe: service": r"^troupe::(service|read|auth|metrics)::",
     "Troupe: Raft and peers": r"^troupe::(raft|peer)::",
