@@ -209,7 +209,10 @@ void on_configuration(manager_pointer self, const configuration_changed& changed
 /// entry, and so never receive that change.
 void on_peer_configuration(manager_pointer self, const description_v1& theirs) {
   const auto decoded = decode_configuration(theirs.configuration);
-  if (!decoded || !decoded->contains(theirs.member) || !self->state.others.contains(theirs.member))
+  // It is sent once per connection, and may arrive before this member's first configuration.
+  const bool may_be_peer =
+    self->state.configuration.empty() || self->state.others.contains(theirs.member);
+  if (!may_be_peer || !decoded || !decoded->contains(theirs.member))
     return;
   self->state.announced_urls[theirs.member] = decoded->everyone().at(theirs.member).peer_urls;
   give_up_old_ways(self);
