@@ -22,4 +22,7 @@ inline constexpr std::uint32_t handover_feature_level = 7;
 /// The level from which witness records are bound to their key's metadata.
 inline constexpr std::uint32_t bound_witness_feature_level = 7;
 
+/// A peer that supports this level accepts a member's URLs after the hello.
+inline constexpr std::uint32_t url_announcement_feature_level = 7;
+
 } // namespace troupe

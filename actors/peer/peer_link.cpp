@@ -7,6 +7,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/scheduler/indexed_behavior.hpp"
 #include "actors/scheduler/opt_in.hpp"
+#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
@@ -215,9 +216,8 @@ void on_features(link_pointer self, const features_v1& features) {
 }
 
 void announce_urls(link_pointer self, const hello_judged& judged) {
-  constexpr std::uint32_t min_feature_level = 7;
   using receiver = caf::typed_actor<caf::reacts_to<description_v1>>;
-  if (self->state.peer_features.supported_level >= min_feature_level)
+  if (self->state.peer_features.supported_level >= url_announcement_feature_level)
     self->send(
       caf::actor_cast<receiver>(self->state.remote),
       description_v1{judged.answer.cluster, judged.answer.member, judged.configuration, {}});

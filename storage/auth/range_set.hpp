@@ -21,6 +21,9 @@ public:
 
   bool contains(std::string_view key) const;
 
+  /// Returns the range of the set that contains `key`, or null.
+  const mvcc::key_range* find(std::string_view key) const;
+
   /// Returns the ranges of the set that share a key with `range`, ascending and not clipped.
   std::span<const mvcc::key_range> overlapping(const mvcc::key_range& range) const;
 
@@ -30,9 +33,6 @@ public:
   }
 
 private:
-  /// Returns the range of the set that contains `key`, or null.
-  const mvcc::key_range* find(std::string_view key) const;
-
   std::vector<mvcc::key_range> ranges_;
 };
 

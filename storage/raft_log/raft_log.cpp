@@ -16,6 +16,11 @@ constexpr std::size_t spare_files = 2;
 
 constexpr std::uint64_t max_pieces_per_chore = 4;
 
+/// The unit in which the next segment is filled with zeros.
+std::uint64_t fill_piece_bytes(const raft_log_options& options) {
+  return std::max<std::uint64_t>(options.fill_bytes, block_bytes);
+}
+
 /// Room for the batch, padding included; a cut record for each group is counted in.
 std::size_t batch_bytes(std::span<const log_group> groups) {
   auto bytes = batch_record_bytes + hard_state_record_bytes + groups.size() * cut_record_bytes;
@@ -295,7 +300,7 @@ std::uint64_t raft_log::next_file_bytes_due() const {
   const auto half = options_.segment_bytes / 2;
   if (!leaves_chores_ || lacks_room_ || written < half)
     return 0;
-  const auto piece = std::max<std::uint64_t>(options_.fill_bytes, block_bytes);
+  const auto piece = fill_piece_bytes(options_);
   const auto pieces = has_large_entries(segments_.back(), last().index)
                         ? 1
                         : 1 + (written - half) * zeros_per_written_byte / piece;
@@ -311,7 +316,7 @@ std::optional<log_chore> raft_log::next_chore() {
   // The newest segment cannot end while a chore has the next file. So such chores are short, and
   // none follows once it is full.
   const auto filled = next_file_ ? next_file_bytes_ : 0;
-  const auto piece = std::max<std::uint64_t>(options_.fill_bytes, block_bytes);
+  const auto piece = fill_piece_bytes(options_);
   const auto due = std::min(next_file_bytes_due(), filled + (max_pieces_per_chore * piece));
   const bool needs_next = due > filled && !(next_file_ && is_full(block_bytes));
   if (needs_next && (!spare_paths_.empty() || released_.empty())) {

@@ -21,8 +21,7 @@ public:
   std::optional<std::size_t> index_of(const mvcc::key_range& keys) const {
     if (!covers(keys))
       return std::nullopt;
-    return static_cast<std::size_t>(overlapping({keys.begin, std::nullopt}).data()
-                                    - ranges().data());
+    return static_cast<std::size_t>(find(keys.begin) - ranges().data());
   }
 
 private:
