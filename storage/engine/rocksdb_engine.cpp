@@ -279,12 +279,10 @@ void rocksdb_engine::flush_memtables() {
   merge_small_l0_files();
 }
 
-/// RocksDB merges L0 into the level below once L0 has four files, however small they are, and that
-/// rewrites up to 256 MiB. Flushes by time or for a compaction produce tiny files, so these are
-/// merged with each other until they are worth the rewrite. Files of `events` do not overlap and
-/// need no such care.
+/// RocksDB rewrites L0 and the level below once L0 has enough files, however small they are.
+/// Flushes by time or for a compaction produce tiny files, so these are merged with each other
+/// until they are worth the rewrite. Files of `events` do not overlap and need no such care.
 void rocksdb_engine::merge_small_l0_files() {
-  constexpr std::size_t min_files = 3;
   constexpr std::uint64_t max_bytes = std::uint64_t{16} << 20;
   constexpr std::uint64_t min_size_ratio = 16;
   for (auto* handle : db_->families) {
@@ -295,12 +293,17 @@ void rocksdb_engine::merge_small_l0_files() {
     const auto& l0 = listing.levels.front();
     const auto below = std::find_if(listing.levels.begin() + 1, listing.levels.end(),
                                     [](const auto& level) { return level.size > 0; });
-    if (l0.files.size() < min_files || l0.size > max_bytes || below == listing.levels.end()
-        || l0.size * min_size_ratio > below->size)
-      continue;
+    const auto rewrite_bytes = l0.size + (below == listing.levels.end() ? 0 : below->size);
     std::vector<std::string> names;
-    for (const auto& file : l0.files)
+    std::uint64_t bytes = 0;
+    for (const auto& file : l0.files) { // the newest first
+      bytes += file.size;
+      if (bytes > std::min(max_bytes, rewrite_bytes / min_size_ratio))
+        break;
       names.push_back(file.name);
+    }
+    if (std::ssize(names) < small_l0_files)
+      continue;
     rocksdb::CompactionOptions options;
     options.compression = rocksdb::kNoCompression;
     // A conflict with another compaction is harmless, and I/O errors go to the listener.

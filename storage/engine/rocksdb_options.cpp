@@ -16,6 +16,7 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
+#include <rocksdb/utilities/table_properties_collectors.h>
 #include <rocksdb/write_buffer_manager.h>
 #include <set>
 #include <string>
@@ -135,6 +136,9 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
     std::min(write_buffer_bytes(options) * 5 / 2, options.memory_bytes / 8 * 5);
   family.max_write_buffer_number =
     2 + static_cast<int>(2 * backlog_bytes / write_buffer_bytes(options));
+  // Leaves room for the small files that wait for their merge.
+  if (which != family::events)
+    family.level0_file_num_compaction_trigger += small_l0_files;
   // `rocksdb_write_throttle` replaces RocksDB's delays for L0 files.
   family.level0_stop_writes_trigger =
     rocksdb_backlog::l0_stop_files + (which == family::data ? 0 : rocksdb_backlog::l0_extra_files);
@@ -151,6 +155,11 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   }
   family.periodic_compaction_seconds = 0;
   family.ttl = 0;
+  // A scan steps over every tombstone, so a file with a long run of them is compacted at once.
+  if (which == family::lease || which == family::v2)
+    family.table_properties_collector_factories.push_back(
+      rocksdb::NewCompactOnDeletionCollectorFactory(/*sliding_window_size=*/4096,
+                                                    /*deletion_trigger=*/4000));
   if (which == family::data || which == family::v2)
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   if (which == family::data) {

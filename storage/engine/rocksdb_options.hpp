@@ -10,6 +10,9 @@
 
 namespace troupe::storage {
 
+/// So many small L0 files are merged into one L0 file.
+inline constexpr int small_l0_files = 3;
+
 /// Settings of the whole database; `cache` and the write buffers share the memory of `options`.
 rocksdb::DBOptions database_options(const rocksdb_options& options,
                                     const std::shared_ptr<rocksdb::Cache>& cache);

@@ -8,9 +8,11 @@
 #include "test/support/sweep.hpp"
 #include "test/support/text_message.hpp"
 
+#include <chrono>
 #include <gtest/gtest.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
+#include <thread>
 
 namespace troupe::mvcc {
 namespace {
@@ -252,6 +254,22 @@ TEST_P(range_cost, defragmentation_removes_the_deleted_keys_of_a_lease) {
   kv->defragment();
   commit();
   EXPECT_LE(engine_steps([&] { EXPECT_EQ(kv->walk_leases().keys_of(lease, 10).size(), 1U); }), 10U);
+}
+
+TEST_P(range_cost, flush_leads_to_the_removal_of_many_deleted_keys_of_a_lease) {
+  constexpr lease_id lease{1};
+  for (int i = 0; i < 5000; ++i)
+    kv->begin()->put(key('a', i), "", lease, false);
+  commit();
+  run_background_work();
+  erase('a', 0, 4999);
+  kv->flush();
+  commit();
+  const auto list_keys = [&] { EXPECT_EQ(kv->walk_leases().keys_of(lease, 10).size(), 1U); };
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes{1};
+  while (engine_steps(list_keys) > 10 && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::yield();
+  EXPECT_LE(engine_steps(list_keys), 10U);
 }
 
 TEST_P(range_cost, counts_and_key_lists_read_no_values) {

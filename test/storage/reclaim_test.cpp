@@ -117,6 +117,19 @@ TEST_F(reclaim, periodic_flushes_of_small_writes_do_not_rewrite_the_store) {
   EXPECT_EQ(count, keys + 5) << "merged files keep the history";
 }
 
+TEST_F(reclaim, small_flushes_do_not_rewrite_large_l0_files) {
+  for (int file = 0; file < 3; ++file) {
+    overwrite(keys / 2);
+    kv->flush();
+  }
+  const auto before = written_bytes();
+  for (int round = 0; round < 12; ++round) {
+    put_small(16);
+    kv->flush();
+  }
+  EXPECT_LT(written_bytes() - before, store_bytes / 2);
+}
+
 TEST_F(reclaim, restart_does_not_cause_a_rewrite) {
   put_small(100);
   reopen();
