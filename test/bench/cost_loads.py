@@ -314,23 +314,24 @@ class Load(NamedTuple):
     in_etcd: bool = True
     grows: bool = False  # its work is proportional to the store, whatever the response is
     through_relay: bool = False
+    clears_past: bool = False  # may delete the past's keys or history
 
 
 LOADS = {
     "range": Load(read, 12),
     "pages": Load(pages, 1),
-    "put": Load(put, 4),
+    "put": Load(put, 5),
     "compare": Load(compare, 2),
-    "delete": Load(delete, 1, grows=True),
+    "delete": Load(delete, 1, grows=True, clears_past=True),
     "queue": Load(queue, 1),
     "watch": Load(watch, 6),
-    "lease": Load(use_lease, 4),
+    "lease": Load(use_lease, 6),
     "expiry": Load(expire, 1),
-    "lock": Load(lock, 1),
+    "lock": Load(lock, 1, clears_past=True),
     "accounts": Load(accounts, 2),
     "status": Load(repeat("Maintenance/Status", "Maintenance/Alarm", "Cluster/MemberList"), 1),
-    "maintenance": Load(maintain, 1, grows=True),
-    "compaction": Load(compact, 2, grows=True),
+    "maintenance": Load(maintain, 1, grows=True, clears_past=True),
+    "compaction": Load(compact, 2, grows=True, clears_past=True),
     "start": Load(start, 1),
     "catch-up": Load(catch_up, 1, grows=True),
     "browse": Load(browse, 1, in_etcd=False),

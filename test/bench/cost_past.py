@@ -105,7 +105,7 @@ class Past:
     def draw(cls, rng: random.Random) -> "Past":
         count = rng.choice([1, 1, 2, 3])
         groups = tuple(Group.draw(rng, number, 1 / count) for number in range(count))
-        users = rng.choice([0, 0, 1, log_uniform(rng, 10, MAX_USERS)])
+        users = rng.choice([0, 0, 1, 1, log_uniform(rng, 10, MAX_USERS)])
         last_step = rng.choice(["none", "none", "restart", "restart", "defragment"])
         return cls(groups, users, rng.choice([1, users]), rng.choice([0, 0, 0, 50, 100]), last_step)
 

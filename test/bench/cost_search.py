@@ -12,7 +12,7 @@ from cost_past import Past, build
 from cost_trial import Cost, Trial
 from matrix_run import cluster
 
-LOADS_PER_SEED = 10
+LOADS_PER_SEED = 16
 GROWTH = 10
 
 # Added to both sides of a ratio, so that noise in small figures does not rank high.
@@ -70,7 +70,7 @@ def run_seed(seed: int, programs: Programs, only: tuple[str, ...] = (), shrink: 
     past = Past.draw(rng).shrunk(shrink)
     names = rng.choices(list(LOADS), [load.weight for load in LOADS.values()], k=LOADS_PER_SEED)
     # Troupe's own loads come last, so that each other load finds the same store on both servers.
-    names.sort(key=lambda name: not LOADS[name].in_etcd)
+    names.sort(key=lambda name: (not LOADS[name].in_etcd, LOADS[name].clears_past))
     loads = {f"{seed}/{number}": name for number, name in enumerate(names) if not only or name in only}
     if not loads:
         return []

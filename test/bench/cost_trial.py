@@ -56,7 +56,7 @@ class Trial(contextlib.ExitStack):
     def draw_group(self) -> Group:
         """Also draws who calls."""
         if self.past.users:
-            self.caller = self.connect(self._target, self.draw("as", ["root", USER, USER]))
+            self.caller = self.connect(self._target, self.draw("as", ["root", USER, USER, USER]))
         return self.past.groups[int(self.draw("group", [str(each.number) for each in self.past.groups]))]
 
     def use_relay(self) -> None:
