@@ -18,6 +18,7 @@ nghttp2_session* create_server_session(http2_arena& arena,
   nghttp2_option* option = nullptr;
   ensure(nghttp2_option_new(&option) == 0, "nghttp2 can allocate memory");
   nghttp2_option_set_no_auto_window_update(option, 1);
+  nghttp2_option_set_no_auto_ping_ack(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
   // field_rules says why.
   nghttp2_option_set_no_http_messaging(option, 1);
@@ -155,7 +156,7 @@ void http2_session::receive(std::string_view bytes, time_point now, heard& out) 
   // Protocol errors are answered by nghttp2 with GOAWAY; what comes back here is a flood or no
   // HTTP/2 at all, and gets nothing.
   if (taken < 0)
-    lifetime_.fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(taken)));
+    fail_on(static_cast<int>(taken));
   else if (nghttp2_session_get_outbound_queue_size(context_.session) > max_waiting_frames())
     lifetime_.fail("HTTP/2 frame flood: the client keeps sending and does not read");
   http_.dispatch_bodies();
@@ -288,14 +289,22 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
     return on_reset();
   case NGHTTP2_PING:
     if ((frame.hd.flags & NGHTTP2_FLAG_ACK) == 0)
-      on_ping();
+      on_ping(frame.ping);
     return;
   default:
     return;
   }
 }
 
-void http2_session::on_ping() {
+/// @param error a result of nghttp2, which is negative for an error.
+void http2_session::fail_on(int error) {
+  if (error < 0 && !lifetime_.is_broken())
+    lifetime_.fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(error));
+}
+
+void http2_session::on_ping(const nghttp2_ping& ping) {
+  if (!lifetime_.is_closing())
+    fail_on(ping_responder_.on_ping(context_.session, ping));
   // etcd serves these connections with Go's HTTP/2 server, which has no rule for keepalive pings.
   const bool is_abuse =
     lifetime_.is_http_only() || (context_.transport.tls && context_.transport.serves_http)
@@ -379,7 +388,7 @@ void http2_session::write(std::vector<char>& to, std::size_t budget, time_point 
     auto before = to.size();
     auto n = nghttp2_session_mem_send(context_.session, &bytes);
     if (n < 0)
-      lifetime_.fail(std::string{"HTTP/2 error: "} + nghttp2_strerror(static_cast<int>(n)));
+      fail_on(static_cast<int>(n));
     if (n <= 0 && to.size() == before)
       break;
     if (n > 0)
@@ -430,6 +439,7 @@ int http2_session::append_piece(http2_stream& s, const std::uint8_t* header, std
   if (!s.http && (header[frame_flags_at] & NGHTTP2_FLAG_END_STREAM) != 0)
     append_ok_trailer(*to_, data_at);
   context_.responses.on_sent(length);
+  fail_on(ping_responder_.on_data_sent(context_.session, length));
   s.last_progress = context_.now;
   s.http ? http_.report_writable(s) : calls_.report_writable(s);
   return 0;

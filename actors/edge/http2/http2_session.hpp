@@ -8,6 +8,7 @@
 #include "actors/edge/http2/http2_plain_http.hpp"
 #include "actors/edge/http2/leaky_bucket.hpp"
 #include "actors/edge/http2/ping_limiter.hpp"
+#include "actors/edge/http2/ping_responder.hpp"
 #include "actors/edge/protocol/eviction.hpp"
 
 #include <nghttp2/nghttp2.h>
@@ -101,7 +102,8 @@ private:
   void on_request_header(http2_stream& s, bool has_body);
   void on_chunk(std::int32_t id, std::string_view bytes);
   void on_frame(const nghttp2_frame& frame);
-  void on_ping();
+  void on_ping(const nghttp2_ping& ping);
+  void fail_on(int error);
   void on_reset();
   void on_closed(std::int32_t id);
   void charge(http2_stream& s, std::size_t bytes);
@@ -139,6 +141,7 @@ private:
   /// A later SETTINGS frame than the first has set the size of the HPACK table.
   bool table_resized_ = false;
   ping_limiter pings_;
+  ping_responder ping_responder_;
   leaky_bucket resets_;
 };
 

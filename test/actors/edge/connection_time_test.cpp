@@ -2,6 +2,7 @@
 
 #include "test/actors/edge/conversation.hpp"
 
+#include <array>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -95,6 +96,33 @@ TEST(limits, pings_are_answered) {
   c.peer.ping();
   c.run();
   EXPECT_EQ(c.peer.ping_acks, 1u);
+}
+
+TEST(limits, a_bandwidth_probe_of_grpc_go_waits_for_enough_data_or_another_ping) {
+  constexpr std::array<std::uint8_t, 8> probe{2, 4, 16, 16, 9, 14, 7, 7};
+  conversation c;
+  const auto id = c.peer.call(watch, framed("x"), false);
+  c.run();
+  c.take();
+  const auto acks_after_response = [&](std::size_t bytes) {
+    c.answer(message_to({7, 42, id}, std::string(bytes, 'x')));
+    c.run();
+    return c.peer.ping_acks;
+  };
+  const auto acks_after_ping = [&](const std::uint8_t* payload) {
+    c.peer.ping(payload);
+    c.run();
+    return c.peer.ping_acks;
+  };
+  acks_after_response(2000);
+  EXPECT_EQ(acks_after_ping(probe.data()), 0U);
+  EXPECT_EQ(acks_after_response(2000), 0U);
+  EXPECT_EQ(acks_after_response(30'000), 1U);
+  acks_after_response(40'000);
+  EXPECT_EQ(acks_after_ping(probe.data()), 2U) << "a large transfer is measured without delay";
+  acks_after_response(2000);
+  EXPECT_EQ(acks_after_ping(probe.data()), 2U);
+  EXPECT_EQ(acks_after_ping(nullptr), 4U);
 }
 
 // As grpc-go: two strikes, and sending anything in between forgives.

@@ -146,8 +146,8 @@ void grpc_peer::reset(std::int32_t stream) {
   nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, stream, NGHTTP2_CANCEL);
 }
 
-void grpc_peer::ping() {
-  nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, nullptr);
+void grpc_peer::ping(const std::uint8_t* payload) {
+  nghttp2_submit_ping(session_, NGHTTP2_FLAG_NONE, payload);
 }
 
 void grpc_peer::set_header_table_size(std::uint32_t bytes) {

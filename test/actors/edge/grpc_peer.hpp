@@ -50,7 +50,8 @@ public:
 
   void reset(std::int32_t stream);
 
-  void ping();
+  /// @param payload eight bytes, or null for zeros.
+  void ping(const std::uint8_t* payload = nullptr);
 
   /// Limits the HPACK table of the other side.
   void set_header_table_size(std::uint32_t bytes);
