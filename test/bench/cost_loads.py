@@ -8,7 +8,7 @@ import measure  # noqa: F401  (adds test/support to the path)
 from auth_client import password_of, prefix
 from cost_past import LONG_TTL_SECONDS, USER, Group
 from cost_trial import Trial
-from server_process import Server, wait_until
+from server_process import Server, ServerFailed, wait_until
 from store_steps import compact_to, key_range
 
 CALLS = 20
@@ -286,7 +286,11 @@ def catch_up(trial: Trial) -> None:
         member = trial.send("Cluster/MemberAdd", peerURLs=[new.peer_url], isLearner=True).member.ID
         new.start()
         trial.servers.append(new)
-        wait_until(lambda: new.polled_metric(CURRENT_REVISION) >= revision, new.log_tail, 600)
+        try:
+            wait_until(lambda: new.polled_metric(CURRENT_REVISION) >= revision, "the catch-up", 20)
+        except ServerFailed as failure:  # etcd's learner can spin without applying anything
+            trial.errors.add(str(failure))
+            trial.servers.pop().kill()
     trial.send("Cluster/MemberRemove", ID=member)
 
 

@@ -38,7 +38,8 @@ class Trial(contextlib.ExitStack):
         self.past, self.command, self.server, self.oldest_revision = past, command, server, oldest
         self.servers = [server]
         self.methods: set[str] = set()
-        self._words, self._errors, self._response_bytes = [name], set[str](), 0
+        self.errors: set[str] = set()
+        self._words, self._response_bytes = [name], 0
         self._usage = (0.0, 0, 0)
         self._target = server
         self.root = self.caller = self.connect(server, "root")
@@ -76,7 +77,7 @@ class Trial(contextlib.ExitStack):
         self.methods.add(method)
         status, response = self.caller.send(method, **fields)
         if status != OK:
-            self._errors.add(status)
+            self.errors.add(status)
             return new_response(method)
         self._response_bytes += response.ByteSize()
         return response
@@ -93,7 +94,7 @@ class Trial(contextlib.ExitStack):
                     self._response_bytes += len(payload)
                     yield new_response(method).FromString(payload)
             except grpc.RpcError as error:
-                self._errors.add(error.code().name)
+                self.errors.add(error.code().name)
 
         return responses()
 
@@ -116,4 +117,4 @@ class Trial(contextlib.ExitStack):
         )
 
     def cost(self) -> Cost:
-        return Cost(" ".join(self._words), *self._usage, self._response_bytes, tuple(sorted(self._errors)))
+        return Cost(" ".join(self._words), *self._usage, self._response_bytes, tuple(sorted(self.errors)))
