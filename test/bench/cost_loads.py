@@ -1,17 +1,19 @@
 """The loads that cost_judge draws. Each prepares what it needs, and then makes calls inside `trial.measured()`."""
 
 import itertools
+import time
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import measure  # noqa: F401  (adds test/support to the path)
 from auth_client import password_of, prefix
 from cost_past import LONG_TTL_SECONDS, USER, Group
-from cost_trial import Trial
+from cost_trial import QUIET_SECONDS, Trial
 from server_process import Server, ServerFailed, wait_until
-from store_steps import compact_to, key_range
+from store_steps import key_range
 
 CALLS = 20
+CATCH_UP_CPU_SECONDS = 8
 CURRENT_REVISION = "etcd_debugging_mvcc_current_revision"
 Fields = dict[str, Any]
 
@@ -246,6 +248,12 @@ def repeat(*methods: str) -> Callable[[Trial], None]:
     return load
 
 
+def scrape(trial: Trial) -> None:
+    with trial.measured():
+        for _ in range(5):
+            trial.server.metric(CURRENT_REVISION)
+
+
 def maintain(trial: Trial) -> None:
     method = "Maintenance/" + trial.draw("call", ["Hash", "HashKV", "Snapshot", "Defragment"])
     with trial.measured():
@@ -255,12 +263,18 @@ def maintain(trial: Trial) -> None:
 def compact(trial: Trial) -> None:
     """Writes before each round, like a cluster that compacts periodically."""
     rounds, physical = trial.draw("rounds", [1, 4]), trial.draw("physical", [False, False, True])
-    trial.methods.add("KV/Compact")
+
+    def finished() -> int:
+        """Polling a metric would cost the server more than a small compaction."""
+        return trial.server.log_path.read_bytes().count(b"finished scheduled compaction")
+
     with trial.measured():
         for _ in range(rounds):
             for _ in range(CALLS):
                 revision = trial.send("KV/Put", key=b"/counter").header.revision
-            compact_to(trial.server, trial.root, revision, physical)
+            before = finished()
+            trial.send("KV/Compact", revision=revision, physical=physical)
+            wait_until(lambda before=before: finished() > before, "the end of the compaction")
     trial.oldest_revision = revision
 
 
@@ -282,13 +296,21 @@ def catch_up(trial: Trial) -> None:
     new.name, new.initial_cluster = "learner", f"{first.name}={first.peer_url},learner={new.peer_url}"
     new.arguments.append("--initial-cluster-state=existing")
     revision = trial.revision()
+
+    def has_caught_up() -> bool:
+        if new.cpu_seconds() > CATCH_UP_CPU_SECONDS:  # etcd's learner can spin without applying anything
+            raise ServerFailed("the learner does not catch up")
+        cpu = new.cpu_seconds()
+        time.sleep(QUIET_SECONDS)  # a scrape has a cost, so only an idle server is asked
+        return new.cpu_seconds() - cpu < QUIET_SECONDS / 10 and new.polled_metric(CURRENT_REVISION) >= revision
+
     with trial.measured():
         member = trial.send("Cluster/MemberAdd", peerURLs=[new.peer_url], isLearner=True).member.ID
         new.start()
         trial.servers.append(new)
         try:
-            wait_until(lambda: new.polled_metric(CURRENT_REVISION) >= revision, "the catch-up", 20)
-        except ServerFailed as failure:  # etcd's learner can spin without applying anything
+            wait_until(has_caught_up, "the catch-up")
+        except ServerFailed as failure:
             trial.errors.add(str(failure))
             trial.servers.pop().kill()
     trial.send("Cluster/MemberRemove", ID=member)
@@ -334,6 +356,7 @@ LOADS = {
     "lock": Load(lock, 1, clears_past=True),
     "accounts": Load(accounts, 2),
     "status": Load(repeat("Maintenance/Status", "Maintenance/Alarm", "Cluster/MemberList"), 1),
+    "scrape": Load(scrape, 1),
     "maintenance": Load(maintain, 1, grows=True, clears_past=True),
     "compaction": Load(compact, 2, grows=True, clears_past=True),
     "start": Load(start, 1),
