@@ -117,7 +117,7 @@ void backup_writer::fill_plain(family from) {
 void backup_writer::fill_data() {
   if (about_.compacted <= 0)
     return;
-  const auto result = state_->view().visit_versions(
+  const auto result = state_->view().visit_uncached(
     from_, std::nullopt, about_.compacted, [&](std::string_view key, std::string_view value) {
       keys_hash_ += mvcc::hash_of_version(key, value);
       return add({at_, key, value, {}});

@@ -84,7 +84,7 @@ void digest_walk::step(std::size_t max_records) {
 
 void digest_walk::step_keys(std::size_t max_records) {
   std::size_t seen = 0;
-  const auto result = view_.visit_versions(next_, std::nullopt, at_,
+  const auto result = view_.visit_uncached(next_, std::nullopt, at_,
                                            [&](std::string_view key, std::string_view record) {
                                              keys_ += hash_of_version(key, record);
                                              if (++seen < max_records)

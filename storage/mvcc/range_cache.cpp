@@ -226,9 +226,21 @@ void range_cache::record_fetch(std::string_view key, storage::version_totals fet
   evict();
 }
 
+std::shared_ptr<range_cache> range_cache::history(std::int64_t at) {
+  std::shared_ptr<range_cache> replaced; // freed after the lock is released
+  const std::scoped_lock lock{mutex_};
+  if (!history_ || history_revision_ != at) {
+    replaced = std::exchange(
+      history_, std::make_shared<range_cache>(value_budget_bytes_ / 2, page_keys_, at));
+    history_revision_ = at;
+    evict();
+  }
+  return history_;
+}
+
 std::size_t range_cache::memory_bytes() const {
   const std::scoped_lock lock{mutex_};
-  return page_bytes_ + recent_.bytes + deletions_.bytes;
+  return page_bytes_ + recent_.bytes + deletions_.bytes + (history_ ? history_->memory_bytes() : 0);
 }
 
 range_cache::page_map::iterator range_cache::page_with(std::string_view key) {
@@ -336,8 +348,9 @@ void range_cache::merge_with_next(page_map::iterator first) {
 }
 
 void range_cache::evict() {
-  while (page_bytes_ + recent_.bytes + deletions_.bytes > budget_bytes_) {
-    if (value_bytes_ <= value_budget_bytes_) {
+  const auto reserved = history_ ? history_->budget_bytes_ : 0;
+  while (page_bytes_ + recent_.bytes + deletions_.bytes + reserved > budget_bytes_) {
+    if (value_bytes_ + reserved <= value_budget_bytes_) {
       remove_page(pages_.find(page_order_.front().range.begin));
       continue;
     }

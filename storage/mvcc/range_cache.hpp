@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -34,7 +35,7 @@ public:
       cached,
       /// The caller scans the engine, and may `load` the result.
       missing,
-      /// The revision is too old for the cache. The caller scans the engine.
+      /// The revision is too old for the cache. The caller uses `history`.
       too_old
     } state = cached;
     /// If cached: the keys that exist at the revision, ascending. Where the mod revision is above
@@ -65,6 +66,10 @@ public:
   /// those of `wanted` that are still current.
   void record_fetch(std::string_view key, storage::version_totals fetched,
                     std::vector<cached_key> wanted);
+
+  /// Returns a small cache for the one revision `at`, which is too old for this one. It takes half
+  /// of the values' budget. A call with another revision replaces it.
+  std::shared_ptr<range_cache> history(std::int64_t at);
 
   /// The memory that keys can always take. Values and the logs may take the rest of the budget.
   std::size_t key_budget_bytes() const {
@@ -151,6 +156,9 @@ private:
   std::size_t value_bytes_ = 0;
   /// The sum over all `record_fetch` calls: the clock that measures a page's reuse distance.
   std::uint64_t fetched_bytes_ = 0;
+  /// May be null. It never gets an `apply`, because the past does not change.
+  std::shared_ptr<range_cache> history_;
+  std::int64_t history_revision_ = 0;
 };
 
 } // namespace troupe::mvcc

@@ -29,7 +29,7 @@ errc range_scan::run(key_range range) {
     else if (part_.state == range_cache::part::missing)
       error = scan_and_load({range.begin, part_.end});
     else
-      error = run_uncached({range.begin, part_.end});
+      error = scan_history({range.begin, part_.end});
     if (error != errc::none || stopped_ || !part_.end)
       return error;
     range.begin = *part_.end;
@@ -37,10 +37,14 @@ errc range_scan::run(key_range range) {
   return errc::none;
 }
 
-errc range_scan::run_uncached(const key_range& range) {
-  return scan_engine(range, [this](std::string_view key, std::string_view record) {
-    return show(decode_version(key, record));
-  });
+errc range_scan::scan_history(key_range range) {
+  const auto history = cache_.history(at_);
+  range_scan nested{view_, *history, at_, fields_, show_, meter_};
+  nested.key_bytes_ = history_key_bytes_;
+  const auto error = nested.run(std::move(range));
+  history_key_bytes_ = nested.key_bytes_;
+  stopped_ = nested.stopped_;
+  return error;
 }
 
 errc range_scan::show_cached() {

@@ -30,10 +30,8 @@ public:
   /// revision meanwhile. @throws storage_error data_damaged if the engine lacks a cached key.
   errc run(key_range range);
 
-  /// The same from the engine alone.
-  errc run_uncached(const key_range& range);
-
 private:
+  errc scan_history(key_range range);
   errc show_cached();
   errc scan_and_load(key_range gap);
   errc scan_engine(key_range range, const storage::read_view::shower& take) const;
@@ -52,6 +50,8 @@ private:
   bool stopped_ = false;
   /// The cache memory of the keys so far. Loading ends before the scan would evict its own start.
   std::size_t key_bytes_ = 0;
+  /// The same for `range_cache::history`.
+  std::size_t history_key_bytes_ = 0;
 };
 
 } // namespace troupe::mvcc

@@ -73,10 +73,9 @@ public:
       shown.push_back(hash(kv));
       return shown.size() < limit;
     };
-    range_cache unused{2000, 1, 0};
+    range_cache empty{0, 1, 0};
     for (const auto error :
-         {range_scan{engine_->latest(), unused, at, scan_fields::all, expect, nullptr}.run_uncached(
-            range),
+         {range_scan{engine_->latest(), empty, at, scan_fields::all, expect, nullptr}.run(range),
           view->with(mode)->visit(range, at, show), view->count(range, at, count)})
       if (error != errc::none) {
         EXPECT_TRUE(error == errc::compacted && at < engine_->floor() && at < view->revision())

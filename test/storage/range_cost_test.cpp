@@ -211,6 +211,20 @@ TEST_P(range_cost, pages_at_a_revision_before_a_restart_read_each_key_a_few_time
   EXPECT_EQ(response.count(), 1000) << "another end";
 }
 
+TEST_P(range_cost, reads_at_a_revision_before_a_restart_step_over_its_deletions_once) {
+  put('d', 0, 3000);
+  erase('d', 20, 2980);
+  const auto at = kv->revision();
+  erase('d', 0, 10);
+  reopen();
+  run_background_work();
+  EXPECT_GT(list(under('d'), 1, at), 3000U);
+  EXPECT_LE(list({key('d', 1), "e"}, 30, at), 100U);
+  EXPECT_EQ(response.count(), 39);
+  list(under('d'), 1, at - 1);
+  EXPECT_EQ(response.count(), 41) << "another revision";
+}
+
 TEST_P(range_cost, permission_check_of_a_lease_skips_its_deleted_keys) {
   constexpr lease_id lease{1};
   const auth::permissions granted{.writable = auth::range_set{{under('b'), under('d')}}};
