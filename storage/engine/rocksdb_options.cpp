@@ -2,6 +2,7 @@
 
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
+#include "storage/engine/rocksdb_block_policy.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_memtable.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
@@ -124,6 +125,7 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.format_version = 5;
+  table.flush_block_policy_factory = std::make_shared<rocksdb_block_policy>();
   rocksdb::ColumnFamilyOptions family;
   // The buffers of all families share one limit (the write buffer manager); this one only keeps a
   // single family from being cut earlier.

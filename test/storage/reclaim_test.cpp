@@ -130,6 +130,22 @@ TEST_F(reclaim, small_flushes_do_not_rewrite_large_l0_files) {
   EXPECT_LT(written_bytes() - before, store_bytes / 2);
 }
 
+TEST_F(reclaim, index_of_long_keys_is_a_small_part_of_their_files) {
+  constexpr std::uint64_t count = 500;
+  std::string key(4000, '\0');
+  const auto data_bytes = [&] {
+    return engine->sizes().on_disk_by_family[index(storage::family::data)];
+  };
+  const auto before = data_bytes();
+  for (std::uint64_t i = 0; i < count; ++i) {
+    std::ranges::generate(key, [&] { return static_cast<char>(random()); });
+    put(key, 0);
+  }
+  kv->flush();
+  EXPECT_GT(data_bytes() - before, count * key.size());
+  EXPECT_LT(data_bytes() - before, count * key.size() * 5 / 4);
+}
+
 TEST_F(reclaim, restart_does_not_cause_a_rewrite) {
   put_small(100);
   reopen();

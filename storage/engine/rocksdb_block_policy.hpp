@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <rocksdb/flush_block_policy.h>
+#include <rocksdb/slice.h>
+
+namespace troupe::storage {
+
+/// Enlarges the blocks of a table file where its keys are long. Both levels of the index may hold
+/// one whole key per block, so with 4 KiB keys in 4 KiB blocks they would triple the file.
+class rocksdb_block_policy final : public rocksdb::FlushBlockBySizePolicyFactory {
+public:
+  rocksdb::FlushBlockPolicy*
+  NewFlushBlockPolicy(const rocksdb::BlockBasedTableOptions& options,
+                      const rocksdb::BlockBuilder& block) const override {
+    return new policy{FlushBlockBySizePolicyFactory::NewFlushBlockPolicy(options, block)};
+  }
+
+private:
+  class policy final : public rocksdb::FlushBlockPolicy {
+  public:
+    explicit policy(FlushBlockPolicy* by_size) : by_size_(by_size) {}
+
+    /// Returns whether this entry starts a new block.
+    bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
+      constexpr std::size_t min_block_bytes_per_key_byte = 16;
+      const bool is_full =
+        bytes_ >= min_block_bytes_per_key_byte * key.size() && by_size_->Update(key, value);
+      bytes_ = (is_full ? 0 : bytes_) + key.size() + value.size();
+      return is_full;
+    }
+
+  private:
+    std::unique_ptr<FlushBlockPolicy> by_size_;
+    std::size_t bytes_ = 0;
+  };
+};
+
+} // namespace troupe::storage
