@@ -5,7 +5,7 @@ Usage: profile_guided.py BUILD_TREE
 
 Compiles an instrumented server with BUILD_TREE's compiler and flags, trains it on loopback with that tree's
 troupe-bench, and compiles it again with the profile. The result is build/profile-guided/apps/troupe/troupe, which must
-then pass the same loads. Needs g++, and 1 GiB in the directory for temporary files.
+then pass the same loads. Needs g++, openssl, and 1 GiB in the directory for temporary files.
 """
 
 import contextlib
@@ -43,7 +43,9 @@ LOADS = (
     "lease-grant --total 10000",
     "lease-keepalive --total 30000",
     "lease-expire --leases 2000 --ttl 15 --together --attach",
-    "kubernetes --duration 5 --rate 200",
+    # As from kube-apiserver: watched transactions that arrive alone, at every member, and gets of whole objects.
+    "kubernetes --duration 20 --rate 300 --renewal-rate 5 --page-rate 1 --connections 3",
+    "range --prefix objects/ --total 6000 --value-size 2048 --connections 3 --streams 3 --rate 1000",
     "kubernetes-nodes --nodes 200 --duration 6",
 )
 # A shared build machine may pause a member for a long time.
@@ -82,18 +84,28 @@ def member(work: Path, name: str, flags: list[str]) -> Iterator[None]:
             sys.exit(f"{log.read_text()[-4000:]}\nprofile_guided.py: {name} exited with status {process.returncode}")
 
 
+def mutual_tls(work: str) -> tuple[list[str], list[str]]:
+    """Returns the flags of the servers and of troupe-bench. All use one self-signed certificate."""
+    certificate, key = f"{work}/cert.pem", f"{work}/key.pem"
+    request = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=training -addext subjectAltName=IP:127.0.0.1"
+    subprocess.run([*request.split(), "-out", certificate, "-keyout", key], check=True, capture_output=True)
+    flags = [f"cert-file={certificate}", f"key-file={key}", f"trusted-ca-file={certificate}", "client-cert-auth"]
+    client = [f"--cacert={certificate}", f"--cert={certificate}", f"--key={key}"]
+    return [f"--{side}{flag}" for side in ("", "peer-") for flag in flags], client
+
+
 def run_loads(bench: str, size: int, scheme: str) -> None:
     urls = free_urls(scheme, 2 * size)
     clients, peers = urls[:size], urls[size:]
     cluster = ",".join(f"m{i}={peer}" for i, peer in enumerate(peers))
-    tls = scheme == "https"
     with tempfile.TemporaryDirectory() as work, contextlib.ExitStack() as stack:
+        server_tls, client_tls = mutual_tls(work) if scheme == "https" else ([], [])
         for i, (client, peer) in enumerate(zip(clients, peers, strict=True)):
-            flags = [f"--initial-cluster={cluster}", SLOW_ELECTIONS, *(["--auto-tls", "--peer-auto-tls"] * tls)]
+            flags = [f"--initial-cluster={cluster}", SLOW_ELECTIONS, *server_tls]
             flags += [f"--listen-client-urls={client}", f"--advertise-client-urls={client}"]
             flags += [f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}"]
             stack.enter_context(member(Path(work), f"m{i}", flags))
-        connection = [f"--endpoints={','.join(clients)}", "--timeout=120", *(["--insecure-skip-tls-verify"] * tls)]
+        connection = [f"--endpoints={','.join(clients)}", "--timeout=120", *client_tls]
         wait_until_serving([bench, *f"put --total {size} --connections {size} --streams {size}".split(), *connection])
         for load in LOADS:
             print(f"{size} member(s), {scheme}: troupe-bench {load}", flush=True)
