@@ -14,7 +14,8 @@ namespace troupe {
 /// grpc-go sends a probe whenever it receives data and has none outstanding, so each lone response
 /// would cost one more exchange. It enlarges its window if it receives two thirds of it (at least
 /// 42 KiB) during a probe, and probes have no timeout. So a probe is acknowledged only once enough
-/// data has been sent for the result to matter, or when another ping follows.
+/// data has been sent for the result to matter, or when another ping follows. The client takes the
+/// wait for round-trip time, so after a quiet period its window may grow a few probes later.
 class ping_responder {
 public:
   /// Returns 0, or nghttp2's error if too many acknowledgements are unsent.
