@@ -17,6 +17,9 @@ constexpr std::size_t max_deletion_log_bytes = std::size_t{1} << 20;
 constexpr std::size_t free_replayed_changes = 4096;
 constexpr std::size_t replayed_changes_per_key = 64;
 
+/// The cache of an old revision is dropped after so many batches without a read.
+constexpr std::size_t max_idle_history_batches = 4096;
+
 /// About how many times larger than this cache a member's block cache is.
 constexpr std::uint64_t engine_cache_ratio = 4;
 
@@ -75,6 +78,8 @@ void range_cache::apply(std::span<const event> events,
       recent_.horizon = deletions_.horizon = events.back().at.main;
       return;
     }
+    if (++batches_since_history_use_ > max_idle_history_batches && history_.use_count() == 1)
+      history_.reset();
     const auto some = events.first(std::min(events.size(), events_per_lock));
     for (const auto& each : some) {
       cached_key change{each.kv.view(), false};
@@ -230,11 +235,14 @@ std::shared_ptr<range_cache> range_cache::history(std::int64_t at) {
   std::shared_ptr<range_cache> replaced; // freed after the lock is released
   const std::scoped_lock lock{mutex_};
   if (!history_ || history_revision_ != at) {
+    if (history_.use_count() > 1)
+      return std::make_shared<range_cache>(0, 1, at);
     replaced = std::exchange(
       history_, std::make_shared<range_cache>(value_budget_bytes_ / 2, page_keys_, at));
     history_revision_ = at;
     evict();
   }
+  batches_since_history_use_ = 0;
   return history_;
 }
 

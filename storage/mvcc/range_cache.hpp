@@ -68,7 +68,8 @@ public:
                     std::vector<cached_key> wanted);
 
   /// Returns a small cache for the one revision `at`, which is too old for this one. It takes half
-  /// of the values' budget. A call with another revision replaces it.
+  /// of the values' budget until it falls out of use. A call with another revision replaces it, but
+  /// gets a cache that keeps nothing while a reader holds the earlier one.
   std::shared_ptr<range_cache> history(std::int64_t at);
 
   /// The memory that keys can always take. Values and the logs may take the rest of the budget.
@@ -135,7 +136,7 @@ private:
   void evict();
 
   const std::size_t budget_bytes_;
-  /// Under memory pressure, values are evicted down to this size before any page is.
+  /// Under memory pressure, values and `history_` shrink to this size before any page is evicted.
   const std::size_t value_budget_bytes_;
   const std::size_t max_value_bytes_;
   const std::size_t page_keys_;
@@ -159,6 +160,7 @@ private:
   /// May be null. It never gets an `apply`, because the past does not change.
   std::shared_ptr<range_cache> history_;
   std::int64_t history_revision_ = 0;
+  std::size_t batches_since_history_use_ = 0;
 };
 
 } // namespace troupe::mvcc
