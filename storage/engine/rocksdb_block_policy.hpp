@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <rocksdb/flush_block_policy.h>
@@ -25,8 +26,10 @@ private:
     /// Returns whether this entry starts a new block.
     bool Update(const rocksdb::Slice& key, const rocksdb::Slice& value) override {
       constexpr std::size_t min_block_bytes_per_key_byte = 16;
+      constexpr std::size_t max_block_bytes = std::size_t{256} << 10;
       const bool is_full =
-        bytes_ >= min_block_bytes_per_key_byte * key.size() && by_size_->Update(key, value);
+        bytes_ >= std::min(min_block_bytes_per_key_byte * key.size(), max_block_bytes)
+        && by_size_->Update(key, value);
       bytes_ = (is_full ? 0 : bytes_) + key.size() + value.size();
       return is_full;
     }

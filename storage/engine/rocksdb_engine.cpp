@@ -285,6 +285,7 @@ void rocksdb_engine::flush_memtables() {
 void rocksdb_engine::merge_small_l0_files() {
   constexpr std::uint64_t max_bytes = std::uint64_t{16} << 20;
   constexpr std::uint64_t min_size_ratio = 16;
+  constexpr std::uint64_t max_tier_ratio = 4;
   for (auto* handle : db_->families) {
     if (handle == db_->handle(family::events))
       continue;
@@ -294,15 +295,18 @@ void rocksdb_engine::merge_small_l0_files() {
     const auto below = std::find_if(listing.levels.begin() + 1, listing.levels.end(),
                                     [](const auto& level) { return level.size > 0; });
     const auto rewrite_bytes = l0.size + (below == listing.levels.end() ? 0 : below->size);
+    const bool has_room = std::ssize(l0.files) + 1 < l0_compaction_files;
     std::vector<std::string> names;
     std::uint64_t bytes = 0;
     for (const auto& file : l0.files) { // the newest first
+      if (names.size() >= (has_room ? 1 : 2) && file.size > max_tier_ratio * bytes)
+        break;
       bytes += file.size;
       if (bytes > std::min(max_bytes, rewrite_bytes / min_size_ratio))
         break;
       names.push_back(file.name);
     }
-    if (std::ssize(names) < small_l0_files)
+    if (std::ssize(names) < (has_room ? small_l0_files : 2))
       continue;
     rocksdb::CompactionOptions options;
     options.compression = rocksdb::kNoCompression;

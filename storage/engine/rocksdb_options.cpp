@@ -138,9 +138,8 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
     std::min(write_buffer_bytes(options) * 5 / 2, options.memory_bytes / 8 * 5);
   family.max_write_buffer_number =
     2 + static_cast<int>(2 * backlog_bytes / write_buffer_bytes(options));
-  // Leaves room for the small files that wait for their merge.
   if (which != family::events)
-    family.level0_file_num_compaction_trigger += small_l0_files;
+    family.level0_file_num_compaction_trigger = l0_compaction_files;
   // `rocksdb_write_throttle` replaces RocksDB's delays for L0 files.
   family.level0_stop_writes_trigger =
     rocksdb_backlog::l0_stop_files + (which == family::data ? 0 : rocksdb_backlog::l0_extra_files);
