@@ -303,8 +303,7 @@ void http2_session::fail_on(int error) {
 }
 
 void http2_session::on_ping(const nghttp2_ping& ping) {
-  if (!lifetime_.is_closing())
-    fail_on(ping_responder_.on_ping(context_.session, ping));
+  fail_on(ping_responder_.on_ping(context_.session, ping));
   // etcd serves these connections with Go's HTTP/2 server, which has no rule for keepalive pings.
   const bool is_abuse =
     lifetime_.is_http_only() || (context_.transport.tls && context_.transport.serves_http)
