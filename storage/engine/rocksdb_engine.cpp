@@ -282,10 +282,14 @@ void rocksdb_engine::flush_memtables() {
 /// RocksDB rewrites L0 and the level below once L0 has enough files, however small they are.
 /// Flushes by time or for a compaction produce tiny files, so these are merged with each other
 /// until they are worth the rewrite. Files of `events` do not overlap and need no such care.
+///
+/// While L0 has room, only files of similar size are merged, three or more at a time. When it is
+/// about to be compacted, any two small files are.
 void rocksdb_engine::merge_small_l0_files() {
   constexpr std::uint64_t max_bytes = std::uint64_t{16} << 20;
   constexpr std::uint64_t min_size_ratio = 16;
   constexpr std::uint64_t max_tier_ratio = 4;
+  constexpr int min_tier_files = 3;
   for (auto* handle : db_->families) {
     if (handle == db_->handle(family::events))
       continue;
@@ -306,7 +310,7 @@ void rocksdb_engine::merge_small_l0_files() {
         break;
       names.push_back(file.name);
     }
-    if (std::ssize(names) < (has_room ? small_l0_files : 2))
+    if (std::ssize(names) < (has_room ? min_tier_files : 2))
       continue;
     rocksdb::CompactionOptions options;
     options.compression = rocksdb::kNoCompression;

@@ -13,8 +13,6 @@ namespace troupe::storage {
 /// The number of L0 files at which RocksDB compacts them into the next level: its default of four,
 /// and room for the small files that wait for their merge.
 inline constexpr int l0_compaction_files = 7;
-/// The least number of small L0 files that are merged into one L0 file, while L0 has room.
-inline constexpr int small_l0_files = 3;
 
 /// Settings of the whole database; `cache` and the write buffers share the memory of `options`.
 rocksdb::DBOptions database_options(const rocksdb_options& options,

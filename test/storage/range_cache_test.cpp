@@ -64,8 +64,11 @@ public:
     std::vector<std::uint64_t> expected;
     std::vector<std::uint64_t> shown;
     std::int64_t count = 0;
-    const auto expect = [&](const key_value_view& kv) {
-      expected.push_back(hash(kv));
+    const auto expect = [&](std::string_view key, std::string_view record) {
+      key_head head;
+      record.remove_prefix(decode_head(record, head));
+      expected.push_back(
+        hash({key, record, head.create_revision, head.mod_revision, head.version, head.lease}));
       return true;
     };
     const auto show = [&](const key_value_view& kv) {
@@ -73,10 +76,13 @@ public:
       shown.push_back(hash(kv));
       return shown.size() < limit;
     };
-    range_cache empty{0, 1, 0};
+    const bool is_compacted =
+      !range.empty()
+      && engine_->latest().visit_versions(range.begin, range.end, at, expect)
+           == storage::read_view::found::below_floor;
     for (const auto error :
-         {range_scan{engine_->latest(), empty, at, scan_fields::all, expect, nullptr}.run(range),
-          view->with(mode)->visit(range, at, show), view->count(range, at, count)})
+         {is_compacted ? errc::compacted : errc::none, view->with(mode)->visit(range, at, show),
+          view->count(range, at, count)})
       if (error != errc::none) {
         EXPECT_TRUE(error == errc::compacted && at < engine_->floor() && at < view->revision())
           << "seed " << seed_;
@@ -216,6 +222,30 @@ TEST_F(cached_range, failed_scan_is_not_cached) {
   for (int i = 0; i < 2; ++i)
     EXPECT_EQ(range_scan(engine.latest(), cache, 3, scan_fields::all, ignore, nullptr).run(all),
               errc::compacted);
+}
+
+TEST(history_cache, is_not_replaced_while_a_reader_holds_it) {
+  range_cache cache{1 << 20, 8, 100};
+  auto first = cache.history(10);
+  EXPECT_EQ(cache.history(20)->key_budget_bytes(), 0U);
+  EXPECT_EQ(cache.history(10), first);
+  const std::weak_ptr<range_cache> released = std::exchange(first, nullptr);
+  EXPECT_GT(cache.history(20)->key_budget_bytes(), 0U);
+  EXPECT_TRUE(released.expired());
+}
+
+TEST_F(cached_range, history_cache_is_dropped_only_when_it_falls_out_of_use) {
+  range_cache cache{1 << 20, 8, 4};
+  range_scan{engine.latest(), cache, 4, scan_fields::all, ignore, nullptr}.run(all);
+  const std::weak_ptr<range_cache> history = cache.history(2);
+  for (int batch = 1; batch <= 10'000; ++batch) {
+    kv.begin()->put("a", "v", {}, false);
+    cache.apply(kv.commit({{1}, {1}}), {});
+    if (batch <= 5000 && batch % 1000 == 0) {
+      ASSERT_EQ(cache.history(2), history.lock());
+    }
+  }
+  EXPECT_TRUE(history.expired());
 }
 
 TEST_F(cached_range, memory_stays_within_the_budget) {

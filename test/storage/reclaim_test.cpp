@@ -130,6 +130,23 @@ TEST_F(reclaim, small_flushes_do_not_rewrite_large_l0_files) {
   EXPECT_LT(written_bytes() - before, store_bytes / 2);
 }
 
+TEST_F(reclaim, tiny_flushes_do_not_rewrite_a_small_l0_file) {
+  constexpr int medium_keys = 256;
+  constexpr std::size_t medium_bytes = 1000;
+  for (int i = 0; i < keys * 64; ++i) // too small for blob files
+    put("large" + std::to_string(i), medium_bytes);
+  kv->defragment();
+  for (int i = 0; i < medium_keys; ++i)
+    put("medium" + std::to_string(i), medium_bytes);
+  kv->flush();
+  const auto before = written_bytes();
+  for (int round = 0; round < 12; ++round) {
+    put_small(1);
+    kv->flush();
+  }
+  EXPECT_LT(written_bytes() - before, 2 * medium_keys * medium_bytes);
+}
+
 TEST_F(reclaim, index_of_long_keys_is_a_small_part_of_their_files) {
   constexpr std::uint64_t count = 500;
   std::string key(4000, '\0');
