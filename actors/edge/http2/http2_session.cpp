@@ -386,8 +386,7 @@ void http2_session::write(std::vector<char>& to, std::size_t budget, time_point 
     const std::uint8_t* bytes = nullptr;
     auto before = to.size();
     auto n = nghttp2_session_mem_send(context_.session, &bytes);
-    if (n < 0)
-      fail_on(static_cast<int>(n));
+    fail_on(static_cast<int>(n));
     if (n <= 0 && to.size() == before)
       break;
     if (n > 0)
