@@ -2,6 +2,7 @@
 
 #include "actors/api/service/maintenance_calls.hpp"
 #include "actors/auth/audit_log.hpp"
+#include "messages/cluster_condition.hpp"
 #include "messages/ensure.hpp"
 #include "messages/peer.hpp"
 #include "messages/proto/diagnostics.pb.h"
@@ -500,6 +501,11 @@ void service_core::start(const admission& attempt, time_point now, service_outpu
 void service_core::start_judged(const admission& attempt, time_point now, service_output& out) {
   const auto& call = attempt.call;
   auto request = requests_.judge(call);
+  if (call.method == rpc_method::kv_txn && request.error == errc::none
+      && names_other_cluster(call.body.view(), member_->limits.cluster)) {
+    request.error = errc::not_elected;
+    request.detail = other_cluster_text;
+  }
   if (request.error == errc::none) {
     const auto& sender = caller_of(attempt.sender);
     const auto guard = guard_of(call.method, request.reads);

@@ -3,6 +3,7 @@
 #include "actors/auth/authenticator.hpp"
 #include "messages/blob.hpp"
 #include "messages/feature_commands.hpp"
+#include "messages/ids.hpp"
 #include "messages/rpc_method.hpp"
 
 #include <chrono>
@@ -53,6 +54,8 @@ struct service_limits {
   std::map<rpc_method, std::uint32_t> required_levels;
   /// This member was added to a running cluster, so its state was empty at first.
   bool joined = false;
+  /// A transaction that names another cluster is refused.
+  cluster_id cluster;
   auth::token_settings tokens;
   std::uint32_t bcrypt_cost = 10;
   std::size_t password_workers = 1;

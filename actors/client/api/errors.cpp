@@ -1,5 +1,7 @@
 #include "actors/client/api/errors.hpp"
 
+#include "messages/cluster_condition.hpp"
+
 #include <array>
 #include <string>
 #include <string_view>
@@ -57,6 +59,8 @@ kv::error_code code_of(grpc_code code, std::string_view message) {
 } // namespace
 
 kv::error error_of(const call_status& status) {
+  if (status.message == other_cluster_text)
+    return kv::error{kv::error_code::lock_lost, status.message};
   const auto outcome = status.not_executed ? kv::outcome::not_executed : kv::outcome::unknown;
   if (!status.connection_problem.empty())
     return kv::error{kv::error_code::unavailable,

@@ -35,6 +35,7 @@ lease_holder::lease_holder(const call_context& on, hold_request request, hold_ha
 
 void lease_holder::on_granted(const pb::LeaseGrantResponse& response, time_point sent) {
   lease_ = {.id = {response.id()}, .ttl = std::chrono::seconds{response.ttl()}};
+  cluster_ = {response.header().cluster_id()};
   const auto now = on_.to.loop().now();
   if (now - sent <= bounded(lease_.ttl) / 3)
     return start_holding(sent);
@@ -53,8 +54,14 @@ void lease_holder::start_holding(time_point renewed) {
   const auto valid_until = renewed + bounded(lease_.ttl);
   extend(valid_until);
   renewals_ = keep_alive(on_.to, lease_.id.value, valid_until,
-                         {.on_renewed = [this](const auto&, time_point until) { extend(until); },
-                          .on_lost = [this](const call_status& status) { on_lease_lost(status); }});
+                         {.on_renewed =
+                            [this](const pb::LeaseKeepAliveResponse& response, time_point until) {
+                              extend(until);
+                              if (request_.what != hold_request::kind::lease)
+                                check_history(response.header());
+                            },
+                          .on_lost = [this](const call_status& status) { on_lease_lost(status); },
+                          .may_renew = request_.may_renew});
   if (request_.what == hold_request::kind::lease)
     return handlers_.on_acquired(lease_, {});
   auto wait = start_wait();
@@ -79,6 +86,26 @@ void lease_holder::extend(time_point valid_until) {
   handlers_.on_extended(valid_until);
 }
 
+void lease_holder::check_history(const pb::ResponseHeader& renewal) {
+  const auto end_as_restored = [this] {
+    end(kv::error{kv::error_code::lock_lost, "the cluster was restored or replaced"});
+  };
+  // A proxy may leave the header empty.
+  if (cluster_.value != 0 && renewal.cluster_id() != 0 && renewal.cluster_id() != cluster_.value)
+    return end_as_restored();
+  const auto seen = std::exchange(revision_, std::max(revision_, renewal.revision()));
+  if (renewal.revision() >= seen)
+    return;
+  // A restored etcd may keep its ID. A linearizable read tells it from a member that lags.
+  pb::RangeRequest read;
+  read.set_key(request_.name + "/");
+  revision_read_ = on_.to.call(read, on_.options(),
+                               [=](const call_status& status, const pb::RangeResponse& response) {
+                                 if (status.ok() && response.header().revision() < seen)
+                                   end_as_restored();
+                               });
+}
+
 void lease_holder::on_turn(const call_status& status, const queue_entry& entry,
                            const kv::entry& item) {
   if (status.code == still_blocked)
@@ -89,7 +116,9 @@ void lease_holder::on_turn(const call_status& status, const queue_entry& entry,
   if (!status.ok())
     return give_up(read_error_of(status));
   const hold_result place{
-    {{lease_.id, entry.key, entry.create_revision}, request_.name, entry.held_since}, item};
+    {{lease_.id, entry.key, entry.create_revision, cluster_}, request_.name, entry.held_since},
+    item};
+  revision_ = std::max(revision_, entry.held_since);
   // A participant deletes its own key while it leaves a barrier.
   if (request_.what != hold_request::kind::barrier)
     step_ =

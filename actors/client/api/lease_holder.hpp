@@ -14,7 +14,9 @@ namespace troupe::clients {
 struct hold_request {
   enum class kind : std::uint8_t { lease, lock, barrier, item };
 
-  hold_request(const kv::grant& request) : ttl{request.ttl}, margin{request.margin} {}
+  hold_request(const kv::grant& request)
+      : ttl{request.ttl}, margin{request.margin}, may_renew{request.may_renew} {}
+
   hold_request(const kv::lock& request) : hold_request{request, kind::lock} {}
   hold_request(const kv::claim& request) : hold_request{request, kind::item} {}
 
@@ -37,6 +39,7 @@ struct hold_request {
   kind what = kind::lease;
   std::chrono::seconds ttl;
   std::chrono::milliseconds margin{0};
+  std::function<bool()> may_renew;
   std::string name;
   std::string value;
   /// For a barrier, `holders` is its count.
@@ -91,6 +94,8 @@ private:
   /// `renewed` is when the grant or the last renewal was sent.
   void start_holding(time_point renewed);
   void extend(time_point valid_until);
+  /// Ends a lock whose lease has outlived a restore. May destroy the holder.
+  void check_history(const pb::ResponseHeader& renewal);
   limited_wait_ptr start_wait();
   void on_turn(const call_status& status, const queue_entry& entry, const kv::entry& item = {});
   void on_lease_lost(const call_status& status);
@@ -101,6 +106,10 @@ private:
   hold_request request_;
   hold_handlers handlers_;
   kv::granted lease_;
+  cluster_id cluster_;
+  /// The highest that the holder has seen.
+  std::int64_t revision_ = 0;
+  operation_ptr revision_read_;
   operation_ptr renewals_;
   operation_ptr margin_timer_;
   /// The grant, its first renewal, the wait for the turn, the wait for the key's deletion, or the

@@ -1,6 +1,9 @@
 #include "actors/client/api/proto_mapping.hpp"
 
+#include "messages/cluster_condition.hpp"
+
 #include <algorithm>
+#include <google/protobuf/unknown_field_set.h>
 #include <utility>
 
 namespace troupe::clients {
@@ -111,8 +114,12 @@ pb::DeleteRangeRequest to_proto(const kv::erase& request) {
 
 pb::TxnRequest to_proto(const kv::txn& request) {
   pb::TxnRequest result;
-  for (const auto& condition : request.conditions)
+  for (const auto& condition : request.conditions) {
     *result.add_compare() = compare_of(condition);
+    if (condition.cluster != cluster_id{})
+      pb::TxnRequest::GetReflection()->MutableUnknownFields(&result)->AddVarint(
+        txn_cluster_field, condition.cluster.value);
+  }
   for (const auto& step : request.on_success)
     *result.add_success() = request_op_of(step);
   for (const auto& step : request.on_failure)

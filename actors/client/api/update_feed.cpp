@@ -262,6 +262,7 @@ private:
     if (!pager_->done())
       return read_page();
     state_.revision = pager_->revision();
+    state_.cluster = {cluster_};
     watch({.keys = request_.keys, .start_revision = state_.revision + 1});
     publish(std::exchange(state_, {}));
   }

@@ -88,6 +88,13 @@ private:
     });
   }
 
+  void renew_if_allowed() {
+    if (!handlers_->may_renew || handlers_->may_renew())
+      return renew();
+    step_ = to_.loop().start_timer(to_.loop().now() + std::chrono::milliseconds{50},
+                                   [this] { renew_if_allowed(); });
+  }
+
   void renew() {
     const auto sent = to_.loop().now();
     // Half of the remaining time is left for another member, in case this one is silent.
@@ -107,7 +114,7 @@ private:
     last_problem_ = {};
     backoff_.reset_delay();
     expire_at(sent + ttl);
-    step_ = to_.loop().start_timer(sent + ttl / 3, [this] { renew(); });
+    step_ = to_.loop().start_timer(sent + ttl / 3, [this] { renew_if_allowed(); });
     if (const auto handlers = handlers_; handlers->on_renewed)
       handlers->on_renewed(response, sent + ttl);
   }

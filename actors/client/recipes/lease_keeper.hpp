@@ -18,6 +18,8 @@ struct lease_handlers {
   /// renewal succeeded before `valid_until`; the status then carries the connection problem, if
   /// there was one. Any other code is a refusal by the server.
   std::function<void(const call_status& status)> on_lost;
+  /// A periodic renewal waits until this returns true. May be empty.
+  std::function<bool()> may_renew = {};
 };
 
 /// Renews a lease at once and then every third of its TTL, also across lost connections. Destroying

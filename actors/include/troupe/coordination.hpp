@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <troupe/kv.hpp>
@@ -28,6 +29,9 @@ struct grant {
   /// If renewals fail, the lease is reported as lost this long before it can expire, so that its
   /// owner has time to stop. A third of the TTL applies if that is less.
   std::chrono::milliseconds margin{0};
+  /// If set, each renewal waits until this returns true, so that a program that hangs loses its
+  /// lease. It is called on the client's thread, and must not block.
+  std::function<bool()> may_renew = {};
 };
 
 /// Revokes a lease and deletes its keys. For the lease of a lock or a campaign, this unlocks or
@@ -45,12 +49,17 @@ struct acquired {
   std::string key = {};
   /// Greater than the token of every earlier holder that this one excludes. A holder can lose the
   /// lock without noticing in time, so other systems should refuse a token lower than the highest
-  /// that they have seen.
+  /// that they have seen. Only a cluster that has lost revisions can lower it: one that was
+  /// restored without a revision bump, or forced from a member that was behind.
   std::int64_t fencing_token = 0;
+  /// The cluster that granted the lease.
+  cluster_id cluster = {};
 
   /// Returns a condition that holds only while the lock does. It fences writes to the store.
   condition guard() const {
-    return create_revision(key) == fencing_token;
+    auto held = create_revision(key) == fencing_token;
+    held.cluster = cluster;
+    return held;
   }
 };
 

@@ -160,6 +160,8 @@ struct changes {
   std::vector<event> events = {};
   /// All events up to this revision have been delivered.
   std::int64_t revision = 0;
+  /// With `reset`: the cluster that the keys were read from.
+  cluster_id cluster = {};
 
   /// Updates a copy of the watched keys and their values.
   void apply_to(std::map<std::string, std::string>& copy) const;

@@ -20,6 +20,9 @@ struct condition {
   /// `text` is compared with the value, and `number` with any other field.
   std::string text = {};
   std::int64_t number = 0;
+  /// If set, a Troupe cluster with another ID, such as a restored one, refuses the transaction with
+  /// `error_code::lock_lost`. etcd ignores it.
+  cluster_id cluster = {};
 };
 
 /// A field of some keys. Comparing it with `==`, `!=`, `<` or `>` gives a `condition`.

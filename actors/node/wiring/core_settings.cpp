@@ -223,6 +223,7 @@ service::service_core service_core_of(const node_config& config, const opened_da
   if (config.prioritize_revocations)
     limits.has_priority = is_lease_revocation;
   limits.probe_edge = probe_edge;
+  limits.cluster = data.identity.cluster;
   limits.min_lease_seconds = min_lease_seconds(config);
   limits.seed = seed_of(config, data);
   if (data.quarantine)
