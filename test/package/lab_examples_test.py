@@ -71,12 +71,12 @@ EXAMPLES = {
 # The flags of a short exhaustive search, its exit status and a part of its output. The other examples use Troupe.
 EXHAUSTIVE = {
     "bully_election": ("", 1, '"at most one leader" after 7 steps'),
-    "leader_change": ("--bounds timers=3,reorderings=1", 0, "all 263618 states"),
-    "paxos": ("--bounds timers=1", 0, "all 79805 states"),
-    "quorum_register": ("--bounds timers=1,crashes=0,depth=13", 0, "PASSED"),
+    "leader_change": ("--bounds timers=3,reorderings=1 --safety-only", 0, "all 263618 states"),
+    "paxos": ("--bounds timers=1", 3, "no violation in 79805 states"),
+    "quorum_register": ("--bounds timers=1,crashes=0,depth=13 --safety-only", 0, "PASSED"),
     "raft": ("--forget-vote", 1, '"one leader per term" after 11 steps'),
-    "two_phase_commit": ("--bounds timers=1,crashes=0,depth=8", 0, "PASSED"),
-    "witness": ("--bounds timers=2,losses=1", 0, "PASSED"),
+    "two_phase_commit": ("--bounds timers=1,crashes=0,depth=8 --safety-only", 0, "PASSED"),
+    "witness": ("--bounds timers=2,losses=1 --safety-only", 0, "PASSED"),
 }
 
 

@@ -42,6 +42,8 @@ class Exhaustive(unittest.TestCase):
     def setUp(self):
         bounds, self.bugs = SEARCHES[PROGRAM.name]
         self.search = f"{shlex.quote(str(PROGRAM))} --exhaustive --bounds {bounds}"
+        if PROGRAM.name != "paxos":  # The others always have a timer left, so `eventually` cannot be judged.
+            self.search += " --safety-only"
 
     def test_correct_variant_passes(self):
         for scenario in ["", *SCENARIOS.get(PROGRAM.name, [])]:

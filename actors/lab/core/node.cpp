@@ -34,6 +34,7 @@ node_id node_base::sender() const {
 }
 
 std::chrono::steady_clock::time_point node_base::now() const {
+  runtime_->host().clock_read();
   return runtime_->system().clock().now();
 }
 

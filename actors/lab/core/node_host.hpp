@@ -70,6 +70,14 @@ public:
     return true;
   }
 
+  /// Called before the user's code gets the node's time.
+  virtual void clock_read() {}
+
+  /// The time of day, which unlike `node::now` can be compared between nodes.
+  virtual std::chrono::system_clock::time_point wall_clock() const {
+    return std::chrono::system_clock::now();
+  }
+
   /// Called before the user's code gets the node's generator, or a number from it.
   virtual void generator_used() {}
 

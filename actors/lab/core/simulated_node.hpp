@@ -63,6 +63,10 @@ public:
     return step_;
   }
 
+  std::chrono::system_clock::time_point wall_clock() const override {
+    return std::chrono::system_clock::time_point{stage_.now()};
+  }
+
   void send(packet outgoing, const caf::message& content) override;
   void fail(std::string reason) override;
   void record(sim::trace_event::type kind, const std::string& text) override;

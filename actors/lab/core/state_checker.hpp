@@ -47,6 +47,16 @@ public:
                      0);
   }
 
+  /// Called in place of `finish` if no message or timer is left.
+  void check_final(const world& states) {
+    for (const auto& each : eventually_)
+      if (!holds(each, states))
+        return log_.violate({each.name,
+                             "must hold eventually, and is false with no message or timer left",
+                             log_.now()},
+                            0);
+  }
+
   const std::vector<bool>& reached() const {
     return reached_;
   }

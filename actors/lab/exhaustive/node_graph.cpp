@@ -2,6 +2,7 @@
 
 #include <array>
 #include <fmt/format.h>
+#include <random>
 #include <ranges>
 
 namespace troupe::lab::detail {
@@ -29,9 +30,16 @@ std::span<const node_graph::transition> node_graph::follow(std::uint32_t from, s
     auto to = static_cast<std::uint32_t>(states_.size());
     if (!key.second.empty())
       to = merged_.try_emplace(key, to).first->second;
+    const auto fields = key.first != nullptr ? node->runtime().describe_state() : "";
+    const auto hash = std::hash<std::string>{}(fields);
     if (to == states_.size())
       states_.push_back({source.node, static_cast<std::uint32_t>(node->timers().size()),
-                         node->is_up(), !effects.error.empty(), key.first});
+                         node->is_up(), !effects.error.empty(), key.first, hash});
+    else if (states_[to].fields != hash)
+      throw incomplete_search{
+        fmt::format("{} has states that differ, but are equal by their operator< (one is {}); "
+                    "compare every field, or remove merge_equal_states",
+                    shared_.experiment.at(source.node).name, fields)};
     result.push_back({from, kind, argument, to, number_messages(effects.sent),
                       std::move(effects.random), std::move(effects.operations)});
     random = std::move(effects.next_random);
@@ -67,19 +75,55 @@ void node_graph::check_merges(const std::function<void()>& poll) {
     if (source.other_origin == nullptr || !source.is_up || each.kind == step_kind::crash)
       continue;
     poll();
-    const auto node = replay(source.node, source.other_origin);
-    const auto effects = apply(*node, each);
-    const auto key = key_of(*node);
-    const auto known = merged_.find(key);
-    const bool is_same = key.second.empty() ? key.first == states_[each.to].copy
-                                            : known != merged_.end() && known->second == each.to;
-    if (!is_same || !effects.error.empty() || number_messages(effects.sent) != each.sent)
-      throw incomplete_search{
-        fmt::format("{} behaves differently in equal states ({}); move what its lambdas remember "
-                    "into the state, or remove merge_equal_states",
-                    shared_.experiment.at(source.node).name,
-                    replay(source.node, source.origin)->runtime().describe_state())};
+    check_step(*replay(source.node, source.other_origin), each);
   }
+  if (!shared_.experiment.interners.empty())
+    check_paths(poll);
+}
+
+// A hidden counter may show only after several merged steps. The paths follow the transitions of
+// one node, and may repeat a cycle more often than the bounds let it happen in a run.
+void node_graph::check_paths(const std::function<void()>& poll) {
+  constexpr int steps_per_node = 20'000;
+  constexpr int max_path_steps = 100;
+  std::vector<std::vector<const transition*>> choices(states_.size());
+  for (const auto& each : transitions_ | std::views::join)
+    choices[each.from].push_back(&each);
+  // NOLINTNEXTLINE(bugprone-random-generator-seed): the verdict must be repeatable.
+  std::mt19937_64 random{1};
+  for (node_id id = 1; id <= shared_.experiment.size(); ++id)
+    for (int steps = 0;
+         steps < std::min<std::int64_t>(steps_per_node, max_path_steps * std::ssize(transitions_))
+         && !choices[id - 1].empty();) {
+      poll();
+      stepped_node node{shared_, id};
+      for (std::uint32_t at = id - 1, left = max_path_steps; left > 0 && !choices[at].empty();
+           --left, ++steps) {
+        const auto* step = choices[at][random() % choices[at].size()];
+        // A crash erases what is hidden, so it is drawn less often.
+        if (step->kind == step_kind::crash)
+          step = choices[at][random() % choices[at].size()];
+        check_step(node, *step);
+        at = step->to;
+      }
+    }
+}
+
+void node_graph::check_step(stepped_node& node, const transition& step) {
+  const auto effects = apply(node, step);
+  const auto key = key_of(node);
+  const auto known = merged_.find(key);
+  const bool is_same = key.second.empty() ? key.first == states_[step.to].copy
+                                          : known != merged_.end() && known->second == step.to;
+  if (is_same && effects.error.empty() && number_messages(effects.sent) == step.sent
+      && effects.operations.size() == step.operations.size())
+    return;
+  const auto source = states_[step.from];
+  throw incomplete_search{
+    fmt::format("{} behaves differently in equal states ({}); move what its lambdas remember "
+                "into the state, compare every field, or remove merge_equal_states",
+                shared_.experiment.at(source.node).name,
+                replay(source.node, source.origin)->runtime().describe_state())};
 }
 
 std::unique_ptr<stepped_node> node_graph::replay(node_id id, const transition* last) {

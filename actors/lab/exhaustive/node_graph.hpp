@@ -44,6 +44,8 @@ public:
     bool has_failed = false;
     /// A copy of the actor's state, if its type is merged.
     const void* copy = nullptr;
+    /// The hash of the state's listed fields, if it has a copy.
+    std::size_t fields = 0;
     /// The first transition that led here, and the last of the others.
     const transition* origin = nullptr;
     const transition* other_origin = nullptr;
@@ -52,14 +54,15 @@ public:
   explicit node_graph(stepping_stage& shared);
 
   /// Returns one transition for each combination of random numbers. They last as long as the graph.
-  /// @throws incomplete_search if the node is not deterministic.
+  /// @throws incomplete_search if the node is not deterministic, or `<` ignores a listed field.
   std::span<const transition> follow(std::uint32_t from, step_kind kind, std::uint32_t argument);
 
   /// Returns the actors' states for one local state per node. Valid until the next call.
   std::span<const world::slot> slots(std::span<const std::uint32_t> states);
 
-  /// Repeats each transition from a merged state after other inputs, and calls `poll` in between.
-  /// @throws incomplete_search if one differs.
+  /// Repeats each transition from a merged state after other inputs, and then runs random paths on
+  /// one set of actors each. Calls `poll` in between.
+  /// @throws incomplete_search if a step differs.
   void check_merges(const std::function<void()>& poll);
 
   local_state operator[](std::uint32_t state) const {
@@ -75,6 +78,8 @@ private:
   /// The fingerprint is empty for a state that is never merged.
   using state_key = std::pair<const void*, std::string>;
 
+  void check_paths(const std::function<void()>& poll);
+  void check_step(stepped_node& node, const transition& step);
   std::unique_ptr<stepped_node> replay(node_id id, const transition* last);
   step_effects apply(stepped_node& node, const transition& step);
   std::vector<std::uint32_t> number_messages(const std::vector<packet>& sent);

@@ -47,15 +47,13 @@ scheduled_step parse_step(const definition& experiment, const sim::script_entry&
 
 class scheduled_run {
 public:
-  scheduled_run(const definition& experiment, const std::set<std::string>& switches,
-                sim::trace& trace)
-      : shared_{experiment, switches, true}, log_{experiment_, trace, now_} {
+  scheduled_run(const definition& experiment, const run_options& options, sim::trace& trace)
+      : is_safety_only_{options.safety_only}, shared_{experiment, options.switches, true},
+        log_{experiment_, trace, now_} {
     for (node_id id = 1; id <= experiment.size(); ++id) {
       nodes_.emplace_back(shared_, id);
       slots_.push_back({.type = experiment.at(id).type->state});
     }
-    for (const auto& each : experiment_.eventually)
-      result_.not_judged.push_back(each.name);
     for (const auto& each : experiment.history_checks)
       if (!each.is_prefix_closed)
         result_.not_judged.push_back(each.name);
@@ -69,6 +67,11 @@ public:
     });
     if (!log_.found() && states_.size() != nodes_.size())
       throw std::invalid_argument{"a schedule must start every node, or no property is checked"};
+    if (!log_.found() && !is_safety_only_ && is_final())
+      log_.guard([this] { checker_.check_final({slots_, duration{0}, log_.completed_models()}); });
+    else
+      for (const auto& each : experiment_.eventually)
+        result_.not_judged.push_back(each.name);
     step_progress::begin_step(step_progress::history_check_timeouts);
     if (!log_.found())
       log_.guard([this] { log_.check_history(); });
@@ -83,6 +86,12 @@ public:
 
 private:
   using event = sim::trace_event::type;
+
+  bool is_final() const {
+    return std::ranges::all_of(
+             nodes_, [](const auto& node) { return node.is_up() && node.timers().empty(); })
+           && std::ranges::all_of(links_, [](const auto& link) { return link.second.empty(); });
+  }
 
   step_effects take(const scheduled_step& step) {
     const auto require = [&](bool is_possible) {
@@ -154,6 +163,7 @@ private:
       checker_.check({slots_, duration{0}, log_.completed_models()}, id);
   }
 
+  const bool is_safety_only_;
   stepping_stage shared_;
   const definition& experiment_ = shared_.experiment;
   /// Orders the events in the picture. Nodes and properties do not see it.
@@ -184,9 +194,9 @@ std::string print_step(const definition& experiment, const scheduled_step& step)
   return result;
 }
 
-report run_schedule(const definition& experiment, const std::set<std::string>& switches,
+report run_schedule(const definition& experiment, const run_options& options,
                     std::string_view schedule, sim::trace& trace) {
-  return scheduled_run{experiment, switches, trace}.run(schedule);
+  return scheduled_run{experiment, options, trace}.run(schedule);
 }
 
 } // namespace troupe::lab::detail

@@ -2,7 +2,6 @@
 
 #include "actors/lab/exhaustive/stepped_node.hpp"
 
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,10 +21,11 @@ struct scheduled_step {
 
 std::string print_step(const definition& experiment, const scheduled_step& step);
 
-/// Runs the steps on one set of real actors, and checks the properties after each. Uses nothing
-/// that a search has computed. A failure lacks `states` and `replay`.
+/// Runs the steps on one set of real actors, and checks the properties after each. Judges
+/// `eventually` if nothing is left to do at the end. Uses nothing that a search has computed. A
+/// failure lacks `states` and `replay`.
 /// @throws std::invalid_argument for a step that is malformed or not possible.
-report run_schedule(const definition& experiment, const std::set<std::string>& switches,
+report run_schedule(const definition& experiment, const run_options& options,
                     std::string_view schedule, sim::trace& trace);
 
 } // namespace troupe::lab::detail

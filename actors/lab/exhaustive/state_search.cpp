@@ -78,7 +78,7 @@ private:
 class state_search {
 public:
   state_search(const definition& experiment, const run_options& options)
-      : options_{options}, bounds_{*options.exhaustive},
+      : declared_{experiment}, options_{options}, bounds_{*options.exhaustive},
         shared_{experiment, options.switches, false} {
     for (const auto& [name, field] : std::span{bound_fields}.first(budgets))
       if (bounds_.*field > max_budget && bounds_.*field != search_bounds::any)
@@ -92,8 +92,10 @@ public:
     search_result result;
     try {
       result.is_counterexample = !explore();
-      if (!result.is_counterexample)
+      if (!result.is_counterexample) {
         graph_.check_merges([this] { poll(); });
+        check_coverage();
+      }
     } catch (const incomplete_search& reason) {
       coverage_.incomplete = reason.what();
     }
@@ -211,10 +213,49 @@ private:
           return false;
       for (auto& count : totals_.reached)
         count.runs += (*check++)(states) ? 1 : 0;
+      if (judges_eventually_ && is_final(current)) {
+        ++final_states_;
+        for (const auto& each : experiment_.eventually)
+          if (!experiment::predicate{each.check}(states)) // A copy, because it may remember.
+            return false;
+      }
     } catch (...) {
       return false; // The replay reports the exception.
     }
     return true;
+  }
+
+  /// Whether only a fault could change the state.
+  bool is_final(const state& current) const {
+    for (std::size_t i = 0; i < nodes_; ++i)
+      if (const auto local = graph_[current[i]];
+          !local.is_up || local.timers > 0 || current[nodes_ + i] != 0)
+        return false;
+    return true;
+  }
+
+  /// @throws incomplete_search unless a search without a violation has judged every property.
+  void check_coverage() const {
+    if (shared_.clock_reader != 0)
+      throw incomplete_search{
+        experiment_.at(shared_.clock_reader).name
+        + " reads its clock, which stands still in this search; use a timer, or run seeds"};
+    if (options_.safety_only)
+      return;
+    const auto refuse = [](const std::string& reason) {
+      throw incomplete_search{reason + "; --safety-only leaves it out"};
+    };
+    for (const auto& [name, states] : totals_.reached)
+      if (states == 0)
+        refuse(fmt::format(
+          "no state reaches \"{}\": the protocol is wrong, or the bounds are too low", name));
+    if (judges_eventually_ && final_states_ == 0)
+      refuse(
+        fmt::format("cannot judge \"{}\": within the bounds, a message or timer is always left",
+                    experiment_.eventually.front().name));
+    for (const auto& each : declared_.history_checks)
+      if (!each.is_prefix_closed)
+        refuse(fmt::format("cannot judge \"{}\", which needs the end of a run", each.name));
   }
 
   /// Returns the counters with one more use of a budget, or nothing if it is exhausted.
@@ -380,7 +421,13 @@ private:
         "if a property is a mutable lambda: all but one of the paths to each state");
     if (!experiment_.interners.empty())
       gaps.emplace_back(
-        "anything that a node remembers outside the state that merge_equal_states compares");
+        "what a node remembers outside its merged state, unless it shows on a sampled path");
+    for (const auto& each : experiment_.eventually)
+      gaps.push_back(fmt::format(
+        "the 'eventually' property \"{}\"{}", each.name,
+        final_states_ > 0
+          ? fmt::format(", except in the {} states with no message or timer left", final_states_)
+          : ""));
     const auto builtin = builtin_fault_kinds();
     for (const auto& kind : experiment_.fault_kinds)
       if (std::ranges::count(builtin, kind.description, &fault_kind::description) == 0)
@@ -388,10 +435,13 @@ private:
     gaps.insert(gaps.end(), shared_.not_covered.begin(), shared_.not_covered.end());
   }
 
+  const definition& declared_;
   const run_options& options_;
   const search_bounds bounds_;
   stepping_stage shared_;
   const definition& experiment_ = shared_.experiment;
+  const bool judges_eventually_ = !options_.safety_only && !experiment_.eventually.empty();
+  std::uint64_t final_states_ = 0;
   /// Positions in a state.
   const std::size_t nodes_ = experiment_.size();
   const std::size_t spent_at_ = 2 * nodes_;

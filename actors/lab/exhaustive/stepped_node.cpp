@@ -37,8 +37,6 @@ stepping_stage::stepping_stage(const definition& declared, std::set<std::string>
               experiment.register_messages(config);
               config.add_thread_hook<thread_trap>(has_trapped_thread);
             }} {
-  for (const auto& each : experiment.eventually)
-    not_covered.insert("the 'eventually' property \"" + each.name + '"');
   std::erase_if(experiment.history_checks, [this](const auto& each) {
     if (!each.is_prefix_closed)
       not_covered.insert("the history checker \"" + each.name + '"');

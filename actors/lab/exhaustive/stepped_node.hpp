@@ -47,6 +47,8 @@ struct stepping_stage {
   bool is_traced;
   /// For `search_coverage::not_covered`.
   std::set<std::string> not_covered;
+  /// A node that has read its clock, or 0.
+  node_id clock_reader = 0;
   std::atomic<bool> has_trapped_thread = false;
   sim::stage stage;
 };
@@ -104,6 +106,10 @@ private:
 
   bool has_time() const override {
     return false;
+  }
+
+  void clock_read() override {
+    shared_.clock_reader = id_;
   }
 
   storage::file_system& files() override {

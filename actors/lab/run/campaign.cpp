@@ -135,7 +135,7 @@ report run_without_seeds(const definition& experiment, const run_options& option
   const auto timeline =
     record_run(experiment, options, experiment.name + ", one step per ms", [&](sim::trace& trace) {
       try {
-        replayed = run_schedule(experiment, options.switches, searched.schedule, trace);
+        replayed = run_schedule(experiment, options, searched.schedule, trace);
       } catch (const std::invalid_argument&) {
         if (options.schedule)
           throw;
@@ -148,7 +148,8 @@ report run_without_seeds(const definition& experiment, const run_options& option
     result.failure->states = states_at(timeline, result.failure->at);
     result.failure->replay = print_replay({.switches = options.switches,
                                            .step_timeout = options.step_timeout,
-                                           .schedule = searched.schedule});
+                                           .schedule = searched.schedule,
+                                           .safety_only = options.safety_only});
   } else if (searched.is_counterexample
              || (replayed.runs == 0 && result.coverage->incomplete.empty())) {
     result.coverage->incomplete =

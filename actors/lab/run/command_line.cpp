@@ -63,6 +63,8 @@ flag_groups flags_of(const definition& experiment) {
           "exhaustive",
           "Instead of seeds, try every order of messages, timers and faults within --bounds."),
         cli::value_flag("bounds", "NAME=N,...", bounds),
+        cli::switch_flag("safety-only",
+                         "With --exhaustive, judge only 'always' and 'linearizable' properties."),
         cli::value_flag("schedule", "TEXT", "Replay the steps that --exhaustive has reported.")})
     if (!experiment.switches.contains(std::string{limit.name}))
       flags.simulation.push_back(limit);
@@ -244,6 +246,9 @@ run_options read_run_options(const definition& experiment, const flag_values& va
     throw usage_error{"--bounds needs --exhaustive"};
   if (given("schedule"))
     result.schedule = flag_text(values, "schedule");
+  result.safety_only = given("safety-only");
+  if (result.safety_only && !result.exhaustive && !result.schedule)
+    throw usage_error{"--safety-only needs --exhaustive or --schedule"};
   if (given("time")) {
     result.time = flag_duration(values, "time", duration{1});
     result.last_seed = std::numeric_limits<std::uint64_t>::max();

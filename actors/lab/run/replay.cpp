@@ -62,6 +62,8 @@ std::string replay_command(std::string_view program, const run_options& options)
     result += " --faults none";
   else if (options.faults)
     result += " --faults " + shell_word(fmt::to_string(fmt::join(*options.faults, ",")));
+  if (options.safety_only)
+    result += " --safety-only";
   if (!options.shrink)
     result += " --no-shrink";
   if (options.step_timeout != run_options{}.step_timeout)
@@ -94,6 +96,8 @@ std::string replay_call(const run_options& options) {
   }
   if (options.schedule)
     fields += ", .schedule = " + string_literal(*options.schedule);
+  if (options.safety_only)
+    fields += ", .safety_only = true";
   if (options.exhaustive || options.schedule)
     fields.erase(0, seeds_length + 2);
   return "run({" + fields + "})";

@@ -59,6 +59,9 @@ struct run_options {
   std::optional<search_bounds> exhaustive = {};
   /// Replays the steps that an exhaustive search has reported, in place of the seeds.
   std::optional<std::string> schedule = {};
+  /// An exhaustive search or a schedule judges only `always` and `linearizable`. Otherwise a search
+  /// is incomplete if it cannot judge another property.
+  bool safety_only = false;
 };
 
 struct failure {

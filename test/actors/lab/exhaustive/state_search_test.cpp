@@ -195,6 +195,74 @@ TEST(lab_exhaustive, covers_state_in_captures_and_detects_a_wrong_merge) {
   EXPECT_THAT(merged.coverage->incomplete, HasSubstr("n2 behaves differently in equal states"));
 }
 
+TEST(lab_exhaustive, detects_a_wrong_merge_that_shows_only_after_several_steps) {
+  auto tested = make_peers(
+    [](self_type, me_type me) {
+      for (int i = 0; i < 5; ++i)
+        me.send(2, 1);
+    },
+    [count = 0](int& value, me_type, int) mutable { value = ++count == 5 ? 99 : 0; });
+  tested.merge_equal_states<cell>();
+  EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("n2 behaves differently"));
+}
+
+struct partly_compared {
+  int count = 0;
+  bool operator<(const partly_compared& /*other*/) const {
+    return false;
+  }
+  TROUPE_LAB_FIELDS(partly_compared, count);
+};
+
+TEST(lab_exhaustive, detects_a_listed_field_that_the_comparison_ignores) {
+  using ticker = caf::typed_actor<caf::reacts_to<int>>;
+  experiment tested{"ticker"};
+  tested.add_nodes(
+    "n", 1,
+    [](ticker::stateful_pointer<partly_compared> self, node<ticker> me) -> ticker::behavior_type {
+      me.every("tick", 1s, [self] { ++self->state.count; });
+      return {[](int) {}};
+    });
+  tested.merge_equal_states<partly_compared>();
+  EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("operator< (one is count=1)"));
+}
+
+TEST(lab_exhaustive, judges_eventually_when_nothing_is_left_to_do) {
+  auto tested =
+    make_peers(send_1_and_2, [](int& value, me_type, int received) { value += received; });
+  tested.eventually("adds up", [](const world& w) { return w.count(&cell::value, 3) == 1; });
+  const auto passed = explore(tested);
+  EXPECT_TRUE(passed.passed()) << passed;
+  const auto lossy = explore(tested, {.crashes = 0, .losses = 1});
+  EXPECT_THAT(text_of(lossy), HasSubstr("FAILED peers: \"adds up\" after 4 steps"));
+  const auto* const schedule = "n1 start; n2 start; n2 lose from=n1; n2 receive from=n1";
+  EXPECT_TRUE(tested.run({.schedule = schedule}).failure);
+  EXPECT_TRUE(tested.run({.schedule = schedule, .safety_only = true}).passed());
+}
+
+TEST(lab_exhaustive, is_incomplete_if_it_cannot_judge_a_property) {
+  const auto never = [](const world&) { return false; };
+  const std::map<std::string, std::function<void(experiment&)>> properties{
+    {"settles", [&](experiment& e) { e.eventually("settles", never); }},
+    {"commits", [&](experiment& e) { e.sometimes("commits", never); }},
+    {"final",
+     [](experiment& e) { e.check_history("final", [](const history&) { return std::nullopt; }); }}};
+  for (const auto& [name, add] : properties) {
+    auto tested = make_countdown();
+    add(tested);
+    EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr(name));
+    EXPECT_TRUE(tested.run({.exhaustive = search_bounds{}, .safety_only = true}).passed());
+  }
+}
+
+TEST(lab_exhaustive, is_incomplete_if_a_node_reads_its_clock) {
+  const auto tested = make_peers([](self_type self, me_type me) {
+    me.set_timer("check", 1s,
+                 [=, start = me.now()] { self->state.value = me.now() - start >= 1s ? 99 : 0; });
+  });
+  EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("n1 reads its clock"));
+}
+
 TEST(lab_exhaustive, does_not_merge_nodes_with_pending_requests) {
   auto tested = make_peers([](self_type self, me_type me) {
     const int hidden = me.random(97, 100);
@@ -261,7 +329,7 @@ TEST(lab_exhaustive, lists_what_it_does_not_cover) {
   tested.sometimes("impossible", [](const world&) { return false; });
   tested.check_history("final", [](const history&) { return history_violation{}; });
   tested.add_fault({.name = "flood", .apply = [](const fault&, conditions&) {}});
-  const auto result = explore(tested);
+  const auto result = tested.run({.exhaustive = search_bounds{}, .safety_only = true});
   EXPECT_TRUE(result.passed()) << result;
   EXPECT_THAT(text_of(result), HasSubstr("did NOT reach \"impossible\""));
   for (const char* gap :

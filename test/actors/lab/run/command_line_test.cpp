@@ -132,6 +132,7 @@ TEST_F(lab_main, usage_and_io_errors_exit_with_2) {
     {"--step-timeout=-1s", "--step-timeout must be a positive duration"},
     {"--faults rain", "rain"},
     {"--bounds depth=9", "--bounds needs --exhaustive"},
+    {"--safety-only", "--safety-only needs --exhaustive"},
     {"--exhaustive --seed 1", "--exhaustive cannot be used with --seed"},
     {"--exhaustive --bounds rain=1", "invalid bound 'rain=1'"},
     {"--exhaustive --bounds depth", "invalid bound 'depth'"},
