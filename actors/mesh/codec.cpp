@@ -2,6 +2,7 @@
 
 #include "actors/client/api/caf_error.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
 #include <boost/core/demangle.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/binary_deserializer.hpp>
@@ -34,7 +35,13 @@ std::string describe(const caf::actor_system& system, const caf::error& failure)
 }
 
 std::string describe(const signature& of) {
-  return boost::core::demangle(of.type->name());
+  auto text = boost::core::demangle(of.type->name());
+  boost::replace_all(text, boost::core::demangle(typeid(std::string).name()), "std::string");
+  boost::replace_all(text, " >", ">");
+  boost::replace_first(text, "caf::typed_mpi<caf::detail::type_list<", "replies_to<");
+  boost::replace_last(text, ", caf::output_tuple<", "::with<");
+  text.pop_back();
+  return text;
 }
 
 std::optional<std::string> encode(const caf::message& content) try {

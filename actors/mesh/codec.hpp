@@ -18,7 +18,7 @@ caf::error unknown_outcome(kv::error_code code, const std::string& message);
 /// Returns an error as text.
 std::string describe(const caf::actor_system& system, const caf::error& failure);
 
-/// Returns the C++ name of a signature.
+/// Returns a signature as an interface declares it.
 std::string describe(const signature& of);
 
 /// Fails if the message contains an actor handle, which means nothing in another process, or if an

@@ -12,7 +12,7 @@ namespace troupe::meshes {
 
 namespace {
 
-constexpr std::array<std::string_view, 3> section_names{"names", "offers", "owners"};
+constexpr std::array<std::string_view, 4> section_names{"names", "offers", "owners", "processes"};
 
 std::optional<mesh_key> parse_key(std::string_view key) {
   const auto first = key.find('/');
@@ -38,9 +38,12 @@ troupepb::MeshRecord parse_record(const kv::entry& stored) {
 
 std::vector<mesh_key> directory::apply(const kv::changes& update) {
   std::vector<mesh_key> changed;
-  if (update.reset)
+  if (update.reset) {
     for (const auto& [key, entry] : std::exchange(entries_, {}))
       changed.push_back(key);
+    reset_revision_ = update.revision;
+    cluster_ = update.cluster;
+  }
   for (const auto& event : update.events) {
     const auto& stored = event.current;
     auto key = parse_key(std::string_view{stored.key}.substr(prefix_.size()));

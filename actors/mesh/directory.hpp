@@ -19,6 +19,9 @@ struct mesh_key {
     offers,
     /// The locks of the shards. MEMBER is the number of the shard; a singleton has shard 0.
     owners,
+    /// The processes that publish or offer anything. NAME is "reachable" or "unreachable", and
+    /// MEMBER the run.
+    processes,
   };
 
   static mesh_key of_owner(const std::string& name, std::uint32_t shard) {
@@ -49,12 +52,30 @@ class directory {
 public:
   explicit directory(std::string prefix) : prefix_{std::move(prefix)} {}
 
+  /// Returns the range of all sections. It leaves out the reminders.
+  kv::key_range range() const {
+    return kv::between(prefix_ + "names/", prefix_ + "processes0");
+  }
+
   /// Applies an update of `kv::follow`, and returns the keys that may have changed.
   std::vector<mesh_key> apply(const kv::changes& update);
 
   /// 0 before the first update.
   std::int64_t revision() const {
     return revision_;
+  }
+
+  /// The revision of the last reset. The history before it may differ from the one seen earlier.
+  std::int64_t reset_revision() const {
+    return reset_revision_;
+  }
+
+  cluster_id cluster() const {
+    return cluster_;
+  }
+
+  const std::map<mesh_key, mesh_entry>& entries() const {
+    return entries_;
   }
 
   /// Returns null if the key does not exist. Entries are valid until the next `apply`.
@@ -73,6 +94,8 @@ private:
   std::string prefix_;
   std::map<mesh_key, mesh_entry> entries_;
   std::int64_t revision_ = 0;
+  std::int64_t reset_revision_ = 0;
+  cluster_id cluster_;
 };
 
 } // namespace troupe::meshes

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace troupe::meshes {
 
@@ -20,7 +21,7 @@ struct hosted_shard {
   /// A shard only moves forward: a delayed write may still delete its key.
   enum class phase : std::uint8_t {
     running,
-    /// Its actors finish their requests and exit.
+    /// Its actors finish the requests that they have begun, and then exit.
     draining,
     /// Its actors are being killed, and cannot commit.
     killed,
@@ -34,10 +35,17 @@ struct hosted_shard {
   const std::int64_t token;
   const kv::condition guard;
   const time_point started;
+  /// The prefix of the service's reminders. Empty if its interface has no handler for them.
+  const std::string reminders;
+  /// After a restore, another process's key can have the same create revision.
+  const lease_id lease;
 
   phase state = phase::running;
   /// It is stopping because of one of its actors.
   bool has_failed = false;
+  /// The requests in progress, and their number for each `frame::depth`.
+  std::uint32_t requests = 0;
+  std::vector<std::uint32_t> requests_by_depth = {};
   /// By id.
   std::map<std::string_view, std::shared_ptr<hosted_actor>> actors = {};
   /// The transactions that its actors wait for.
@@ -63,6 +71,10 @@ struct hosted_actor {
   std::uint32_t commits = 0;
   /// Since the last request ended.
   std::uint8_t idle_sweeps = 0;
+  /// Its requests wait outside its mailbox, so that the listings it subscribes to come first.
+  bool is_starting = false;
+  /// It has finished a request.
+  bool has_served = false;
   /// It gets no further request, and an exit message when it has none.
   bool is_stopping = false;
 };

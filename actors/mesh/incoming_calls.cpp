@@ -2,6 +2,8 @@
 
 #include "actors/client/api/caf_error.hpp"
 #include "actors/mesh/codec.hpp"
+#include "actors/mesh/reminder_key.hpp"
+#include "actors/mesh/response_forwarder.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -41,12 +43,63 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
     return refuse(link, request, overloaded, "the actor has too many requests in progress");
 
   const call_id id{actor->handle->id(), ++last_call_};
-  calls_.emplace(id, call{link, request.id(), &*type, bytes, actor});
+  const auto depth = std::min(request.depth(), max_depth);
+  auto& added = calls_[id] = {link,
+                              request.id(),
+                              &*type,
+                              bytes,
+                              actor,
+                              depth,
+                              std::make_shared<delivery>(context_.inbox->has_progress)};
   payload_bytes_ += bytes;
   ++actor->requests;
   actor->request_bytes += bytes;
-  context_.request(actor->handle, std::move(*content),
-                   [this, id](const caf::message& response) { finish(id, response); });
+  if (const auto& shard = actor->shard) {
+    ++shard->requests;
+    auto& counts = shard->requests_by_depth;
+    counts.resize(std::max<std::size_t>(counts.size(), depth + 1));
+    ++counts[depth];
+  }
+  added.held = make_withdrawable(
+    response_forwarder::make(
+      context_.self->ctrl(),
+      [this, id](const caf::message& response) { on_response(id, response); }, depth),
+    context_.self->new_request_id(caf::message_priority::normal), std::move(*content), added.state);
+  if (!actor->is_starting)
+    actor->handle->enqueue(std::move(added.held), context_.self->context());
+}
+
+std::ranges::subrange<incoming_calls::call_map::iterator>
+incoming_calls::calls_of(const hosted_actor& actor) {
+  if (actor.requests == 0)
+    return {calls_.end(), calls_.end()};
+  const auto id = actor.handle->id();
+  return {calls_.lower_bound({id, 0}), calls_.lower_bound({id + 1, 0})};
+}
+
+void incoming_calls::on_started(hosted_actor& actor) {
+  actor.is_starting = false;
+  for (auto& [id, waiting] : calls_of(actor))
+    actor.handle->enqueue(std::move(waiting.held), context_.self->context());
+}
+
+std::uint32_t incoming_calls::depth_of_call(const caf::strong_actor_ptr& sender) const {
+  if (!sender || calls_.empty())
+    return 0;
+  if (const auto* delegated = dynamic_cast<const response_forwarder*>(sender->get()))
+    return delegated->depth + 1;
+  std::uint32_t depth = 0;
+  for (auto it = calls_.lower_bound({sender->id(), 0});
+       it != calls_.end() && it->first.first == sender->id() && it->second.state->has_begun(); ++it)
+    depth = std::max(depth, it->second.depth + 1);
+  return depth;
+}
+
+// The least depth in progress never falls, so a drain ends under any load.
+bool incoming_calls::may_be_awaited(const hosted_shard& shard, const frame& request) {
+  return std::ranges::any_of(shard.requests_by_depth
+                               | std::views::take(std::min(request.depth(), max_depth)),
+                             [](std::uint32_t count) { return count > 0; });
 }
 
 void incoming_calls::refuse(link_id link, const frame& request, kv::error_code code,
@@ -66,25 +119,95 @@ void incoming_calls::stop_when_idle(hosted_actor& actor) const {
     context_.self->send_exit(actor.handle, caf::exit_reason::user_shutdown);
 }
 
+void incoming_calls::drain(const hosted_shard& shard) {
+  for (const auto& [id, actor] : shard.actors)
+    withdraw_all(*actor);
+  stop_if_drained(shard);
+}
+
+void incoming_calls::stop_if_drained(const hosted_shard& shard) const {
+  if (shard.state == hosted_shard::phase::draining && shard.requests == 0)
+    for (const auto& [id, actor] : shard.actors)
+      stop_when_idle(*actor);
+}
+
+void incoming_calls::withdraw_all(const hosted_actor& actor) {
+  const auto all = calls_of(actor);
+  // From the last, so that the actor cannot begin a request after it has skipped an earlier one.
+  for (auto& [id, each] : all | std::views::reverse)
+    each.state->withdraw();
+  for (auto it = all.begin(); it != all.end();)
+    if (const auto each = it++; !each->second.state->has_begun())
+      send_back(each);
+}
+
+void incoming_calls::send_back(call_map::iterator withdrawn) {
+  const auto& request = withdrawn->second;
+  if (request.actor->shard)
+    context_.send(request.link, response_frame(frame::RETRY, request.frame_id));
+  else
+    send_error(request.link, request.frame_id,
+               refusal(kv::error_code::actor_not_found, "the actor has ended"));
+  remove(withdrawn);
+}
+
+void incoming_calls::refuse_if_unstarted(hosted_actor& actor, kv::error_code code,
+                                         const std::string& reason) {
+  const auto all = calls_of(actor);
+  if (actor.has_served || all.empty() || !all.front().second.state->withdraw())
+    return;
+  send_error(all.front().second.link, all.front().second.frame_id, refusal(code, reason));
+  remove(all.begin());
+}
+
 void incoming_calls::fail_all(hosted_actor& actor, kv::error_code code, const std::string& reason) {
+  withdraw_all(actor);
   while (actor.requests > 0)
-    finish(calls_.lower_bound({actor.handle->id(), 0})->first,
-           caf::make_message(unknown_outcome(code, reason)));
+    finish(calls_of(actor).front().first, caf::make_message(unknown_outcome(code, reason)));
+}
+
+void incoming_calls::on_response(call_id id, const caf::message& response) {
+  const auto found = calls_.find(id);
+  if (found == calls_.end())
+    return;
+  const auto& request = found->second;
+  if (request.state->withdraw()) {
+    // The actor has ended. The supervisor of a shard learns why, and decides.
+    if (!request.actor->shard)
+      send_back(found);
+  } else if (is_reminder(*request.type)) {
+    // The response deletes the reminder, so it waits for the commits that the handler has started.
+    context_.after_mailbox(request.actor->handle, [=, this] { finish(id, response); });
+  } else {
+    finish(id, response);
+  }
 }
 
 void incoming_calls::finish(call_id id, const caf::message& response) {
-  const auto node = calls_.extract(id);
-  if (!node)
+  const auto found = calls_.find(id);
+  if (found == calls_.end())
     return;
-  const auto& done = node.mapped();
-  payload_bytes_ -= done.payload_bytes;
+  const auto& done = found->second;
   if (const auto failure = send_result(done, response))
     send_error(done.link, done.frame_id, failure);
-  auto& actor = *done.actor;
+  done.actor->has_served = true;
+  remove(found);
+}
+
+void incoming_calls::remove(call_map::iterator done) {
+  const auto node = calls_.extract(done);
+  const auto& request = node.mapped();
+  auto& actor = *request.actor;
+  payload_bytes_ -= request.payload_bytes;
   actor.idle_sweeps = 0;
-  actor.request_bytes -= done.payload_bytes;
+  actor.request_bytes -= request.payload_bytes;
   if (--actor.requests == 0 && actor.is_stopping)
     context_.self->send_exit(actor.handle, caf::exit_reason::user_shutdown);
+  if (const auto& shard = actor.shard) {
+    --shard->requests;
+    --shard->requests_by_depth[request.depth];
+    stop_if_drained(*shard);
+  }
 }
 
 caf::error incoming_calls::send_result(const call& done, const caf::message& response) const {

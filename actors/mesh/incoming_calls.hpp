@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/mesh/delivery.hpp"
 #include "actors/mesh/hosted_actor.hpp"
 #include "actors/mesh/router_context.hpp"
 
@@ -7,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <string>
 #include <utility>
 
@@ -18,9 +20,15 @@ class incoming_calls {
 public:
   explicit incoming_calls(router_context& context) : context_{context} {}
 
-  bool empty() const {
-    return calls_.empty();
+  std::size_t size() const {
+    return calls_.size();
   }
+
+  /// Returns the `frame::depth` of a call that `sender` makes now.
+  std::uint32_t depth_of_call(const caf::strong_actor_ptr& sender) const;
+
+  /// Whether a request in progress in the shard may be waiting for this one.
+  static bool may_be_awaited(const hosted_shard& shard, const frame& request);
 
   /// Refuses a request, or passes it to the actor that `receiver` returns. That is null if the
   /// actor cannot be started.
@@ -31,10 +39,20 @@ public:
               const std::string& reason) const;
   void ask_to_retry(link_id link, const frame& request) const;
 
+  /// Passes the actor the requests that came while it was starting.
+  void on_started(hosted_actor& actor);
+
   /// Sends the actor an exit message once it has no request.
   void stop_when_idle(hosted_actor& actor) const;
 
-  /// Fails the actor's requests with an unknown outcome.
+  /// Withdraws the requests that no actor has begun, and stops the actors after the others.
+  void drain(const hosted_shard& shard);
+
+  /// Refuses the actor's first request if it has not begun any. So an actor that cannot start
+  /// fails its requests one by one, and they are not repeated for ever.
+  void refuse_if_unstarted(hosted_actor& actor, kv::error_code code, const std::string& reason);
+
+  /// Fails the requests that the actor has begun with an unknown outcome, and withdraws the others.
   void fail_all(hosted_actor& actor, kv::error_code code, const std::string& reason);
 
 private:
@@ -47,15 +65,32 @@ private:
     const signature* type;
     std::size_t payload_bytes;
     std::shared_ptr<hosted_actor> actor;
+    std::uint32_t depth;
+    std::shared_ptr<delivery> state;
+    /// Set while the actor is starting.
+    caf::mailbox_element_ptr held = nullptr;
   };
 
+  using call_map = std::map<call_id, call>;
+
+  /// Limits the memory that a peer's number can claim.
+  static constexpr std::uint32_t max_depth = 100;
+
+  /// The range stays valid while its calls are removed one by one.
+  std::ranges::subrange<call_map::iterator> calls_of(const hosted_actor& actor);
+  void on_response(call_id id, const caf::message& response);
+  void withdraw_all(const hosted_actor& actor);
+  /// Responds to a request that has been withdrawn.
+  void send_back(call_map::iterator withdrawn);
   void finish(call_id id, const caf::message& response);
+  void remove(call_map::iterator done);
+  void stop_if_drained(const hosted_shard& shard) const;
   /// Returns the error to send in its place, if there is one.
   caf::error send_result(const call& done, const caf::message& response) const;
   void send_error(link_id link, std::uint64_t frame_id, const caf::error& failure) const;
 
   router_context& context_;
-  std::map<call_id, call> calls_;
+  call_map calls_;
   std::uint64_t last_call_ = 0;
   std::size_t payload_bytes_ = 0;
 };

@@ -1,13 +1,17 @@
 // Implements <troupe/mesh.hpp>.
 
+#include "actors/client/api/call_context.hpp"
 #include "actors/mesh/hosted_actor.hpp"
+#include "actors/mesh/reminder_key.hpp"
 #include "actors/mesh/router_inbox.hpp"
 #include "actors/mesh/tcp_transport.hpp"
 #include "actors/runtime/log/log.hpp"
 
+#include <array>
 #include <caf/send.hpp>
 #include <random>
 #include <troupe/mesh.hpp>
+#include <unistd.h>
 #include <utility>
 
 namespace troupe {
@@ -39,6 +43,27 @@ kv::condition ownership::guard() const {
 
 mesh ownership::mesh() const {
   return troupe::mesh{actor_->shard->inbox};
+}
+
+reminder::time ownership::now() const {
+  return actor_->shard->inbox->now();
+}
+
+kv::put ownership::remind(const std::string& name, reminder::time due) const {
+  const auto& prefix = actor_->shard->reminders;
+  meshes::require(!prefix.empty(),
+                  "a reminder needs caf::reacts_to<troupe::reminder> in the actor's interface");
+  meshes::require(name.size() <= meshes::max_name_bytes && name.find('/') == std::string::npos,
+                  "a reminder's name must have at most 1024 bytes, and no slash");
+  return {meshes::reminder_bound(prefix, due) + '/' + id() + '/' + name};
+}
+
+kv::put ownership::remind(const std::string& name, std::chrono::milliseconds delay) const {
+  return remind(name, now() + clients::bounded(delay));
+}
+
+kv::erase ownership::cancel_reminder(const std::string& name, reminder::time due) const {
+  return {remind(name, due).key};
 }
 
 const caf::strong_actor_ptr& ownership::router() const {
@@ -104,6 +129,8 @@ mesh_membership::~mesh_membership() {
 mesh_membership join_mesh(caf::actor_system& system, const client& store,
                           const mesh_options& options) {
   std::random_device random;
+  std::array<char, 256> host{};
+  gethostname(host.data(), host.size() - 1);
   auto network = meshes::make_tcp_transport(options);
   const auto write_log = [prefix = options.prefix](bool is_problem, const std::string& text) {
     if (is_problem)
@@ -116,7 +143,9 @@ mesh_membership join_mesh(caf::actor_system& system, const client& store,
                                .store = spawn_client(system, store),
                                .network = std::move(network),
                                .run = std::uniform_int_distribution<std::uint64_t>{}(random),
-                               .log = write_log});
+                               .log = write_log,
+                               .host = host.data(),
+                               .pid = static_cast<std::uint32_t>(getpid())});
 }
 
 } // namespace troupe

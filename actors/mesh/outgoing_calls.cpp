@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 #include <utility>
+#include <vector>
 
 namespace troupe::meshes {
 
@@ -18,7 +19,8 @@ std::string label_of(const destination& to) {
 
 } // namespace
 
-void outgoing_calls::add(proxied_message message, caf::response_promise promise) {
+void outgoing_calls::add(proxied_message message, caf::response_promise promise,
+                         std::uint32_t depth) {
   using enum kv::error_code;
   const auto& limits = context_.options;
   const auto id = ++last_id_;
@@ -42,6 +44,7 @@ void outgoing_calls::add(proxied_message message, caf::response_promise promise)
   added.request.set_service(to.name);
   added.request.set_entity(to.entity.value_or(""));
   added.request.set_signature(added.type->hash);
+  added.request.set_depth(depth);
   send_queue(waiting);
   if (const auto& unsent = loads_[std::nullopt];
       !added.sent_on
@@ -98,9 +101,29 @@ void outgoing_calls::send_queue(queue& waiting) {
     }
 }
 
+// A draining shard serves only nested calls, which must not wait behind a window of others.
+void outgoing_calls::send_nested(queue& waiting) {
+  std::vector<call*> nested;
+  for (const auto id : waiting.unsent)
+    if (auto& each = calls_.at(id); each.request.depth() > 0)
+      nested.push_back(&each);
+  std::ranges::stable_sort(nested, std::greater{},
+                           [](const call* each) { return each->request.depth(); });
+  for (auto* each : nested)
+    if (try_send(*each))
+      return;
+}
+
+void outgoing_calls::take_back(call& sent) {
+  uncount(sent);
+  sent.sent_on.reset();
+  count(sent);
+}
+
 void outgoing_calls::send_waiting() {
   for (auto& [to, waiting] : queues_) {
-    waiting.is_paused = false;
+    if (std::exchange(waiting.is_paused, false))
+      send_nested(waiting);
     send_queue(waiting);
   }
 }
@@ -135,11 +158,13 @@ void outgoing_calls::on_link_changed(const link_changed& change) {
     state.id = change.link;
     return send_waiting();
   }
-  const auto lost = std::exchange(state, {{}, *change.failure, true}).id;
+  const auto lost = std::exchange(state, {{}, *change.failure, true});
   for (auto it = calls_.begin(); it != calls_.end();) {
-    const auto& [id, each] = *it++;
+    auto& [id, each] = *it++;
+    if (lost.is_closing && each.sent_on == lost.id)
+      take_back(each);
     // A published actor does not move, so its caller should choose another one.
-    if (each.sent_on ? each.sent_on == lost
+    if (each.sent_on ? each.sent_on == lost.id
                      : each.to->first.actor != 0 && each.to->first.address == change.address)
       fail(id, kv::error_code::unavailable, change.address + ": " + *change.failure);
   }
@@ -148,15 +173,18 @@ void outgoing_calls::on_link_changed(const link_changed& change) {
 }
 
 void outgoing_calls::on_response(link_id link, const frame& response) {
+  if (response.kind() == frame::CLOSING) {
+    for (auto& [address, state] : links_)
+      state.is_closing = state.is_closing || state.id == link;
+    return;
+  }
   const auto found = calls_.find(response.id());
   if (found == calls_.end() || found->second.sent_on != link)
     return;
   auto& [id, answered] = *found;
   auto& waiting = answered.to->second;
   if (response.kind() == frame::RETRY) {
-    uncount(answered);
-    answered.sent_on.reset();
-    count(answered);
+    take_back(answered);
     waiting.is_paused = true;
     return send_queue(waiting);
   }
@@ -181,6 +209,8 @@ void outgoing_calls::expire() {
   while (!calls_.empty() && calls_.begin()->second.deadline <= now) {
     const auto& [id, oldest] = *calls_.begin();
     const auto reason = oldest.sent_on ? "no response" : oldest.to->second.reason;
+    if (!oldest.sent_on && !oldest.promise.async())
+      context_.report(fmt::format("cannot send to {}: {}", label_of(oldest.to->first), reason));
     fail(id, kv::error_code::timeout, "timed out: " + reason);
   }
   has_expiry_timer_ = !calls_.empty();

@@ -14,16 +14,21 @@
 namespace troupe::meshes {
 
 /// The messages that a process sends through its proxies, until each has a response or an error.
-/// One is sent again only after `frame::RETRY`. `mesh_options` bounds their number, size and age.
+/// One is sent again only after `frame::RETRY` or `frame::CLOSING`. `mesh_options` bounds their
+/// number, size and age.
 class outgoing_calls {
 public:
   explicit outgoing_calls(router_context& context) : context_{context}, last_id_{context.run / 2} {}
 
-  bool empty() const {
-    return calls_.empty();
+  std::size_t size() const {
+    return calls_.size();
   }
 
-  void add(proxied_message message, caf::response_promise promise);
+  std::size_t unsent() const {
+    return loads_.contains(std::nullopt) ? loads_.at(std::nullopt).calls : 0;
+  }
+
+  void add(proxied_message message, caf::response_promise promise, std::uint32_t depth);
   void on_response(link_id link, const frame& response);
   void on_link_changed(const link_changed& change);
   void on_owners_changed();
@@ -67,12 +72,17 @@ private:
     std::optional<link_id> id;
     std::string status = "connecting";
     bool has_failed = false;
+    /// After `frame::CLOSING`.
+    bool is_closing = false;
   };
 
   /// Returns the reason if the call must wait.
   std::optional<std::string> try_send(call& unsent);
   void send_queue(queue& waiting);
+  void send_nested(queue& waiting);
   void send_waiting();
+  /// Makes a call that has reached no actor wait again.
+  void take_back(call& sent);
   void schedule_retry();
   void expire();
   /// Add a call to its queue and load, or remove it, according to `sent_on`.

@@ -1,5 +1,7 @@
 #include "actors/mesh/registrar.hpp"
 
+#include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace troupe::meshes {
@@ -30,6 +32,25 @@ void registrar::compare(const mesh_key& key) {
     to_create_.insert(key);
   else if (is_wanted ? !entry->has_lease() : owns(entry))
     to_delete_.insert(key);
+}
+
+bool registrar::is_registered() const {
+  return std::ranges::all_of(wanted_ | std::views::keys, [this](const mesh_key& key) {
+    return key.in == mesh_key::section::owners || owns(context_.keys.find(key));
+  });
+}
+
+// The client's own thread renews the lease, and would go on while the user's scheduler hangs. Any
+// progress counts, however long the router waits for a thread, so load alone ends no lease.
+std::function<bool()> registrar::renewal_gate() const {
+  return [has_progress = context_.inbox->has_progress, log = context_.log,
+          has_logged = false]() mutable {
+    const bool is_alive = has_progress->exchange(false);
+    if (!std::exchange(has_logged, !is_alive) && !is_alive)
+      log(true, "not renewing the lease, so that other processes take over: no actor has run since "
+                "the last renewal; look for handlers that block");
+    return is_alive;
+  };
 }
 
 void registrar::on_changed(const std::vector<mesh_key>& changed, bool reset) {
@@ -70,7 +91,9 @@ void registrar::step(bool may_revoke) {
     call(kv::release{lease_}, [this](kv::done) { state_ = lease_state::none; });
   } else if (state_ == lease_state::none && !wanted_.empty() && !is_suspended_) {
     const auto ttl = context_.options.ttl;
-    call(kv::grant{.ttl = ttl, .margin = std::chrono::milliseconds{ttl} / 5},
+    call(kv::grant{.ttl = ttl,
+                   .margin = std::chrono::milliseconds{ttl} / 5,
+                   .may_renew = renewal_gate()},
          [this](const kv::granted& lease) {
            state_ = lease_state::held;
            lease_ = lease.id;

@@ -32,6 +32,9 @@ public:
     return state_ == lease_state::none && !is_busy_;
   }
 
+  /// Whether the directory shows all wanted names and offers under the lease.
+  bool is_registered() const;
+
   /// Creates the key whenever it is missing.
   void want(const mesh_key& key, const troupepb::MeshRecord& record);
 
@@ -55,6 +58,7 @@ private:
   enum class lease_state : std::uint8_t { none, held, abandoned };
 
   void compare(const mesh_key& key);
+  std::function<bool()> renewal_gate() const;
   void write_keys();
 
   template <class Request, class Handler>

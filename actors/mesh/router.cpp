@@ -4,6 +4,7 @@
 #include "actors/mesh/codec.hpp"
 #include "actors/mesh/name_table.hpp"
 #include "actors/mesh/outgoing_calls.hpp"
+#include "actors/mesh/reachability_check.hpp"
 #include "actors/mesh/service_table.hpp"
 
 #include <algorithm>
@@ -29,6 +30,8 @@ public:
     outgoing_.cancel();
     names_.cancel();
     context_.flush_problems();
+    if (incoming_.size() == 0)
+      context_.network->announce_close();
     context_.network.reset();
     for (auto& promise : leave_requests_)
       promise.deliver(kv::done{});
@@ -40,6 +43,7 @@ public:
   router_actor::behavior_type start() {
     context_.network->start(router_actor{context_.self});
     follow_keys();
+    show_progress();
     return {
       [this](const frame_received& received) { on_frame(received.link, *received.content); },
       [this](proxied_message& message) {
@@ -63,19 +67,30 @@ public:
       [this](const publish_actor& request) {
         if (!is_leaving())
           names_.publish(request);
+        provides_actors_ = true;
         step();
       },
       [this](const offer_service& request) {
         if (!is_leaving())
           services_.offer(request);
+        provides_actors_ = true;
         step();
       },
       [this](leave_mesh) {
         leave();
         return caf::delegated<kv::done>{};
       },
-      [this](const kv::changes& update) { on_changes(update); },
-      [this](const kv::subscription_ended& ended) { on_follow_failed(ended.reason); },
+      [this](get_status) { return status(); },
+      [this](const kv::changes& update) {
+        if (update.subscription == follow_)
+          return on_changes(update);
+        services_.for_each_reminder_sender([&](reminder_sender& each) { each.on_changes(update); });
+      },
+      [this](const kv::subscription_ended& ended) {
+        if (ended.subscription == follow_)
+          return on_follow_failed(ended.reason);
+        services_.for_each_reminder_sender([&](reminder_sender& each) { each.on_ended(ended); });
+      },
       [this](const kv::lease_lost& lost) {
         if (registrar_.is_own(lost.lease))
           give_up_lease(lost.reason);
@@ -100,9 +115,39 @@ private:
     // A request would keep the actor alive after `quit`.
     if (!context_.self->has_behavior())
       return;
+    if (provides_actors_ && context_.keys.revision() > 0)
+      reachability_.start();
     if (is_leaving() && !services_.has_shards())
       registrar_.abandon_lease();
     registrar_.step(!services_.has_shards());
+  }
+
+  /// Several times between two renewals of the lease.
+  void show_progress() {
+    *context_.inbox->has_progress = true;
+    context_.after(std::chrono::milliseconds{context_.options.ttl} / 6,
+                   [this] { show_progress(); });
+  }
+
+  std::string problem() const {
+    if (is_leaving())
+      return "it is leaving";
+    if (context_.keys.revision() == 0)
+      return "it has not read the keys of the mesh" + context_.store_problem;
+    if (provides_actors_ && !reachability_.problem().empty())
+      return "it " + reachability_.problem();
+    return registrar_.is_registered() ? "" : "its keys are not stored" + context_.store_problem;
+  }
+
+  mesh_status status() const {
+    const auto reason = problem();
+    return {.ready = reason.empty(),
+            .problem = reason,
+            .address = context_.network->address(),
+            .incoming = incoming_.size(),
+            .outgoing = outgoing_.size(),
+            .waiting = outgoing_.unsent(),
+            .services = services_.status()};
   }
 
   void on_proxied(proxied_message& message) {
@@ -112,24 +157,28 @@ private:
     if (const auto count = inbox.dropped.exchange(0))
       context_.report("a one-way message failed: this process sends faster than its mesh can route",
                       count);
-    outgoing_.add(std::move(message), promise());
+    const auto depth = incoming_.depth_of_call(context_.self->current_sender());
+    outgoing_.add(std::move(message), promise(), depth);
   }
 
   void on_frame(link_id link, const frame& content) {
     if (content.kind() != frame::REQUEST)
       return outgoing_.on_response(link, content);
     is_quiet_ = false;
-    if (content.actor() != 0)
-      names_.serve(link, content);
-    else
-      services_.serve(link, content);
+    if (content.actor() == 0)
+      return services_.serve(link, content);
+    reachability_.on_request(content);
+    names_.serve(link, content);
   }
 
   void follow_keys() {
-    context_.self
-      ->request(context_.store, caf::infinite, kv::follow{kv::prefix(context_.options.prefix)})
-      .then([this](kv::subscription_id) { context_.store_problem.clear(); },
-            [this](const caf::error& failure) { on_follow_failed(kv::to_error(failure)); });
+    context_.self->request(context_.store, caf::infinite, kv::follow{context_.keys.range()})
+      .then(
+        [this](kv::subscription_id id) {
+          follow_ = id;
+          context_.store_problem.clear();
+        },
+        [this](const caf::error& failure) { on_follow_failed(kv::to_error(failure)); });
   }
 
   void on_follow_failed(const kv::error& failure) {
@@ -145,15 +194,23 @@ private:
     std::set<std::string> names;
     std::set<std::string> services;
     for (const auto& key : changed)
-      (key.in == mesh_key::section::names ? names : services).insert(key.name);
-    if (update.reset)
+      if (key.in != mesh_key::section::processes)
+        (key.in == mesh_key::section::names ? names : services).insert(key.name);
+    if (update.reset) {
+      if (services_.has_shards())
+        context_.log(true, "restarting all singletons and shards with new fencing tokens: the "
+                           "store was restored, or compacted during a lost connection");
       names_.on_changed(std::nullopt);
+      services_.for_each_reminder_sender(&reminder_sender::restart);
+    }
     for (const auto& name : names)
       names_.on_changed(name);
     for (const auto& name : services)
       services_.on_changed(name);
-    if (!services.empty())
+    if (!services.empty()) {
       outgoing_.on_owners_changed();
+      reachability_.on_offers_changed();
+    }
     step();
   }
 
@@ -168,6 +225,7 @@ private:
     leave_requests_.push_back(promise());
     if (leave_requests_.size() > 1)
       return;
+    reachability_.cancel();
     names_.unpublish_all();
     services_.withdraw();
     step();
@@ -177,7 +235,7 @@ private:
   }
 
   void quit_when_quiet() {
-    const bool is_done = registrar_.is_idle() && incoming_.empty() && outgoing_.empty()
+    const bool is_done = registrar_.is_idle() && incoming_.size() == 0 && outgoing_.size() == 0
                          && context_.network->is_flushed();
     if (std::exchange(is_quiet_, is_done) && is_done)
       context_.self->quit();
@@ -191,7 +249,10 @@ private:
   incoming_calls incoming_{context_};
   name_table names_{context_, registrar_, incoming_};
   service_table services_{context_, registrar_, incoming_};
+  reachability_check reachability_{context_, registrar_, [this] { services_.open(); }};
+  std::optional<kv::subscription_id> follow_;
   std::vector<caf::response_promise> leave_requests_;
+  bool provides_actors_ = false;
   bool is_quiet_ = false;
 };
 
@@ -233,7 +294,7 @@ void require(bool holds, const char* rule) {
 mesh_membership spawn_router(caf::actor_system& system, router_config config) {
   check_options(config.options);
   config.run = std::max<std::uint64_t>(config.run, 1);
-  const auto inbox = config.inbox = std::make_shared<router_inbox>(config.options);
+  const auto inbox = config.inbox = std::make_shared<router_inbox>(config);
   inbox->router = caf::actor_cast<caf::strong_actor_ptr>(
     system.spawn(router_behavior, std::make_shared<router_config>(std::move(config))));
   return mesh_membership{inbox};

@@ -53,6 +53,7 @@ struct offer_service {
   /// `shards` is 0 for a singleton.
   shard_options options;
   const interface_type* interface = nullptr;
+  /// The actor starts with its first message.
   std::function<caf::strong_actor_ptr(caf::actor_system&, ownership)> spawn;
 };
 
@@ -78,7 +79,7 @@ using router_actor = transport_sink::extend<
   // The other calls of <troupe/mesh.hpp>.
   caf::reacts_to<publish_actor>, caf::reacts_to<subscribe_to_name>, caf::reacts_to<offer_service>,
   caf::replies_to<commit_guarded>::with<kv::txn_result>,
-  caf::replies_to<leave_mesh>::with<kv::done>,
+  caf::replies_to<leave_mesh>::with<kv::done>, caf::replies_to<get_status>::with<mesh_status>,
   // From the store.
   caf::reacts_to<kv::changes>, caf::reacts_to<kv::subscription_ended>,
   caf::reacts_to<kv::lease_lost>,
@@ -92,7 +93,13 @@ struct router_config {
   std::unique_ptr<transport> network;
   /// Random. Tells this process from an earlier one at the same address.
   std::uint64_t run = 0;
+  /// These two are also called on other threads.
   std::function<void(bool is_problem, const std::string& text)> log;
+  std::function<std::chrono::system_clock::time_point()> wall_clock =
+    std::chrono::system_clock::now;
+  /// For operators.
+  std::string host = {};
+  std::uint32_t pid = 0;
   /// If false, every guard holds. See `lab::fencing`.
   bool fencing = true;
   /// Set by `spawn_router`.

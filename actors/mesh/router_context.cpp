@@ -1,49 +1,14 @@
 #include "actors/mesh/router_context.hpp"
 
 #include "actors/client/api/call_context.hpp"
-#include "actors/mesh/codec.hpp"
-#include "actors/scheduler/callback_actor.hpp"
+#include "actors/mesh/delivery.hpp"
+#include "actors/mesh/response_forwarder.hpp"
 
-#include <atomic>
 #include <caf/send.hpp>
 #include <fmt/format.h>
 #include <utility>
 
 namespace troupe::meshes {
-
-namespace {
-
-/// Passes the first response to one request on to the router, or an error if none can come.
-class response_forwarder {
-public:
-  response_forwarder(caf::strong_actor_ptr router, std::function<void(const caf::message&)> handler)
-      : router_{std::move(router)}, handler_{std::move(handler)} {}
-
-  ~response_forwarder() {
-    if (!is_done_.test())
-      forward(caf::make_message(unknown_outcome(
-                kv::error_code::other, "the actor dropped the request without a response")),
-              nullptr);
-  }
-
-  response_forwarder(const response_forwarder&) = delete;
-  response_forwarder& operator=(const response_forwarder&) = delete;
-
-  void forward(caf::message response, caf::execution_unit* unit) {
-    if (!is_done_.test_and_set())
-      router_->enqueue(
-        nullptr, caf::make_message_id(),
-        caf::make_message(continuation{std::bind_front(std::move(handler_), std::move(response))}),
-        unit);
-  }
-
-private:
-  caf::strong_actor_ptr router_;
-  std::function<void(const caf::message&)> handler_;
-  std::atomic_flag is_done_;
-};
-
-} // namespace
 
 router_context::router_context(router_actor::pointer router, router_config config)
     : router_config{std::move(config)}, self{router}, keys{options.prefix} {}
@@ -70,15 +35,16 @@ void router_context::on_exit(const caf::strong_actor_ptr& actor,
 
 void router_context::request(const caf::strong_actor_ptr& actor, caf::message content,
                              std::function<void(const caf::message&)> on_response) const {
-  auto sender = make_callback_actor(
-    self->system(),
-    [forwarder = std::make_unique<response_forwarder>(self->ctrl(), std::move(on_response))](
-      auto& element, caf::execution_unit* unit) {
-      if (element.mid.is_response())
-        forwarder->forward(element.move_content_to_message(), unit);
-    });
-  actor->enqueue(std::move(sender), self->new_request_id(caf::message_priority::normal),
-                 std::move(content), self->context());
+  actor->enqueue(response_forwarder::make(self->ctrl(), std::move(on_response)),
+                 self->new_request_id(caf::message_priority::normal), std::move(content),
+                 self->context());
+}
+
+void router_context::after_mailbox(const caf::strong_actor_ptr& actor,
+                                   std::function<void()> callback) const {
+  actor->enqueue(response_forwarder::make(self->ctrl(), [callback = std::move(callback)](
+                                                          const caf::message&) { callback(); }),
+                 caf::make_message_id(), ignored_message(), self->context());
 }
 
 bool router_context::send(link_id link, const frame& content, const tuple_type* payload) {

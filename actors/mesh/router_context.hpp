@@ -24,6 +24,10 @@ public:
   void request(const caf::strong_actor_ptr& actor, caf::message content,
                std::function<void(const caf::message&)> on_response) const;
 
+  /// Calls back when the actor has started, has handled its earlier messages and awaits no commit,
+  /// or when it ends.
+  void after_mailbox(const caf::strong_actor_ptr& actor, std::function<void()> callback) const;
+
   /// `transport::send`, also for `local_link`. Flushes after the messages that are in the mailbox
   /// now.
   bool send(link_id link, const frame& content, const tuple_type* payload = nullptr);

@@ -1,5 +1,7 @@
 #include "actors/mesh/service_table.hpp"
 
+#include "actors/mesh/reminder_key.hpp"
+
 #include <algorithm>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -24,10 +26,43 @@ mesh_key service_table::offer_key(const std::string& name) const {
 void service_table::offer(const offer_service& request) {
   auto record = context_.own_record();
   record.set_shards(request.options.shards);
-  if (services_.try_emplace(request.name, service{request, record}).second)
-    registrar_.want(offer_key(request.name), record);
-  else
-    context_.log(true, fmt::format("ignoring a second offer to host {:?}", request.name));
+  const auto [added, is_new] = services_.try_emplace(request.name, service{request, record});
+  if (!is_new)
+    return context_.log(true, fmt::format("ignoring a second offer to host {:?}", request.name));
+  if (std::ranges::any_of(request.interface->signatures, is_reminder))
+    added->second.reminders = std::make_unique<reminder_sender>(context_, request.name);
+  if (is_open_)
+    store_offer(added->second);
+}
+
+void service_table::open() {
+  is_open_ = true;
+  for (const auto& [name, of] : services_)
+    store_offer(of);
+}
+
+void service_table::store_offer(const service& of) {
+  auto record = of.record;
+  record.set_reminders(of.reminders != nullptr);
+  registrar_.want(offer_key(of.offered.name), record);
+}
+
+std::vector<service_status> service_table::status() const {
+  std::vector<service_status> result;
+  for (const auto& [name, of] : services_) {
+    auto& counts = result.emplace_back(service_status{name});
+    for (const auto& [number, shard] : of.shards) {
+      counts.shards += shard->state == hosted_shard::phase::running ? 1 : 0;
+      counts.actors += shard->actors.size();
+    }
+  }
+  return result;
+}
+
+void service_table::for_each_reminder_sender(const std::function<void(reminder_sender&)>& action) {
+  for (const auto& [name, of] : services_)
+    if (of.reminders)
+      action(*of.reminders);
 }
 
 void service_table::serve(link_id link, const frame& request) {
@@ -104,6 +139,12 @@ void service_table::update(service& of) {
   for (std::uint32_t number = 0; number < planned.size(); ++number)
     if (update_shard(of, number, registrar_.is_own(planned[number].value_or(lease_id{}))))
       started.push_back(number);
+  if (of.reminders) {
+    const auto offers = context_.keys.list(mesh_key::section::offers, of.offered.name);
+    const auto oldest = std::ranges::find_if(
+      offers, [](const mesh_entry* offer) { return offer->record.reminders(); });
+    of.reminders->set_active(!is_withdrawn_ && oldest != offers.end() && registrar_.owns(*oldest));
+  }
   if (!started.empty())
     context_.log(false, of.record.shards() == 0
                           ? fmt::format("started the singleton {:?}", of.offered.name)
@@ -114,6 +155,9 @@ bool service_table::update_shard(service& of, std::uint32_t number, bool is_assi
   const auto key = mesh_key::of_owner(of.offered.name, number);
   const auto* lock = context_.keys.find(key);
   const auto token = registrar_.owns(lock) ? lock->create_revision : 0;
+  // The actors of an older key may know a history that a restore has discarded, and the key itself
+  // may be one that the restore has brought back. So it is released, and taken with a new token.
+  is_assigned = is_assigned && (token == 0 || token > context_.keys.reset_revision());
   auto shard = of.shards.contains(number) ? of.shards.at(number) : nullptr;
   if (shard && shard->token != token && shard->state == hosted_shard::phase::stopped) {
     shard = nullptr;
@@ -123,9 +167,11 @@ bool service_table::update_shard(service& of, std::uint32_t number, bool is_assi
   if (is_new) {
     const auto stored = context_.keys.stored_key(key);
     const auto created = kv::create_revision(stored);
+    auto guard = context_.fencing ? created == token : created > -1;
+    guard.cluster = context_.fencing ? context_.keys.cluster() : cluster_id{};
     shard = of.shards[number] = std::make_shared<hosted_shard>(
-      hosted_shard{context_.inbox, of.offered.name, stored, token,
-                   context_.fencing ? created == token : created > -1, context_.now()});
+      hosted_shard{context_.inbox, of.offered.name, stored, token, guard, context_.now(),
+                   of.reminders ? of.reminders->prefix() : "", lock->lease});
     ++shards_;
   }
   if (shard && shard->token != token)

@@ -1,14 +1,17 @@
 #pragma once
 
 #include "actors/mesh/registrar.hpp"
+#include "actors/mesh/reminder_sender.hpp"
 #include "actors/mesh/shard_plan.hpp"
 #include "actors/mesh/shard_supervisor.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace troupe::meshes {
 
@@ -23,7 +26,15 @@ public:
     return shards_ > 0;
   }
 
+  /// Offers are stored only after `open`.
   void offer(const offer_service& request);
+  void open();
+
+  std::vector<service_status> status() const;
+
+  /// Calls `action` for the services that have reminders.
+  void for_each_reminder_sender(const std::function<void(reminder_sender&)>& action);
+
   void serve(link_id link, const frame& request);
 
   void commit(commit_guarded request, caf::response_promise promise) {
@@ -45,11 +56,14 @@ private:
     /// The value of its keys.
     troupepb::MeshRecord record;
     std::map<std::uint32_t, std::shared_ptr<hosted_shard>> shards = {};
+    /// Null if its interface has no handler for reminders.
+    std::unique_ptr<reminder_sender> reminders = nullptr;
     bool has_reported_conflict = false;
     bool is_update_scheduled = false;
   };
 
   mesh_key offer_key(const std::string& name) const;
+  void store_offer(const service& of);
   shard_owners plan(service& of);
   void update(service& of);
   /// Returns whether the shard was started.
@@ -61,6 +75,7 @@ private:
   shard_supervisor supervisor_;
   std::map<std::string, service> services_;
   std::size_t shards_ = 0;
+  bool is_open_ = false;
   bool is_withdrawn_ = false;
 };
 

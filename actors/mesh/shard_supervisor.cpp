@@ -1,6 +1,7 @@
 #include "actors/mesh/shard_supervisor.hpp"
 
 #include "actors/mesh/codec.hpp"
+#include "actors/runtime/callback_scope.hpp"
 
 #include <algorithm>
 #include <caf/send.hpp>
@@ -52,7 +53,12 @@ void shard_supervisor::serve(const shard_ptr& shard, const offer_service& servic
                              const frame& request) {
   const auto found = shard->actors.find(request.entity());
   const bool is_new = found == shard->actors.end();
-  if (shard->state != hosted_shard::phase::running || (!is_new && found->second->is_stopping))
+  // After a failure, a new actor could read its state before a write in flight takes effect.
+  const bool is_open =
+    shard->state == hosted_shard::phase::running
+    || (shard->state == hosted_shard::phase::draining && !(is_new && shard->has_failed)
+        && incoming_calls::may_be_awaited(*shard, request));
+  if (!is_open || (!is_new && found->second->is_stopping))
     return calls_.ask_to_retry(link, request);
   if (is_new && actors_ >= context_.options.max_entities)
     return calls_.refuse(link, request, kv::error_code::overloaded,
@@ -75,7 +81,30 @@ shard_supervisor::actor_ptr shard_supervisor::spawn(const shard_ptr& shard,
   ++actors_;
   context_.on_exit(actor->handle,
                    [this, actor](const caf::error& reason) { on_exit(actor, reason); });
+  catch_exceptions(actor);
+  actor->is_starting = true;
+  context_.after_mailbox(actor->handle, [this, actor] { calls_.on_started(*actor); });
   return actor;
+}
+
+void shard_supervisor::catch_exceptions(const actor_ptr& actor) {
+  auto& unstarted = dynamic_cast<caf::scheduled_actor&>(*actor->handle->get());
+  unstarted.set_exception_handler([this, actor](std::exception_ptr&) {
+    const auto text = "unhandled exception: " + current_exception_text();
+    // Ahead of the errors of the promises that the actor drops as it ends.
+    caf::anon_send(caf::actor_cast<router_actor>(actor->shard->inbox->router),
+                   continuation{[=, this] {
+                     fail_requests(*actor, kv::error_code::other, label_of(*actor) + ": " + text);
+                   }});
+    return unknown_outcome(kv::error_code::other, text);
+  });
+}
+
+void shard_supervisor::fail_requests(hosted_actor& actor, kv::error_code code,
+                                     const std::string& reason) {
+  actor.is_stopping = true;
+  calls_.refuse_if_unstarted(actor, code, reason);
+  calls_.fail_all(actor, code, reason);
 }
 
 void shard_supervisor::on_exit(const actor_ptr& actor, const caf::error& reason) {
@@ -86,9 +115,9 @@ void shard_supervisor::on_exit(const actor_ptr& actor, const caf::error& reason)
   const auto problem = fmt::format("{} has ended: {}", label_of(*actor), text);
   if (actor->commits > 0 || ((has_crashed || actor->id.empty()) && actor->has_own_writes))
     restart(actor->shard, problem);
-  else if (has_crashed && actor->shard->state == hosted_shard::phase::running)
+  else if (has_crashed && actor->shard->state < hosted_shard::phase::killed)
     context_.report(problem);
-  calls_.fail_all(*actor, kv::error_code::other, "the actor has ended: " + text);
+  fail_requests(*actor, kv::error_code::other, "the actor has ended: " + text);
   remove(actor);
 }
 
@@ -138,8 +167,12 @@ void shard_supervisor::commit(commit_guarded request, caf::response_promise prom
     if (auto waiting = actor->shard->commits.extract(id))
       waiting.mapped().deliver(std::move(response));
   };
-  const auto on_error = [=, this](const caf::error& failure) {
-    on_commit_failed(actor, kv::to_error(failure));
+  const auto on_error = [=, this,
+                         handles_refusal = request.handles_refusal](const caf::error& failure) {
+    if (const auto reason = kv::to_error(failure); reason.code() == kv::error_code::lock_lost)
+      kill(actor->shard, reason.what());
+    else if (!handles_refusal || !is_refusal(reason))
+      on_commit_failed(actor, reason);
     respond(failure);
   };
   if (actor->commits > 1)
@@ -150,10 +183,13 @@ void shard_supervisor::commit(commit_guarded request, caf::response_promise prom
       refusal(kv::error_code::invalid_argument, "the guard cannot protect a write in `otherwise`"));
   // The read tells a failed guard from a failed condition of the user's.
   txn.when(shard.guard).otherwise(kv::get{shard.key});
+  if (context_.fencing)
+    txn.when(kv::lease_of(shard.key) == shard.lease);
   const auto on_result = [=, this](kv::txn_result& result) {
     if (!result.succeeded) {
       const auto& lock = std::get<kv::get_result>(result.results.back()).found;
-      if (!lock || lock->create_revision != actor->shard->token)
+      if (!lock || lock->create_revision != actor->shard->token
+          || lock->lease != actor->shard->lease)
         kill(actor->shard, "the process is no longer the owner");
       result.results.pop_back();
     }
@@ -166,8 +202,8 @@ void shard_supervisor::on_commit_failed(const actor_ptr& actor, const kv::error&
   if (!actor->handle)
     return;
   const auto text = fmt::format("a transaction of {} failed: {}", label_of(*actor), failure.what());
-  calls_.fail_all(*actor, failure.code(), text);
   stop(actor);
+  fail_requests(*actor, failure.code(), text);
   // After `no_space` the write is no longer in flight, and the key could not be created again.
   if (failure.outcome() == kv::outcome::unknown && failure.code() != kv::error_code::no_space)
     restart(actor->shard, text);
@@ -176,18 +212,16 @@ void shard_supervisor::on_commit_failed(const actor_ptr& actor, const kv::error&
 }
 
 void shard_supervisor::restart(const shard_ptr& shard, const std::string& reason) {
+  shard->has_failed = true;
   if (shard->state != hosted_shard::phase::running)
     return;
   context_.report(fmt::format("restarting {:?}: {}", shard->key, reason));
-  shard->has_failed = true;
   drain(shard);
 }
 
 void shard_supervisor::drain(const shard_ptr& shard) {
-  if (!begin_stop(shard, hosted_shard::phase::draining))
-    return;
-  for (const auto& [id, actor] : shard->actors)
-    calls_.stop_when_idle(*actor);
+  if (begin_stop(shard, hosted_shard::phase::draining))
+    calls_.drain(*shard);
 }
 
 void shard_supervisor::kill(const shard_ptr& shard, const std::string& reason) {
@@ -215,8 +249,13 @@ bool shard_supervisor::begin_stop(const shard_ptr& shard, hosted_shard::phase ne
   if (shard->actors.empty())
     finish_stop(shard);
   else
-    context_.after(context_.options.stop_timeout,
-                   [=, this] { discard(shard, "it did not stop within stop_timeout"); });
+    context_.after(context_.options.stop_timeout, [=, this] {
+      if (!shard->actors.empty())
+        context_.report(fmt::format(
+          "killing {} actors of {:?} with {} requests: they did not stop within stop_timeout",
+          shard->actors.size(), shard->key, shard->requests));
+      discard(shard, "it did not stop within stop_timeout");
+    });
   return true;
 }
 

@@ -44,6 +44,9 @@ private:
 
   /// Returns null if the constructor of the actor's state throws.
   actor_ptr spawn(const shard_ptr& shard, const offer_service& service, const std::string& id);
+  void catch_exceptions(const actor_ptr& actor);
+  /// For an actor that is about to end.
+  void fail_requests(hosted_actor& actor, kv::error_code code, const std::string& reason);
   void keep_running(const shard_ptr& shard, const offer_service& service);
   void on_exit(const actor_ptr& actor, const caf::error& reason);
   void stop(const actor_ptr& actor);

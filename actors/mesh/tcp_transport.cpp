@@ -42,12 +42,20 @@ host_and_port parse_address(const std::string& option, const std::string& text) 
   return {std::string{parts->host}, *port};
 }
 
+host_and_port parse_listen_address(const std::string& text) {
+  auto address = parse_address("listen", text);
+  if (!is_wildcard(address.host) && !is_ip_literal(address.host))
+    throw std::invalid_argument{"mesh_options::listen needs an IP address, such as 127.0.0.1, not '"
+                                + address.host + "'; a host name belongs in advertise"};
+  return address;
+}
+
 class tcp_transport final : public transport {
 public:
   explicit tcp_transport(const mesh_options& options)
       : options_{options},
         tls_{options.tls ? std::make_shared<tls::tls_context>(*options.tls) : nullptr},
-        acceptor_{{.listen = {{parse_address("listen", options.listen), tls_ != nullptr}},
+        acceptor_{{.listen = {{parse_listen_address(options.listen), tls_ != nullptr}},
                    .deadline = link_timeout},
                   clock_,
                   tls_,
@@ -67,8 +75,16 @@ public:
   }
 
   ~tcp_transport() override {
-    flush();
     acceptor_.stop();
+    if (announces_close_) {
+      frame closing;
+      closing.set_kind(frame::CLOSING);
+      const std::scoped_lock lock{mutex_};
+      for (const auto& [id, each] : links_)
+        if (each.address.empty() && !each.has_dropped)
+          each.connection->send(closing);
+    }
+    flush();
     for (const auto& attempt : dials_)
       attempt.with->cancel();
     dials_.clear();
@@ -110,9 +126,12 @@ public:
     const auto found = links_.find(id);
     // A full link still has room for the errors that say so.
     const auto share = payload != nullptr ? 1U : 2U;
-    if (found == links_.end()
-        || found->second.connection->backlog() / share > options_.max_buffered_bytes)
+    if (found == links_.end())
       return false;
+    if (found->second.connection->backlog() / share > options_.max_buffered_bytes) {
+      found->second.has_dropped = true;
+      return false;
+    }
     found->second.connection->send(content);
     return true;
   }
@@ -121,6 +140,10 @@ public:
     const std::scoped_lock lock{mutex_};
     for (const auto& [id, each] : links_)
       each.connection->send_batch();
+  }
+
+  void announce_close() override {
+    announces_close_ = true;
   }
 
   bool is_flushed() const override {
@@ -136,6 +159,7 @@ private:
     /// Empty for an incoming connection.
     std::string address;
     bool is_new = true;
+    bool has_dropped = false;
   };
 
   struct dial_attempt {
@@ -230,6 +254,7 @@ private:
   const std::shared_ptr<std::atomic<std::size_t>> unhandled_bytes_ =
     std::make_shared<std::atomic<std::size_t>>();
   std::list<dial_attempt> dials_;
+  bool announces_close_ = false;
 
   /// Guards the next two members. Only `reader_` removes links.
   mutable std::mutex mutex_;

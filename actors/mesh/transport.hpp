@@ -62,6 +62,10 @@ public:
   /// `send` may hold small frames back until this call, to write several at once.
   virtual void flush() {}
 
+  /// Makes the destructor send `frame::CLOSING` on each incoming link that has dropped no frame.
+  /// @pre every request that has reached an actor has its response.
+  virtual void announce_close() {}
+
   /// Whether no frame waits to be sent.
   virtual bool is_flushed() const = 0;
 };

@@ -12,7 +12,9 @@
 #include <troupe/client_actor.hpp>
 #include <troupe/mesh/interface.hpp>
 #include <troupe/mesh/options.hpp>
+#include <troupe/mesh/reminder.hpp>
 #include <troupe/mesh/requests.hpp>
+#include <troupe/mesh/status.hpp>
 #include <utility>
 
 namespace troupe {
@@ -33,7 +35,7 @@ public:
   const std::string& id() const;
 
   /// Greater than the token of every earlier owner of the singleton, or of the entity's shard.
-  /// Only a restore of the store can lower it.
+  /// It can fall in the same cases as `kv::acquired::fencing_token`.
   std::int64_t fencing_token() const;
 
   /// Returns a condition that holds only while this process is the owner. A restarted entity may
@@ -47,14 +49,43 @@ public:
   /// `self` handles no other message. Start the next commit from `done` at the earliest.
   /// `otherwise` may only read.
   ///
-  /// If the guard or the request fails, the actor ends instead, and its callers get the error. The
-  /// transaction cannot take effect after the actor's successor has started.
+  /// If the guard or the request fails, the actor ends instead, and the requests that it has begun
+  /// get the error. The transaction cannot take effect after the actor's successor has started.
   template <class Self, class Done>
   void commit(Self* self, kv::txn txn, Done done) const {
     meshes::ask<kv::txn_result>(self, router(), meshes::commit_guarded{actor_, std::move(txn)})
       .await([done = std::move(done)](const kv::txn_result& result) mutable { done(result); },
              [self](const caf::error&) { self->quit(caf::exit_reason::user_shutdown); });
   }
+
+  /// As above, but calls `refused(const kv::error&)` and keeps the actor if the transaction was
+  /// certainly not executed, for example because it is too large.
+  template <class Self, class Done, class Refused>
+  void commit(Self* self, kv::txn txn, Done done, Refused refused) const {
+    meshes::ask<kv::txn_result>(self, router(),
+                                meshes::commit_guarded{actor_, std::move(txn), true})
+      .await([done = std::move(done)](const kv::txn_result& result) mutable { done(result); },
+             [self, refused = std::move(refused)](const caf::error& failure) mutable {
+               if (const auto reason = kv::to_error(failure); meshes::is_refusal(reason))
+                 refused(reason);
+               else
+                 self->quit(caf::exit_reason::user_shutdown);
+             });
+  }
+
+  /// Returns the time of day; in the lab, the simulated time.
+  reminder::time now() const;
+
+  /// Returns an operation for `commit` that stores a wake-up. When it is due, the actor is started
+  /// if necessary, and gets a `reminder` until it has handled one and finished its commits. The
+  /// name and the time together identify it, so it replaces no earlier one.
+  /// @throws kv::error if the interface lacks `caf::reacts_to<reminder>`, or the name has a slash
+  /// or over 1,024 bytes.
+  kv::put remind(const std::string& name, reminder::time due) const;
+  kv::put remind(const std::string& name, std::chrono::milliseconds delay) const;
+
+  /// Returns an operation that removes a wake-up, if it exists. That may still arrive.
+  kv::erase cancel_reminder(const std::string& name, reminder::time due) const;
 
 private:
   const caf::strong_actor_ptr& router() const;
@@ -100,7 +131,8 @@ public:
   }
 
   /// Sends `self` an `actor_listing<Interface>`, and another after each change, until it exits. A
-  /// slow subscriber gets only the newest one.
+  /// slow subscriber gets only the newest one. A singleton or entity that subscribes while it
+  /// starts gets the listing before its first request.
   template <class Interface, class Self>
   void subscribe(const Self& self, const std::string& name) const {
     subscribe(name, meshes::interface_of<Interface>(), self->ctrl());
@@ -134,6 +166,12 @@ public:
     return {*this, name};
   }
 
+  /// Requests a `mesh_status`. No response comes while the process's actors cannot run.
+  template <class Self>
+  [[nodiscard]] auto status(const Self& self) const {
+    return meshes::ask<mesh_status>(self, router(), meshes::get_status{});
+  }
+
   /// Hands this process's singletons and shards over, and removes its names. The response, a
   /// `kv::done`, comes within `stop_timeout` and a second. Later requests through its proxies fail.
   template <class Self>
@@ -157,7 +195,7 @@ private:
     offer(name, options, meshes::interface_of<spawned<Behavior>>(),
           [=](caf::actor_system& system, ownership owner) {
             return caf::actor_cast<caf::strong_actor_ptr>(
-              system.spawn(behavior, std::move(owner), arguments...));
+              system.spawn<caf::lazy_init>(behavior, std::move(owner), arguments...));
           });
   }
 

@@ -75,7 +75,8 @@ meshes::router_config router_config_of(const node_base& me, const mesh_options& 
           .store = lab::connect(me, options.timeout),
           .network = std::make_unique<packet_transport>(me.runtime()),
           .run = me.generator()(),
-          .log = [me](bool, const std::string& text) { me.note(text); }};
+          .log = [me](bool, const std::string& text) { me.note(text); },
+          .wall_clock = [me] { return me.runtime().host().wall_clock(); }};
 }
 
 } // namespace detail

@@ -1,8 +1,11 @@
-// Mesh format 1. Processes of different releases share these values, so they must never change.
+// Mesh formats 1 and 2. Processes of different releases share these values, so they must never
+// change.
 
 #include "actors/mesh/codec.hpp"
 #include "actors/mesh/directory.hpp"
+#include "actors/mesh/reminder_key.hpp"
 #include "actors/mesh/shard_plan.hpp"
+#include "messages/cluster_condition.hpp"
 
 #include <gtest/gtest.h>
 
@@ -47,6 +50,31 @@ TEST(mesh_format, reads_stored_keys_and_skips_foreign_ones) {
   EXPECT_EQ(keys.owner_of("s", "abc")->record.address(), "h:2");
   EXPECT_EQ(keys.owner_of("r", "abc"), nullptr);
   EXPECT_EQ(keys.stored_key({mesh_key::section::offers, "s", "8"}), "m/offers/s/8");
+}
+
+TEST(mesh_format, reminders_and_processes_are_fixed) {
+  using namespace std::string_literals;
+  const reminder::time due{std::chrono::milliseconds{258}};
+  EXPECT_EQ(reminder_bound(reminder_prefix("m/", "a/b"), due), "m/reminders/3:a/b/000000000000258");
+  EXPECT_EQ(due_of("000000000000258/id/name"), due);
+  EXPECT_EQ(due_of("258/id/name"), std::nullopt);
+  EXPECT_EQ(encode(caf::make_message(reminder{"n", due})), "\1n\0\0\0\0\0\0\1\2"s);
+  EXPECT_EQ(interface_of<reminded_actor>()->signatures[0].hash, 13877652724947156492U);
+
+  directory keys{"m/"};
+  const auto record =
+    R"({"address":"h:1","run":"7","reminders":true,"host":"h","pid":9,"version":"0.5.0","problem":"p"})"s;
+  keys.apply(
+    {.events = {{.current = {.key = "m/processes/reachable/7", .value = record, .lease = {1}}}}});
+  EXPECT_EQ(
+    directory::stored_value(keys.list(mesh_key::section::processes, "reachable").at(0)->record),
+    record);
+}
+
+TEST(mesh_format, a_transaction_names_its_cluster_in_field_50000) {
+  EXPECT_FALSE(names_other_cluster("\x80\xb5\x18\x07", {7}));
+  EXPECT_TRUE(names_other_cluster("\x80\xb5\x18\x07", {8}));
+  EXPECT_FALSE(names_other_cluster("", {8}));
 }
 
 } // namespace

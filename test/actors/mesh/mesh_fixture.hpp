@@ -15,6 +15,20 @@ using probe = caf::typed_actor<caf::replies_to<std::string>::with<std::string>>;
 
 /// Counts what the probes of one process do.
 struct probe_counts {
+  /// Blocks the calling thread, and returns the number of callers so far.
+  int wait_for_release() {
+    const int callers = ++blocked;
+    is_released.wait(false);
+    return callers;
+  }
+
+  void release() {
+    is_released = true;
+    is_released.notify_all();
+  }
+
+  std::atomic<bool> is_released = false;
+  std::atomic<int> blocked = 0;
   std::atomic<int> running = 0;
   std::atomic<int> started = 0;
   std::atomic<int> handled = 0;
@@ -60,6 +74,13 @@ inline probe::behavior_type run_probe(probe::stateful_pointer<probe_state> self,
         owner->commit(self, transactions.at("write"), [promise](const kv::txn_result&) {});
     else if (command == "hold")
       self->state.held.push_back(promise);
+    else if (command == "throw")
+      throw std::runtime_error{"bad input"};
+    else if (command == "write large")
+      owner->commit(self, kv::txn{}.then(kv::put{"state", std::string(3 << 20, 'x')}),
+                    [promise](const kv::txn_result&) {});
+    else if (command == "block")
+      promise.deliver(std::to_string(counts->wait_for_release()));
     else if (command == "large")
       promise.deliver(std::string(5 << 20, 'x'));
     else if (command == "error")
@@ -83,6 +104,13 @@ struct mesh_process {
 
   mesh_process(std::string label, const client& store, const mesh_options& options)
       : name{std::move(label)}, mesh{join_mesh(system, store, options)} {}
+
+  ~mesh_process() {
+    counts.release();
+  }
+
+  mesh_process(const mesh_process&) = delete;
+  mesh_process& operator=(const mesh_process&) = delete;
 
   probe publish(const std::string& as) {
     auto actor = system.spawn(run_probe, std::nullopt, name, &counts);
@@ -126,6 +154,14 @@ struct mesh_process {
     return await<Interface>(mesh.resolve<Interface>(self, wanted, max_wait));
   }
 
+  mesh_status status() {
+    return await<mesh_status>(mesh.status(self));
+  }
+
+  bool becomes_ready() {
+    return eventually([this] { return status().ready; });
+  }
+
   void leave() {
     await<kv::done>(mesh.leave(self));
   }
@@ -166,11 +202,13 @@ public:
     return store().call(kv::range{kv::prefix("mesh/" + prefix)}).entries;
   }
 
+  bool has_logged(const std::string& text) {
+    const std::scoped_lock lock{mutex_};
+    return log_.find(text) != std::string::npos;
+  }
+
   bool logs(const std::string& text) {
-    return eventually([&] {
-      const std::scoped_lock lock{mutex_};
-      return log_.find(text) != std::string::npos;
-    });
+    return eventually([&] { return has_logged(text); });
   }
 
   /// No test can pass by waiting for a lease to expire.

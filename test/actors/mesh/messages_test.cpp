@@ -52,6 +52,7 @@ TEST_F(mesh_messages, wait_for_an_owner_within_the_bounds) {
   auto& a = join("a");
   const auto proxy = a.mesh.singleton<probe>("one");
   a.publish("healthy");
+  ASSERT_TRUE(a.becomes_ready());
   for (int i = 0; i < 5; ++i) {
     a.self->send(proxy, "where");
     EXPECT_EQ(a.ask(a.resolve("healthy"), "x"), "x");

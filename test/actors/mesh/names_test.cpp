@@ -20,7 +20,7 @@ TEST_F(mesh_names, refuses_an_interface_with_a_message_that_the_actor_lacks) {
   auto& a = join("a");
   a.publish("p");
   EXPECT_THAT(error_of([&] { a.resolve<wider>("p"); }),
-              fails_as(wrong_interface, not_executed, "<int>"));
+              fails_as(wrong_interface, not_executed, "lacks replies_to<int>::with<void>"));
   EXPECT_THAT(error_of([&] { a.resolve<other_response>("p"); }),
               fails_as(wrong_interface, not_executed));
   a.host_singleton();
@@ -96,6 +96,7 @@ TEST_F(mesh_names, rejects_bad_options_and_names) {
   auto& a = join("a");
   for (const auto& [text, bad] : std::map<std::string, mesh_options>{
          {"prefix", {.prefix = ""}},
+         {"needs an IP address", {.listen = "localhost:0"}},
          {"HOST:PORT", {.listen = "7000"}},
          {"set mesh_options::advertise", {.advertise = "0.0.0.0:0"}},
          {"absent.pem", {.tls = tls::tls_options{"absent.pem", "absent.pem", "absent.pem"}}},

@@ -24,12 +24,13 @@ struct mesh_options {
   /// to the actors.
   std::optional<tls::tls_options> tls = {};
 
-  /// Of the process's lease. After a crash, its names, singletons and shards stay for this long.
+  /// Of the process's lease. After a crash, or if none of its actors can run, its names, singletons
+  /// and shards stay for about this long.
   std::chrono::seconds ttl = kv::default_ttl;
   /// Limit for one request through a proxy, including the wait for an owner.
   std::chrono::milliseconds timeout{15'000};
-  /// How long the actors of a singleton or shard that moves may take to finish their requests and
-  /// exit. They are then killed.
+  /// How long the actors of a singleton or shard that moves may take to finish the requests that
+  /// they have begun, and to exit. They are then killed.
   std::chrono::milliseconds stop_timeout{1'000};
 
   /// Limits for the messages that wait to be sent, and for those that this process serves. Further
@@ -43,6 +44,10 @@ struct mesh_options {
   std::size_t max_message_bytes = std::size_t{4} << 20;
   /// A request that would start a further entity in this process fails as `overloaded`.
   std::size_t max_entities = 2'000'000;
+
+  /// Before it hosts anything, the process connects to its own advertised address and to an older
+  /// process. Turn the first check off where only other machines can reach that address.
+  bool check_own_address = true;
 };
 
 struct shard_options {

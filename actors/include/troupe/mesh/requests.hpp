@@ -6,6 +6,7 @@
 #include <string>
 #include <troupe/client_actor.hpp>
 #include <troupe/mesh/interface.hpp>
+#include <troupe/mesh/status.hpp>
 #include <utility>
 
 /// Internal: the requests that the templates of <troupe/mesh.hpp> send to a process's router.
@@ -23,9 +24,19 @@ struct resolve_name {
 struct commit_guarded {
   std::shared_ptr<hosted_actor> owner;
   kv::txn txn;
+  /// The actor goes on after an error for which `is_refusal` holds.
+  bool handles_refusal = false;
 };
 
+/// Whether a commit has failed without effect, and its actor is still the owner.
+inline bool is_refusal(const kv::error& failure) {
+  return failure.outcome() == kv::outcome::not_executed
+         && failure.code() != kv::error_code::lock_lost;
+}
+
 struct leave_mesh {};
+
+struct get_status {};
 
 template <class Result, class Self, class Request>
 auto ask(const Self& self, const caf::strong_actor_ptr& router, Request request) {
@@ -38,3 +49,5 @@ auto ask(const Self& self, const caf::strong_actor_ptr& router, Request request)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::meshes::resolve_name)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::meshes::commit_guarded)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::meshes::leave_mesh)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::meshes::get_status)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::mesh_status)

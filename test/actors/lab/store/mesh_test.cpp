@@ -26,6 +26,8 @@ struct host_state {
   int pending = 0;
   /// Since the last error.
   int responses = 0;
+  int errors = 0;
+  std::int64_t sleeping = -1;
 };
 
 using host_pointer = host::stateful_pointer<host_state>;
@@ -65,15 +67,17 @@ client_actor edit_responses(const client_actor& store, std::function<bool(caf::m
     }));
 }
 
-/// Asks for a retry of a request that has failed.
-struct retrying_transport final : meshes::transport {
-  explicit retrying_transport(std::unique_ptr<transport> wrapped) : inner{std::move(wrapped)} {}
+/// Passes each frame through `edit`.
+struct edited_transport : meshes::transport {
+  edited_transport(std::unique_ptr<transport> wrapped, std::function<void(meshes::frame&)> change)
+      : inner{std::move(wrapped)}, edit{std::move(change)} {}
 
   void start(meshes::transport_sink sink) override {
     inner->start(sink);
+    on_start(sink);
   }
   std::string address() const override {
-    return inner->address();
+    return advertised;
   }
   void connect(const std::string& address) override {
     inner->connect(address);
@@ -85,20 +89,65 @@ struct retrying_transport final : meshes::transport {
   bool send(meshes::link_id link, const meshes::frame& content,
             const meshes::tuple_type* payload) override {
     auto sent = content;
-    if (sent.kind() == meshes::frame::ERROR)
-      sent.set_kind(meshes::frame::RETRY);
+    edit(sent);
     return inner->send(link, sent, payload);
   }
 
   std::unique_ptr<transport> inner;
+  std::function<void(meshes::frame&)> edit;
+  std::string advertised = inner->address();
+  std::function<void(const meshes::transport_sink&)> on_start = [](const auto&) {};
 };
+
+edited_transport& edit_frames(
+  meshes::router_config& config, std::function<void(meshes::frame&)> edit = [](auto&) {}) {
+  auto edited = std::make_unique<edited_transport>(std::move(config.network), std::move(edit));
+  auto& result = *edited;
+  config.network = std::move(edited);
+  return result;
+}
+
+/// Turns the errors of requests that have reached an actor into another kind of frame.
+void replace_errors(meshes::router_config& config, meshes::frame::Kind kind) {
+  edit_frames(config, [kind](meshes::frame& sent) {
+    if (sent.kind() == meshes::frame::ERROR
+        && sent.payload().find("resolve the name") == std::string::npos) {
+      sent.set_kind(kind);
+      sent.clear_payload();
+    }
+  });
+}
+
+/// Returns a store that passes each `Request` through `edit`.
+template <class Request>
+client_actor edit_requests(const client_actor& store, std::function<void(Request&)> edit) {
+  return caf::actor_cast<client_actor>(
+    make_callback_actor(store->home_system(), [=](auto& request, auto*) {
+      caf::message content = request.move_content_to_message();
+      if (content.match_elements<Request>())
+        edit(content.get_mutable_as<Request>(0));
+      store->enqueue(request.sender, request.mid, content, nullptr);
+    }));
+}
 
 const std::map<std::string, std::function<void(meshes::router_config&)>> bugs{
   {"same-run", [](auto& config) { config.run = std::stoul(config.network->address().substr(1)); }},
   {"no-guard", [](auto& config) { config.fencing = false; }},
-  {"resend",
+  {"resend", [](auto& config) { replace_errors(config, meshes::frame::RETRY); }},
+  {"drop-failed-reminder", [](auto& config) { replace_errors(config, meshes::frame::RESULT); }},
+  {"no-depth", [](auto& config) { edit_frames(config, [](auto& sent) { sent.clear_depth(); }); }},
+  {"no-address-check", [](auto& config) { config.options.check_own_address = false; }},
+  {"always-renew",
    [](auto& config) {
-     config.network = std::make_unique<retrying_transport>(std::move(config.network));
+     config.store =
+       edit_requests<kv::grant>(config.store, [](auto& grant) { grant.may_renew = {}; });
+   }},
+  {"any-cluster",
+   [](auto& config) {
+     config.store = edit_requests<kv::txn>(config.store, [](auto& txn) {
+       for (auto& condition : txn.conditions)
+         condition.cluster = {};
+     });
    }},
   {"ignore-lost-lease",
    [](auto& config) {
@@ -113,12 +162,22 @@ const std::map<std::string, std::function<void(meshes::router_config&)>> bugs{
      });
    }}};
 
-mesh join(host_pointer self, const node_base& me, std::chrono::seconds ttl = 1s) {
+using scenario = std::function<void(meshes::router_config&)>;
+
+mesh_membership spawn_with_bugs(caf::actor_system& system, const node_base& me,
+                                std::chrono::seconds ttl, const scenario& prepare) {
   auto config = detail::router_config_of(me, {.ttl = ttl, .timeout = 400ms, .stop_timeout = 300ms});
+  prepare(config);
   for (const auto& [name, plant] : bugs)
     if (me.enabled(name))
       plant(config);
-  return self->state.mesh = meshes::spawn_router(self->system(), std::move(config));
+  return meshes::spawn_router(system, std::move(config));
+}
+
+mesh join(
+  host_pointer self, const node_base& me, std::chrono::seconds ttl = 1s,
+  const scenario& prepare = [](auto&) {}) {
+  return self->state.mesh = spawn_with_bugs(self->system(), me, ttl, prepare);
 }
 
 /// Sends a request with a unique text. It must not run if its error says so.
@@ -137,6 +196,8 @@ void call(
       [=](const caf::error& failure) {
         --self->state.pending;
         self->state.responses = 0;
+        ++self->state.errors;
+        me.note(kv::to_error(failure).what());
         if (kv::to_error(failure).outcome() == kv::outcome::not_executed)
           state_once(me, request);
       });
@@ -146,8 +207,10 @@ host::behavior_type keep_listings(host_pointer self) {
   return {[self](const actor_listing<service>& listing) { self->state.listed = listing.actors; }};
 }
 
+constexpr const char* recovery_property = "every request has ended, and new ones succeed";
+
 template <class Behavior>
-experiment make_experiment(Behavior behavior, experiment_options options = {}) {
+experiment make_experiment(Behavior behavior, experiment_options options = {}, int successes = 3) {
   options.recovery_period = 6s;
   experiment e{"mesh", options};
   e.add_nodes("n", 3, behavior);
@@ -155,17 +218,19 @@ experiment make_experiment(Behavior behavior, experiment_options options = {}) {
   for (const auto& [name, plant] : bugs)
     e.add_switch(name, "A planted bug.");
   e.linearizable<unique_facts>("nothing happens twice");
-  e.eventually("every request has ended, and new ones succeed", [](const world& w) {
-    return std::ranges::count_if(
-             w.states<host_state>(),
-             [](const auto& node) { return node.state.pending == 0 && node.state.responses >= 3; })
+  e.eventually(recovery_property, [=](const world& w) {
+    return std::ranges::count_if(w.states<host_state>(),
+                                 [=](const auto& node) {
+                                   return node.state.pending == 0
+                                          && node.state.responses >= successes;
+                                 })
            == 3;
   });
   return e;
 }
 
-void expect_pass(const experiment& e) {
-  const auto result = e.run({.last_seed = troupe::test::sweep(100)});
+void expect_pass(const experiment& e, std::uint64_t sample = 20) {
+  const auto result = e.run({.last_seed = troupe::test::sweep(2000) == 2000 ? 2000 : sample});
   EXPECT_TRUE(result.passed()) << result;
 }
 
@@ -307,6 +372,240 @@ TEST(lab_mesh, finds_the_write_of_a_former_owner) {
 
 TEST(lab_mesh, finds_a_write_that_outlives_its_entity) {
   expect_found(shards(), "ignore-unknown-outcome", "delay", "error in a node");
+}
+
+// -- Restores
+
+/// The simulated cluster cannot be restored, so each put of this key stands for a restore that
+/// keeps the mesh's keys. Its version is added to the cluster's ID.
+constexpr const char* history_key = "mesh/names/history";
+
+/// Makes the store act as the real client and server do after such a restore.
+void emulate_restores(meshes::router_config& config) {
+  struct view {
+    std::map<std::string, kv::event> keys;
+    cluster_id real;
+  };
+  const auto seen = std::make_shared<view>();
+  config.store = edit_responses<kv::follow>(config.store, [seen](caf::message& it) {
+    if (!it.match_elements<kv::changes>())
+      return true;
+    auto& update = it.get_mutable_as<kv::changes>(0);
+    if (update.reset)
+      *seen = {{}, update.cluster};
+    for (const auto& event : update.events) {
+      seen->keys[event.current.key] = event;
+      update.reset = update.reset || event.current.key == history_key;
+    }
+    if (update.reset) {
+      update.events.clear();
+      for (const auto& [key, event] : seen->keys)
+        update.events.push_back(event);
+      const auto restores =
+        seen->keys.contains(history_key) ? seen->keys[history_key].current.version : 0;
+      update.cluster = {seen->real.value + static_cast<std::uint64_t>(restores)};
+    }
+    return true;
+  });
+  // The server refuses a transaction of another cluster, and so does this condition.
+  config.store = edit_requests<kv::txn>(config.store, [seen](kv::txn& txn) {
+    const auto guard = std::ranges::find_if(
+      txn.conditions, [](const auto& each) { return each.cluster != cluster_id{}; });
+    if (guard == txn.conditions.end())
+      return;
+    const auto restores = std::exchange(guard->cluster, seen->real).value - seen->real.value;
+    txn.when(kv::version(history_key) == static_cast<std::int64_t>(restores));
+    txn.on_failure = {kv::get{"absent"}};
+  });
+}
+
+experiment restores() {
+  return make_experiment([](host_pointer self, node<host> me) {
+    const auto entities = join(self, me, 2s, emulate_restores)
+                            .host_entities("many", {.shards = 2}, count, me, std::weak_ptr<int>{});
+    me.every("call", 200ms, [=] { call(self, me, entities[std::to_string(me.random(1, 3))]); });
+    if (me.id() == 1)
+      me.set_timer("restore", me.random(500ms, 2s), [=, store = connect(me)] {
+        self
+          ->request(store, caf::infinite,
+                    kv::txn{}.then(kv::put{history_key}, kv::erase{kv::prefix("count/")}))
+          .then([](const kv::txn_result&) {}, [](const caf::error&) {});
+      });
+    return keep_listings(self);
+  });
+}
+
+TEST(lab_mesh, no_entity_commits_the_state_of_a_discarded_history) {
+  expect_pass(restores(), 10);
+}
+
+TEST(lab_mesh, finds_a_guard_that_holds_in_the_restored_cluster) {
+  expect_found(restores(), "any-cluster", "delay", "error in a node");
+}
+
+// -- Deployments
+
+/// Passes a request on to a random entity twice, and commits on the way back.
+service::behavior_type pass_on(service::pointer self, ownership owner, node_base me) {
+  return {[=](const std::string& request) {
+    state_once(me, request);
+    auto promise = self->make_response_promise<std::string>();
+    const auto respond = [=](const std::string&) {
+      owner.commit(self, kv::txn{}.then(kv::get{"any"}),
+                   [=, done = promise](const kv::txn_result&) mutable { done.deliver(request); });
+    };
+    if (request.starts_with(">>"))
+      respond(request);
+    else
+      self
+        ->request(owner.mesh().entities<service>("many")[std::to_string(me.random(1, 6))],
+                  caf::infinite, ">" + request)
+        .then(respond, [=](const caf::error& failure) mutable { promise.deliver(failure); });
+    return promise;
+  }};
+}
+
+/// Joins, calls for a while, and leaves; three times.
+void deploy(host_pointer self, const node_base& me, int times_left) {
+  const auto entities = join(self, me, 2s, [](meshes::router_config& config) {
+                          config.options.timeout = 5s;
+                          config.options.stop_timeout = 1s;
+                        }).host_entities("many", {.shards = 3}, pass_on, me);
+  me.every("call", me.random(50ms, 150ms),
+           [=] { call(self, me, entities[std::to_string(me.random(1, 6))]); });
+  if (times_left > 0)
+    me.set_timer("leave", me.id() == 1 ? 1h : me.random(500ms, 1s), [=] {
+      me.cancel_timer("call");
+      self->state.mesh.leave(self).then([=](kv::done) { deploy(self, me, times_left - 1); });
+    });
+}
+
+experiment deployments() {
+  auto e = make_experiment(
+    [](host_pointer self, node<host> me) {
+      deploy(self, me, 3);
+      return keep_listings(self);
+    },
+    {.faults = {}, .fault_period = 1s});
+  e.always("no request fails", [](const world& w) {
+    return w.count(&host_state::errors, 0) == std::ssize(w.states<host_state>());
+  });
+  return e;
+}
+
+TEST(lab_mesh, processes_leave_and_join_under_nested_calls_and_no_request_fails) {
+  expect_pass(deployments(), 4);
+}
+
+TEST(lab_mesh, finds_a_drain_that_refuses_a_nested_call) {
+  expect_found(deployments(), "no-depth", "clock_drift", "no request fails");
+}
+
+// -- Processes that cannot serve
+
+/// Makes a router await a response that never comes, while its client goes on.
+void hang_later(const node_base& me, const meshes::transport_sink& sink) {
+  auto* router = caf::actor_cast<meshes::router_actor::pointer>(sink);
+  const auto silent =
+    caf::actor_cast<service>(make_callback_actor(sink->home_system(), [](auto&, auto*) {}));
+  router->delayed_send(
+    meshes::router_actor{router}, me.random(500ms, 2s), meshes::continuation{[=] {
+      router->request(silent, caf::infinite, "").await([](const std::string&) {});
+    }});
+}
+
+/// A fourth node hosts entities too. Either its address is wrong, or its router soon hangs.
+experiment sick_process() {
+  auto e = make_experiment(
+    [](host_pointer self, node<host> me) {
+      const auto entities =
+        join(self, me).host_entities("many", {.shards = 4}, count, me, std::weak_ptr<int>{});
+      me.every("call", 100ms, [=, turn = std::make_shared<int>()] {
+        call(self, me, entities[std::to_string(++*turn % 8)]);
+      });
+      return keep_listings(self);
+    },
+    {}, 8);
+  e.add_nodes(
+    "sick", 1,
+    [](host::stateful_pointer<mesh_membership> self, node<host> me) -> host::behavior_type {
+      self->state = spawn_with_bugs(self->system(), me, 1s, [me](meshes::router_config& config) {
+        auto& network = edit_frames(config);
+        if (me.random(0, 1) == 0)
+          network.advertised = "nowhere";
+        else
+          network.on_start = [me](const auto& sink) { hang_later(me, sink); };
+      });
+      self->state.host_entities("many", {.shards = 4}, count, me, std::weak_ptr<int>{});
+      return {[](const actor_listing<service>&) {}};
+    },
+    {.reliable = true});
+  return e;
+}
+
+TEST(lab_mesh, a_process_that_cannot_serve_gives_up_its_share) {
+  expect_pass(sick_process(), 10);
+}
+
+TEST(lab_mesh, finds_a_process_that_keeps_a_share_that_it_cannot_serve) {
+  for (const auto* bug : {"always-renew", "no-address-check"})
+    expect_found(sick_process(), bug, "clock_drift", recovery_property);
+}
+
+// -- Reminders
+
+using sleeper = service::extend<caf::reacts_to<reminder>>;
+
+/// Each request stores a key, and a reminder that erases it. Some reminders fail at first.
+sleeper::behavior_type sleep(sleeper::pointer self, ownership owner, node_base me) {
+  return {[=](const std::string& request) {
+            auto promise = self->make_response_promise<std::string>();
+            const auto due = owner.now() + std::chrono::milliseconds{me.random(0, 1000)};
+            kv::txn txn;
+            if (owner.now().time_since_epoch() < 5s)
+              txn.then(kv::put{"sleeping/" + request}, owner.remind(request, due));
+            owner.commit(self, txn,
+                         [=](const kv::txn_result&) mutable { promise.deliver(request); });
+            return promise;
+          },
+          [=](const reminder& due) -> caf::result<void> {
+            if (owner.now() < due.due)
+              throw std::logic_error{"a reminder is early"};
+            if (me.random(1, 20) == 1 && owner.now().time_since_epoch() < 6s)
+              return caf::sec::invalid_argument;
+            owner.commit(self, kv::txn{}.then(kv::erase{"sleeping/" + due.name}),
+                         [](const kv::txn_result&) {});
+            return caf::unit;
+          }};
+}
+
+experiment reminders() {
+  auto e = make_experiment([](host_pointer self, node<host> me) {
+    const auto entities =
+      join(self, me).host_entities("many", {.shards = 4, .idle_timeout = 200ms}, sleep, me);
+    me.every("call", 300ms, [=] { call(self, me, entities[std::to_string(me.random(1, 3))]); });
+    me.every("audit", 1s, [=, store = connect(me)] {
+      self
+        ->request(store, caf::infinite,
+                  kv::range{.keys = kv::prefix("sleeping/"), .count_only = true})
+        .then([=](const kv::range_result& found) { self->state.sleeping = found.count; },
+              [](const caf::error&) {});
+    });
+    return keep_listings(self);
+  });
+  e.eventually("every reminder has fired",
+               [](const world& w) { return w.count(&host_state::sleeping, 0) == 3; });
+  e.sometimes("a reminder waits",
+              [](const world& w) { return w.count(&host_state::sleeping, 2) > 0; });
+  return e;
+}
+
+TEST(lab_mesh, every_stored_reminder_fires) {
+  expect_pass(reminders(), 10);
+}
+
+TEST(lab_mesh, finds_a_reminder_that_is_deleted_after_a_failure) {
+  expect_found(reminders(), "drop-failed-reminder", "crash", "every reminder has fired");
 }
 
 } // namespace

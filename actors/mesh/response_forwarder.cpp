@@ -1,0 +1,52 @@
+#include "actors/mesh/response_forwarder.hpp"
+
+#include "actors/mesh/codec.hpp"
+#include "actors/mesh/router.hpp"
+
+#include <caf/make_actor.hpp>
+#include <caf/send.hpp>
+#include <exception>
+#include <utility>
+
+namespace troupe::meshes {
+
+caf::strong_actor_ptr response_forwarder::make(caf::strong_actor_ptr router, handler on_response,
+                                               std::uint32_t request_depth) {
+  auto& system = *router->home_system;
+  caf::actor_config config;
+  return caf::make_actor<response_forwarder, caf::strong_actor_ptr>(
+    system.next_actor_id(), system.node(), &system, config, std::move(router),
+    std::move(on_response), request_depth);
+}
+
+response_forwarder::response_forwarder(caf::actor_config& config, caf::strong_actor_ptr router,
+                                       handler on_response, std::uint32_t request_depth)
+    : monitorable_actor{config}, depth{request_depth}, router_{std::move(router)},
+      on_response_{std::move(on_response)} {}
+
+response_forwarder::~response_forwarder() {
+  if (is_done_.test())
+    return;
+  continuation dropped{
+    std::bind_front(std::move(on_response_),
+                    caf::make_message(unknown_outcome(
+                      kv::error_code::other, "the actor dropped the request without a response")))};
+  // Unless the actor catches the exception, its text follows, and says more.
+  const auto router = caf::actor_cast<router_actor>(router_);
+  if (std::uncaught_exceptions() > 0)
+    caf::delayed_anon_send(router, std::chrono::seconds{1}, std::move(dropped));
+  else
+    caf::anon_send(router, std::move(dropped));
+}
+
+void response_forwarder::enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) {
+  if (!element->mid.is_response() || is_done_.test_and_set())
+    return;
+  // Another system's scheduler must not run the router.
+  router_->enqueue(nullptr, caf::make_message_id(),
+                   caf::make_message(continuation{
+                     std::bind_front(std::move(on_response_), element->move_content_to_message())}),
+                   unit != nullptr && &unit->system() == &home_system() ? unit : nullptr);
+}
+
+} // namespace troupe::meshes

@@ -1,0 +1,137 @@
+#include "test/actors/mesh/mesh_fixture.hpp"
+
+#include <fmt/format.h>
+
+namespace troupe::test {
+namespace {
+
+using sleeper = probe::extend<caf::reacts_to<reminder>>;
+
+/// Takes "NAME DELAY_MS", or "cancel" for the last one. Stores each reminder that it handles under
+/// woken/, except that the name "fails" first throws, and "large" first makes its commit fail.
+sleeper::behavior_type run_sleeper(sleeper::stateful_pointer<reminder> self, const ownership& owner,
+                                   probe_counts* counts) {
+  return {
+    [=](const std::string& command) {
+      auto promise = self->make_response_promise<std::string>();
+      kv::txn txn;
+      if (const auto blank = command.find(' '); blank != std::string::npos) {
+        self->state = {command.substr(0, blank),
+                       owner.now() + std::chrono::milliseconds{std::stoll(command.substr(blank))}};
+        txn.then(owner.remind(self->state.name, self->state.due));
+      } else {
+        txn.then(owner.cancel_reminder(self->state.name, self->state.due));
+      }
+      owner.commit(self, txn, [=](const kv::txn_result&) mutable { promise.deliver(command); });
+      return promise;
+    },
+    [=](const reminder& due) {
+      EXPECT_GE(owner.now(), due.due);
+      const bool is_first = ++counts->handled == 1;
+      if (due.name == "poison" || (due.name == "fails" && is_first))
+        throw std::runtime_error{"not now"};
+      const std::string value(due.name == "large" && is_first ? 3 << 20 : 0, 'x');
+      owner.commit(self, kv::txn{}.then(kv::put{"woken/" + owner.id() + ":" + due.name, value}),
+                   [](const kv::txn_result&) {});
+    }};
+}
+
+struct mesh_reminders : mesh_fixture {
+  static sharded<sleeper> host(mesh_process& process,
+                               const shard_options& options = {.shards = 4}) {
+    return process.mesh.host_entities("many", options, run_sleeper, &process.counts);
+  }
+
+  bool wakes(std::int64_t count, std::size_t left = 0) {
+    return eventually([&, reader = store()] {
+      return reader.call(kv::range{.keys = kv::prefix("woken/"), .count_only = true}).count == count
+             && keys("reminders/").size() == left;
+    });
+  }
+};
+
+TEST_F(mesh_reminders, start_an_entity_that_was_stopped_as_idle_and_fire_once) {
+  auto& a = join("a");
+  const auto entities = host(a, {.shards = 4, .idle_timeout = 2ms});
+  for (const auto* id : {"x", "with/slash", "/"})
+    a.ask(entities[id], "wake 200");
+  a.ask(a.mesh.host_singleton("many/0", run_sleeper, &a.counts), "wake 0");
+  EXPECT_TRUE(wakes(4));
+  EXPECT_TRUE(store().get("woken/with/slash:wake") && store().get("woken/:wake"));
+  EXPECT_EQ(a.counts.handled, 4);
+}
+
+TEST_F(mesh_reminders, outlast_their_processes_and_a_new_number_of_shards) {
+  auto& a = join("a");
+  const auto entities = host(a);
+  for (int id = 0; id < 60; ++id)
+    a.ask(entities[std::to_string(id)], "wake 500");
+  processes.clear();
+  host(join("b"), {.shards = 7});
+  host(join("c"), {.shards = 7});
+  EXPECT_TRUE(wakes(60));
+}
+
+TEST_F(mesh_reminders, repeat_until_the_handler_and_its_commit_have_succeeded) {
+  int woken = 0;
+  for (const auto* command : {"fails 0", "large 0"}) {
+    auto& a = join("a");
+    a.ask(host(a)["x"], command);
+    EXPECT_TRUE(wakes(++woken));
+    EXPECT_EQ(a.counts.handled, 2);
+    processes.clear();
+  }
+}
+
+TEST_F(mesh_reminders, that_keep_failing_delay_no_other) {
+  options.window = 2;
+  auto& a = join("a");
+  const auto entities = host(a);
+  for (int id = 0; id < 5; ++id)
+    a.ask(entities[std::to_string(id)], "poison 0");
+  a.ask(entities["x"], "wake 50");
+  EXPECT_TRUE(wakes(1, 5));
+  EXPECT_TRUE(logs("not now"));
+}
+
+TEST_F(mesh_reminders, can_be_canceled) {
+  auto& a = join("a");
+  const auto entity = host(a)["x"];
+  a.ask(entity, "never 3600000");
+  EXPECT_EQ(keys("reminders/").size(), 1U);
+  a.ask(entity, "cancel");
+  EXPECT_TRUE(keys("reminders/").empty());
+}
+
+TEST_F(mesh_reminders, of_a_backlog_all_fire_and_later_ones_stay) {
+  const auto writer = store();
+  for (int batch = 0; batch < 6; ++batch) {
+    kv::txn due;
+    kv::txn later;
+    for (int id = batch * 100; id < (batch + 1) * 100; ++id) {
+      due.then(kv::put{fmt::format("mesh/reminders/4:many/000000000000001/{}/wake", id)});
+      later.then(kv::put{fmt::format("mesh/reminders/4:many/009000000000000/{}/wake", id)});
+    }
+    writer.call(due);
+    writer.call(later);
+  }
+  writer.put("mesh/reminders/4:many/0000", "not a reminder");
+  auto& a = join("a");
+  host(a);
+  ASSERT_TRUE(eventually([&] { return a.counts.handled == 600; }));
+  EXPECT_TRUE(wakes(600, 601));
+  EXPECT_EQ(a.counts.handled, 600);
+}
+
+TEST_F(mesh_reminders, need_a_handler_and_a_valid_name) {
+  auto& a = join("a");
+  EXPECT_THAT(a.failure(host(a)["x"], "a/b 0").what(), testing::HasSubstr("no slash"));
+  const auto deaf = a.mesh.host_singleton(
+    "deaf", [](probe::pointer, const ownership& owner) -> probe::behavior_type {
+      return {[=](const std::string& name) { return owner.remind(name, 1s).key; }};
+    });
+  EXPECT_THAT(a.failure(deaf, "wake").what(), testing::HasSubstr("reacts_to<troupe::reminder>"));
+}
+
+} // namespace
+} // namespace troupe::test
