@@ -2,7 +2,7 @@
 troupe_library(troupe_ctl COLD
   SOURCES *.cpp EXCEPT main.cpp UNITS backup browse changes encryption etcdctl migrate statefulset target undo
     ALONE password.cpp etcdctl/auth_commands.cpp etcdctl/dialog.cpp etcdctl/member.cpp
-  LINKS troupe_client_core troupe_node_core troupe_options)
+  LINKS troupe_client_core troupe_mesh_keys troupe_node_core troupe_options)
 target_link_libraries(troupe_ctl PUBLIC PkgConfig::troupe_curl PkgConfig::troupe_zstd prometheus-cpp::core)
 target_compile_definitions(troupe_ctl PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 

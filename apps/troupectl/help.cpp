@@ -69,7 +69,7 @@ const std::vector<job> jobs{
   {"KEYS", {"compaction", "del", "get", "put", "txn", "watch"}},
   {"BROWSING AND COPYING", {"diff", "export", "history", "import", "ls", "make-mirror", "tree"}},
   {"LEASES AND LOCKS", {"elect", "lease", "lock"}},
-  {"DIAGNOSIS", {"check", "du", "endpoint", "status", "top"}},
+  {"DIAGNOSIS", {"check", "du", "endpoint", "mesh", "status", "top"}},
   {"THE CLUSTER", {"alarm", "defrag", "downgrade", "member", "move-leader"}},
   {"BACKUP AND MIGRATION", {"backup", "migrate", "snapshot", "undo"}},
   {"USERS AND ROLES", {"auth", "role", "user"}},

@@ -7,6 +7,7 @@ namespace troupe::ctl {
 command status_command();
 command du_command();
 command top_command();
+command mesh_command();
 
 /// The commands that show a cluster's health, space and load.
 inline std::vector<command> diagnose_commands() {
@@ -14,6 +15,7 @@ inline std::vector<command> diagnose_commands() {
     status_command(),
     du_command(),
     top_command(),
+    mesh_command(),
   };
 }
 
