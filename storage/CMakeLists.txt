@@ -1,5 +1,9 @@
 troupe_library(troupe_fs SOURCES fs/*.cpp LINKS troupe_messages Boost::headers PkgConfig::troupe_isal)
 
+if(TROUPE_CLIENT_ONLY)
+  return()
+endif()
+
 # The folders outside UNITS do not need RocksDB, so a program that uses only the Raft log does not load it.
 file(GLOB other_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} etcd/*.cpp fs/*.cpp)
 troupe_library(troupe_storage

@@ -1,5 +1,9 @@
 # The dependencies of Troupe's libraries. Used by the build and installed with the CMake package.
 
+set(TROUPE_CAF_REMEDY "A program can have only one CAF: move it to CAF 0.17, or use another etcd client")
+set(TROUPE_PROTOBUF_REMEDY
+  "A program can have only one protobuf: build Troupe against yours, through FetchContent or by installing it again")
+
 # Looks a package up unless the calling project already has TARGET. Appends to `missing` if it is not found.
 macro(troupe_find_package target package)
   if(NOT TARGET ${target})
@@ -20,8 +24,29 @@ macro(troupe_find_module name module)
   endif()
 endmacro()
 
-# Defines the imported targets in the current directory, and sets OUT to the names of the missing packages. As a
-# function, it keeps the variables of the lookups from the caller.
+# Sets OUT to the number that one of TARGET's headers defines as MACRO. Empty if there is none.
+function(troupe_read_version out target macro)
+  set(${out} "" PARENT_SCOPE)
+  if(NOT TARGET ${target})
+    return()
+  endif()
+  get_property(directories TARGET ${target} PROPERTY INTERFACE_INCLUDE_DIRECTORIES)
+  list(TRANSFORM directories REPLACE "^\\$<BUILD_INTERFACE:(.*)>$" "\\1")
+  foreach(directory IN LISTS directories)
+    foreach(header IN LISTS ARGN)
+      if(EXISTS "${directory}/${header}")
+        file(STRINGS "${directory}/${header}" line REGEX "^#define ${macro} [0-9]+")
+        if(line MATCHES " ([0-9]+)")
+          set(${out} ${CMAKE_MATCH_1} PARENT_SCOPE)
+          return()
+        endif()
+      endif()
+    endforeach()
+  endforeach()
+endfunction()
+
+# Defines the imported targets in the current directory, and sets OUT to the names of the missing packages; with CLIENT,
+# to those that troupe::client needs. As a function, it keeps the variables of the lookups from the caller.
 function(troupe_find_dependencies out)
   set(missing "")
   # The calling project's modules, such as a FindCAF.cmake of its own, may define other targets.
@@ -29,18 +54,28 @@ function(troupe_find_dependencies out)
 
   troupe_find_package(Threads::Threads Threads)
   troupe_find_package(Boost::headers Boost 1.74 CONFIG)
-  # CAF 0.18 has another API. The second check is for a CAF that the calling project has found or builds.
+  # CAF 0.18 has another API. The later checks are for a CAF that the calling project has found or builds.
   troupe_find_package(CAF::io CAF 0.17.6...<0.18 MODULE COMPONENTS core io)
+  foreach(target CAF::core CAF::io)
+    troupe_read_version(number ${target} CAF_VERSION caf/config.hpp caf/detail/build_config.hpp)
+    if(number GREATER_EQUAL 1800)
+      set(CAF_VERSION ${number})
+    endif()
+  endforeach()
   if(CAF_VERSION VERSION_GREATER_EQUAL 0.18)
     list(REMOVE_ITEM missing CAF)
-    list(APPEND missing "CAF 0.17 (found ${CAF_VERSION})")
+    list(APPEND missing "CAF 0.17 (found ${CAF_VERSION}). ${TROUPE_CAF_REMEDY}")
   endif()
   troupe_find_package(fmt::fmt fmt CONFIG)
   troupe_find_package(nlohmann_json::nlohmann_json nlohmann_json CONFIG)
   troupe_find_package(OpenSSL::SSL OpenSSL)
-  troupe_find_package(prometheus-cpp::core prometheus-cpp CONFIG COMPONENTS core)
+  # Only the package of a current protobuf links Abseil. Debian's protobuf has none, and needs CMake's module.
+  if(NOT TARGET protobuf::libprotobuf)
+    find_package(Protobuf CONFIG QUIET NO_SYSTEM_ENVIRONMENT_PATH)
+  endif()
   troupe_find_package(protobuf::libprotobuf Protobuf)
-  troupe_find_package(RocksDB::rocksdb-shared RocksDB CONFIG)
+  troupe_read_version(number protobuf::libprotobuf GOOGLE_PROTOBUF_VERSION google/protobuf/stubs/common.h)
+  set(troupe_protobuf_number "${number}" PARENT_SCOPE)
 
   # Optional: of the libraries, only troupe::lab needs it.
   if(NOT TARGET Boost::program_options)
@@ -52,11 +87,20 @@ function(troupe_find_dependencies out)
     list(APPEND missing pkg-config)
   endif()
   troupe_find_module(isal libisal)
-  troupe_find_module(jemalloc jemalloc)
   troupe_find_module(nghttp2 libnghttp2)
   troupe_find_module(systemd libsystemd)
+
+  # They are looked up in any case, because a project that asks for the client may link other targets too.
+  set(missing_for_client "${missing}")
+  troupe_find_package(prometheus-cpp::core prometheus-cpp CONFIG COMPONENTS core)
+  troupe_find_package(RocksDB::rocksdb-shared RocksDB CONFIG)
+  troupe_find_module(jemalloc jemalloc)
   troupe_find_module(xcrypt libxcrypt)
   troupe_find_module(xxhash libxxhash)
+  if(ARGN STREQUAL CLIENT)
+    set(missing "${missing_for_client}")
+  endif()
+  set(troupe_missing_for_client "${missing_for_client}" PARENT_SCOPE)
 
   # For `troupe --version`.
   foreach(name CAF OPENSSL Protobuf RocksDB)

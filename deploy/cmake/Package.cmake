@@ -35,9 +35,11 @@ install(SCRIPT ${CMAKE_CURRENT_LIST_DIR}/InstallHeaders.cmake
 set(package_directory ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
 # Later releases keep the released headers and targets working.
 write_basic_package_version_file(troupe-config-version.cmake COMPATIBILITY AnyNewerVersion)
-set(package_files troupe-config.cmake Dependencies.cmake FindCAF.cmake ReleasedNames.cmake)
+set(package_files troupe-config.cmake Dependencies.cmake FindCAF.cmake LinkCheck.cmake ReleasedNames.cmake)
 list(TRANSFORM package_files PREPEND ${CMAKE_CURRENT_LIST_DIR}/)
+file(CONFIGURE OUTPUT troupe-built-with.cmake CONTENT "set(troupe_built_protobuf_number ${troupe_protobuf_number})\n")
 install(FILES ${package_files} ${CMAKE_CURRENT_BINARY_DIR}/troupe-config-version.cmake
+  ${CMAKE_CURRENT_BINARY_DIR}/troupe-built-with.cmake
   DESTINATION ${package_directory} COMPONENT development)
 install(EXPORT troupe NAMESPACE troupe:: FILE troupe-targets.cmake
   DESTINATION ${package_directory} COMPONENT development)

@@ -1,6 +1,9 @@
 # The targets that other projects link: troupe_NAME is troupe::NAME, in this build and in the installed package.
 set(TROUPE_PUBLIC_TARGETS)
 set(public_names client mesh node node_allocator watch_remote)
+if(TROUPE_CLIENT_ONLY)
+  set(public_names client)
+endif()
 # The lab is left out if Boost.Program_options is missing.
 if(TARGET troupe_lab)
   list(APPEND public_names lab)
@@ -15,4 +18,6 @@ foreach(name IN LISTS public_names)
   endif()
 endforeach()
 
-include(${CMAKE_CURRENT_LIST_DIR}/ReleasedNames.cmake)
+if(NOT TROUPE_CLIENT_ONLY)
+  include(${CMAKE_CURRENT_LIST_DIR}/ReleasedNames.cmake)
+endif()

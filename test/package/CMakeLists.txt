@@ -30,6 +30,9 @@ foreach(example case IN ZIP_LISTS examples cases)
   troupe_python_test(mesh_${example}_sweeps ${script} Lab LABELS long TIMEOUT 1800)
   set_tests_properties(mesh_${example}_sweeps PROPERTIES ENVIRONMENT TROUPE_FULL_SWEEPS=1)
 endforeach()
+target_compile_options(chat PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
+troupe_python_test(mesh_chat_processes SCRIPT chat_example_test.py WAITS COST 30
+  ARGUMENTS $<TARGET_FILE:chat> $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 foreach(example leader_change paxos witness)
   troupe_python_test(lab_exhaustive_${example} SCRIPT lab_exhaustive_test.py ARGUMENTS $<TARGET_FILE:${example}>
     LABELS long TIMEOUT 1800)
@@ -43,6 +46,8 @@ troupe_python_test(package_installed SCRIPT package_test.py ARGUMENTS ${argument
 troupe_python_test(package_headers_and_examples SCRIPT package_test.py ARGUMENTS ${arguments} InstalledSources
   LABELS long TIMEOUT 900)
 troupe_python_test(package_subdirectory SCRIPT package_test.py ARGUMENTS ${arguments} Subdirectory)
+troupe_python_test(package_own_protobuf SCRIPT package_test.py ARGUMENTS ${arguments} OwnProtobuf
+  LABELS long SERIAL TIMEOUT 1800)
 troupe_python_test(package_fetch_content SCRIPT package_test.py ARGUMENTS ${arguments} Fetched
   LABELS release SERIAL TIMEOUT 7200)
 troupe_python_test(package_fetch_content_optimized SCRIPT package_test.py ARGUMENTS ${arguments} FetchedOptimized

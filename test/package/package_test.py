@@ -15,11 +15,13 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from example_test import check_example
 from lab_examples_test import EXAMPLES, check_bug
-from server_process import DIE_WITH_PARENT, free_port
+from server_process import DIE_WITH_PARENT, Server, free_port
 
 HERE = pathlib.Path(__file__).resolve().parent
 INTERNAL_HEADER = re.compile(r"rocksdb|raft|protobuf|\.pb\.h|grpc")
 NO_PROGRAM_OPTIONS = "-DCMAKE_DISABLE_FIND_PACKAGE_boost_program_options=ON"
+NO_SERVER_LIBRARIES = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ("RocksDB", "prometheus-cpp")]
+REMEDIES = {"protobuf": r"through\s+FetchContent", "caf_core": r"CAF\s+0.17"}
 
 
 def run(*command, **options):
@@ -112,6 +114,22 @@ class Installed(Installation):
         with self.assertRaisesRegex(AssertionError, "Troupe needs these libraries: RocksDB"):
             self.configure(HERE / "consumer", self.find_it, "-DCMAKE_DISABLE_FIND_PACKAGE_RocksDB=ON")
 
+    def test_component_client_needs_no_library_of_the_server(self):
+        self.configure(HERE / "client", self.find_it, *NO_SERVER_LIBRARIES)
+        self.assertNotRegex(self.commands("client_only"), "rocksdb|jemalloc|prometheus")
+
+    def test_refuses_another_protobuf_or_caf(self):
+        for name, header, version in (("protobuf", "google/protobuf/stubs/common.h", "GOOGLE_PROTOBUF_VERSION 7035001"),
+                                      ("caf_core", "caf/detail/build_config.hpp", "CAF_VERSION 10100")):
+            other = self.directory / name
+            (other / header).parent.mkdir(parents=True)
+            (other / header).write_text(f"#define {version}\n")
+            (other / f"lib{name}.so").touch()
+            for place in ("INSTEAD", "BESIDE"):
+                shutil.rmtree(self.build, ignore_errors=True)
+                with self.subTest(name=name, place=place), self.assertRaisesRegex(AssertionError, REMEDIES[name]):
+                    self.configure(HERE / "client", self.find_it, f"-D{place}={other}/lib{name}.so")
+
     def test_refuses_caf_0_18(self):
         (self.directory / "caf").mkdir()
         for header in ("config.hpp", "all.hpp"):
@@ -155,6 +173,13 @@ class InstalledSources(Installation):
                      env={**os.environ, "TROUPE_FULL_SWEEPS": "1"})
         print(re.search(r"\d+ requests, .*", output)[0])
 
+    def test_chat_example_holds_under_restarts_and_faults(self):
+        self.configure(ROOT / "apps/examples", self.find_it)
+        run(CMAKE, "--build", self.build, "--target", "chat")
+        output = run(sys.executable, "-B", HERE / "chat_example_test.py", self.build / "mesh/chat",
+                     BUILD / "bin/troupe", BUILD / "bin/troupectl", env={**os.environ, "TROUPE_FULL_SWEEPS": "1"})
+        print(re.search(r"\d+ posts, .*", output)[0])
+
 
 class Subdirectory(Project):
     def test_leaves_names_and_settings_to_the_project(self):
@@ -175,10 +200,31 @@ class Subdirectory(Project):
         run(CMAKE, "--install", self.build, "--prefix", self.directory / "prefix")
         self.assertFalse((self.directory / "prefix").exists())
 
+    def test_client_alone_needs_no_library_of_the_server(self):
+        options = [f"-DTROUPE_SOURCE={ROOT}", *NO_SERVER_LIBRARIES]
+        with self.assertRaisesRegex(AssertionError, "TROUPE_CLIENT_ONLY"):
+            self.configure(HERE / "client", *options)
+        self.configure(HERE / "client", *options, "-DTROUPE_CLIENT_ONLY=ON")
+        self.assertIn("libtroupe_client.a", self.commands("client_only"))
+
     def test_leaves_out_the_lab_without_program_options(self):
         self.configure(HERE / "clashing", f"-DTROUPE_SOURCE={ROOT}", NO_PROGRAM_OPTIONS)
         self.assertIn("libtroupe_client.a", self.commands("troupe_user"))
         self.assertNotIn("lab_user", run("ninja", "-C", self.build, "-t", "targets", "all"))
+
+
+class OwnProtobuf(Project):
+    """PROTOBUF_PREFIX is an installation of a current protobuf."""
+
+    def test_client_builds_against_it_and_runs(self):
+        prefix = os.environ.get("PROTOBUF_PREFIX") or self.skipTest("PROTOBUF_PREFIX is not set")
+        self.configure(HERE / "client", f"-DTROUPE_SOURCE={ROOT}", "-DTROUPE_CLIENT_ONLY=ON",
+                       f"-DProtobuf_ROOT={prefix}", f"-DCMAKE_PREFIX_PATH={prefix}")
+        run(CMAKE, "--build", self.build, "--parallel", len(os.sched_getaffinity(0)))
+        self.assertRegex(run("ldd", self.build / "client_only"), rf"libprotobuf\S* => {re.escape(prefix)}")
+        with Server(str(BUILD / "bin/troupe"), self.directory / "store") as server:
+            run(self.build / "client_only", server.address, "key", "value")
+            self.assertIn("value", run(BUILD / "bin/troupectl", "--endpoints", server.address, "get", "key"))
 
 
 class Fetched(Project):

@@ -2,8 +2,17 @@
 
 #include "actors/runtime/log/log.hpp"
 
-#include <google/protobuf/stubs/logging.h>
+#include <google/protobuf/stubs/common.h>
 #include <string>
+
+#if GOOGLE_PROTOBUF_VERSION >= 4022000
+
+// These versions write to Abseil's log, which belongs to the host program.
+void troupe::log::take_over_from_protobuf() {}
+
+#else
+
+#include <google/protobuf/stubs/logging.h>
 
 namespace troupe::log {
 
@@ -36,3 +45,5 @@ void take_over_from_protobuf() {
 }
 
 } // namespace troupe::log
+
+#endif

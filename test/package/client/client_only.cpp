@@ -1,0 +1,1 @@
+../consumer/client_only.cpp
