@@ -58,6 +58,9 @@ bool member_view::needs_current_state(const call_event& call) const {
     return true;
   if ((call.metadata && call.metadata->trusted) || call.method == rpc_method::diagnostics_status)
     return false;
+  // The token is newer than this member's state, so the member cannot call it invalid yet.
+  if (call.metadata && auth::index_of_simple_token(call.metadata->token) > replay.applied().value)
+    return true;
   const auto& rule = rule_of(call.method);
   // These change the cluster, and nothing checks their callers later. A stalled leader cannot
   // confirm its state, and must remain movable.

@@ -411,11 +411,9 @@ bool service_core::admit(const admission& attempt, errc verdict, time_point now,
   if (member_->auth_state->enabled && call.metadata && call.metadata->from_gateway
       && !call.metadata->common_name.empty())
     verdict = errc::gateway_common_name;
-  // This member may not have applied the login or the grant yet, or even AuthEnable.
+  // This member may not have applied the login or the grant yet.
   const bool unknown_token =
-    sender && sender->proven_by == caller::proof::invalid_token
-    && (member_->auth_state->enabled
-        || auth::index_of_simple_token(call.metadata->token) > member_->replay.applied().value);
+    sender && sender->proven_by == caller::proof::invalid_token && member_->auth_state->enabled;
   const bool newer_token = sender && sender->token_revision > member_->auth_state->revision;
   if (!confirmed && (verdict != errc::none || unknown_token || newer_token)
       && await_current_state(call, now))

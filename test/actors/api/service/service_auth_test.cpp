@@ -112,6 +112,17 @@ TEST_F(service_auth_test, a_token_works_before_this_member_has_applied_its_login
   EXPECT_EQ(confirm(held).points.at(0).sender->user, "alice");
 }
 
+TEST_F(service_auth_test, a_token_from_ahead_of_the_log_waits_for_a_leader_and_the_catch_up) {
+  const std::string token = "abcdefghijklmnop.9";
+  hear({});
+  EXPECT_TRUE(call(rpc_method::kv_put, put("b"), {.token = token}).answers.empty());
+  service_output out;
+  core.on_tick(start + 2s, out);
+  EXPECT_TRUE(out.answers.empty());
+  core.on_tick(start + 7s, out);
+  EXPECT_EQ(out.answers.at(0).error, errc::no_leader);
+}
+
 TEST_F(service_auth_test, a_simple_token_expires_only_when_it_is_idle) {
   const auto token = issue_token();
   publish();
