@@ -49,7 +49,8 @@ USES_CAF_INTERNALS = {
     "actors/lab/network/node_scheduler", "actors/node/wiring/core_actors",
     "actors/peer/peer_link", "actors/peer/peer_network", "actors/peer/peer_scribe", "actors/peer/peer_system",
     "actors/sim/cluster/cluster_checks", "actors/sim/core/stage", "actors/watch/session/watch_service",
-    "actors/watch/watcher/job_train", "actors/include/troupe/mesh/interface",
+    "actors/watch/watcher/job_train", "actors/include/troupe/mesh/interface", "actors/mesh/codec",
+    "actors/mesh/delivery",
 }
 
 

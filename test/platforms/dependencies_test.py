@@ -41,7 +41,7 @@ class WithoutApt(unittest.TestCase):
                              "set(CMAKE_DISABLE_FIND_PACKAGE_RocksDB ON)\nset(CMAKE_DISABLE_FIND_PACKAGE_fmt ON)\n")
         error = self.error(CMAKE_TOOLCHAIN_FILE=str(toolchain))
         self.assertEqual(error.count("CMake Error"), 1, error)
-        self.assertRegex(error, "libraries: fmt, RocksDB, pkg-config, libisal, .*protoc, .*libzstd, esbuild")
+        self.assertRegex(error, "libraries: fmt, pkg-config, libisal, .*RocksDB, .*protoc, .*libzstd, esbuild")
         self.assertIn("-DTROUPE_CONSOLE=OFF", error)
 
 

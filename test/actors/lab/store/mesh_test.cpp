@@ -229,8 +229,11 @@ experiment make_experiment(Behavior behavior, experiment_options options = {}, i
   return e;
 }
 
-void expect_pass(const experiment& e, std::uint64_t sample = 20) {
-  const auto result = e.run({.last_seed = troupe::test::sweep(2000) == 2000 ? 2000 : sample});
+/// MESH_SEEDS replaces the number of seeds, for a longer search.
+void expect_pass(const experiment& e, std::uint64_t seeds = 100) {
+  const auto* wanted = std::getenv("MESH_SEEDS");
+  const auto result =
+    e.run({.last_seed = wanted != nullptr ? std::stoull(wanted) : troupe::test::sweep(seeds)});
   EXPECT_TRUE(result.passed()) << result;
 }
 
@@ -436,7 +439,7 @@ experiment restores() {
 }
 
 TEST(lab_mesh, no_entity_commits_the_state_of_a_discarded_history) {
-  expect_pass(restores(), 10);
+  expect_pass(restores(), 50);
 }
 
 TEST(lab_mesh, finds_a_guard_that_holds_in_the_restored_cluster) {
@@ -494,7 +497,7 @@ experiment deployments() {
 }
 
 TEST(lab_mesh, processes_leave_and_join_under_nested_calls_and_no_request_fails) {
-  expect_pass(deployments(), 4);
+  expect_pass(deployments(), 15);
 }
 
 TEST(lab_mesh, finds_a_drain_that_refuses_a_nested_call) {
@@ -544,7 +547,7 @@ experiment sick_process() {
 }
 
 TEST(lab_mesh, a_process_that_cannot_serve_gives_up_its_share) {
-  expect_pass(sick_process(), 10);
+  expect_pass(sick_process(), 50);
 }
 
 TEST(lab_mesh, finds_a_process_that_keeps_a_share_that_it_cannot_serve) {
@@ -601,7 +604,7 @@ experiment reminders() {
 }
 
 TEST(lab_mesh, every_stored_reminder_fires) {
-  expect_pass(reminders(), 10);
+  expect_pass(reminders(), 50);
 }
 
 TEST(lab_mesh, finds_a_reminder_that_is_deleted_after_a_failure) {
