@@ -476,6 +476,8 @@ void deploy(host_pointer self, const node_base& me, int times_left) {
                         }).host_entities("many", {.shards = 3}, pass_on, me);
   me.every("call", me.random(50ms, 150ms),
            [=] { call(self, me, entities[std::to_string(me.random(1, 6))]); });
+  // The calls end before the run does, so one that is lost stays pending.
+  me.set_timer("end", me.id() == 1 ? 5s : 2s, [me] { me.cancel_timer("call"); });
   if (times_left > 0)
     me.set_timer("leave", me.id() == 1 ? 1h : me.random(500ms, 1s), [=] {
       me.cancel_timer("call");
@@ -517,12 +519,15 @@ void hang_later(const node_base& me, const meshes::transport_sink& sink) {
     }});
 }
 
+service::behavior_type echo(service::pointer /*self*/, const ownership& /*owner*/) {
+  return {[](const std::string& request) { return request; }};
+}
+
 /// A fourth node hosts entities too. Either its address is wrong, or its router soon hangs.
 experiment sick_process() {
   auto e = make_experiment(
     [](host_pointer self, node<host> me) {
-      const auto entities =
-        join(self, me).host_entities("many", {.shards = 4}, count, me, std::weak_ptr<int>{});
+      const auto entities = join(self, me).host_entities("many", {.shards = 4}, echo);
       me.every("call", 100ms, [=, turn = std::make_shared<int>()] {
         call(self, me, entities[std::to_string(++*turn % 8)]);
       });
@@ -539,7 +544,7 @@ experiment sick_process() {
         else
           network.on_start = [me](const auto& sink) { hang_later(me, sink); };
       });
-      self->state.host_entities("many", {.shards = 4}, count, me, std::weak_ptr<int>{});
+      self->state.host_entities("many", {.shards = 4}, echo);
       return {[](const actor_listing<service>&) {}};
     },
     {.reliable = true});
