@@ -45,8 +45,9 @@ function(troupe_read_version out target macro)
   endforeach()
 endfunction()
 
-# Defines the imported targets in the current directory, and sets OUT to the names of the missing packages; with CLIENT,
-# to those that troupe::client needs. As a function, it keeps the variables of the lookups from the caller.
+# Defines the imported targets in the current directory, and sets OUT to the names of the missing packages, and
+# troupe_missing_for_client to those of them that troupe::client needs. As a function, it keeps the variables of the
+# lookups from the caller.
 function(troupe_find_dependencies out)
   set(missing "")
   # The calling project's modules, such as a FindCAF.cmake of its own, may define other targets.
@@ -91,16 +92,13 @@ function(troupe_find_dependencies out)
   troupe_find_module(systemd libsystemd)
 
   # They are looked up in any case, because a project that asks for the client may link other targets too.
-  set(missing_for_client "${missing}")
+  list(JOIN missing ", " missing_for_client)
+  set(troupe_missing_for_client "${missing_for_client}" PARENT_SCOPE)
   troupe_find_package(prometheus-cpp::core prometheus-cpp CONFIG COMPONENTS core)
   troupe_find_package(RocksDB::rocksdb-shared RocksDB CONFIG)
   troupe_find_module(jemalloc jemalloc)
   troupe_find_module(xcrypt libxcrypt)
   troupe_find_module(xxhash libxxhash)
-  if(ARGN STREQUAL CLIENT)
-    set(missing "${missing_for_client}")
-  endif()
-  set(troupe_missing_for_client "${missing_for_client}" PARENT_SCOPE)
 
   # For `troupe --version`.
   foreach(name CAF OPENSSL Protobuf RocksDB)
