@@ -14,9 +14,6 @@ namespace troupe {
 /// older releases skip it as an unknown field.
 inline constexpr int txn_cluster_field = 50'000;
 
-inline constexpr std::string_view other_cluster_text =
-  "troupe: the transaction's guard belongs to another cluster; this one was restored or replaced";
-
 /// Whether a serialized `TxnRequest` names another cluster than `own`.
 inline bool names_other_cluster(std::string_view txn, cluster_id own) {
   for (etcd::wire_reader in{txn}; in.next();)

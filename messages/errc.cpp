@@ -180,6 +180,8 @@ std::string to_string(errc code) {
     return "invalid page token";
   case errc::not_serving:
     return "not serving";
+  case errc::other_cluster:
+    return "other cluster";
   }
   return "error " + std::to_string(static_cast<unsigned>(code));
 }

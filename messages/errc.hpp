@@ -111,6 +111,9 @@ enum class errc : std::uint8_t {
 
   // This member is stalled or cut off. Nothing was executed, and another member may serve the call.
   not_serving,
+
+  // A transaction's guard names another cluster. Nothing was executed.
+  other_cluster,
 };
 
 /// Whether a call that failed with `code` may succeed after a new login.

@@ -125,6 +125,8 @@ constexpr auto rows = std::to_array<status_row>({
   // clientv3 sends a write to its next endpoint only on this text, so a write that may still
   // commit must never get it.
   {errc::not_serving, unavailable, "there is no connection available"},
+  {errc::other_cluster, failed_precondition,
+   "troupe: the transaction's guard belongs to another cluster; this one was restored or replaced"},
 });
 
 constexpr bool in_order() {
@@ -135,7 +137,7 @@ constexpr bool in_order() {
 }
 
 static_assert(in_order());
-static_assert(rows.size() == static_cast<std::size_t>(errc::not_serving) + 1);
+static_assert(rows.size() == static_cast<std::size_t>(errc::other_cluster) + 1);
 
 } // namespace
 

@@ -500,10 +500,8 @@ void service_core::start_judged(const admission& attempt, time_point now, servic
   const auto& call = attempt.call;
   auto request = requests_.judge(call);
   if (call.method == rpc_method::kv_txn && request.error == errc::none
-      && names_other_cluster(call.body.view(), member_->limits.cluster)) {
-    request.error = errc::not_elected;
-    request.detail = other_cluster_text;
-  }
+      && names_other_cluster(call.body.view(), member_->limits.cluster))
+    request.error = errc::other_cluster;
   if (request.error == errc::none) {
     const auto& sender = caller_of(attempt.sender);
     const auto guard = guard_of(call.method, request.reads);

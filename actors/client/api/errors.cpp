@@ -1,7 +1,5 @@
 #include "actors/client/api/errors.hpp"
 
-#include "messages/cluster_condition.hpp"
-
 #include <array>
 #include <string>
 #include <string_view>
@@ -19,6 +17,7 @@ constexpr auto codes_by_text = std::to_array<std::pair<errc, kv::error_code>>({
   {errc::lease_ttl_too_large, kv::error_code::invalid_argument},
   {errc::no_space, kv::error_code::no_space},
   {errc::too_many_requests, kv::error_code::overloaded},
+  {errc::other_cluster, kv::error_code::lock_lost},
   {errc::permission_denied, kv::error_code::permission_denied},
   {errc::user_empty, kv::error_code::unauthenticated},
   {errc::auth_failed, kv::error_code::unauthenticated},
@@ -59,8 +58,6 @@ kv::error_code code_of(grpc_code code, std::string_view message) {
 } // namespace
 
 kv::error error_of(const call_status& status) {
-  if (status.message == other_cluster_text)
-    return kv::error{kv::error_code::lock_lost, status.message};
   const auto outcome = status.not_executed ? kv::outcome::not_executed : kv::outcome::unknown;
   if (!status.connection_problem.empty())
     return kv::error{kv::error_code::unavailable,

@@ -103,6 +103,7 @@ constexpr auto refusals = std::to_array<errc>({
   errc::permission_not_granted,
   errc::gateway_common_name,
   errc::not_serving,
+  errc::other_cluster,
 });
 
 } // namespace
