@@ -30,18 +30,12 @@ std::span<const node_graph::transition> node_graph::follow(std::uint32_t from, s
     auto to = static_cast<std::uint32_t>(states_.size());
     if (!key.second.empty())
       to = merged_.try_emplace(key, to).first->second;
-    const auto fields = key.first != nullptr ? node->runtime().describe_state() : "";
-    const auto hash = std::hash<std::string>{}(fields);
     if (to == states_.size())
       states_.push_back({source.node, static_cast<std::uint32_t>(node->timers().size()),
-                         node->is_up(), !effects.error.empty(), key.first, hash});
-    else if (states_[to].fields != hash)
-      throw incomplete_search{
-        fmt::format("{} has states that differ, but are equal by their operator< (one is {}); "
-                    "compare every field, or remove merge_equal_states",
-                    shared_.experiment.at(source.node).name, fields)};
+                         node->is_up(), !effects.error.empty(), !key.second.empty(), key.first});
     result.push_back({from, kind, argument, to, number_messages(effects.sent),
-                      std::move(effects.random), std::move(effects.operations)});
+                      std::move(effects.random), std::move(effects.operations),
+                      std::move(effects.operations_text)});
     random = std::move(effects.next_random);
   } while (!random.empty());
   for (const auto& each : result) {
@@ -113,10 +107,13 @@ void node_graph::check_step(stepped_node& node, const transition& step) {
   const auto effects = apply(node, step);
   const auto key = key_of(node);
   const auto known = merged_.find(key);
-  const bool is_same = key.second.empty() ? key.first == states_[step.to].copy
+  const auto& target = states_[step.to];
+  const bool is_same = key.second.empty() ? !target.can_merge && key.first == target.copy
+                                              && node.timers().size() == target.timers
                                           : known != merged_.end() && known->second == step.to;
   if (is_same && effects.error.empty() && number_messages(effects.sent) == step.sent
-      && effects.operations.size() == step.operations.size())
+      && effects.operations.size() == step.operations.size()
+      && effects.operations_text == step.operations_text)
     return;
   const auto source = states_[step.from];
   throw incomplete_search{
@@ -165,9 +162,18 @@ node_graph::state_key node_graph::key_of(stepped_node& node) {
   if (state == nullptr)
     return {nullptr, node.fingerprint()};
   auto& interners = shared_.experiment.interners;
-  const auto intern = interners.find(*slots_[node.runtime().settings().id - 1].type);
-  return intern == interners.end() ? state_key{}
-                                   : state_key{intern->second(state), node.fingerprint()};
+  const auto& declared = shared_.experiment.at(node.runtime().settings().id);
+  const auto intern = interners.find(*declared.type->state);
+  if (intern == interners.end())
+    return {};
+  const auto* copy = intern->second(state);
+  if (const auto fields = node.runtime().describe_state();
+      fields != declared.type->describe_state(copy))
+    throw incomplete_search{
+      fmt::format("{} has states that differ, but are equal by their operator< (one is {}); "
+                  "compare every field, or remove merge_equal_states",
+                  declared.name, fields)};
+  return {copy, node.fingerprint()};
 }
 
 } // namespace troupe::lab::detail

@@ -35,6 +35,7 @@ public:
     std::vector<std::uint32_t> sent = {};
     std::vector<int> random = {};
     std::vector<history_event> operations = {};
+    std::string operations_text = {};
   };
 
   struct local_state {
@@ -42,10 +43,9 @@ public:
     std::uint32_t timers = 0;
     bool is_up = false;
     bool has_failed = false;
+    bool can_merge = false;
     /// A copy of the actor's state, if its type is merged.
     const void* copy = nullptr;
-    /// The hash of the state's listed fields, if it has a copy.
-    std::size_t fields = 0;
     /// The first transition that led here, and the last of the others.
     const transition* origin = nullptr;
     const transition* other_origin = nullptr;

@@ -67,7 +67,7 @@ public:
     });
     if (!log_.found() && states_.size() != nodes_.size())
       throw std::invalid_argument{"a schedule must start every node, or no property is checked"};
-    if (!log_.found() && !is_safety_only_ && is_final())
+    if (!log_.found() && !is_safety_only_ && shared_.clock_reader == 0 && is_final())
       log_.guard([this] { checker_.check_final({slots_, duration{0}, log_.completed_models()}); });
     else
       for (const auto& each : experiment_.eventually)

@@ -213,7 +213,8 @@ private:
           return false;
       for (auto& count : totals_.reached)
         count.runs += (*check++)(states) ? 1 : 0;
-      if (judges_eventually_ && is_final(current)) {
+      // A node that waits for its clock would never finish here.
+      if (judges_eventually_ && shared_.clock_reader == 0 && is_final(current)) {
         ++final_states_;
         for (const auto& each : experiment_.eventually)
           if (!experiment::predicate{each.check}(states)) // A copy, because it may remember.
@@ -222,6 +223,7 @@ private:
     } catch (...) {
       return false; // The replay reports the exception.
     }
+    is_time_read_ = is_time_read_ || states.is_time_read();
     return true;
   }
 
@@ -240,6 +242,9 @@ private:
       throw incomplete_search{
         experiment_.at(shared_.clock_reader).name
         + " reads its clock, which stands still in this search; use a timer, or run seeds"};
+    if (is_time_read_)
+      throw incomplete_search{
+        "a property reads the time, which stands still in this search; run seeds"};
     if (options_.safety_only)
       return;
     const auto refuse = [](const std::string& reason) {
@@ -442,6 +447,7 @@ private:
   const definition& experiment_ = shared_.experiment;
   const bool judges_eventually_ = !options_.safety_only && !experiment_.eventually.empty();
   std::uint64_t final_states_ = 0;
+  bool is_time_read_ = false;
   /// Positions in a state.
   const std::size_t nodes_ = experiment_.size();
   const std::size_t spent_at_ = 2 * nodes_;

@@ -249,6 +249,7 @@ void stepped_node::generator_used() {
 std::size_t stepped_node::invoke(operation invoked) {
   const auto index = memory_.operations++;
   memory_.open_operations.insert(index);
+  effects_.operations_text += invoked.text + '\n';
   effects_.operations.emplace_back([=, id = id_](run_log& log, operation_numbers& numbers) {
     numbers[{id, index}] = log.invoke(id, invoked);
   });
@@ -256,10 +257,12 @@ std::size_t stepped_node::invoke(operation invoked) {
 }
 
 void stepped_node::complete(std::size_t index, std::any output, const std::string& text) {
-  if (is_up_ && memory_.open_operations.erase(index) != 0)
-    effects_.operations.emplace_back([=, id = id_](run_log& log, operation_numbers& numbers) {
-      log.complete(numbers.at({id, index}), output, text);
-    });
+  if (!is_up_ || memory_.open_operations.erase(index) == 0)
+    return;
+  effects_.operations_text += "-> " + text + '\n';
+  effects_.operations.emplace_back([=, id = id_](run_log& log, operation_numbers& numbers) {
+    log.complete(numbers.at({id, index}), output, text);
+  });
 }
 
 void stepped_node::cancel(std::size_t index) {

@@ -31,6 +31,8 @@ struct step_effects {
   std::vector<std::string> labels;
   std::vector<std::string> notes;
   std::vector<history_event> operations;
+  /// The inputs and outputs of `operations`, to compare two steps.
+  std::string operations_text;
   /// The results of `node::random`, and the next combination to try; empty after the last.
   std::vector<int> random, next_random;
   /// An error in the user's code, or empty.

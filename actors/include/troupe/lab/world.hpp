@@ -37,7 +37,13 @@ public:
 
   /// The true time since the start of the run.
   duration now() const {
+    is_time_read_ = true;
     return now_;
+  }
+
+  /// Internal.
+  bool is_time_read() const {
+    return is_time_read_;
   }
 
   /// Returns the nodes that have a state of this type, by id.
@@ -81,6 +87,7 @@ private:
 
   std::span<const slot> nodes_;
   duration now_;
+  mutable bool is_time_read_ = false;
   std::span<const std::type_info* const> completed_models_;
 };
 

@@ -206,6 +206,21 @@ TEST(lab_exhaustive, detects_a_wrong_merge_that_shows_only_after_several_steps) 
   EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("n2 behaves differently"));
 }
 
+TEST(lab_exhaustive, detects_a_wrong_merge_that_shows_only_as_a_delayed_message) {
+  auto tested = make_peers(
+    [](self_type, me_type me) {
+      me.send(2, 1);
+      me.send(2, 1);
+    },
+    [count = 0](int& value, me_type me, int received) mutable {
+      value = received == 99 ? 99 : 0;
+      if (++count == 2)
+        caf::delayed_anon_send(me.link(2), 1s, 99);
+    });
+  tested.merge_equal_states<cell>();
+  EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("n2 behaves differently"));
+}
+
 struct partly_compared {
   int count = 0;
   bool operator<(const partly_compared& /*other*/) const {
@@ -216,15 +231,21 @@ struct partly_compared {
 
 TEST(lab_exhaustive, detects_a_listed_field_that_the_comparison_ignores) {
   using ticker = caf::typed_actor<caf::reacts_to<int>>;
-  experiment tested{"ticker"};
-  tested.add_nodes(
-    "n", 1,
-    [](ticker::stateful_pointer<partly_compared> self, node<ticker> me) -> ticker::behavior_type {
-      me.every("tick", 1s, [self] { ++self->state.count; });
-      return {[](int) {}};
-    });
-  tested.merge_equal_states<partly_compared>();
-  EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("operator< (one is count=1)"));
+  // Without the timer, the two states are not merged, but would share one copy.
+  for (const bool ticks : {true, false}) {
+    experiment tested{"ticker"};
+    tested.add_nodes("n", 1,
+                     [=](ticker::stateful_pointer<partly_compared> self,
+                         node<ticker> me) -> ticker::behavior_type {
+                       if (ticks || me.random(0, 1) == 0)
+                         me.every("tick", 1s, [=] { self->state.count += ticks ? 1 : 0; });
+                       else
+                         self->state.count = 1;
+                       return {[](int) {}};
+                     });
+    tested.merge_equal_states<partly_compared>();
+    EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("operator< (one is count=1)"));
+  }
 }
 
 TEST(lab_exhaustive, judges_eventually_when_nothing_is_left_to_do) {
@@ -256,11 +277,18 @@ TEST(lab_exhaustive, is_incomplete_if_it_cannot_judge_a_property) {
 }
 
 TEST(lab_exhaustive, is_incomplete_if_a_node_reads_its_clock) {
-  const auto tested = make_peers([](self_type self, me_type me) {
+  auto tested = make_peers([](self_type self, me_type me) {
     me.set_timer("check", 1s,
                  [=, start = me.now()] { self->state.value = me.now() - start >= 1s ? 99 : 0; });
   });
+  tested.eventually("waits", [](const world& w) { return w.count(&cell::value, 0) == 1; });
   EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("n1 reads its clock"));
+}
+
+TEST(lab_exhaustive, is_incomplete_if_a_property_reads_the_time) {
+  auto tested = make_countdown();
+  tested.always("is early", [](const world& w) { return w.now() < 3s; });
+  EXPECT_THAT(explore(tested).coverage->incomplete, HasSubstr("a property reads the time"));
 }
 
 TEST(lab_exhaustive, does_not_merge_nodes_with_pending_requests) {
