@@ -1,24 +1,8 @@
 # The install component `development`: static libraries, headers and the CMake package.
 include(CMakePackageConfigHelpers)
 
-# Sets OUT to the given targets and to all of Troupe's targets that they link, directly or not.
-function(troupe_link_closure out)
-  set(pending ${ARGN})
-  set(found)
-  while(pending)
-    list(POP_FRONT pending target)
-    list(APPEND found ${target})
-    # Private links are listed too, inside $<LINK_ONLY:>.
-    get_property(links TARGET ${target} PROPERTY INTERFACE_LINK_LIBRARIES)
-    list(TRANSFORM links REPLACE "^\\$<LINK_ONLY:(.*)>$" "\\1")
-    list(FILTER links INCLUDE REGEX "^troupe_")
-    list(APPEND pending ${links})
-    list(REMOVE_ITEM pending ${found})
-  endwhile()
-  set(${out} ${found} PARENT_SCOPE)
-endfunction()
-
-troupe_link_closure(libraries ${TROUPE_PUBLIC_TARGETS})
+troupe_linked_items(libraries ${TROUPE_PUBLIC_TARGETS})
+list(FILTER libraries INCLUDE REGEX "^troupe_")
 foreach(library IN LISTS libraries)
   if(NOT library IN_LIST TROUPE_PUBLIC_TARGETS)
     string(REGEX REPLACE "^troupe_" "detail_" name ${library})

@@ -21,3 +21,12 @@ endforeach()
 if(NOT TROUPE_CLIENT_ONLY)
   include(${CMAKE_CURRENT_LIST_DIR}/ReleasedNames.cmake)
 endif()
+
+include(${CMAKE_CURRENT_LIST_DIR}/LinkCheck.cmake)
+if(NOT PROJECT_IS_TOP_LEVEL)
+  troupe_linked_items(libraries troupe_client)
+  list(FILTER libraries INCLUDE REGEX "^/")
+  # A deferred call would read a variable in the other directory.
+  cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${CMAKE_SOURCE_DIR}]]
+    CALL troupe_check_links [[${CMAKE_SOURCE_DIR}]] [[${libraries}]])")
+endif()

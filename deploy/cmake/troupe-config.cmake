@@ -23,9 +23,11 @@ elseif(troupe_protobuf_number AND NOT troupe_protobuf_number EQUAL troupe_built_
   set(troupe_NOT_FOUND_MESSAGE "Troupe was built with protobuf ${troupe_built_protobuf_number}, and this project has \
 ${troupe_protobuf_number}. ${TROUPE_PROTOBUF_REMEDY}.")
 else()
-  include("${CMAKE_CURRENT_LIST_DIR}/LinkCheck.cmake")
   include("${CMAKE_CURRENT_LIST_DIR}/troupe-targets.cmake")
   include("${CMAKE_CURRENT_LIST_DIR}/ReleasedNames.cmake")
+  include("${CMAKE_CURRENT_LIST_DIR}/LinkCheck.cmake")
+  # At the end of this directory, in which the imported targets are visible.
+  cmake_language(DEFER CALL troupe_check_links "${CMAKE_CURRENT_SOURCE_DIR}")
   foreach(troupe_component IN LISTS troupe_FIND_COMPONENTS)
     if(troupe_FIND_REQUIRED_${troupe_component} AND NOT TARGET troupe::${troupe_component})
       set(troupe_FOUND FALSE)

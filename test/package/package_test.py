@@ -206,6 +206,9 @@ class Subdirectory(Project):
             self.configure(HERE / "client", *options)
         self.configure(HERE / "client", *options, "-DTROUPE_CLIENT_ONLY=ON")
         self.assertIn("libtroupe_client.a", self.commands("client_only"))
+        (self.directory / "libprotobuf.so").touch()
+        with self.assertRaisesRegex(AssertionError, REMEDIES["protobuf"]):
+            self.configure(HERE / "client", f"-DBESIDE={self.directory}/libprotobuf.so")
 
     def test_leaves_out_the_lab_without_program_options(self):
         self.configure(HERE / "clashing", f"-DTROUPE_SOURCE={ROOT}", NO_PROGRAM_OPTIONS)

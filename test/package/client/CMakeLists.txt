@@ -21,7 +21,13 @@ else()
   find_package(troupe REQUIRED COMPONENTS client)
 endif()
 
+# The check of the links must not ask for its location in another configuration.
+add_library(unrelated STATIC IMPORTED)
+set_target_properties(unrelated PROPERTIES IMPORTED_LOCATION_RELEASE /unused/libunrelated.a)
+add_library(unrelated_user INTERFACE client_only.cpp)
+target_link_libraries(unrelated_user INTERFACE unrelated)
+
 add_library(rpc INTERFACE)
-target_link_libraries(rpc INTERFACE ${BESIDE})
+target_link_libraries(rpc INTERFACE $<BUILD_INTERFACE:${BESIDE}>)
 add_executable(client_only client_only.cpp)
 target_link_libraries(client_only PRIVATE troupe::client rpc)
