@@ -20,7 +20,7 @@ struct mesh_key {
     /// The locks of the shards. MEMBER is the number of the shard; a singleton has shard 0.
     owners,
     /// The processes that publish or offer anything. NAME is "reachable" or "unreachable", and
-    /// MEMBER the run.
+    /// MEMBER "RUN-NUMBER".
     processes,
   };
 

@@ -3,11 +3,14 @@
 #include "actors/mesh/router.hpp"
 #include "messages/clock.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <caf/response_promise.hpp>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <numeric>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,13 +46,21 @@ struct hosted_shard {
   phase state = phase::running;
   /// It is stopping because of one of its actors.
   bool has_failed = false;
-  /// The requests in progress, and their number for each `frame::depth`.
-  std::uint32_t requests = 0;
+  /// Of its last commit.
+  std::int64_t revision = 0;
+  /// The number of requests in progress for each `frame::depth`.
   std::vector<std::uint32_t> requests_by_depth = {};
   /// By id.
   std::map<std::string_view, std::shared_ptr<hosted_actor>> actors = {};
   /// The transactions that its actors wait for.
   std::map<std::uint64_t, caf::response_promise> commits = {};
+
+  /// Returns the number of requests in progress that are less deep than `depth`.
+  std::uint32_t requests(std::size_t depth = SIZE_MAX) const {
+    const auto counts =
+      std::span{requests_by_depth}.first(std::min(depth, requests_by_depth.size()));
+    return std::reduce(counts.begin(), counts.end());
+  }
 };
 
 /// A user's actor that this process passes requests to. Shared like `hosted_shard`.

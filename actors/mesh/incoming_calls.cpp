@@ -55,15 +55,14 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
   ++actor->requests;
   actor->request_bytes += bytes;
   if (const auto& shard = actor->shard) {
-    ++shard->requests;
     auto& counts = shard->requests_by_depth;
     counts.resize(std::max<std::size_t>(counts.size(), depth + 1));
     ++counts[depth];
   }
   added.held = make_withdrawable(
     response_forwarder::make(
-      context_.self->ctrl(),
-      [this, id](const caf::message& response) { on_response(id, response); }, depth),
+      context_.inbox, [this, id](const caf::message& response) { on_response(id, response); },
+      depth + 1),
     context_.self->new_request_id(caf::message_priority::normal), std::move(*content), added.state);
   if (!actor->is_starting)
     actor->handle->enqueue(std::move(added.held), context_.self->context());
@@ -87,19 +86,20 @@ std::uint32_t incoming_calls::depth_of_call(const caf::strong_actor_ptr& sender)
   if (!sender || calls_.empty())
     return 0;
   if (const auto* delegated = dynamic_cast<const response_forwarder*>(sender->get()))
-    return delegated->depth + 1;
+    return delegated->depth;
   std::uint32_t depth = 0;
+  // The requests of an actor that is starting wait for its calls too.
   for (auto it = calls_.lower_bound({sender->id(), 0});
-       it != calls_.end() && it->first.first == sender->id() && it->second.state->has_begun(); ++it)
+       it != calls_.end() && it->first.first == sender->id()
+       && (it->second.held || it->second.state->has_begun());
+       ++it)
     depth = std::max(depth, it->second.depth + 1);
   return depth;
 }
 
 // The least depth in progress never falls, so a drain ends under any load.
 bool incoming_calls::may_be_awaited(const hosted_shard& shard, const frame& request) {
-  return std::ranges::any_of(shard.requests_by_depth
-                               | std::views::take(std::min(request.depth(), max_depth)),
-                             [](std::uint32_t count) { return count > 0; });
+  return shard.requests(std::min(request.depth(), max_depth)) > 0;
 }
 
 void incoming_calls::refuse(link_id link, const frame& request, kv::error_code code,
@@ -122,11 +122,7 @@ void incoming_calls::stop_when_idle(hosted_actor& actor) const {
 void incoming_calls::drain(const hosted_shard& shard) {
   for (const auto& [id, actor] : shard.actors)
     withdraw_all(*actor);
-  stop_if_drained(shard);
-}
-
-void incoming_calls::stop_if_drained(const hosted_shard& shard) const {
-  if (shard.state == hosted_shard::phase::draining && shard.requests == 0)
+  if (shard.state == hosted_shard::phase::draining && shard.requests() == 0)
     for (const auto& [id, actor] : shard.actors)
       stop_when_idle(*actor);
 }
@@ -175,12 +171,32 @@ void incoming_calls::on_response(call_id id, const caf::message& response) {
     // The actor has ended. The supervisor of a shard learns why, and decides.
     if (!request.actor->shard)
       send_back(found);
-  } else if (is_reminder(*request.type)) {
+  } else if (is_reminder(*request.type) && request.actor->shard) {
     // The response deletes the reminder, so it waits for the commits that the handler has started.
-    context_.after_mailbox(request.actor->handle, [=, this] { finish(id, response); });
+    context_.after_mailbox(request.actor->handle, [=, this, shard = request.actor->shard] {
+      finish_as_owner(id, *shard, response);
+    });
   } else {
     finish(id, response);
   }
+}
+
+// A former owner would find that the reminder does not fit its state, and commit nothing.
+void incoming_calls::finish_as_owner(call_id id, const hosted_shard& shard,
+                                     const caf::message& response) {
+  const auto fail = [=, this](const caf::error& failure) {
+    finish(id, caf::make_message(failure));
+  };
+  context_.self
+    ->request(context_.store, caf::infinite, kv::txn{}.when(shard.guard).then(kv::get{shard.key}))
+    .then(
+      [=, this](const kv::txn_result& result) {
+        if (result.succeeded)
+          finish(id, response);
+        else
+          fail(refusal(kv::error_code::lock_lost, "the process is no longer the owner"));
+      },
+      fail);
 }
 
 void incoming_calls::finish(call_id id, const caf::message& response) {
@@ -204,9 +220,10 @@ void incoming_calls::remove(call_map::iterator done) {
   if (--actor.requests == 0 && actor.is_stopping)
     context_.self->send_exit(actor.handle, caf::exit_reason::user_shutdown);
   if (const auto& shard = actor.shard) {
-    --shard->requests;
     --shard->requests_by_depth[request.depth];
-    stop_if_drained(*shard);
+    // The shard may have admitted many calls that none of its remaining requests waits for.
+    if (shard->state == hosted_shard::phase::draining && shard->requests(request.depth + 1) == 0)
+      context_.after({}, [this, shard] { drain(*shard); });
   }
 }
 

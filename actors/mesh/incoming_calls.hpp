@@ -82,9 +82,10 @@ private:
   void withdraw_all(const hosted_actor& actor);
   /// Responds to a request that has been withdrawn.
   void send_back(call_map::iterator withdrawn);
+  /// Finishes with an error unless the shard's guard still holds.
+  void finish_as_owner(call_id id, const hosted_shard& shard, const caf::message& response);
   void finish(call_id id, const caf::message& response);
   void remove(call_map::iterator done);
-  void stop_if_drained(const hosted_shard& shard) const;
   /// Returns the error to send in its place, if there is one.
   caf::error send_result(const call& done, const caf::message& response) const;
   void send_error(link_id link, std::uint64_t frame_id, const caf::error& failure) const;

@@ -80,7 +80,12 @@ void reachability_check::check_others() {
   const auto failures = std::make_shared<std::size_t>();
   for (const auto& address : addresses)
     probe(address, [=, this, count = addresses.size()](const std::optional<std::string>& failure) {
-      if (!failure)
+      if (!failure && context_.options.check_own_address
+          && !context_.network->is_reachable_from(address))
+        conclude(fmt::format("has a loopback address, which {} on another machine cannot reach; "
+                             "set mesh_options::listen",
+                             address));
+      else if (!failure)
         conclude({});
       else if (++*failures == count)
         conclude(
@@ -103,7 +108,7 @@ void reachability_check::conclude(std::string problem) {
   if (key_)
     registrar_.drop(*key_);
   key_ = {mesh_key::section::processes, problem_.empty() ? "reachable" : "unreachable",
-          std::to_string(context_.run)};
+          fmt::format("{}-{}", context_.run, ++results_)};
   auto record = context_.own_record();
   record.set_host(context_.host);
   record.set_pid(context_.pid);

@@ -56,7 +56,9 @@ private:
   registrar& registrar_;
   std::function<void()> on_passed_;
   std::string problem_ = "is checking its address";
+  /// Each result has its own key, because the registrar replaces no value.
   std::optional<mesh_key> key_;
+  std::uint64_t results_ = 0;
   phase phase_ = phase::unstarted;
   bool has_reached_itself_ = false;
 };

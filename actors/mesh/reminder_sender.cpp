@@ -72,7 +72,7 @@ void reminder_sender::on_changes(const kv::changes& update) {
 
 void reminder_sender::load(const kv::entry& stored) {
   if (const auto sent = sending_.find(stored.key); sent != sending_.end()) {
-    if (stored.mod_revision > sent->second)
+    if (stored.mod_revision > sent->second.mod_revision)
       retry_later(stored.key);
     return;
   }
@@ -81,14 +81,22 @@ void reminder_sender::load(const kv::entry& stored) {
     loaded_until_ = std::min(loaded_until_, loaded_.extract(std::prev(loaded_.end())).key());
 }
 
+bool reminder_sender::has_room() const {
+  const auto is_recent = [since = context_.now() - retry_delay](const auto& each) {
+    return each.second.sent > since;
+  };
+  return sending_.size() < max_loaded
+         && std::cmp_less(std::ranges::count_if(sending_, is_recent), context_.options.window);
+}
+
 void reminder_sender::step() {
   if (!watch_)
     return;
   const auto now = context_.inbox->now();
   const auto later = reminder_bound(prefix_, now + std::chrono::milliseconds{1});
   while (!loaded_.empty() && loaded_.begin()->first < later) {
-    if (sending_.size() >= context_.options.window)
-      return;
+    if (!has_room())
+      return wake_at(context_.now() + retry_delay);
     const auto next = loaded_.extract(loaded_.begin());
     send(next.key(), next.mapped());
   }
@@ -152,20 +160,21 @@ void reminder_sender::send(const std::string& key, std::int64_t mod_revision) {
   destination to{service_};
   if (name_at > due_digits + 2)
     to.entity = rest.substr(due_digits + 1, name_at - due_digits - 2);
-  sending_[key] = mod_revision;
+  sending_[key] = {mod_revision, context_.now()};
+  // The actor may store the same reminder again, and a restore may bring it back.
+  auto is_unchanged = kv::mod_revision(key) < mod_revision + 1;
+  is_unchanged.cluster = context_.keys.cluster();
+  const auto on_error = [=, this](const caf::error& failure) {
+    context_.report(fmt::format("will repeat the reminder {:?}: {}", key,
+                                describe(context_.self->system(), failure)));
+    finish(key, false);
+  };
   const auto on_response = [=, this](const caf::message& response) {
-    if (response.match_elements<caf::error>() && response.get_as<caf::error>(0)) {
-      context_.report(
-        fmt::format("will repeat the reminder {:?}: {}", key,
-                    describe(context_.self->system(), response.get_as<caf::error>(0))));
-      return finish(key, false);
-    }
-    // The actor may have stored the same reminder again.
+    if (response.match_elements<caf::error>() && response.get_as<caf::error>(0))
+      return on_error(response.get_as<caf::error>(0));
     context_.self
-      ->request(context_.store, caf::infinite,
-                kv::txn{}.when(kv::mod_revision(key) < mod_revision + 1).then(kv::erase{key}))
-      .then([=, this](const kv::txn_result& result) { finish(key, result.succeeded); },
-            [=, this](const caf::error&) { finish(key, false); });
+      ->request(context_.store, caf::infinite, kv::txn{}.when(is_unchanged).then(kv::erase{key}))
+      .then([=, this](const kv::txn_result& result) { finish(key, result.succeeded); }, on_error);
   };
   context_.request(make_proxy(context_.inbox, std::move(to), interface_of<reminded_actor>()),
                    caf::make_message(reminder{rest.substr(name_at), *due}), on_response);

@@ -33,6 +33,11 @@ public:
   void on_ended(const kv::subscription_ended& ended);
 
 private:
+  struct attempt {
+    std::int64_t mod_revision;
+    time_point sent;
+  };
+
   static constexpr std::chrono::minutes horizon{1};
   static constexpr std::chrono::seconds retry_delay{1};
   static constexpr std::int64_t page_keys = 256;
@@ -41,6 +46,7 @@ private:
 
   void unsubscribe(kv::subscription_id watch) const;
   void on_store_failed(const kv::error& failure);
+  bool has_room() const;
   void step();
   void wake_at(time_point when);
   void read_page(reminder::time now);
@@ -61,8 +67,9 @@ private:
   bool is_reading_ = false;
   /// Keys with their mod revisions.
   std::map<std::string, std::int64_t> loaded_;
-  /// At most `mesh_options::window`.
-  std::map<std::string, std::int64_t> sending_;
+  /// At most `max_loaded`, and `mesh_options::window` of the last `retry_delay`. So an actor that
+  /// does not respond holds up the others only for that long.
+  std::map<std::string, attempt> sending_;
   /// The first key that has failed, and the time from which it may be read again. That waits until
   /// no other reminder is due, so that failures cannot delay those.
   std::optional<std::pair<std::string, time_point>> retry_;

@@ -10,21 +10,24 @@
 
 namespace troupe::meshes {
 
-caf::strong_actor_ptr response_forwarder::make(caf::strong_actor_ptr router, handler on_response,
-                                               std::uint32_t request_depth) {
-  auto& system = *router->home_system;
+caf::strong_actor_ptr response_forwarder::make(std::shared_ptr<router_inbox> inbox,
+                                               handler on_response, std::uint32_t delegated_depth) {
+  auto& system = *inbox->router->home_system;
   caf::actor_config config;
   return caf::make_actor<response_forwarder, caf::strong_actor_ptr>(
-    system.next_actor_id(), system.node(), &system, config, std::move(router),
-    std::move(on_response), request_depth);
+    system.next_actor_id(), system.node(), &system, config, std::move(inbox),
+    std::move(on_response), delegated_depth);
 }
 
-response_forwarder::response_forwarder(caf::actor_config& config, caf::strong_actor_ptr router,
-                                       handler on_response, std::uint32_t request_depth)
-    : monitorable_actor{config}, depth{request_depth}, router_{std::move(router)},
+response_forwarder::response_forwarder(caf::actor_config& config,
+                                       std::shared_ptr<router_inbox> inbox, handler on_response,
+                                       std::uint32_t delegated_depth)
+    : monitorable_actor{config}, depth{delegated_depth}, inbox_{std::move(inbox)},
       on_response_{std::move(on_response)} {}
 
 response_forwarder::~response_forwarder() {
+  // An actor has started, or has finished a request.
+  *inbox_->has_progress = true;
   if (is_done_.test())
     return;
   continuation dropped{
@@ -32,7 +35,7 @@ response_forwarder::~response_forwarder() {
                     caf::make_message(unknown_outcome(
                       kv::error_code::other, "the actor dropped the request without a response")))};
   // Unless the actor catches the exception, its text follows, and says more.
-  const auto router = caf::actor_cast<router_actor>(router_);
+  const auto router = caf::actor_cast<router_actor>(inbox_->router);
   if (std::uncaught_exceptions() > 0)
     caf::delayed_anon_send(router, std::chrono::seconds{1}, std::move(dropped));
   else
@@ -43,10 +46,10 @@ void response_forwarder::enqueue(caf::mailbox_element_ptr element, caf::executio
   if (!element->mid.is_response() || is_done_.test_and_set())
     return;
   // Another system's scheduler must not run the router.
-  router_->enqueue(nullptr, caf::make_message_id(),
-                   caf::make_message(continuation{
-                     std::bind_front(std::move(on_response_), element->move_content_to_message())}),
-                   unit != nullptr && &unit->system() == &home_system() ? unit : nullptr);
+  inbox_->router->enqueue(nullptr, caf::make_message_id(),
+                          caf::make_message(continuation{std::bind_front(
+                            std::move(on_response_), element->move_content_to_message())}),
+                          unit != nullptr && &unit->system() == &home_system() ? unit : nullptr);
 }
 
 } // namespace troupe::meshes

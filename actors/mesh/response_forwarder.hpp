@@ -1,10 +1,13 @@
 #pragma once
 
+#include "actors/mesh/router_inbox.hpp"
+
 #include <atomic>
 #include <caf/message.hpp>
 #include <caf/monitorable_actor.hpp>
 #include <cstdint>
 #include <functional>
+#include <memory>
 
 namespace troupe::meshes {
 
@@ -14,21 +17,21 @@ class response_forwarder final : public caf::monitorable_actor {
 public:
   using handler = std::function<void(const caf::message&)>;
 
-  /// `on_response` runs in `router`.
-  static caf::strong_actor_ptr make(caf::strong_actor_ptr router, handler on_response,
-                                    std::uint32_t request_depth = 0);
+  /// `on_response` runs in the router.
+  static caf::strong_actor_ptr make(std::shared_ptr<router_inbox> inbox, handler on_response,
+                                    std::uint32_t delegated_depth = 0);
 
-  response_forwarder(caf::actor_config& config, caf::strong_actor_ptr router, handler on_response,
-                     std::uint32_t request_depth);
+  response_forwarder(caf::actor_config& config, std::shared_ptr<router_inbox> inbox,
+                     handler on_response, std::uint32_t delegated_depth);
   ~response_forwarder() override;
 
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override;
 
-  /// `frame::depth` of the request, for an actor that delegates it.
+  /// `frame::depth` of the request when it reaches a proxy.
   const std::uint32_t depth;
 
 private:
-  caf::strong_actor_ptr router_;
+  std::shared_ptr<router_inbox> inbox_;
   handler on_response_;
   std::atomic_flag is_done_;
 };

@@ -35,15 +35,15 @@ void router_context::on_exit(const caf::strong_actor_ptr& actor,
 
 void router_context::request(const caf::strong_actor_ptr& actor, caf::message content,
                              std::function<void(const caf::message&)> on_response) const {
-  actor->enqueue(response_forwarder::make(self->ctrl(), std::move(on_response)),
+  actor->enqueue(response_forwarder::make(inbox, std::move(on_response)),
                  self->new_request_id(caf::message_priority::normal), std::move(content),
                  self->context());
 }
 
 void router_context::after_mailbox(const caf::strong_actor_ptr& actor,
                                    std::function<void()> callback) const {
-  actor->enqueue(response_forwarder::make(self->ctrl(), [callback = std::move(callback)](
-                                                          const caf::message&) { callback(); }),
+  actor->enqueue(response_forwarder::make(
+                   inbox, [callback = std::move(callback)](const caf::message&) { callback(); }),
                  caf::make_message_id(), ignored_message(), self->context());
 }
 

@@ -31,8 +31,8 @@ struct router_inbox {
   /// One-way messages beyond the limits, until the router has logged them.
   std::atomic<std::size_t> dropped = 0;
   std::atomic<bool> is_closed = false;
-  /// Since the last renewal of the lease, the router has run or an actor has begun a request. The
-  /// client's thread shares it, and may outlive the actor system.
+  /// Since the last renewal of the lease, the router has run, or an actor has started, or has begun
+  /// or finished a request. The client's thread shares it, and may outlive the actor system.
   const std::shared_ptr<std::atomic<bool>> has_progress = std::make_shared<std::atomic<bool>>(true);
 };
 

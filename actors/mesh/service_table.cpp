@@ -157,7 +157,8 @@ bool service_table::update_shard(service& of, std::uint32_t number, bool is_assi
   const auto token = registrar_.owns(lock) ? lock->create_revision : 0;
   // The actors of an older key may know a history that a restore has discarded, and the key itself
   // may be one that the restore has brought back. So it is released, and taken with a new token.
-  is_assigned = is_assigned && (token == 0 || token > context_.keys.reset_revision());
+  const bool is_outdated = token != 0 && token <= context_.keys.reset_revision();
+  is_assigned = is_assigned && !is_outdated;
   auto shard = of.shards.contains(number) ? of.shards.at(number) : nullptr;
   if (shard && shard->token != token && shard->state == hosted_shard::phase::stopped) {
     shard = nullptr;
@@ -176,6 +177,8 @@ bool service_table::update_shard(service& of, std::uint32_t number, bool is_assi
   }
   if (shard && shard->token != token)
     supervisor_.kill(shard, "its process has lost its lease or the shard's key");
+  else if (shard && is_outdated)
+    supervisor_.kill(shard, "the store may have been restored");
   else if (shard && !is_assigned)
     supervisor_.drain(shard);
   else if (is_new)

@@ -185,7 +185,15 @@ void shard_supervisor::commit(commit_guarded request, caf::response_promise prom
   txn.when(shard.guard).otherwise(kv::get{shard.key});
   if (context_.fencing)
     txn.when(kv::lease_of(shard.key) == shard.lease);
-  const auto on_result = [=, this](kv::txn_result& result) {
+  const auto on_result = [=, this, earlier = shard.revision](kv::txn_result& result) {
+    // A restored etcd may keep its ID, and the history of the mesh's keys.
+    if (result.revision < earlier)
+      context_.self->send(
+        router_actor{context_.self},
+        kv::lease_lost{
+          actor->shard->lease,
+          kv::error{kv::error_code::lock_lost, "the store was restored: its revision has fallen"}});
+    actor->shard->revision = result.revision;
     if (!result.succeeded) {
       const auto& lock = std::get<kv::get_result>(result.results.back()).found;
       if (!lock || lock->create_revision != actor->shard->token
@@ -253,7 +261,7 @@ bool shard_supervisor::begin_stop(const shard_ptr& shard, hosted_shard::phase ne
       if (!shard->actors.empty())
         context_.report(fmt::format(
           "killing {} actors of {:?} with {} requests: they did not stop within stop_timeout",
-          shard->actors.size(), shard->key, shard->requests));
+          shard->actors.size(), shard->key, shard->requests()));
       discard(shard, "it did not stop within stop_timeout");
     });
   return true;

@@ -50,6 +50,15 @@ host_and_port parse_listen_address(const std::string& text) {
   return address;
 }
 
+bool is_on_this_machine(const std::string& ip) {
+  std::string unused;
+  return std::ranges::any_of(peer::look_up({ip, 0}, unused), [](const auto& address) {
+    const unique_socket probe{socket(address.bytes.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
+    return bind(probe.get(), reinterpret_cast<const sockaddr*>(&address.bytes), address.size) == 0
+           || errno != EADDRNOTAVAIL;
+  });
+}
+
 class tcp_transport final : public transport {
 public:
   explicit tcp_transport(const mesh_options& options)
@@ -121,6 +130,13 @@ public:
     caf::anon_send(sink_, link_changed{address, {}, error.what()});
   }
 
+  bool is_reachable_from(const std::string& address) const override {
+    const std::scoped_lock lock{mutex_};
+    return !is_loopback(advertised_.host) || std::ranges::all_of(links_, [&](const auto& entry) {
+      return entry.second.address != address || is_on_this_machine(entry.second.other_ip);
+    });
+  }
+
   bool send(link_id id, const frame& content, const tuple_type* payload) override {
     const std::scoped_lock lock{mutex_};
     const auto found = links_.find(id);
@@ -155,6 +171,7 @@ public:
 private:
   struct link {
     link_id id;
+    std::string other_ip;
     std::unique_ptr<framed_connection> connection;
     /// Empty for an incoming connection.
     std::string address;
@@ -189,7 +206,7 @@ private:
       return;
     const link_id id{++last_link_};
     links_[id] = {
-      id,
+      id, opened.other_end.host,
       std::make_unique<framed_connection>(
         std::move(opened), options_.max_message_bytes + frame_overhead_bytes, [this] { wake(); }),
       address};

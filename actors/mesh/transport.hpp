@@ -55,6 +55,11 @@ public:
 
   virtual void connect(const std::string& address) = 0;
 
+  /// Returns false if the process at the end of an open link certainly cannot reach `address()`.
+  virtual bool is_reachable_from(const std::string& /*address*/) const {
+    return true;
+  }
+
   /// Returns false, and sends nothing, if the link is closed or full. `payload` is the type of the
   /// frame's message, if it has one.
   virtual bool send(link_id link, const frame& content, const tuple_type* payload) = 0;

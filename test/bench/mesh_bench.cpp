@@ -1,6 +1,6 @@
 // Measures a mesh of actor systems in one process, over loopback and with one embedded member.
 //
-// Usage: mesh_bench [CALLS [ENTITIES]]
+// Usage: mesh_bench [CALLS [ENTITIES [REMINDERS]]]
 
 #include <algorithm>
 #include <caf/all.hpp>
@@ -8,6 +8,7 @@
 #include <ctime>
 #include <fmt/format.h>
 #include <fstream>
+#include <thread>
 #include <troupe/troupe.hpp>
 #include <unistd.h>
 
@@ -137,6 +138,38 @@ void measure_entities(bench_process& host, int count) {
              (resident_bytes() - after) / std::ssize(plain));
 }
 
+using sleeper = adder::extend<caf::reacts_to<troupe::reminder>>;
+
+/// Stores that many reminders, which are due after an hour or more.
+sleeper::behavior_type sleep_long(sleeper::pointer self, const troupe::ownership& owner) {
+  return {[=](int count) {
+            auto promise = self->make_response_promise<int>();
+            troupe::kv::txn txn;
+            for (int i = 1; i <= count; ++i)
+              txn.then(owner.remind("wake", std::chrono::hours{i}));
+            owner.commit(self, txn, [=](const auto&) mutable { promise.deliver(count); });
+            return promise;
+          },
+          [](const troupe::reminder&) {}};
+}
+
+void measure_reminders(bench_process& host, int count) {
+  const auto sleepers =
+    host.mesh.host_entities("sleepers", {.idle_timeout = std::chrono::seconds{1}}, sleep_long);
+  for (const int stored : {0, count}) {
+    for (int id = 0; id < stored / 100; ++id)
+      host.self->request(sleepers[std::to_string(id)], caf::infinite, 100)
+        .receive([](int) {},
+                 [](const caf::error& failure) { throw troupe::kv::to_error(failure); });
+    // The store compacts its files first. A minute includes one read of the due reminders.
+    std::this_thread::sleep_for(std::chrono::seconds{15});
+    const auto start = std::clock();
+    std::this_thread::sleep_for(std::chrono::minutes{1});
+    fmt::print("{} stored reminders: {} ms of CPU in a minute, with the store\n", stored,
+               (std::clock() - start) / 1000);
+  }
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -145,5 +178,7 @@ int main(int argc, char** argv) {
   bench_process caller{*members};
   measure_calls(*members, caller, argc > 1 ? std::stoi(argv[1]) : 10'000);
   measure_moves(*members, caller);
+  if (argc > 3)
+    measure_reminders(caller, std::stoi(argv[3]));
   measure_entities(caller, argc > 2 ? std::stoi(argv[2]) : 1'000'000);
 }

@@ -33,6 +33,12 @@ endforeach()
 target_compile_options(chat PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
 troupe_python_test(mesh_chat_processes SCRIPT chat_example_test.py WAITS COST 30
   ARGUMENTS $<TARGET_FILE:chat> $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
+add_executable(mesh_peer EXCLUDE_FROM_ALL mesh_peer/mesh_peer.cpp)
+target_link_libraries(mesh_peer PRIVATE troupe::mesh)
+target_compile_options(mesh_peer PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
+add_dependencies(long_tests mesh_peer)
+troupe_python_test(mesh_releases_and_machines SCRIPT mesh_peer_test.py LABELS long SERIAL TIMEOUT 1800
+  ARGUMENTS $<TARGET_FILE:mesh_peer> $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 foreach(example leader_change paxos witness)
   troupe_python_test(lab_exhaustive_${example} SCRIPT lab_exhaustive_test.py ARGUMENTS $<TARGET_FILE:${example}>
     LABELS long TIMEOUT 1800)

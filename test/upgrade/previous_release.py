@@ -20,25 +20,31 @@ FEATURE_LEVELS = {"6dc6fa1": 0, "b4b2afb": 3, "a849d676": 4, "9f5564c5": 6}
 PROGRAMS = ("troupe", "troupectl")
 
 
-def build(commit):
-    """Returns the directory that holds the programs. An interrupted build is resumed."""
-    home = ROOT / "build/previous-release" / commit
-    source, binaries = home / "source", home / "bin"
-    if binaries.exists():
-        return binaries
+def fresh_directory(path):
+    shutil.rmtree(path, ignore_errors=True)
+    path.mkdir(parents=True)
+    return path
+
+
+def extract(commit, source):
+    """Writes the files of a commit to a directory unless that exists, and returns it."""
     if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit], capture_output=True, check=False).returncode:
         namespaces.skip(f"commit {commit} is not in this clone; run git fetch --unshallow")
-    partial = home / "partial"
-
-    def start_partial():
-        shutil.rmtree(partial, ignore_errors=True)
-        partial.mkdir(parents=True)
-
     if not source.exists():
-        start_partial()
+        partial = fresh_directory(source.with_name("partial"))
         archive = subprocess.run(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE, check=True).stdout
         subprocess.run(["tar", "-x", "-C", partial], input=archive, check=True)
         partial.rename(source)
+    return source
+
+
+def build(commit):
+    """Returns the directory that holds the programs. An interrupted build is resumed."""
+    home = ROOT / "build/previous-release" / commit
+    binaries = home / "bin"
+    if binaries.exists():
+        return binaries
+    source = extract(commit, home / "source")
     # Without the ceiling the old programs would report the commit of the enclosing repository.
     environment = {**os.environ, "GIT_CEILING_DIRECTORIES": str(home)}
     tree = source / "build" / "release"
@@ -46,7 +52,7 @@ def build(commit):
     options = ["-DTROUPE_TESTS=OFF", "-DCMAKE_CXX_FLAGS=-O0 -w"]
     subprocess.run(["cmake", "-S", source, "--preset", "release", *options], env=environment, check=True)
     subprocess.run(["cmake", "--build", tree, "--target", *PROGRAMS], env=environment, check=True)
-    start_partial()
+    partial = fresh_directory(home / "partial")
     for program in PROGRAMS:
         shutil.copy(tree / "apps" / program / program, partial)
     partial.rename(binaries)

@@ -1,5 +1,8 @@
 // Moves and failures of actors, as their callers see them.
 
+#include "actors/mesh/framed_connection.hpp"
+#include "actors/net/dialer.hpp"
+#include "actors/runtime/monotonic_clock.hpp"
 #include "test/actors/mesh/mesh_fixture.hpp"
 
 #include <list>
@@ -86,6 +89,80 @@ TEST_F(mesh_deployment, a_draining_shard_serves_only_the_calls_that_its_requests
     a.await<kv::done>(left);
     processes.clear();
   }
+}
+
+TEST_F(mesh_deployment, nested_calls_follow_a_move_once_no_request_can_wait_for_them) {
+  auto& a = join("a");
+  a.self->send(a.host_entities({.shards = 1})["outer"], "hold");
+  ASSERT_TRUE(eventually([&] { return a.counts.handled == 1; }));
+  auto& b = join("b");
+  b.host_entities({.shards = 1});
+  const auto nested = b.mesh.host_entities(
+    "nested", {.shards = 1},
+    [](probe::pointer self, const ownership& owner) -> probe::behavior_type {
+      return {[=](const std::string& command) {
+        return self->delegate(owner.mesh().entities<probe>("many")[owner.id()], command);
+      }};
+    });
+  auto left = a.mesh.leave(a.self);
+  ASSERT_TRUE(eventually([&] { return a.status().services.at(0).shards == 0; }));
+  pending_list pending;
+  for (const auto* command : {"block", "where", "where"})
+    pending.push_back(b.begin(nested["busy"], command));
+  ASSERT_TRUE(eventually([&] { return a.counts.blocked == 1 && a.status().incoming == 4; }));
+  b.failure(nested["outer"], "quit");
+  ASSERT_TRUE(eventually([&] { return a.status().incoming == 1; }));
+  a.counts.release();
+  for (const auto* response : {"1", "b", "b"})
+    EXPECT_EQ(take(b, pending), response);
+  a.await<kv::done>(left);
+}
+
+TEST_F(mesh_deployment, a_request_is_sent_again_if_its_connection_ends_after_closing) {
+  const auto listener = peer::listen_on({"127.0.0.1", 0});
+  const auto lease = store().grant(600s);
+  const auto record = R"({"run":"7","address":")" + to_string(local_end(listener.get())) + "\"}";
+  store().call(kv::put{"mesh/owners/one/0", record, lease.id()});
+  auto& a = join("a");
+  auto pending = a.begin(a.mesh.singleton<probe>("one"), "where");
+  int accepted = -1;
+  ASSERT_TRUE(eventually(
+    [&] { return (accepted = accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK)) >= 0; }));
+  {
+    meshes::framed_connection caller{{unique_socket{accepted}}, 1000, [] {}};
+    meshes::frame last;
+    ASSERT_TRUE(eventually([&] {
+      caller.receive([&](const meshes::frame& request, std::size_t) { last = request; });
+      return last.service() == "one";
+    }));
+    meshes::frame closing;
+    closing.set_kind(meshes::frame::CLOSING);
+    caller.send(closing);
+    caller.send_batch();
+  }
+  store().call(kv::release{lease.id()});
+  a.host_singleton();
+  EXPECT_EQ(a.await(pending), "a");
+}
+
+TEST_F(mesh_deployment, a_process_that_leaves_sends_closing_last) {
+  auto& a = join("a");
+  peer::dialer dialer{{{parse_host_port(a.status().address).value()}},
+                      {.patience = 60s},
+                      std::make_shared<monotonic_clock>(),
+                      nullptr};
+  std::string why;
+  meshes::framed_connection link{dialer.dial(why).value(), 1000, [] {}};
+  std::vector<meshes::frame::Kind> kinds;
+  const auto has_ended = [&] {
+    return link
+      .receive([&](const meshes::frame& sent, std::size_t) { kinds.push_back(sent.kind()); })
+      .has_value();
+  };
+  ASSERT_TRUE(eventually([&] { return has_ended() || link.is_greeted(); }));
+  a.leave();
+  ASSERT_TRUE(eventually(has_ended));
+  EXPECT_THAT(kinds, testing::ElementsAre(meshes::frame::CLOSING));
 }
 
 TEST_F(mesh_deployment, a_bad_request_fails_alone_and_with_its_reason) {

@@ -27,27 +27,35 @@ TEST_F(mesh_health, a_process_whose_threads_are_all_blocked_loses_its_singleton)
   EXPECT_TRUE(a.becomes_ready());
 }
 
-TEST_F(mesh_health, a_process_whose_router_waits_behind_its_entities_keeps_its_shards) {
+struct mesh_load : mesh_fixture, testing::WithParamInterface<std::string> {};
+
+// The parameter is when each entity works.
+TEST_P(mesh_load, a_process_whose_router_waits_behind_its_entities_keeps_its_shards) {
   options.ttl = 6s;
   auto& a = join("a");
+  const auto work = [](const std::string& step) {
+    if (step == GetParam())
+      std::this_thread::sleep_for(40ms);
+    return step;
+  };
   const auto entities = a.mesh.host_entities(
-    "many", {.shards = 1}, [](probe::pointer, const ownership&) -> probe::behavior_type {
-      return {[](const std::string& command) {
-        if (command == "work")
-          std::this_thread::sleep_for(40ms);
-        return command;
-      }};
+    "many", {.shards = 1}, [=](probe::pointer, const ownership& owner) -> probe::behavior_type {
+      work(owner.id() == "first" ? "" : "start");
+      return {work};
     });
   constexpr int count = 500; // Ten seconds for the two threads.
-  for (int id = 0; id < count; ++id)
-    a.ask(entities[std::to_string(id)], "start");
+  a.ask(entities["first"], "");
+  for (int id = 0; id < count && GetParam() != "start"; ++id)
+    a.ask(entities[std::to_string(id)], "");
   const auto owners = keys("owners/");
   for (int id = 0; id < count; ++id)
-    a.self->send(entities[std::to_string(id)], "work");
+    a.self->send(entities[std::to_string(id)], "request");
   for (int id = 0; id < count; ++id)
     a.self->receive([](const std::string&) {}, caf::after(60s) >> [] { FAIL(); });
   EXPECT_EQ(keys("owners/"), owners);
 }
+
+INSTANTIATE_TEST_SUITE_P(steps, mesh_load, testing::Values("start", "request"));
 
 TEST_F(mesh_health, a_process_that_others_cannot_reach_hosts_nothing_and_says_why) {
   const temporary_directory own_files{std::filesystem::temp_directory_path(), "troupe-mesh"};

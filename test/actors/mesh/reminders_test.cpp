@@ -9,6 +9,7 @@ using sleeper = probe::extend<caf::reacts_to<reminder>>;
 
 /// Takes "NAME DELAY_MS", or "cancel" for the last one. Stores each reminder that it handles under
 /// woken/, except that the name "fails" first throws, and "large" first makes its commit fail.
+/// The name "stuck" blocks its thread.
 sleeper::behavior_type run_sleeper(sleeper::stateful_pointer<reminder> self, const ownership& owner,
                                    probe_counts* counts) {
   return {
@@ -27,6 +28,8 @@ sleeper::behavior_type run_sleeper(sleeper::stateful_pointer<reminder> self, con
     },
     [=](const reminder& due) {
       EXPECT_GE(owner.now(), due.due);
+      if (due.name.starts_with("stuck"))
+        counts->wait_for_release();
       const bool is_first = ++counts->handled == 1;
       if (due.name == "poison" || (due.name == "fails" && is_first))
         throw std::runtime_error{"not now"};
@@ -92,6 +95,16 @@ TEST_F(mesh_reminders, that_keep_failing_delay_no_other) {
   a.ask(entities["x"], "wake 50");
   EXPECT_TRUE(wakes(1, 5));
   EXPECT_TRUE(logs("not now"));
+}
+
+TEST_F(mesh_reminders, of_a_stuck_entity_do_not_block_the_others) {
+  options.window = 2;
+  options.timeout = 600s;
+  for (int i = 0; i < 3; ++i)
+    store().put(fmt::format("mesh/reminders/4:many/000000000000001/x/stuck{}", i), "");
+  auto& a = join("a");
+  a.ask(host(a)["y"], "wake 0");
+  EXPECT_TRUE(wakes(1, 3));
 }
 
 TEST_F(mesh_reminders, can_be_canceled) {

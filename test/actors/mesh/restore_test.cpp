@@ -105,6 +105,20 @@ TEST_F(restored_store, an_entity_restarts_also_if_the_cluster_keeps_its_id) {
   EXPECT_TRUE(eventually([&] { return a.counts.started == 4; }));
 }
 
+TEST_F(restored_store, an_entity_restarts_once_a_commit_shows_a_lower_revision) {
+  auto& a = join("a");
+  const auto entity = a.host_entities({.shards = 1})["x"];
+  a.ask(entity, "where");
+  save();
+  advance();
+  a.ask(entity, "write");
+  restore_copy();
+  a.begin(entity, "write").receive([](const std::string&) {}, [](const caf::error&) {});
+  EXPECT_TRUE(logs("the store was restored"));
+  EXPECT_EQ(a.ask(entity, "write"), "1");
+  EXPECT_EQ(a.counts.started, 2);
+}
+
 TEST_F(restored_store, a_restart_of_the_store_restarts_no_actor) {
   auto& a = join("a");
   const auto proxy = a.host_singleton();

@@ -1,9 +1,8 @@
-// The promises of names, singletons and shards under faults. Each planted bug is a wrapper around
-// the router's store or transport.
+// The promises of names, singletons and shards under faults.
 
 #include "actors/lab/store/node_mesh.hpp"
-#include "actors/mesh/codec.hpp"
-#include "actors/scheduler/callback_actor.hpp"
+#include "actors/mesh/reminder_key.hpp"
+#include "test/actors/lab/store/mesh_wrappers.hpp"
 #include "test/support/sweep.hpp"
 
 #include <fmt/format.h>
@@ -48,119 +47,6 @@ struct unique_facts {
 void state_once(const node_base& me, const std::string& fact) {
   me.invoke<unique_facts>(fact).complete(true);
 }
-
-/// Returns a store whose messages to the sender of a `Request` pass through `edit`, which returns
-/// false to drop one.
-template <class Request>
-client_actor edit_responses(const client_actor& store, std::function<bool(caf::message&)> edit) {
-  auto& system = store->home_system();
-  return caf::actor_cast<client_actor>(
-    make_callback_actor(system, [=, &system](auto& request, auto*) {
-      const caf::message content = request.move_content_to_message();
-      auto sender = request.sender;
-      if (content.match_elements<Request>())
-        sender = make_callback_actor(system, [edit, sender](auto& response, auto*) {
-          if (auto edited = response.move_content_to_message(); edit(edited))
-            sender->enqueue(response.sender, response.mid, edited, nullptr);
-        });
-      store->enqueue(sender, request.mid, content, nullptr);
-    }));
-}
-
-/// Passes each frame through `edit`.
-struct edited_transport : meshes::transport {
-  edited_transport(std::unique_ptr<transport> wrapped, std::function<void(meshes::frame&)> change)
-      : inner{std::move(wrapped)}, edit{std::move(change)} {}
-
-  void start(meshes::transport_sink sink) override {
-    inner->start(sink);
-    on_start(sink);
-  }
-  std::string address() const override {
-    return advertised;
-  }
-  void connect(const std::string& address) override {
-    inner->connect(address);
-  }
-  bool is_flushed() const override {
-    return true;
-  }
-
-  bool send(meshes::link_id link, const meshes::frame& content,
-            const meshes::tuple_type* payload) override {
-    auto sent = content;
-    edit(sent);
-    return inner->send(link, sent, payload);
-  }
-
-  std::unique_ptr<transport> inner;
-  std::function<void(meshes::frame&)> edit;
-  std::string advertised = inner->address();
-  std::function<void(const meshes::transport_sink&)> on_start = [](const auto&) {};
-};
-
-edited_transport& edit_frames(
-  meshes::router_config& config, std::function<void(meshes::frame&)> edit = [](auto&) {}) {
-  auto edited = std::make_unique<edited_transport>(std::move(config.network), std::move(edit));
-  auto& result = *edited;
-  config.network = std::move(edited);
-  return result;
-}
-
-/// Turns the errors of requests that have reached an actor into another kind of frame.
-void replace_errors(meshes::router_config& config, meshes::frame::Kind kind) {
-  edit_frames(config, [kind](meshes::frame& sent) {
-    if (sent.kind() == meshes::frame::ERROR
-        && sent.payload().find("resolve the name") == std::string::npos) {
-      sent.set_kind(kind);
-      sent.clear_payload();
-    }
-  });
-}
-
-/// Returns a store that passes each `Request` through `edit`.
-template <class Request>
-client_actor edit_requests(const client_actor& store, std::function<void(Request&)> edit) {
-  return caf::actor_cast<client_actor>(
-    make_callback_actor(store->home_system(), [=](auto& request, auto*) {
-      caf::message content = request.move_content_to_message();
-      if (content.match_elements<Request>())
-        edit(content.get_mutable_as<Request>(0));
-      store->enqueue(request.sender, request.mid, content, nullptr);
-    }));
-}
-
-const std::map<std::string, std::function<void(meshes::router_config&)>> bugs{
-  {"same-run", [](auto& config) { config.run = std::stoul(config.network->address().substr(1)); }},
-  {"no-guard", [](auto& config) { config.fencing = false; }},
-  {"resend", [](auto& config) { replace_errors(config, meshes::frame::RETRY); }},
-  {"drop-failed-reminder", [](auto& config) { replace_errors(config, meshes::frame::RESULT); }},
-  {"no-depth", [](auto& config) { edit_frames(config, [](auto& sent) { sent.clear_depth(); }); }},
-  {"no-address-check", [](auto& config) { config.options.check_own_address = false; }},
-  {"always-renew",
-   [](auto& config) {
-     config.store =
-       edit_requests<kv::grant>(config.store, [](auto& grant) { grant.may_renew = {}; });
-   }},
-  {"any-cluster",
-   [](auto& config) {
-     config.store = edit_requests<kv::txn>(config.store, [](auto& txn) {
-       for (auto& condition : txn.conditions)
-         condition.cluster = {};
-     });
-   }},
-  {"ignore-lost-lease",
-   [](auto& config) {
-     config.store = edit_responses<kv::grant>(
-       config.store, [](caf::message& it) { return !it.match_elements<kv::lease_lost>(); });
-   }},
-  {"ignore-unknown-outcome", [](auto& config) {
-     config.store = edit_responses<kv::txn>(config.store, [](caf::message& it) {
-       if (it.match_elements<caf::error>())
-         it = caf::make_message(meshes::refusal(kv::error_code::other, "failed"));
-       return true;
-     });
-   }}};
 
 using scenario = std::function<void(meshes::router_config&)>;
 
@@ -379,47 +265,14 @@ TEST(lab_mesh, finds_a_write_that_outlives_its_entity) {
 
 // -- Restores
 
-/// The simulated cluster cannot be restored, so each put of this key stands for a restore that
-/// keeps the mesh's keys. Its version is added to the cluster's ID.
-constexpr const char* history_key = "mesh/names/history";
-
-/// Makes the store act as the real client and server do after such a restore.
-void emulate_restores(meshes::router_config& config) {
-  struct view {
-    std::map<std::string, kv::event> keys;
-    cluster_id real;
-  };
-  const auto seen = std::make_shared<view>();
-  config.store = edit_responses<kv::follow>(config.store, [seen](caf::message& it) {
-    if (!it.match_elements<kv::changes>())
-      return true;
-    auto& update = it.get_mutable_as<kv::changes>(0);
-    if (update.reset)
-      *seen = {{}, update.cluster};
-    for (const auto& event : update.events) {
-      seen->keys[event.current.key] = event;
-      update.reset = update.reset || event.current.key == history_key;
-    }
-    if (update.reset) {
-      update.events.clear();
-      for (const auto& [key, event] : seen->keys)
-        update.events.push_back(event);
-      const auto restores =
-        seen->keys.contains(history_key) ? seen->keys[history_key].current.version : 0;
-      update.cluster = {seen->real.value + static_cast<std::uint64_t>(restores)};
-    }
-    return true;
-  });
-  // The server refuses a transaction of another cluster, and so does this condition.
-  config.store = edit_requests<kv::txn>(config.store, [seen](kv::txn& txn) {
-    const auto guard = std::ranges::find_if(
-      txn.conditions, [](const auto& each) { return each.cluster != cluster_id{}; });
-    if (guard == txn.conditions.end())
-      return;
-    const auto restores = std::exchange(guard->cluster, seen->real).value - seen->real.value;
-    txn.when(kv::version(history_key) == static_cast<std::int64_t>(restores));
-    txn.on_failure = {kv::get{"absent"}};
-  });
+/// Lets the first node emulate a restore, which makes these changes.
+void restore_soon(host_pointer self, const node_base& me, kv::txn changes) {
+  changes.then(kv::put{history_key});
+  if (me.id() == 1)
+    me.set_timer("restore", me.random(500ms, 2s), [=, store = connect(me)] {
+      self->request(store, caf::infinite, changes)
+        .then([](const kv::txn_result&) {}, [](const caf::error&) {});
+    });
 }
 
 experiment restores() {
@@ -427,13 +280,7 @@ experiment restores() {
     const auto entities = join(self, me, 2s, emulate_restores)
                             .host_entities("many", {.shards = 2}, count, me, std::weak_ptr<int>{});
     me.every("call", 200ms, [=] { call(self, me, entities[std::to_string(me.random(1, 3))]); });
-    if (me.id() == 1)
-      me.set_timer("restore", me.random(500ms, 2s), [=, store = connect(me)] {
-        self
-          ->request(store, caf::infinite,
-                    kv::txn{}.then(kv::put{history_key}, kv::erase{kv::prefix("count/")}))
-          .then([](const kv::txn_result&) {}, [](const caf::error&) {});
-      });
+    restore_soon(self, me, kv::txn{}.then(kv::erase{kv::prefix("count/")}));
     return keep_listings(self);
   });
 }
@@ -564,33 +411,44 @@ TEST(lab_mesh, finds_a_process_that_keeps_a_share_that_it_cannot_serve) {
 
 using sleeper = service::extend<caf::reacts_to<reminder>>;
 
-/// Each request stores a key, and a reminder that erases it. Some reminders fail at first.
-sleeper::behavior_type sleep(sleeper::pointer self, ownership owner, node_base me) {
-  return {[=](const std::string& request) {
-            auto promise = self->make_response_promise<std::string>();
-            const auto due = owner.now() + std::chrono::milliseconds{me.random(0, 1000)};
-            kv::txn txn;
-            if (owner.now().time_since_epoch() < 5s)
-              txn.then(kv::put{"sleeping/" + request}, owner.remind(request, due));
-            owner.commit(self, txn,
-                         [=](const kv::txn_result&) mutable { promise.deliver(request); });
-            return promise;
-          },
-          [=](const reminder& due) -> caf::result<void> {
-            if (owner.now() < due.due)
-              throw std::logic_error{"a reminder is early"};
-            if (me.random(1, 20) == 1 && owner.now().time_since_epoch() < 6s)
-              return caf::sec::invalid_argument;
-            owner.commit(self, kv::txn{}.then(kv::erase{"sleeping/" + due.name}),
-                         [](const kv::txn_result&) {});
-            return caf::unit;
-          }};
+/// Each request stores a key, and a reminder that erases it. Some reminders fail at first. One
+/// whose key the actor does not know is ignored.
+sleeper::behavior_type sleep(sleeper::stateful_pointer<std::set<std::string>> self, ownership owner,
+                             node_base me) {
+  const auto prefix = "sleeping/" + owner.id() + "/";
+  owner.commit(self, kv::txn{}.then(kv::range{kv::prefix(prefix)}),
+               [=](const kv::txn_result& read) {
+                 for (const auto& stored : std::get<kv::range_result>(read.results[0]).entries)
+                   self->state.insert(stored.key);
+               });
+  return {
+    [=](const std::string& request) {
+      auto promise = self->make_response_promise<std::string>();
+      const auto due = owner.now() + std::chrono::milliseconds{me.random(0, 1000)};
+      kv::txn txn;
+      if (owner.now().time_since_epoch() < 5s)
+        txn.then(kv::put{*self->state.insert(prefix + request).first}, owner.remind(request, due));
+      owner.commit(self, txn, [=](const kv::txn_result&) mutable { promise.deliver(request); });
+      return promise;
+    },
+    [=](const reminder& due) -> caf::result<void> {
+      if (owner.now() < due.due)
+        throw std::logic_error{"a reminder is early"};
+      if (me.random(1, 20) == 1 && owner.now().time_since_epoch() < 6s)
+        return caf::sec::invalid_argument;
+      if (self->state.erase(prefix + due.name) > 0)
+        owner.commit(self, kv::txn{}.then(kv::erase{prefix + due.name}),
+                     [](const kv::txn_result&) {});
+      return caf::unit;
+    }};
 }
 
 experiment reminders() {
   auto e = make_experiment([](host_pointer self, node<host> me) {
-    const auto entities =
-      join(self, me).host_entities("many", {.shards = 4, .idle_timeout = 200ms}, sleep, me);
+    const auto entities = join(self, me, 1s, emulate_restores)
+                            .host_entities("many", {.shards = 4, .idle_timeout = 200ms}, sleep, me);
+    const auto overdue = meshes::reminder_bound(meshes::reminder_prefix("mesh/", "many"), {});
+    restore_soon(self, me, kv::txn{}.then(kv::put{"sleeping/1/old"}, kv::put{overdue + "/1/old"}));
     me.every("call", 300ms, [=] { call(self, me, entities[std::to_string(me.random(1, 3))]); });
     me.every("audit", 1s, [=, store = connect(me)] {
       self
@@ -614,6 +472,10 @@ TEST(lab_mesh, every_stored_reminder_fires) {
 
 TEST(lab_mesh, finds_a_reminder_that_is_deleted_after_a_failure) {
   expect_found(reminders(), "drop-failed-reminder", "crash", "every reminder has fired");
+}
+
+TEST(lab_mesh, finds_a_reminder_that_a_former_owner_acknowledges) {
+  expect_found(reminders(), "any-owner-acknowledges", "delay", "every reminder has fired");
 }
 
 } // namespace
