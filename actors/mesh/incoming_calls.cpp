@@ -51,6 +51,8 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
                               actor,
                               depth,
                               std::make_shared<delivery>(context_.inbox->has_progress)};
+  if (const auto limit = request.begin_within_ms(); limit > 0 && limit <= UINT32_MAX)
+    added.begin_by = context_.now() + std::chrono::milliseconds{limit};
   payload_bytes_ += bytes;
   ++actor->requests;
   actor->request_bytes += bytes;
@@ -137,6 +139,17 @@ void incoming_calls::withdraw_all(const hosted_actor& actor) {
       send_back(each);
 }
 
+void incoming_calls::refuse_overdue(const hosted_actor& actor) {
+  const auto all = calls_of(actor);
+  const auto now = context_.now();
+  for (auto it = all.begin(); it != all.end();)
+    if (const auto each = it++; each->second.begin_by < now && each->second.state->withdraw()) {
+      send_error(each->second.link, each->second.frame_id,
+                 refusal(kv::error_code::overloaded, "waited too long in the actor's mailbox"));
+      remove(each);
+    }
+}
+
 void incoming_calls::send_back(call_map::iterator withdrawn) {
   const auto& request = withdrawn->second;
   if (request.actor->shard)
@@ -207,6 +220,9 @@ void incoming_calls::finish(call_id id, const caf::message& response) {
   if (const auto failure = send_result(done, response))
     send_error(done.link, done.frame_id, failure);
   done.actor->has_served = true;
+  // Under lasting overload, the actor would otherwise serve only requests that have timed out.
+  if (done.begin_by < context_.now())
+    refuse_overdue(*done.actor);
   remove(found);
 }
 

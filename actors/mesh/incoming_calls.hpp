@@ -67,6 +67,7 @@ private:
     std::shared_ptr<hosted_actor> actor;
     std::uint32_t depth;
     std::shared_ptr<delivery> state;
+    time_point begin_by = time_point::max();
     /// Set while the actor is starting.
     caf::mailbox_element_ptr held = nullptr;
   };
@@ -80,6 +81,8 @@ private:
   std::ranges::subrange<call_map::iterator> calls_of(const hosted_actor& actor);
   void on_response(call_id id, const caf::message& response);
   void withdraw_all(const hosted_actor& actor);
+  /// Refuses the requests that the actor should have begun by now.
+  void refuse_overdue(const hosted_actor& actor);
   /// Responds to a request that has been withdrawn.
   void send_back(call_map::iterator withdrawn);
   /// Finishes with an error unless the shard's guard still holds.

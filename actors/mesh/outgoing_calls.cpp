@@ -54,6 +54,10 @@ void outgoing_calls::add(proxied_message message, caf::response_promise promise,
     expire();
 }
 
+std::chrono::nanoseconds outgoing_calls::time_to_respond() const {
+  return clients::bounded(context_.options.timeout) / 5;
+}
+
 std::optional<std::string> outgoing_calls::try_send(call& unsent) {
   const auto& limits = context_.options;
   const auto& [to, waiting] = *unsent.to;
@@ -79,6 +83,12 @@ std::optional<std::string> outgoing_calls::try_send(call& unsent) {
     if (!state.id)
       return *address + ": " + state.status;
     link = *state.id;
+  }
+  if (!unsent.promise.async()) {
+    const auto left = unsent.deadline - context_.now();
+    const auto limit = std::max(left - time_to_respond(), left / 2);
+    unsent.request.set_begin_within_ms(
+      static_cast<std::uint64_t>(std::max<std::int64_t>(limit / std::chrono::milliseconds{1}, 1)));
   }
   // Half, so that one sender alone stays within the share of one actor at the receiver.
   const auto sent = loads_.contains(link) ? loads_[link] : load{};
@@ -190,8 +200,7 @@ void outgoing_calls::on_response(link_id link, const frame& response) {
   }
   // Under lasting overload, each call would otherwise be sent just before its deadline.
   while (!waiting.unsent.empty()
-         && calls_.at(*waiting.unsent.begin()).deadline - context_.now()
-              < clients::bounded(context_.options.timeout) / 5)
+         && calls_.at(*waiting.unsent.begin()).deadline - context_.now() < time_to_respond())
     fail(*waiting.unsent.begin(), kv::error_code::overloaded, "waited too long: " + waiting.reason);
   const bool has_more = !waiting.unsent.empty();
   if (response.kind() != frame::RESULT)

@@ -76,6 +76,8 @@ private:
     bool is_closing = false;
   };
 
+  /// Under overload, a call with less time left is refused instead of begun.
+  std::chrono::nanoseconds time_to_respond() const;
   /// Returns the reason if the call must wait.
   std::optional<std::string> try_send(call& unsent);
   void send_queue(queue& waiting);

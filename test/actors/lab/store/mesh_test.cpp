@@ -26,6 +26,8 @@ struct host_state {
   /// Since the last error.
   int responses = 0;
   int errors = 0;
+  int flooded = 0;
+  bool has_late_response = false;
   std::int64_t sleeping = -1;
 };
 
@@ -407,6 +409,26 @@ TEST(lab_mesh, finds_a_process_that_keeps_a_share_that_it_cannot_serve) {
     expect_found(sick_process(), bug, "clock_drift", recovery_property);
 }
 
+TEST(lab_mesh, an_overloaded_entity_keeps_responding_and_recovers_at_once) {
+  auto e = make_experiment([](host_pointer self, node<host> me) {
+    const auto hot = join(self, me).host_entities("many", {}, count, me, std::weak_ptr<int>{})["1"];
+    me.every("call", 200ms, [=] { call(self, me, hot); });
+    me.every("flood", 10ms, [=] {
+      if (const auto number = ++self->state.flooded; number < 400)
+        call(self, me, hot, [=](const auto&) { self->state.has_late_response |= number > 300; });
+    });
+    return keep_listings(self);
+  });
+  e.eventually("requests have succeeded under overload",
+               [](const world& w) { return w.count(&host_state::has_late_response, true) > 0; });
+  const std::vector<std::string> clock_faults{"clock_drift"};
+  const auto result = e.run({.last_seed = 3, .faults = clock_faults});
+  EXPECT_TRUE(result.passed()) << result;
+  EXPECT_FALSE(
+    e.run({.last_seed = 1, .switches = {"serve-overdue"}, .faults = clock_faults, .shrink = false})
+      .passed());
+}
+
 // -- Reminders
 
 using sleeper = service::extend<caf::reacts_to<reminder>>;
@@ -448,7 +470,10 @@ experiment reminders() {
     const auto entities = join(self, me, 1s, emulate_restores)
                             .host_entities("many", {.shards = 4, .idle_timeout = 200ms}, sleep, me);
     const auto overdue = meshes::reminder_bound(meshes::reminder_prefix("mesh/", "many"), {});
-    restore_soon(self, me, kv::txn{}.then(kv::put{"sleeping/1/old"}, kv::put{overdue + "/1/old"}));
+    kv::txn restored;
+    for (const std::string name : {"/1/old", "/2/old", "/3/old"})
+      restored.then(kv::put{"sleeping" + name}, kv::put{overdue + name});
+    restore_soon(self, me, restored);
     me.every("call", 300ms, [=] { call(self, me, entities[std::to_string(me.random(1, 3))]); });
     me.every("audit", 1s, [=, store = connect(me)] {
       self
@@ -459,6 +484,11 @@ experiment reminders() {
     });
     return keep_listings(self);
   });
+  // So n3 learns of the restore late, but still gets requests at once.
+  e.add_fault({.name = "slow_store", .apply = [](const fault&, conditions& all) {
+                 for (node_id member = 4; member <= all.size(); ++member)
+                   all.link(member, 3).delay += 100ms;
+               }});
   e.eventually("every reminder has fired",
                [](const world& w) { return w.count(&host_state::sleeping, 0) == 3; });
   e.sometimes("a reminder waits",
@@ -475,7 +505,7 @@ TEST(lab_mesh, finds_a_reminder_that_is_deleted_after_a_failure) {
 }
 
 TEST(lab_mesh, finds_a_reminder_that_a_former_owner_acknowledges) {
-  expect_found(reminders(), "any-owner-acknowledges", "delay", "every reminder has fired");
+  expect_found(reminders(), "any-owner-acknowledges", "slow_store", "every reminder has fired");
 }
 
 } // namespace

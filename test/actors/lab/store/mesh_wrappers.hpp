@@ -114,6 +114,8 @@ inline const std::map<std::string, std::function<void(meshes::router_config&)>> 
   {"resend", [](auto& config) { replace_errors(config, meshes::frame::RETRY); }},
   {"drop-failed-reminder", [](auto& config) { replace_errors(config, meshes::frame::RESULT); }},
   {"no-depth", [](auto& config) { edit_frames(config, [](auto& sent) { sent.clear_depth(); }); }},
+  {"serve-overdue",
+   [](auto& config) { edit_frames(config, [](auto& sent) { sent.clear_begin_within_ms(); }); }},
   {"no-address-check", [](auto& config) { config.options.check_own_address = false; }},
   {"always-renew",
    [](auto& config) {
