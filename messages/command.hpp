@@ -28,10 +28,13 @@ enum class command_kind : std::uint8_t {
   raise_feature_level = 13,
   limited_txn = 14,
   // See storage/auth/auth_commands.hpp.
-  with_caller = 15, ///< the caller, then another command
-  auth = 16,        ///< troupe.record.AuthCommand
-  v2_write = 17,    ///< troupe.v2.Request
-  v2_expiry = 18,   ///< troupe.v2.Expiry
+  with_caller = 15,    ///< the caller, then another command
+  auth = 16,           ///< troupe.record.AuthCommand
+  v2_write = 17,       ///< troupe.v2.Request
+  v2_expiry = 18,      ///< troupe.v2.Expiry
+  with_stamp = 19,     ///< a stamp, then another command; see messages/stamp.hpp
+  set_quota = 20,      ///< troupepb.SetQuotaRequest
+  quota_verdicts = 21, ///< troupe.record.QuotaVerdicts
 };
 
 struct command {

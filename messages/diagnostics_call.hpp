@@ -21,6 +21,8 @@ struct diagnostics_call {
   rpc_method method = rpc_method::diagnostics_status;
   access granted = access::full;
   members_applied members = {};
+  /// The caller may see the names of keys.
+  bool is_root = false;
 };
 
 } // namespace troupe

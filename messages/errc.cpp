@@ -182,6 +182,8 @@ std::string to_string(errc code) {
     return "not serving";
   case errc::other_cluster:
     return "other cluster";
+  case errc::invalid_quota:
+    return "invalid quota";
   }
   return "error " + std::to_string(static_cast<unsigned>(code));
 }

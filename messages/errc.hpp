@@ -114,6 +114,9 @@ enum class errc : std::uint8_t {
 
   // A transaction's guard names another cluster. Nothing was executed.
   other_cluster,
+
+  // Always has a text that names the cause. Nothing was executed.
+  invalid_quota,
 };
 
 /// Whether a call that failed with `code` may succeed after a new login.

@@ -5,7 +5,7 @@
 namespace troupe {
 
 /// The highest cluster feature level that this release supports. Every cluster starts at level 0.
-inline constexpr std::uint32_t supported_feature_level = 7;
+inline constexpr std::uint32_t supported_feature_level = 8;
 
 /// The level from which users, roles and authentication may be used.
 inline constexpr std::uint32_t auth_feature_level = 2;
@@ -24,5 +24,11 @@ inline constexpr std::uint32_t bound_witness_feature_level = 7;
 
 /// A peer that supports this level accepts a member's URLs after the hello.
 inline constexpr std::uint32_t url_announcement_feature_level = 7;
+
+/// The level from which prefixes may have quotas, and Kubernetes has a way out of NOSPACE.
+inline constexpr std::uint32_t quota_feature_level = 8;
+
+/// The level from which changes have a `stamp`.
+inline constexpr std::uint32_t stamp_feature_level = 8;
 
 } // namespace troupe

@@ -393,6 +393,8 @@ struct applied {
   /// The part of `busy` for entries that read keys for a response, which other members do not
   /// build.
   std::chrono::nanoseconds response_time{0};
+  /// The store is small enough to let Kubernetes update objects during NOSPACE.
+  bool has_space_reserve = false;
 };
 
 /// To member: append these, in this order. The leader may delay or refuse each of them; a

@@ -73,6 +73,8 @@ void applier_host::carry_out(apply_output&& out) {
     caf::anon_send(keeper, flush_wanted{});
   if (out.floor_raised || out.make_room)
     caf::anon_send(keeper, floor_raised{std::move(out.when_removed), out.make_room});
+  if (out.quota_scan)
+    caf::anon_send(keeper, measure_quotas{std::move(out.quota_scan), applier_actor{self}});
   if (!out.to_propose.empty() && member)
     caf::anon_send(member, propose{std::move(out.to_propose)});
 }
@@ -213,7 +215,8 @@ void applier_host::log_alarms() {
 void applier_host::report() {
   const auto now = core.progress();
   if (now.upto == reported.upto && now.flushed == reported.flushed
-      && now.answered_counter == reported.answered_counter)
+      && now.answered_counter == reported.answered_counter
+      && now.has_space_reserve == reported.has_space_reserve)
     return;
   reported = now;
   for (const auto& listener : listeners)
@@ -243,6 +246,13 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       send_next_batch(host);
       host.carry_out(std::move(out));
       host.tell_marks();
+    },
+    [=](const quota::scan_result& measured) {
+      auto& host = *self->state.host;
+      apply_output out;
+      host.core.on(measured, out);
+      host.carry_out(std::move(out));
+      host.schedule_batch();
     },
     [=](const propose_refused& refused) {
       apply_output out;

@@ -96,6 +96,8 @@ using applier_actor = caf::typed_actor<
   caf::reacts_to<committed>,
   // From the store actor: the outcome of the batch in flight.
   caf::reacts_to<store_result>,
+  // From the store keeper.
+  caf::reacts_to<quota::scan_result>,
   // From the present role: refused before the log, so not executed.
   caf::reacts_to<propose_refused>,
   // From the service: who waits for which proposal.

@@ -49,6 +49,8 @@ apply_core::apply_core(apply_identity identity, store_overview store, auto_compa
     : identity_(identity), store_(store.status), members_(std::move(store.members)),
       auth_(std::move(store.auth)), compaction_(std::move(compaction)), guard_(quota_bytes) {
   marks_.note(store.mark);
+  if (store.quotas)
+    quotas_.on(*store.quotas);
 }
 
 void apply_core::await(await_applied calls) {
@@ -113,7 +115,7 @@ store_batch apply_core::take_batch() {
   ensure(has_batch(), "one batch is in flight at a time");
   const bool polls = std::exchange(poll_due_, false);
   in_flight_ = {.queued = queue_.size(), .sent_at = meter_.now()};
-  store_batch batch{.entries = {}, .term = raft_.term};
+  store_batch batch{.entries = {}, .term = raft_.term, .pin = quotas_.wants_scan()};
   batch.entries.reserve(std::min(queue_.size(), max_batch_entries));
   std::size_t bytes = 0;
   while (!queue_.empty() && batch.entries.size() < max_batch_entries && bytes < max_batch_bytes) {
@@ -144,6 +146,14 @@ void apply_core::on(store_result result, apply_output& out) {
     members_ = std::move(*result.members);
   if (result.auth)
     auth_ = result.auth->state;
+  if (result.quotas)
+    quotas_.on(*result.quotas);
+  for (const auto& [folder, state] : result.verdicts)
+    quotas_.on_verdict(folder, static_cast<quota::folder_state>(state));
+  quotas_.on(result.events, store_.floor);
+  if (result.pinned)
+    out.quota_scan = quotas_.start_scan(std::move(result.pinned));
+  check_prefix_quotas(out);
 
   out.alarms_changed = store_.progress.alarms != before.alarms;
   out.members_changed = result.members.has_value();
@@ -205,6 +215,19 @@ void apply_core::on(const raft_status& status) {
     measured_from_ = status.last;
 }
 
+void apply_core::on(const quota::scan_result& measured, apply_output& out) {
+  quotas_.on(measured);
+  check_prefix_quotas(out);
+}
+
+void apply_core::check_prefix_quotas(apply_output& out) {
+  if (raft_.role == raft_role::leader)
+    if (auto verdicts = quotas_.take_proposal(now_))
+      out.to_propose.push_back({0, entry_kind::command, std::move(*verdicts)});
+  if (auto report = quotas_.take_report(now_))
+    meter_->quotas.set(std::move(report));
+}
+
 void apply_core::check_uncommitted(apply_output& out) {
   if (now_ >= barrier_due_) {
     out.to_repeat.wants_barrier = pending_.has_bound_command(overdue_upto_);
@@ -229,6 +252,7 @@ void apply_core::check_quota(std::uint64_t size_bytes, apply_output& out) {
   if (!measured_from_ || applied_entry().index < *measured_from_)
     return;
   unmeasured_bytes_ = 0;
+  has_space_reserve_ = guard_.has_reserve(size_bytes);
   if (const auto full = guard_.look(size_bytes, store_.space_alarm, now_)) {
     record::QuotaAlarm quota;
     quota.set_member_id(identity_.member.value);
@@ -244,6 +268,7 @@ void apply_core::on_tick(time_point now, apply_output& out) {
   for (auto call : pending_.expire(now))
     fail(call, errc::timeout, out);
   check_uncommitted(out);
+  check_prefix_quotas(out);
   meter_->apply.proposals_pending.set(static_cast<std::int64_t>(pending_.size()));
   // An idle, fully flushed store is left asleep.
   const bool may_have_flushed =

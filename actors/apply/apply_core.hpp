@@ -2,6 +2,7 @@
 
 #include "actors/apply/auto_compaction.hpp"
 #include "actors/apply/pending_calls.hpp"
+#include "actors/apply/quota_guard.hpp"
 #include "actors/apply/recent_marks.hpp"
 #include "actors/apply/space_guard.hpp"
 #include "actors/runtime/counters/meter.hpp"
@@ -44,7 +45,9 @@ struct apply_output {
   std::vector<rpc_answer> when_removed;
   /// To the store keeper: a restart would have too much log to replay.
   bool flush = false;
-  /// To the Raft member: automatic compactions, quota alarms and v2 expiry.
+  /// To the store keeper; may be null.
+  std::shared_ptr<quota::quota_scan> quota_scan;
+  /// To the Raft member: automatic compactions, quota alarms and verdicts, and v2 expiry.
   std::vector<proposal> to_propose;
   /// The messages that `answers` still lack, by position.
   std::vector<std::pair<std::size_t, std::shared_ptr<const google::protobuf::MessageLite>>>
@@ -112,7 +115,7 @@ public:
 
   /// True if the store actor is idle and there are entries to execute, or a poll is due.
   bool has_batch() const {
-    return !in_flight_ && (!queue_.empty() || poll_due_);
+    return !in_flight_ && (!queue_.empty() || poll_due_ || quotas_.wants_scan());
   }
 
   /// Returns the batch to send to the store actor. @pre has_batch().
@@ -123,6 +126,7 @@ public:
   void on(store_result result, apply_output& out);
 
   void on(const raft_status& status);
+  void on(const quota::scan_result& measured, apply_output& out);
 
   /// Times out overdue calls (*outcome unknown*), whether their entries are uncommitted, queued or
   /// in flight. A leader also proposes automatic compactions.
@@ -138,6 +142,7 @@ public:
       skipped_ ? applied{.upto = *skipped_, .flushed = {}, .alarms = {}} : store_.progress;
     result.answered_counter = pending_.answered_counter();
     result.busy = busy_;
+    result.has_space_reserve = has_space_reserve_;
     return result;
   }
 
@@ -194,6 +199,7 @@ private:
   void check_uncommitted(apply_output& out);
   bool size_may_have_changed() const;
   void check_quota(std::uint64_t size_bytes, apply_output& out);
+  void check_prefix_quotas(apply_output& out);
 
   apply_identity identity_;
   store_status store_;
@@ -230,6 +236,8 @@ private:
   time_point next_v2_expiry_ = time_point::min();
   auto_compaction compaction_;
   space_guard guard_;
+  bool has_space_reserve_ = false;
+  quota_guard quotas_;
   /// The end of the log when a leader was first known. Until it is applied the database is smaller
   /// than before the restart, so its size must not disarm the alarm.
   std::optional<log_index> measured_from_;

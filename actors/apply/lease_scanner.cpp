@@ -1,11 +1,10 @@
 #include "actors/apply/lease_scanner.hpp"
 
-#include "messages/feature_commands.hpp"
 #include "messages/proto/auth_record.pb.h"
 #include "messages/proto/record.pb.h"
 #include "messages/proto/rpc.pb.h"
-#include "storage/auth/auth_commands.hpp"
 #include "storage/auth/auth_state.hpp"
+#include "storage/requests/command_envelope.hpp"
 #include "storage/requests/command_parser.hpp"
 #include "storage/requests/kv_checks.hpp"
 
@@ -73,12 +72,7 @@ void lease_scanner::scan_command(const entry& next, const apply_core& core,
                                  lease::committed_changes& out) {
   auto what = decode_command(next.payload);
   ensure(what.has_value(), "a command is never empty");
-  caller sender;
-  const bool has_sender = what->kind == command_kind::with_caller;
-  if (has_sender)
-    auth::unwrap_with_caller(*what, sender);
-  if (what->kind == command_kind::limited_txn)
-    unwrap_limited_txn(*what);
+  const auto sender = unwrap(*what).sender;
   const auto at = next.id.index;
   const bool auth_may_be_on = core.auth_state()->enabled || last_auth_ > core.applied_entry().index;
   auto& changes = out.changes;
@@ -93,7 +87,7 @@ void lease_scanner::scan_command(const entry& next, const apply_core& core,
     break;
   case command_kind::lease_grant: {
     const auto grant = parse<etcdserverpb::LeaseGrantRequest>(*what);
-    const bool admitted = admits_grant(has_sender ? &sender : nullptr, core);
+    const bool admitted = admits_grant(sender ? &*sender : nullptr, core);
     changes.push_back({pending_type::grant, at, {grant.id()}, admitted ? grant.ttl() : 0});
     break;
   }

@@ -127,6 +127,7 @@ constexpr auto rows = std::to_array<status_row>({
   {errc::not_serving, unavailable, "there is no connection available"},
   {errc::other_cluster, failed_precondition,
    "troupe: the transaction's guard belongs to another cluster; this one was restored or replaced"},
+  {errc::invalid_quota, invalid_argument, "troupe: invalid quota"},
 });
 
 constexpr bool in_order() {
@@ -137,7 +138,7 @@ constexpr bool in_order() {
 }
 
 static_assert(in_order());
-static_assert(rows.size() == static_cast<std::size_t>(errc::other_cluster) + 1);
+static_assert(rows.size() == static_cast<std::size_t>(errc::invalid_quota) + 1);
 
 } // namespace
 

@@ -5,6 +5,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/scheduler/indexed_behavior.hpp"
 #include "actors/scheduler/opt_in.hpp"
+#include "messages/stamp.hpp"
 
 #include <algorithm>
 #include <caf/send.hpp>
@@ -173,6 +174,11 @@ void lease_manager_host::finish(lease_output&& decided, call_output&& out, time_
     if (decided.to_propose.empty() && decided.settled.empty())
       break;
   }
+  for (auto& each : proposals)
+    if (decode_command(each.payload)->kind == command_kind::lease_expiry && stamps_expiries
+        && stamps_expiries())
+      each.payload = encode_with_stamp(
+        encode_stamp(time->unix_nanoseconds() / 1'000'000, stamp::cause::expiry), each.payload);
   if (!proposals.empty())
     caf::anon_send(peers.member, propose{std::move(proposals)});
   if (out.to_confirm)

@@ -114,6 +114,9 @@ inline thread_config thread_config::none() {
 /// Which client listeners serve the web console.
 enum class console_mode : std::uint8_t { loopback, on, off };
 
+/// What a member records of the changes that it receives.
+enum class author_recording : std::uint8_t { on, no_addresses, off };
+
 /// A key in another Troupe or etcd cluster, with which two voters survive the loss of either. See
 /// docs/operate/topologies.md.
 struct witness_config {
@@ -346,6 +349,9 @@ struct node_config {
   std::uint32_t leader_priority = 100;
 
   witness_config witness = {};
+
+  /// Stores the time, the user and the client's address with each change that this member receives.
+  author_recording record_authors = author_recording::on;
 };
 
 } // namespace troupe

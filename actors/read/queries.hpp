@@ -14,6 +14,11 @@ rpc_answer answer_list(const read_context& context, const read_call& call,
 rpc_answer answer_usage(const read_context& context, const read_call& call,
                         const mvcc::snapshot& source);
 rpc_answer answer_decode(const read_context& context, const read_call& call);
+rpc_answer answer_log(const read_context& context, const read_call& call);
+rpc_answer answer_authors(const read_context& context, const read_call& call);
+rpc_answer answer_find_revision(const read_context& context, const read_call& call);
+rpc_answer answer_list_quotas(const read_context& context, const read_call& call,
+                              const mvcc::snapshot& source);
 rpc_answer answer_changes(const read_context& context, const read_call& call);
 std::optional<rpc_answer> answer_v2_read(const read_context& context, const read_call& call);
 rpc_answer answer_auth_query(const read_context& context, const read_call& call,

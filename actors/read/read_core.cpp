@@ -142,6 +142,14 @@ std::optional<rpc_answer> read_core::answer(const read_call& call,
     return answer_usage(context_, call, *source);
   case rpc_method::keys_decode:
     return answer_decode(context_, call);
+  case rpc_method::keys_log:
+    return answer_log(context_, call);
+  case rpc_method::keys_authors:
+    return answer_authors(context_, call);
+  case rpc_method::keys_find_revision:
+    return answer_find_revision(context_, call);
+  case rpc_method::keys_list_quotas:
+    return answer_list_quotas(context_, call, *source);
   case rpc_method::changes_read:
     return answer_changes(context_, call);
   case rpc_method::cluster_member_list:

@@ -36,6 +36,7 @@ rpc_answer answer_list(const read_context& context, const read_call& call,
 
 rpc_answer answer_usage(const read_context& context, const read_call& call,
                         const mvcc::snapshot& source) {
+  constexpr int max_usage_quotas = 20;
   troupepb::UsageRequest request;
   parse_body(request, call.body);
   const auto& sender = caller_of(call.sender);
@@ -46,9 +47,29 @@ rpc_answer answer_usage(const read_context& context, const read_call& call,
   auto response =
     measure_usage(*context.engine.snapshot(), source.compacted(),
                   granted.unrestricted ? all_keys : granted.readable, request, *context.scanned);
+  if (const auto quotas = context.meter->quotas.get())
+    for (const auto& each : quotas->folders())
+      if (response.quotas_size() < max_usage_quotas
+          && (each.folder().starts_with(request.prefix())
+              || request.prefix().starts_with(each.folder()))
+          && (granted.unrestricted
+              || granted.readable.covers(mvcc::key_range::with_prefix(each.folder()))))
+        *response.add_quotas() = each;
   if (granted.unrestricted)
     *response.mutable_database() =
       database_usage(context.engine.sizes(), context.identity.quota_bytes);
+  context.fill(*response.mutable_header());
+  response.mutable_header()->set_revision(source.revision());
+  return context.reply_within_limit(call.call, errc::none, response);
+}
+
+rpc_answer answer_list_quotas(const read_context& context, const read_call& call,
+                              const mvcc::snapshot& source) {
+  if (const auto denial = context.auth_state->check_root(caller_of(call.sender));
+      denial != errc::none)
+    return deny_read(call, denial);
+  const auto latest = context.meter->quotas.get();
+  auto response = latest ? *latest : troupepb::ListQuotasResponse{};
   context.fill(*response.mutable_header());
   response.mutable_header()->set_revision(source.revision());
   return context.reply_within_limit(call.call, errc::none, response);

@@ -33,6 +33,9 @@ std::optional<metrics::apply_op> op_of(command_kind kind) {
     return metrics::apply_op::lease_checkpoint;
   case command_kind::raise_feature_level:
   case command_kind::with_caller:
+  case command_kind::with_stamp:
+  case command_kind::set_quota:
+  case command_kind::quota_verdicts:
   case command_kind::auth:
   case command_kind::v2_write:
   case command_kind::v2_expiry:
@@ -87,6 +90,8 @@ std::string_view name_of(command_kind kind) {
     return "Downgrade";
   case command_kind::v2_write:
     return "V2Write";
+  case command_kind::set_quota:
+    return "SetQuota";
   default:
     return "Auth";
   }

@@ -1,7 +1,6 @@
 #include "actors/storage/kv_command.hpp"
 
-#include "messages/feature_commands.hpp"
-#include "storage/auth/auth_commands.hpp"
+#include "storage/requests/command_envelope.hpp"
 #include "storage/requests/command_parser.hpp"
 
 namespace troupe::apply {
@@ -20,10 +19,7 @@ std::shared_ptr<kv_command> parse_as(const command& what) {
 } // namespace
 
 std::shared_ptr<kv_command> parse_kv_command(command what) {
-  if (caller sender; what.kind == command_kind::with_caller)
-    auth::unwrap_with_caller(what, sender);
-  if (what.kind == command_kind::limited_txn)
-    unwrap_limited_txn(what);
+  unwrap(what);
   switch (what.kind) {
   case command_kind::put:
     return parse_as<put_command>(what);

@@ -21,6 +21,12 @@ struct applied_changes;
 
 } // namespace troupe::v2
 
+namespace troupe::quota {
+
+struct quota_state;
+
+} // namespace troupe::quota
+
 /// The values that the applier and the store actor exchange.
 namespace troupe::apply {
 
@@ -51,6 +57,8 @@ struct store_batch {
   term_t term;
   /// Asks for `store_result::size_bytes`.
   bool measure_size = false;
+  /// Asks for `store_result::pinned`.
+  bool pin = false;
 };
 
 /// The state of the store between two batches.
@@ -73,6 +81,8 @@ struct store_overview {
   members_applied members;
   state_mark mark;
   std::shared_ptr<const auth::auth_state> auth;
+  /// Null stands for no quotas.
+  std::shared_ptr<const quota::quota_state> quotas = nullptr;
 };
 
 /// The response to an awaited entry.
@@ -100,6 +110,12 @@ struct store_result {
   std::optional<members_applied> members;
   /// Set if users, roles or permissions changed, or simple tokens were issued.
   std::optional<auth_update> auth;
+  /// Set if the batch changed a quota.
+  std::shared_ptr<const quota::quota_state> quotas;
+  /// Otherwise, the folders whose verdict it changed, with their `quota::folder_state`.
+  std::vector<std::pair<std::string, int>> verdicts;
+  /// The state after the batch, if it asked for that.
+  std::shared_ptr<const mvcc::pinned> pinned;
   /// Set if the batch had v2 entries.
   std::shared_ptr<const v2::applied_changes> v2_changes;
   /// The batch raised the compaction revision.

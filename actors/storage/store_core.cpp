@@ -7,12 +7,13 @@
 #include "messages/bootstrap_record.hpp"
 #include "messages/ensure.hpp"
 #include "messages/feature_level.hpp"
-#include "storage/auth/auth_commands.hpp"
 #include "storage/auth/lease_access.hpp"
 #include "storage/auth/request_access.hpp"
 #include "storage/mvcc/change_journal.hpp"
+#include "storage/requests/command_envelope.hpp"
 #include "storage/requests/command_parser.hpp"
 #include "storage/requests/downgrade.hpp"
+#include "storage/requests/kubernetes_txn.hpp"
 #include "storage/requests/kv_apply.hpp"
 #include "storage/requests/kv_checks.hpp"
 #include "storage/requests/lease_apply.hpp"
@@ -60,12 +61,36 @@ mvcc::change_journal::lineage lineage_of(const mvcc::store& store, cluster_id cl
   return {bootstrap_id_of(stored_configuration(store, cluster)).value, hash.records};
 }
 
+class leases_and_quotas final : public stored_leases {
+public:
+  leases_and_quotas(const mvcc::store& store, const quota::quota_store& quotas)
+      : stored_leases{store}, quotas_{quotas} {}
+
+  bool is_over_quota(const mvcc::source& before, std::string_view key) const override {
+    return quotas_.refuses_put(before, key);
+  }
+
+private:
+  const quota::quota_store& quotas_;
+};
+
+void log_verdict(const record::QuotaVerdicts::Verdict& verdict) {
+  if (verdict.state() == troupepb::QuotaUsage::OPEN)
+    log::info("prefix is below its quota again", {{"prefix", verdict.folder()}});
+  else
+    log::warn(
+      "prefix has reached its quota",
+      {{"prefix", verdict.folder()},
+       {"refused", verdict.state() == troupepb::QuotaUsage::FULL ? "new keys" : "all puts"}});
+}
+
 } // namespace
 
 store_core::store_core(mvcc::store& store, apply_identity identity,
                        std::function<std::uint64_t()> database_size)
     : store_(store), identity_(identity), database_size_(std::move(database_size)), alarms_(store),
-      raised_(alarms_.raised()), auth_(store), v2_(std::make_shared<v2::tree>(store)) {
+      raised_(alarms_.raised()), auth_(store), quotas_(store),
+      v2_(std::make_shared<v2::tree>(store)) {
   store.journal().start({store.applied().index.value, store.revision(), store.digest().keys,
                          lineage_of(store, identity.cluster)});
 }
@@ -84,7 +109,7 @@ void store_core::count_in(metrics::meter meter, std::chrono::nanoseconds slow) {
 
 store_overview store_core::overview() const {
   return {status(), applied_members(store_, identity_.cluster), mark(store_.applied()),
-          auth_.published()};
+          auth_.published(), std::make_shared<quota::quota_state>(quotas_.state())};
 }
 
 store_status store_core::status() const {
@@ -138,6 +163,8 @@ store_result store_core::execute(store_batch batch) {
     commit(last, out);
   if (batch.measure_size)
     out.size_bytes = database_size();
+  if (batch.pin)
+    out.pinned = store_.pin();
   out.v2_changes = v2_->take_changes();
   out.leases.upto = last;
   out.status = status();
@@ -202,14 +229,14 @@ void store_core::execute_entry(batch_entry& next, store_result& out) {
   }
   auto command = decode_command(what.payload);
   ensure(command.has_value(), "a command is never empty");
-  has_sender_ = command->kind == command_kind::with_caller;
+  auto envelope = unwrap(*command);
+  store_.set_stamp(envelope.stamp.view());
+  has_sender_ = envelope.sender.has_value();
   if (has_sender_)
-    auth::unwrap_with_caller(*command, sender_);
+    sender_ = std::move(*envelope.sender);
   else if (sender_.proven_by != caller::proof::none)
     sender_ = {};
-  txn_limit_.reset();
-  if (command->kind == command_kind::limited_txn)
-    txn_limit_ = unwrap_limited_txn(*command);
+  txn_limit_ = envelope.txn_limit;
   const auto start = meter_.now();
   parsed_ = std::move(next.parsed);
   auto answer = apply_command(*command, what.id, out);
@@ -252,6 +279,8 @@ errc store_core::check_caller(const command& what) const {
                              {parse<etcdserverpb::LeaseRevokeRequest>(what).id()});
   case command_kind::v2_write:
     return state.check_v2(sender_);
+  case command_kind::set_quota:
+    return state.check_root(sender_);
   default:
     return errc::none;
   }
@@ -328,6 +357,10 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
   case command_kind::v2_expiry:
     v2_->expire(parse<v2::Expiry>(what).now());
     return {};
+  case command_kind::set_quota:
+  case command_kind::quota_verdicts:
+    return apply_quota(what, out);
+  case command_kind::with_stamp:
   case command_kind::with_caller:
     break;
   }
@@ -348,7 +381,8 @@ rpc_answer store_core::apply_kv(etcdserverpb::PutRequest& request,
   if (const auto denial = check_keys(request); denial != errc::none)
     return refuse_with({}, denial);
   const op_counts ops{.puts = 1, .put_bytes = request.key().size() + request.value().size()};
-  auto verdict = apply::apply(*store_.begin(), request, response, stored_leases{store_}, room_);
+  auto verdict =
+    apply::apply(*store_.begin(), request, response, leases_and_quotas{store_, quotas_}, room_);
   if (verdict == errc::none)
     count(ops);
   return finish(verdict, response);
@@ -369,12 +403,12 @@ rpc_answer store_core::apply_kv(etcdserverpb::TxnRequest& request,
                                 etcdserverpb::TxnResponse& response) {
   if (const auto denial = check_keys(request); denial != errc::none)
     return refuse_with({}, denial);
-  if (raised_.no_space && service::can_put(request))
+  if (raised_.no_space && service::can_put(request) && !passes_space_alarm(request))
     return refuse_with({}, errc::no_space);
   auto txn = store_.begin();
   const read::brief_source reads{*txn, read::brevity_of(txn_limit_.value_or(txn_read_limit{}))};
   op_counts ops;
-  auto verdict = apply::apply(*txn, request, response, stored_leases{store_}, room_,
+  auto verdict = apply::apply(*txn, request, response, leases_and_quotas{store_, quotas_}, room_,
                               max_deleted_keys, txn_limit_ ? &reads : nullptr, &ops);
   if (reads.cut())
     return refuse_with({}, verdict, read::txn_limit_error(reads, *txn_limit_));
@@ -385,6 +419,41 @@ rpc_answer store_core::apply_kv(etcdserverpb::TxnRequest& request,
     count(ops);
   }
   return finish(verdict, response);
+}
+
+// The member that proposes an update has checked that its store is not far beyond the quota.
+bool store_core::passes_space_alarm(const etcdserverpb::TxnRequest& request) {
+  using enum service::kubernetes_txn;
+  const auto kind =
+    store_.feature_level() >= quota_feature_level ? service::kubernetes_txn_of(request) : none;
+  return kind != none && !alarms_.has_client_space_alarm()
+         && (kind == compaction || store_.begin()->summarize(service::kubernetes_compaction_key));
+}
+
+rpc_answer store_core::apply_quota(const command& what, store_result& out) {
+  if (what.kind == command_kind::quota_verdicts) {
+    const auto all = parse<record::QuotaVerdicts>(what);
+    for (const auto& verdict : all.verdicts())
+      if (quotas_.apply(verdict)) {
+        log_verdict(verdict);
+        out.verdicts.emplace_back(verdict.folder(), verdict.state());
+      }
+  } else {
+    const auto request = parse<troupepb::SetQuotaRequest>(what);
+    const auto& wanted = request.quota();
+    if (const auto problem = quotas_.apply(wanted); !problem.empty())
+      return refuse_with({}, errc::invalid_quota, "troupe: " + problem);
+    log::info("changed the quota of a prefix", {{"prefix", wanted.prefix()},
+                                                {"max-bytes", wanted.max_bytes()},
+                                                {"max-keys", wanted.max_keys()}});
+  }
+  if (what.kind == command_kind::set_quota || out.quotas) {
+    out.quotas = std::make_shared<quota::quota_state>(quotas_.state());
+    out.verdicts.clear();
+  }
+  troupepb::SetQuotaResponse response;
+  response.mutable_header()->set_revision(store_.revision());
+  return finish(errc::none, response);
 }
 
 rpc_answer store_core::apply_v2(const command& what, log_index at) {

@@ -8,6 +8,7 @@
 #include "storage/auth/auth_store.hpp"
 #include "storage/auth/shared_auth_state.hpp"
 #include "storage/mvcc/store.hpp"
+#include "storage/quota/quota_store.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/requests/answer_room.hpp"
 #include "storage/requests/op_counts.hpp"
@@ -75,6 +76,8 @@ private:
   rpc_answer apply_kv(const etcdserverpb::DeleteRangeRequest& request,
                       etcdserverpb::DeleteRangeResponse& response);
   rpc_answer apply_kv(etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse& response);
+  bool passes_space_alarm(const etcdserverpb::TxnRequest& request);
+  rpc_answer apply_quota(const command& what, store_result& out);
   rpc_answer apply_v2(const command& what, log_index at);
   rpc_answer apply_lease(const command& what, entry_id at, std::vector<lease_change>& changes);
   rpc_answer apply_maintenance(const command& what, store_result& out);
@@ -98,6 +101,7 @@ private:
   raised_alarms raised_;
   auth::auth_store auth_;
   std::shared_ptr<auth::shared_auth_state> shared_auth_;
+  quota::quota_store quotas_;
   /// Never null.
   std::shared_ptr<v2::tree> v2_;
   std::size_t max_response_bytes_ = read::answer_room::largest_message;

@@ -49,16 +49,32 @@ void report_compaction(const store_keeper_host& host, const mvcc::history_remova
 
 using keeper_pointer = store_keeper_actor::stateful_pointer<store_keeper_state>;
 
+/// Sends `next` after as much time as has passed since `begin`.
+template <class Message>
+void continue_after_pause(keeper_pointer self, time_point begin, Message next) {
+  if (const auto rest = std::min(self->state.host->time->now() - begin, longest_rest);
+      rest.count() > 0)
+    self->delayed_send(self, rest, next);
+  else
+    self->send(self, next);
+}
+
 void count_on(keeper_pointer self) {
   auto& host = *self->state.host;
   const auto begin = host.time->now();
   host.counting = host.store.refine_counts(keys_per_slice);
-  if (!host.counting)
-    return;
-  if (const auto rest = std::min(host.time->now() - begin, longest_rest); rest.count() > 0)
-    self->delayed_send(self, rest, refine_counts{});
+  if (host.counting)
+    continue_after_pause(self, begin, refine_counts{});
+}
+
+void scan_slice(keeper_pointer self) {
+  constexpr std::size_t versions_per_slice = 4096;
+  auto& host = *self->state.host;
+  const auto begin = host.time->now();
+  if (auto result = host.measuring.scan->step(versions_per_slice))
+    self->send(std::exchange(host.measuring, {}).reply_to, std::move(*result));
   else
-    self->send(self, refine_counts{});
+    continue_after_pause(self, begin, scan_quotas{});
 }
 
 void begin_counting(keeper_pointer self) {
@@ -155,6 +171,11 @@ store_keeper_behavior(store_keeper_actor::stateful_pointer<store_keeper_state> s
     [=](const floor_raised& raised) { self->state.host->remove(raised); },
     [=](flush_wanted) { self->state.host->flush(); },
     [=](const refine_counts&) { count_on(self); },
+    [=](measure_quotas& request) {
+      self->state.host->measuring = std::move(request);
+      scan_slice(self);
+    },
+    [=](scan_quotas) { scan_slice(self); },
     [=](const defragment& wanted) {
       auto& host = *self->state.host;
       if (host.waiting.empty() && !wanted.calls.empty())

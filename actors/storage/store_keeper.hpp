@@ -6,6 +6,7 @@
 #include "messages/type_ids.hpp"
 #include "storage/engine/engine.hpp"
 #include "storage/mvcc/store.hpp"
+#include "storage/quota/quota_scan.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -14,6 +15,8 @@
 #include <functional>
 #include <memory>
 #include <vector>
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::quota::scan_result)
 
 namespace troupe::apply {
 
@@ -34,6 +37,15 @@ struct run_defragment {};
 /// The keeper to itself: the next slice of counting.
 struct refine_counts {};
 
+/// From the applier, which sends the next one only after the result.
+struct measure_quotas {
+  std::shared_ptr<quota::quota_scan> scan;
+  caf::typed_actor<caf::reacts_to<quota::scan_result>> reply_to;
+};
+
+/// The keeper to itself: the next slice of that scan.
+struct scan_quotas {};
+
 /// When the store is made durable though its write buffers are not full: the engine sees to those.
 struct flush_policy {
   std::chrono::nanoseconds interval = std::chrono::seconds{60};
@@ -44,7 +56,8 @@ struct flush_policy {
 /// its own.
 using store_keeper_actor =
   caf::typed_actor<caf::reacts_to<floor_raised>, caf::reacts_to<flush_wanted>,
-                   caf::reacts_to<refine_counts>,
+                   caf::reacts_to<refine_counts>, caf::reacts_to<measure_quotas>,
+                   caf::reacts_to<scan_quotas>,
                    // From the service: clients want all of the store rewritten. Those who come
                    // while that is done share the next time.
                    caf::reacts_to<defragment>, caf::reacts_to<run_defragment>,
@@ -77,6 +90,7 @@ struct store_keeper_host {
   entry_id flushed;
   /// A slice of counting is on its way.
   bool counting = false;
+  measure_quotas measuring;
   service::answer_router edges;
   metrics::meter meter;
   /// Want a defragmentation; one more is refused.
@@ -102,3 +116,5 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::floor_raised)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::flush_wanted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::refine_counts)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::run_defragment)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::measure_quotas)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::scan_quotas)

@@ -31,6 +31,10 @@ public:
     return flags_;
   }
 
+  void set_flag(const flag& which, std::string text) {
+    flags_.set(which, std::move(text));
+  }
+
   /// To the endpoints of --endpoints. @throws command_failed
   ctl::client& client();
 

@@ -168,7 +168,8 @@ void refuse_unknown_choices(const flag_values& flags) {
 int run_found(const invocation& how, const resolved& chosen, terminal streams) {
   const bool native = !how.as_etcdctl();
   const auto* found = chosen.found;
-  auto parsed = parse_arguments(chosen.rest, flags_of(found, how.program));
+  const bool takes_times = native && !how.as_etcdutl();
+  auto parsed = parse_arguments(chosen.rest, flags_of(found, how.program), takes_times);
   if (native && parsed.flags.boolean("version")) {
     found = find_command("version");
   } else if (chosen.help_wanted || found == nullptr || found->run == nullptr
@@ -180,6 +181,8 @@ int run_found(const invocation& how, const resolved& chosen, terminal streams) {
   if (native)
     refuse_unknown_choices(parsed.flags);
   context it(how, std::move(parsed), streams);
+  if (takes_times)
+    resolve_times(it, found->path == "watch" || found->path == "make-mirror");
   return found->run(it);
 }
 

@@ -20,4 +20,8 @@ resolved resolve(const invocation& how);
 /// Its own flags, those of its groups and the global ones.
 std::vector<const flag*> flags_of(const command* one, std::string_view program = {});
 
+/// Replaces the times in flags such as --rev by revisions. Defined in authors/.
+/// @param starts_watch --rev is the first change to show, and not the state to read.
+void resolve_times(context& it, bool starts_watch);
+
 } // namespace troupe::ctl

@@ -67,10 +67,11 @@ struct job {
 
 const std::vector<job> jobs{
   {"KEYS", {"compaction", "del", "get", "put", "txn", "watch"}},
-  {"BROWSING AND COPYING", {"diff", "export", "history", "import", "ls", "make-mirror", "tree"}},
+  {"BROWSING AND COPYING",
+   {"diff", "export", "history", "import", "log", "ls", "make-mirror", "tree"}},
   {"LEASES AND LOCKS", {"elect", "lease", "lock"}},
   {"DIAGNOSIS", {"check", "du", "endpoint", "mesh", "status", "top"}},
-  {"THE CLUSTER", {"alarm", "defrag", "downgrade", "member", "move-leader"}},
+  {"THE CLUSTER", {"alarm", "defrag", "downgrade", "member", "move-leader", "quota"}},
   {"BACKUP AND MIGRATION", {"backup", "migrate", "snapshot", "undo"}},
   {"USERS AND ROLES", {"auth", "role", "user"}},
   {"THE HELM CHART", {"statefulset"}},

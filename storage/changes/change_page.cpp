@@ -99,20 +99,24 @@ private:
   bool add_history(std::int64_t last) {
     mvcc::event_serializer serializer;
     std::string change;
-    const auto result =
-      store_.snapshot()->visit_events(at_.revision + 1, last, [&](const mvcc::event& next) {
-        if (next.at.main != at_.revision) {
+    const auto source = store_.snapshot();
+    auto failure = errc::none;
+    const auto result = source->visit_event_records(
+      at_.revision + 1, last, [&](revision at, const mvcc::event_record& record) {
+        if (at.main != at_.revision) {
           add(change);
           change.clear();
           if (is_full())
             return false;
-          at_.revision = next.at.main;
+          at_.revision = at.main;
         }
-        serializer.append(next, change);
-        return true;
+        mvcc::event next;
+        failure = source->read_event(at, record, next);
+        serializer.append(next, record.stamp, change);
+        return failure == errc::none;
       });
     add(change);
-    return result == errc::none && (at_.revision == last || is_full());
+    return result == errc::none && failure == errc::none && (at_.revision == last || is_full());
   }
 
   void add(const std::string& change) {

@@ -64,6 +64,7 @@ void replayer::apply(const troupepb::Change& change) {
 }
 
 void replayer::apply_events(const troupepb::Change& change) {
+  store_.set_stamp(change.stamp());
   const auto txn = store_.begin();
   for (const auto& event : change.events()) {
     const auto& kv = event.kv();

@@ -7,6 +7,7 @@
 #include "storage/etcd/bbolt_format.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/mvcc/record.hpp"
+#include "storage/quota/quota_store.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
@@ -99,6 +100,8 @@ private:
         has_root_ = std::ranges::count(user.roles(), auth::root_role) > 0;
       to_.put(bucket::users, user.name(), user.SerializeAsString());
       ++summary_.users;
+    } else if (one.key.starts_with(quota::record_prefix)) {
+      ++summary_.quotas;
     } else {
       fail_damaged("unknown record among the users and roles");
     }
@@ -151,6 +154,7 @@ private:
     const auto event = mvcc::decode_event(one.value);
     if (at.main <= 0 || at.main < floor_ || at.main > from_.about().revision)
       fail_damaged("an event is outside the revision range of the backup");
+    summary_.has_stamps |= !event.stamp.empty();
     write_below_floor();
     if (at.main > floor_) {
       finish_floor();
@@ -211,6 +215,7 @@ private:
     const auto value = version.substr(mvcc::decode_head(version, head));
     if (head.create_revision <= 0 || head.create_revision > head.mod_revision || head.version <= 0)
       fail_damaged("a key has an invalid create revision or version");
+    summary_.has_stamps |= !mvcc::stamp_of_version(version).empty();
     summary_.largest_put_bytes =
       std::max<std::uint64_t>(summary_.largest_put_bytes, key.size() + value.size());
     return {key, value, head.create_revision, head.mod_revision, head.version, head.lease};

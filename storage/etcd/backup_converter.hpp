@@ -30,6 +30,9 @@ struct backup_summary {
   std::uint64_t v2_nodes = 0;
   /// Not converted.
   std::vector<alarm_record> alarms;
+  std::uint64_t quotas = 0;
+  /// A version or event has a time and an author, which are not converted.
+  bool has_stamps = false;
 };
 
 struct conversion_options {

@@ -27,7 +27,8 @@ std::optional<troupepb::RecordWrite::Family> journaled_family(storage::family wh
 
 } // namespace
 
-void event_serializer::append(const event& added, std::string& change) {
+void event_serializer::append(const event& added, std::string_view stamp, std::string& change) {
+  scratch_.mutable_stamp()->assign(change.empty() ? stamp : "");
   scratch_.set_revision(change.empty() ? added.at.main : 0);
   auto& message = scratch_.events().empty() ? *scratch_.add_events() : *scratch_.mutable_events(0);
   message.set_type(added.kind == event::type::put ? mvccpb::Event::PUT : mvccpb::Event::DELETE);
@@ -90,20 +91,21 @@ void change_journal::end_entry(std::uint64_t index, std::int64_t revision, std::
     ended_.push_back({applied_, std::exchange(open_change_, {})});
 }
 
-std::vector<std::string> change_journal::serialize(std::span<const event> events) {
+std::vector<std::string> change_journal::serialize(std::span<const event> events,
+                                                   std::span<const std::string> stamps) {
   std::vector<std::string> changes;
   for (const auto& each : events) {
     if (each.at.sub == 0)
       changes.emplace_back();
     if (changes.back().size() <= limits_.active_bytes) // see append_scratch
-      serializer_.append(each, changes.back());
+      serializer_.append(each, stamps[changes.size() - 1], changes.back());
   }
   return changes;
 }
 
-void change_journal::on_commit(std::span<const event> events) {
+void change_journal::on_commit(std::span<const event> events, std::span<const std::string> stamps) {
   // Only `trim` deactivates, and it then empties `revisions_`, so skipping events leaves no hole.
-  auto changes = active_ ? serialize(events) : std::vector<std::string>{};
+  auto changes = active_ ? serialize(events, stamps) : std::vector<std::string>{};
   const std::lock_guard lock{mutex_};
   const auto bytes_before = entry_bytes_ + revision_bytes_;
   for (auto& change : changes)

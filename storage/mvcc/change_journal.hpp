@@ -20,8 +20,9 @@ namespace troupe::mvcc {
 /// Serializes events as `troupepb::Change`.
 class event_serializer {
 public:
-  /// Appends `added` to `change`, which holds the earlier events of its revision.
-  void append(const event& added, std::string& change);
+  /// Appends `added` to `change`, which holds the earlier events of its revision. Only the first
+  /// event adds its `stamp`.
+  void append(const event& added, std::string_view stamp, std::string& change);
 
 private:
   troupepb::Change scratch_;
@@ -84,8 +85,9 @@ public:
   void end_entry(std::uint64_t index, std::int64_t revision, std::uint64_t keys_hash,
                  std::optional<lineage> members);
 
-  /// Publishes the ended entries, once their batch is visible in the store.
-  void on_commit(std::span<const event> events);
+  /// Publishes the ended entries, once their batch is visible in the store. `stamps` has one for
+  /// each revision.
+  void on_commit(std::span<const event> events, std::span<const std::string> stamps);
 
   // Any thread.
 
@@ -100,7 +102,8 @@ public:
 
 private:
   void append_scratch();
-  std::vector<std::string> serialize(std::span<const event> events);
+  std::vector<std::string> serialize(std::span<const event> events,
+                                     std::span<const std::string> stamps);
   void trim();
 
   // The applier's.

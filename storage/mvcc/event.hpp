@@ -3,6 +3,7 @@
 #include "messages/ids.hpp"
 #include "storage/mvcc/source.hpp"
 
+#include <cstddef>
 #include <cstdint>
 
 namespace troupe::mvcc {
@@ -15,6 +16,8 @@ struct event {
   revision at;
   /// For a deletion only key and mod_revision count.
   key_value kv;
+  /// The size of the key and value that it makes obsolete. Set only by `store::commit`.
+  std::size_t replaced_bytes = 0;
 };
 
 } // namespace troupe::mvcc

@@ -88,6 +88,7 @@ errc open_batch::count(const key_range& range, std::int64_t at, std::int64_t& ke
 }
 
 std::int64_t open_batch::next_revision() {
+  stamps_.push_back(stamp_);
   return ++state_.revision;
 }
 
@@ -97,8 +98,9 @@ void open_batch::put(std::string_view key, std::string value, lease_id lease, st
   const bool existed = head.is == head_cache::known::present;
   const auto main = state_.revision;
   move_attachment(key, existed ? head.head.lease : lease_id{}, lease);
+  const auto replaced_bytes = existed ? key.size() + head.value_bytes : 0;
   if (existed)
-    obsoleted_ += {1, key.size() + head.value_bytes};
+    obsoleted_ += {1, replaced_bytes};
   head.is = head_cache::known::present;
   head.value_bytes = value.size();
   head.head = {existed ? head.head.create_revision : main, main,
@@ -106,10 +108,11 @@ void open_batch::put(std::string_view key, std::string value, lease_id lease, st
   const auto replaced = existed ? head.hash : 0;
   head.hash = hash_of({key, value, head.head.create_revision, main, head.head.version, lease});
   state_.digest->replace(replaced, head.hash);
-  event e{event::type::put,
-          {main, sub},
-          {std::string{key}, std::move(value), head.head.create_revision, main, head.head.version,
-           lease}};
+  event e{
+    event::type::put,
+    {main, sub},
+    {std::string{key}, std::move(value), head.head.create_revision, main, head.head.version, lease},
+    replaced_bytes};
   if (!existed)
     changes_.push_back({main, 1, e.kv.key});
   add(std::move(e), existed);
@@ -119,6 +122,7 @@ void open_batch::erase(std::string_view key, std::int64_t sub) {
   const auto main = state_.revision;
   event e{event::type::deletion, {main, sub}, {.key = std::string{key}, .mod_revision = main}};
   auto& head = this->head(key);
+  e.replaced_bytes = key.size() + head.value_bytes;
   move_attachment(key, head.head.lease, {});
   state_.digest->replace(head.hash, 0);
   obsoleted_ += {2, 2 * key.size() + head.value_bytes};
@@ -153,10 +157,20 @@ head_cache::slot& open_batch::head(std::string_view key) {
   return slot;
 }
 
+std::string_view open_batch::stamp_of(const event& change) const {
+  return stamps_[static_cast<std::size_t>(change.at.main - committed_revision_ - 1)];
+}
+
+void open_batch::write_event(const event& change, std::string_view replaced) {
+  encode_event(
+    {record_type(change), change.kv.key, replaced, change.at.sub == 0 ? stamp_of(change) : ""},
+    record_);
+  batch_->put(family::events, event_key{change.at}.view(), record_);
+}
+
 /// Records the change in `events` and lays it over the engine.
 void open_batch::add(event e, bool existed) {
-  encode_event({record_type(e), e.kv.key, {}}, record_);
-  batch_->put(family::events, event_key{e.at}.view(), record_);
+  write_event(e, {});
   const auto earlier = overlay_.add(std::move(e), existed);
   if (earlier != overlay::none && overlay_.at(earlier).kind == event::type::put)
     keep_replaced(overlay_.at(earlier));
@@ -167,8 +181,7 @@ void open_batch::add(event e, bool existed) {
 void open_batch::keep_replaced(const event& earlier) {
   std::string version;
   encode_version(head_of(earlier.kv), earlier.kv.value, version);
-  encode_event({record_type(earlier), earlier.kv.key, version}, record_);
-  batch_->put(family::events, event_key{earlier.at}.view(), record_);
+  write_event(earlier, version);
 }
 
 void open_batch::compact(std::int64_t at) {
@@ -307,7 +320,7 @@ void open_batch::write_versions() {
   overlay_.visit([this](const event& e) {
     if (e.kind == event::type::deletion)
       return batch_->erase_version(e.kv.key, e.at.main);
-    encode_version(head_of(e.kv), e.kv.value, record_);
+    encode_version(head_of(e.kv), e.kv.value, record_, stamp_of(e));
     batch_->put_version(e.kv.key, e.at.main, record_);
   });
 }
@@ -322,7 +335,7 @@ open_batch::written open_batch::commit(entry_id applied) {
   batch_->clear();
   committed_revision_ = state_.revision;
   return {overlay_.take(), std::exchange(changes_, {}), std::exchange(obsoleted_, {}),
-          std::exchange(create_revisions_, {})};
+          std::exchange(create_revisions_, {}), std::exchange(stamps_, {})};
 }
 
 } // namespace troupe::mvcc

@@ -37,6 +37,11 @@ public:
              const std::function<bool(const key_value_view&)>& show) const;
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
+  /// As `store::set_stamp`.
+  void set_stamp(std::string_view stamp) {
+    stamp_ = stamp;
+  }
+
   /// Starts a new main revision. @returns it.
   std::int64_t next_revision();
 
@@ -85,6 +90,8 @@ public:
     storage::version_totals obsoleted;
     /// Of the deleted keys, in the order of their events.
     std::vector<std::int64_t> create_revisions;
+    /// One for each revision.
+    std::vector<std::string> stamps;
   };
 
   /// Writes the batch to the engine and starts the next.
@@ -106,6 +113,8 @@ private:
                          const storage::read_view::shower& show, const VisitBelow& visit_below);
   void add(event e, bool existed);
   void move_attachment(std::string_view key, lease_id from, lease_id to);
+  std::string_view stamp_of(const event& change) const;
+  void write_event(const event& change, std::string_view replaced);
   void keep_replaced(const event& earlier);
   void write_versions();
   void write_plain();
@@ -121,6 +130,9 @@ private:
   std::array<plain_overlay, storage::family_count> plain_;
   std::vector<count_index::change> changes_;
   std::vector<std::int64_t> create_revisions_;
+  std::string stamp_;
+  /// Of the revisions after `committed_revision_`.
+  std::vector<std::string> stamps_;
   std::unique_ptr<storage::write_batch> batch_;
   /// Reused for every record.
   std::string record_;

@@ -5,6 +5,7 @@
 #include "storage/storage_error.hpp"
 
 #include <google/protobuf/io/coded_stream.h>
+#include <utility>
 
 namespace troupe::mvcc {
 
@@ -48,28 +49,60 @@ std::uint64_t big_endian(std::string_view bytes) {
   return number;
 }
 
+void append_stamp(std::string_view stamp, std::string& out) {
+  append_varint(stamp.size(), out);
+  out += stamp;
+}
+
+std::string_view take_stamp(std::string_view& record) {
+  std::uint64_t size = 0;
+  if (!take_varint(record, size) || size >= record.size())
+    damaged("a stamp");
+  return std::exchange(record, record.substr(size)).substr(0, size);
+}
+
+/// A mod revision is never 0, so that byte marks a version with a stamp.
+std::string_view take_version_stamp(std::string_view& record) {
+  if (!record.starts_with('\0'))
+    return {};
+  record.remove_prefix(1);
+  return take_stamp(record);
+}
+
+constexpr char replaced_flag = 4;
+constexpr char stamp_flag = 8;
+
 } // namespace
 
-void encode_version(const key_head& head, std::string_view value, std::string& out) {
+void encode_version(const key_head& head, std::string_view value, std::string& out,
+                    std::string_view stamp) {
   std::uint8_t bytes[4 * max_varint_bytes];
   auto* end = put(bytes, head.mod_revision);
   end = put(end, head.mod_revision - head.create_revision);
   end = put(end, head.version);
   end = put(end, head.lease.value);
   out.clear();
-  out.reserve(static_cast<std::size_t>(end - bytes) + value.size());
+  out.reserve(3 + stamp.size() + static_cast<std::size_t>(end - bytes) + value.size());
+  if (!stamp.empty())
+    append_stamp(stamp, out += '\0');
   out.append(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(end - bytes));
   out.append(value);
 }
 
+std::string_view stamp_of_version(std::string_view record) {
+  return take_version_stamp(record);
+}
+
 std::size_t decode_head(std::string_view record, key_head& head) {
+  const auto size = record.size();
+  take_version_stamp(record);
   auto from = input(record);
   std::int64_t age = 0;
   if (!take(from, head.mod_revision) || !take(from, age) || !take(from, head.version)
       || !take(from, head.lease.value))
     damaged("a version of a key");
   head.create_revision = head.mod_revision - age;
-  return static_cast<std::size_t>(from.CurrentPosition());
+  return size - record.size() + static_cast<std::size_t>(from.CurrentPosition());
 }
 
 event_key::event_key(revision at) {
@@ -85,32 +118,30 @@ revision decode_event_key(std::string_view key) {
 }
 
 void encode_event(const event_record& event, std::string& out) {
-  constexpr char replaced_flag = 4;
-  out.clear();
-  const auto kind = static_cast<char>(event.kind);
-  if (event.replaced.empty()) {
-    out += kind;
-    out += event.key;
-    return;
-  }
-  std::uint8_t bytes[max_varint_bytes];
-  const auto* end = put(bytes, static_cast<std::int64_t>(event.key.size()));
-  out += static_cast<char>(kind | replaced_flag);
-  out.append(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(end - bytes));
+  out.assign(1, static_cast<char>(static_cast<char>(event.kind)
+                                  | (event.replaced.empty() ? 0 : replaced_flag)
+                                  | (event.stamp.empty() ? 0 : stamp_flag)));
+  if (!event.stamp.empty())
+    append_stamp(event.stamp, out);
+  if (!event.replaced.empty())
+    append_varint(event.key.size(), out);
   out += event.key;
   out += event.replaced;
 }
 
 event_record decode_event(std::string_view record) {
-  if (record.size() < 2 || static_cast<std::uint8_t>(record[0]) > 6 || (record[0] & 3) == 3)
+  if (record.size() < 2 || static_cast<std::uint8_t>(record[0]) > 14 || (record[0] & 3) == 3)
     damaged("an event");
+  const auto flags = record[0];
+  record.remove_prefix(1);
   event_record event;
-  event.kind = static_cast<event_record::type>(record[0] & 3);
-  if (!(record[0] & 4)) {
-    event.key = record.substr(1);
+  event.kind = static_cast<event_record::type>(flags & 3);
+  if ((flags & stamp_flag) != 0)
+    event.stamp = take_stamp(record);
+  if ((flags & replaced_flag) == 0) {
+    event.key = record;
     return event;
   }
-  record.remove_prefix(1);
   auto from = input(record);
   std::int64_t size = 0;
   if (!take(from, size) || size <= 0 || static_cast<std::size_t>(size) > record.size())

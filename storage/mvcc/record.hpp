@@ -21,8 +21,12 @@ struct key_head {
   lease_id lease;
 };
 
-/// The value of `data`: head, then the user's value. Replaces what is in `out`.
-void encode_version(const key_head& head, std::string_view value, std::string& out);
+/// The value of `data`: an optional encoded stamp, the head, and the user's value. Replaces `out`.
+void encode_version(const key_head& head, std::string_view value, std::string& out,
+                    std::string_view stamp = {});
+
+/// Returns the encoded stamp of a version. Empty if it has none.
+std::string_view stamp_of_version(std::string_view record);
 
 /// @returns how many bytes of `record` stand before the user's value.
 std::size_t decode_head(std::string_view record, key_head& head);
@@ -50,6 +54,8 @@ struct event_record {
   std::string_view key;
   /// The record that `data` held before the same revision changed the key again; else empty.
   std::string_view replaced;
+  /// Encoded. Only the first event of a revision can have one.
+  std::string_view stamp = {};
 };
 
 void encode_event(const event_record& event, std::string& out);

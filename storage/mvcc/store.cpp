@@ -392,6 +392,10 @@ std::unique_ptr<write_txn> store::begin() {
   return std::make_unique<txn>(*state_);
 }
 
+void store::set_stamp(std::string_view stamp) {
+  state_->batch.set_stamp(stamp);
+}
+
 void store::compact(std::int64_t at) {
   ensure(!state_->txn_open, "no transaction is open");
   state_->batch.compact(at);
@@ -456,7 +460,7 @@ std::vector<event> store::commit(entry_id applied) {
   state_->compacted = state_->batch.state().compacted;
   state_->summary.on_commit(state_->batch.state(), feature_level(), written.events,
                             written.obsoleted);
-  state_->journal.on_commit(written.events);
+  state_->journal.on_commit(written.events, written.stamps);
   return std::move(written.events);
 }
 

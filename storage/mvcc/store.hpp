@@ -100,6 +100,9 @@ public:
   /// @pre no transaction is open. It must end before `commit` and before the store.
   std::unique_ptr<write_txn> begin();
 
+  /// Sets the encoded stamp (messages/stamp.hpp) of the following revisions. Empty: none.
+  void set_stamp(std::string_view stamp);
+
   /// Raises the floor: from here on in the batch, and for snapshots made after `commit`, reads
   /// below `at` fail. @pre compacted() < at <= revision(); no transaction is open.
   void compact(std::int64_t at);

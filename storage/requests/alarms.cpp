@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 
+#include <algorithm>
 #include <boost/endian/conversion.hpp>
 #include <string>
 
@@ -104,6 +105,12 @@ std::set<std::pair<std::int32_t, std::uint64_t>> alarm_table::all() const {
   for (const auto& [which, by_quota] : by_quota_)
     result.insert(which);
   return result;
+}
+
+bool alarm_table::has_client_space_alarm() const {
+  return std::ranges::any_of(by_quota_, [](const auto& alarm) {
+    return alarm.first.first == etcdserverpb::NOSPACE && !alarm.second;
+  });
 }
 
 alarm_table::space_alarm alarm_table::space_alarm_of(member_id member) const {

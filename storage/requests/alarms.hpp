@@ -34,6 +34,9 @@ public:
   /// Type and member of each.
   std::set<std::pair<std::int32_t, std::uint64_t>> all() const;
 
+  /// Whether a client has raised NOSPACE for any member.
+  bool has_client_space_alarm() const;
+
   /// What a member's NOSPACE alarm is.
   enum class space_alarm : std::uint8_t { none, by_client, by_quota };
   space_alarm space_alarm_of(member_id member) const;

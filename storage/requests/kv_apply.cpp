@@ -97,6 +97,12 @@ void drop_if_too_large(read::answer_room& room, std::size_t bytes) {
     room.take(bytes);
 }
 
+errc check_state(const mvcc::source& before, const PutRequest& request, const state_view& state) {
+  if (const lease_id lease{request.lease()}; lease != lease_id{} && !state.lease_exists(lease))
+    return errc::lease_not_found;
+  return state.is_over_quota(before, request.key()) ? errc::no_space : errc::none;
+}
+
 /// Finds what would fail on the way a transaction takes, before anything is written.
 class txn_check {
 public:
@@ -130,7 +136,8 @@ private:
     case RequestOp::REQUEST_NOT_SET:
       break;
     }
-    fail_invariant("a validated transaction has no empty operation", std::source_location::current());
+    fail_invariant("a validated transaction has no empty operation",
+                   std::source_location::current());
   }
 
   /// Unlike in a plain range, a negative revision is not the newest but a very old one.
@@ -148,11 +155,8 @@ private:
       if (!found || deleted_.contains(request.key()))
         return errc::key_not_found;
     }
-    lease_id lease{request.lease()};
-    if (lease == lease_id{})
-      return errc::none;
     ensure(state_ != nullptr, "a transaction that only reads has no puts");
-    return state_->lease_exists(lease) ? errc::none : errc::lease_not_found;
+    return check_state(before_, request, *state_);
   }
 
   const mvcc::source& before_;
@@ -227,10 +231,8 @@ private:
 
 errc apply(mvcc::write_txn& txn, PutRequest& request, PutResponse& response,
            const state_view& state, read::answer_room& room) {
-  lease_id lease{request.lease()};
-  if (lease != lease_id{} && !state.lease_exists(lease))
-    return errc::lease_not_found;
-  return put(txn, request, response, room);
+  const auto error = check_state(txn, request, state);
+  return error == errc::none ? put(txn, request, response, room) : error;
 }
 
 errc apply(mvcc::write_txn& txn, const DeleteRangeRequest& request, DeleteRangeResponse& response,

@@ -24,7 +24,7 @@ inline constexpr std::int64_t max_deleted_keys = 5'000'000;
 /// keys that it should show. The values that are put are moved out of `request`.
 /// @pre check(request) of service/kv_checks passed; `txn` is new and `response` empty.
 
-/// @returns lease_not_found, or key_not_found if a part of a missing key is to be kept.
+/// @returns lease_not_found, no_space, or key_not_found if a part of a missing key is to be kept.
 errc apply(mvcc::write_txn& txn, etcdserverpb::PutRequest& request,
            etcdserverpb::PutResponse& response, const state_view& state, read::answer_room& room);
 
@@ -35,8 +35,8 @@ errc apply(mvcc::write_txn& txn, const etcdserverpb::DeleteRangeRequest& request
 
 /// Compares, here and in nested transactions, and all that can fail look at the state before the
 /// first write; then the operations run in order, each seeing the ones before it.
-/// @returns compacted, future_revision, lease_not_found, key_not_found or request_too_large, of the
-/// first operation on the way taken that would fail.
+/// @returns compacted, future_revision, lease_not_found, key_not_found, no_space or
+/// request_too_large, of the first operation on the way taken that would fail.
 /// @param reads null, or a limited view of `txn` that is charged with what the comparisons and
 /// ranges read. If that exceeds it, the result is request_too_large, whatever `room` is.
 /// @param ops if not null, gets the counts of a transaction that was executed.

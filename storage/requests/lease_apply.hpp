@@ -13,7 +13,7 @@
 namespace troupe::apply {
 
 /// The leases as of the store's open batch.
-class stored_leases final : public state_view {
+class stored_leases : public state_view {
 public:
   /// @param store outlives it.
   explicit stored_leases(const mvcc::store& store) : store_(store) {}

@@ -29,6 +29,19 @@ void set_usage(troupepb::UsageEntry& entry, const key_usage& usage) {
 
 } // namespace
 
+key_usage version_classifier::add(std::string_view key, std::int64_t at,
+                                  std::optional<std::string_view> record) {
+  mvcc::key_head head;
+  const auto bytes = key.size() + (record ? record->size() - mvcc::decode_head(*record, head) : 0);
+  // The newest version comes first, so the previous one replaced this one.
+  const auto obsolete_at = record ? previous_at_ : at;
+  const bool is_live = record && is_new_key(key);
+  previous_key_ = key;
+  previous_at_ = at;
+  return is_live ? key_usage{.live = {1, bytes}}
+                 : key_usage{.history = {obsolete_at > compacted_ ? 1U : 0U, bytes}};
+}
+
 usage_ranking::usage_ranking(const troupepb::UsageRequest& request)
     : depth_(request.depth() == 0 ? 16 : std::min(request.depth(), 16U)),
       limit_(request.limit() == 0 ? 20 : std::min(request.limit(), 10'000U)),
@@ -98,32 +111,24 @@ troupepb::UsageResponse measure_usage(const storage::read_view& view, std::int64
                                       mvcc::scan_meter& meter) {
   troupepb::UsageResponse response;
   usage_ranking ranking{request};
-  std::string previous_key;
-  std::int64_t previous_at = 0;
+  version_classifier versions{compacted};
   std::uint64_t versions_of_key = 0;
   std::optional<std::string> rest;
   const auto add = [&](std::string_view key, std::int64_t at,
                        std::optional<std::string_view> record) {
-    if (key != previous_key) {
+    if (versions.is_new_key(key)) {
       versions_of_key = 0;
       if (meter.is_pause_due()) {
         rest = key;
         return false;
       }
     }
-    mvcc::key_head head;
-    const auto bytes =
-      key.size() + (record ? record->size() - mvcc::decode_head(*record, head) : 0);
-    // The newest version comes first, so the previous one replaced this one.
-    const auto obsolete_at = record ? previous_at : at;
-    if (record && key != previous_key)
-      ranking.add(key, {.live = {1, bytes}});
-    else if (obsolete_at > compacted)
-      ranking.add(key, {.history = {1, bytes}});
+    const auto usage = versions.add(key, at, record);
+    const auto bytes = usage.live.bytes + usage.history.bytes;
+    if (usage.live.count + usage.history.count > 0)
+      ranking.add(key, usage);
     else
       response.set_compacted_bytes(response.compacted_bytes() + static_cast<std::int64_t>(bytes));
-    previous_key = key;
-    previous_at = at;
     meter.count(bytes);
     if (++versions_of_key % versions_per_pause == 0)
       meter.pause_if_due();

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +20,25 @@ namespace troupe::read {
 struct key_usage {
   storage::version_totals live;
   storage::version_totals history;
+};
+
+/// Tells live versions from history, in the order of `read_view::visit_all_versions`.
+class version_classifier {
+public:
+  /// @param compacted the store's compaction revision.
+  explicit version_classifier(std::int64_t compacted) : compacted_{compacted} {}
+
+  bool is_new_key(std::string_view key) const {
+    return key != previous_key_;
+  }
+
+  /// Returns the usage of the next version, in which a compacted one has bytes but no count.
+  key_usage add(std::string_view key, std::int64_t at, std::optional<std::string_view> record);
+
+private:
+  std::int64_t compacted_;
+  std::string previous_key_;
+  std::int64_t previous_at_ = 0;
 };
 
 /// Sums keys by folder in one pass, and keeps the largest entries. It drops the smallest when it

@@ -18,6 +18,8 @@ troupe_python_test(backup_second_etcd SCRIPT ../judge/second_etcd.py
   ARGUMENTS ${CMAKE_CURRENT_SOURCE_DIR}/run_test.py ${programs} -k follows_etcd -k bases_taken LABELS release)
 troupe_python_test(backup_every_file_damaged SCRIPT restore_test.py ARGUMENTS ${programs} EveryFile
   LABELS long TIMEOUT 1200)
+troupe_python_test(quotas_and_authors_kept SCRIPT quotas_and_authors_test.py ARGUMENTS ${programs} Kept WAITS COST 10)
+troupe_python_test(authors_with_wrong_clock SCRIPT quotas_and_authors_test.py ARGUMENTS ${programs} WrongClock WAITS COST 5)
 troupe_python_test(backup_undo SCRIPT undo_test.py ARGUMENTS ${programs} Undo WAITS)
 troupe_python_test(kube_apiserver_recovery SCRIPT undo_test.py ARGUMENTS ${programs} Kubernetes -v
   LABELS long TIMEOUT 900)

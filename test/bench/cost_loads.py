@@ -318,7 +318,9 @@ def catch_up(trial: Trial) -> None:
 
 def browse(trial: Trial) -> None:
     fields = {"prefix": trial.draw_group().prefix if trial.draw("in-group", [False, True]) else b"/", "limit": 10}
-    method = trial.draw("call", ["Keys/List", "Keys/List", "Keys/Usage"])
+    method = trial.draw("call", ["Keys/List", "Keys/List", "Keys/Usage", "Keys/Log", "Keys/FindRevision"])
+    if method in ("Keys/Log", "Keys/FindRevision"):
+        fields = {"range_end": b"\0"} if method == "Keys/Log" else {"time_ms": 1}
     if method == "Keys/List":
         fields |= {"separator": b"/", "sizes": trial.draw("sizes", [False, True])}
         fields["revision"] = trial.revision(trial.draw("revision-percent", [50, 100]))

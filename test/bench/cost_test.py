@@ -21,7 +21,7 @@ UNMEASURED = {
     *(f"Maintenance/{each}" for each in ("Downgrade", "MoveLeader")),
     *(f"Auth/Auth{each}" for each in ("Disable", "Enable")),
     *(name for name in API.methods if name.split("/")[0] in ("Health", "Members", "Relay", "ServerReflection")),
-    "Keys/Decode",
+    *(f"Keys/{each}" for each in ("Authors", "Decode", "ListQuotas", "SetQuota")),
 }
 
 

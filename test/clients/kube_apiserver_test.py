@@ -1,13 +1,15 @@
 """Runs kube-apiserver on three members with mutual TLS. Kills their leader, restarts or migrates them.
 
-Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|RollingRestarts|Migration]
+Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|RollingRestarts|Runaway|Migration]
 Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
 """
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
+import secrets
 import shutil
 import signal
 import subprocess
@@ -36,13 +38,14 @@ def config_map(name, value="v", **metadata):
 
 class ApiServerCase(unittest.TestCase):
     program, flags = PROGRAM, ("--watch-progress-notify-interval=5s",)
+    api_flags = ()
 
     def setUp(self):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.ca = Authority(self.directory / "pki")
         self.members = founding(3, self.program, self.directory, self.flags, authority=self.ca)
         self.enterContext(self.members)
-        self.start_api_server()
+        self.start_api_server(*self.api_flags)
 
     def start_api_server(self, *flags):
         self.server = ApiServer(APISERVER, self.directory, self.ca, self.endpoints(self.directory, self.ca), flags)
@@ -151,6 +154,63 @@ class RollingRestarts(ApiServerCase):
             print(f"{name}: {each.acknowledged} updates, the slowest in {each.slowest:.2f} s")
             self.assertEqual(each.errors, [])
             self.assertEqual(len(self.get(f"{CONFIG_MAPS}/{name}")["data"]["k"]), 1 + each.acknowledged)
+
+
+class Runaway(ApiServerCase):
+    flags = (f"--quota-backend-bytes={40 << 20}",)
+    api_flags = ("--etcd-compaction-interval=3s",)
+    LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
+
+    def ctl(self, *arguments):
+        member = self.members[0]
+        command = [TROUPECTL, f"--endpoints={member.url}", *member.tls.ctl_flags(), *arguments]
+        return subprocess.check_output(command, text=True, timeout=60)
+
+    def fill(self):
+        """Creates objects with finalizers until that is refused, and returns their paths."""
+        self.wait_for("POST", self.LEASES, {"metadata": {"name": "node"}}, (201, 409))
+        wait_until(lambda: self.ctl("get", "compact_rev_key"), "the first compaction")
+        for number in itertools.count():
+            created = config_map(f"r{number}", secrets.token_urlsafe(40_000), finalizers=["example.com/hold"])
+            status, body = self.server.request("POST", CONFIG_MAPS, created)
+            if status != 201:
+                self.assertIn(b"database space exceeded", body)
+                return [f"{CONFIG_MAPS}/r{each}" for each in range(number)]
+
+    def update(self, path, change):
+        """Returns the status of a PUT of the object after `change(object)`."""
+        found = self.get(path)
+        change(found)
+        return self.server.request("PUT", path, found)[0]
+
+    def renew_node_lease(self):
+        status = self.update(f"{self.LEASES}/node", lambda it: it.update(spec={"holderIdentity": secrets.token_hex()}))
+        self.assertEqual(status, 200)
+
+    def delete_and_create(self, paths):
+        """Retries as controllers do. A deletion is an update first, so it may have to wait for a compaction."""
+        for path in paths:
+            self.wait_for("DELETE", path)
+            wait_until(lambda path=path: self.update(path, lambda it: it["metadata"].pop("finalizers")) == 200, path)
+            self.assertEqual(self.server.request("GET", path)[0], 404)
+        self.wait_for("POST", CONFIG_MAPS, config_map("resumed"), (201,))
+        self.assertEqual(self.ctl("alarm", "list"), "")
+
+    def test_a_quota_stops_one_resource_type_until_its_objects_are_deleted(self):
+        self.ctl("quota", "set", "/registry/*/", "--bytes=5MiB")
+        paths = self.fill()
+        self.assertRegex(self.ctl("quota", "list"), r"/registry/configmaps/ .* refuses new keys")
+        self.assertEqual(self.ctl("alarm", "list"), "")
+        self.renew_node_lease()
+        secret = {"metadata": {"name": "other"}}
+        self.assertEqual(self.server.request("POST", "/api/v1/namespaces/default/secrets", secret)[0], 201)
+        self.delete_and_create(paths)
+
+    def test_nospace_ends_once_objects_are_deleted(self):
+        paths = self.fill()
+        self.assertIn("NOSPACE", self.ctl("alarm", "list"))
+        self.renew_node_lease()
+        self.delete_and_create(paths)
 
 
 class Migration(ApiServerCase):

@@ -201,6 +201,16 @@ class Session(unittest.TestCase):
         self.start_node()
         self.assertEqual(self.run_page("docs/operate/undo.md"), 4)
 
+    def test_quotas(self):
+        self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
+        self.start_node()
+        self.assertEqual(self.run_page("docs/operate/quotas.md"), 6)
+
+    def test_authors(self):
+        self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
+        self.start_node()
+        self.assertEqual(self.run_page("docs/operate/authors.md"), 3)
+
     def test_security(self):
         self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
         self.start_node()

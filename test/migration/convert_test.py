@@ -193,10 +193,10 @@ class Convert(MigrationCase):
     def test_prints_json_or_a_quoted_command(self):
         self.source().call("KV/Put", key=b"a")
         self.save()
-        report = json.loads(self.ctl(*CONVERT, "backup.db", "first.db", "-w", "json"))
+        report = json.loads(self.ctl(*CONVERT, "backup.db", "first.db", "-w", "json").splitlines()[0])
         self.assertEqual((report["revision"], report["compact_revision"], report["keys"]), (2, -1, 1))
         self.assertEqual(report["size"], (self.home / "first.db").stat().st_size)
-        command = self.ctl(*CONVERT, "--", "backup.db", "-it's $x").splitlines()[-1]
+        command = self.ctl(*CONVERT, "--", "backup.db", "-it's $x").splitlines()[-2]  # a note on authors follows
         self.assertEqual(shlex.split(command)[:4], ["etcdutl", "snapshot", "restore", "./-it's $x"])
         self.assertEqual((self.home / "-it's $x").read_bytes(), (self.home / "first.db").read_bytes())
 

@@ -29,6 +29,7 @@ BASE_AGE = "troupe_backup_base_age_seconds"
 BASE_INTERVAL = {"troupe_backup_base_interval_seconds": 6 * 3600}
 RESIDENT = "process_resident_memory_bytes"
 CORRUPT = 'etcd_debugging_server_alarms{alarm_type="CORRUPT",server_id="1"}'
+PREFIX_USAGE = 'troupe_prefix_quota_usage_ratio{prefix="/a/"}'
 CLIENT_EXPIRY = 'troupe_client_certificate_expiry_timestamp_seconds{file="certificate"}'
 PEER_EXPIRY = 'troupe_peer_certificate_expiry_timestamp_seconds{file="certificate"}'
 CLIENT_FILE = {"file": "certificate", "listener": "client"}
@@ -102,6 +103,11 @@ CASES = {
         Firing({"troupe_witness_alone": 1}),
         {"troupe_witness_alone": 0},
         {"troupe_witness_alone": JUST_NOW},
+    ],
+    "TroupePrefixNearQuota": [
+        Firing({PREFIX_USAGE: 0.8}, "80%", {"prefix": "/a/"}, target_labels=("job",)),
+        {PREFIX_USAGE: 0.79},
+        {PREFIX_USAGE: JUST_NOW},
     ],
     "TroupeWritesStopped": [
         Firing({"troupe_rocksdb_writes_stopped": "0x18 1 1"}),

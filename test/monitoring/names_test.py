@@ -120,7 +120,8 @@ class ExportedNames(unittest.TestCase):
             relay = Relay(TROUPE, directory / "r1", [member], flags)
             stack.enter_context(relay.secure(authority, mutual=False))
             backup_page = backup_metrics(TROUPECTL, member, directory / "backup")
-            # An alarm has no series until it is raised.
+            # A quota has no series until it is set, and an alarm none until it is raised.
+            request(member, "/v3/keys/set-quota", b'{"quota": {"prefix": "YS8=", "max_keys": 1}}')
             request(member, "/v3/maintenance/alarm", b'{"action": "ACTIVATE", "memberID": 1, "alarm": "CORRUPT"}')
             cls.member_page, cls.relay_page = request(member, "/metrics"), request(relay, "/metrics")
         cls.exported = label_values(cls.member_page + cls.relay_page + backup_page)

@@ -134,7 +134,7 @@ TEST(planted_bugs, stand_for_every_section) {
   std::set<char> sections;
   for (const auto& each : planted_bugs())
     sections.insert(each.section);
-  EXPECT_EQ(sections, (std::set<char>{'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'I', 'J', 'K'}));
+  EXPECT_EQ(sections, (std::set<char>{'A', 'B', 'C', 'D', 'E', 'F', 'G', 'H', 'I', 'J', 'K', 'L'}));
 }
 
 TEST(planted_bugs, are_found_by_their_names) {

@@ -44,6 +44,11 @@ class OldData(unittest.TestCase):
         for section in expected:
             self.assertEqual(found[section], expected[section], section)
 
+    def assert_unknown_authors(self):
+        with Caller(self.server) as caller:
+            entries = caller.call("Keys/Log", range_end=b"\0", end_revision=self.expected["revision"]).entries
+        self.assertEqual({entry.author.ByteSize() for entry in entries}, {0})
+
     def check(self):
         """Compares everything after the first start and after both kinds of restart, then writes."""
         for stop in signal.SIGKILL, signal.SIGTERM:
@@ -53,6 +58,7 @@ class OldData(unittest.TestCase):
                 self.assertEqual(self.server.wait_end(), 0 if stop == signal.SIGTERM else -stop)
         with self.server, Connection(API, self.server) as store:
             self.assert_contents(store, self.expected)
+            self.assert_unknown_authors()
             store.call("Maintenance/Alarm", action="DEACTIVATE", alarm="NOSPACE", memberID=7)
             before = store.call("KV/Range", key=b"a", range_end=b"c", count_only=True).count
             store.call("Lease/LeaseRevoke", ID=100)

@@ -58,8 +58,12 @@ struct member_view {
   members_applied members;
   raised_alarms alarms;
   auth::auth_state_ptr auth_state = std::make_shared<const auth::auth_state>();
+  /// See `applied::has_space_reserve`.
+  bool has_space_reserve = false;
   /// The time of the latest input that had one.
   time_point now;
+  /// The wall clock at the latest call or tick.
+  std::int64_t unix_ms = 0;
 };
 
 } // namespace troupe::service

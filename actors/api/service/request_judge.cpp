@@ -35,11 +35,17 @@ errc nothing_to_refuse(const google::protobuf::MessageLite&) {
   return errc::none;
 }
 
+/// For linearizable reads of any cost.
+template <class Request>
+judged_request take_long(const blob& body) {
+  Request request;
+  return take(request, body, nothing_to_refuse);
+}
+
 /// For reads that cost little.
 template <class Request>
 judged_request take_small(const blob& body) {
-  Request request;
-  auto result = take(request, body, nothing_to_refuse);
+  auto result = take_long<Request>(body);
   result.point = true;
   return result;
 }
@@ -89,6 +95,10 @@ judged_request request_judge::judge(const call_event& call) {
     return judge_grant(call.body);
   case rpc_method::lease_revoke:
     return take(revoke_, call.body, nothing_to_refuse);
+  case rpc_method::keys_set_quota: {
+    troupepb::SetQuotaRequest request;
+    return take(request, call.body, nothing_to_refuse);
+  }
   case rpc_method::v2_read:
   case rpc_method::v2_write:
     return take_v2(call);
@@ -157,10 +167,16 @@ judged_request request_judge::judge_read(const call_event& call) {
     result.serializable = true;
     return result;
   }
-  case rpc_method::changes_read: {
-    troupepb::ChangesRequest changes;
-    return take(changes, call.body, nothing_to_refuse);
-  }
+  case rpc_method::keys_log:
+    return take_long<troupepb::LogRequest>(call.body);
+  case rpc_method::keys_authors:
+    return take_long<troupepb::AuthorsRequest>(call.body);
+  case rpc_method::keys_find_revision:
+    return take_long<troupepb::FindRevisionRequest>(call.body);
+  case rpc_method::keys_list_quotas:
+    return take_long<troupepb::ListQuotasRequest>(call.body);
+  case rpc_method::changes_read:
+    return take_long<troupepb::ChangesRequest>(call.body);
   case rpc_method::cluster_member_list: {
     etcdserverpb::MemberListRequest list;
     auto result = take(list, call.body, nothing_to_refuse);
@@ -199,6 +215,7 @@ judged_request request_judge::judge_txn(const blob& body) {
     result.serializable = is_serializable(txn_);
   else
     result.puts = can_put(txn_);
+  result.kubernetes = kubernetes_txn_of(txn_);
   return result;
 }
 

@@ -4,6 +4,7 @@
 #include "messages/proto/rpc.pb.h"
 #include "messages/rpc.hpp"
 #include "storage/auth/auth_state.hpp"
+#include "storage/requests/kubernetes_txn.hpp"
 
 #include <cstdint>
 #include <string>
@@ -23,6 +24,7 @@ struct judged_request {
   bool point = false;
   /// Of a transaction or a v2 write: it can add data.
   bool puts = false;
+  kubernetes_txn kubernetes = kubernetes_txn::none;
   /// Of a write: what is proposed in place of the client's bytes, if not empty.
   std::string completed;
 };

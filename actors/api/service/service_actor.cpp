@@ -155,6 +155,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
   service_actor::behavior_type handlers{
     [=](const call_batch& batch) {
       step([&](service_core& core, service_output& out) {
+        core.set_unix_nanoseconds(self->state.host->time->unix_nanoseconds());
         core.on(batch, self->state.host->time->now(), out);
         count_requests(batch, *self->state.host->meter->load);
       });
@@ -222,6 +223,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     [=](const tick&) {
       step([&](service_core& core, service_output& out) {
         core.set_unix_seconds(self->state.host->time->unix_seconds());
+        core.set_unix_nanoseconds(self->state.host->time->unix_nanoseconds());
         core.on_tick(self->state.host->time->now(), out);
         const auto& host = *self->state.host;
         host.note_failed_reads(out, errc::timeout, host.meter->reads.slow_rounds);

@@ -242,6 +242,7 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
 void service_core::on(const applied& done, service_output& out) {
   member_->replay.on_applied(done.upto);
   member_->alarms = done.alarms;
+  member_->has_space_reserve = done.has_space_reserve;
   writes_.on(done, out);
   if (member_->replay.done()) {
     for (const auto& event : early_.take())
@@ -564,7 +565,9 @@ void service_core::start_diagnostics(const admission& attempt, time_point now,
     out.diagnostics.push_back(
       {call.call, call.method, is_stale ? unverified : restricted, member_->members});
   else if (admit(attempt, verdict, now, out))
-    out.diagnostics.push_back({call.call, call.method, full, member_->members});
+    out.diagnostics.push_back(
+      {call.call, call.method, full, member_->members,
+       member_->check_guard(rpc_guard::root, caller_of(attempt.sender)) == errc::none});
 }
 
 } // namespace troupe::service

@@ -56,6 +56,11 @@ public:
     member_->callers.set_unix_seconds(seconds);
   }
 
+  /// Sets the wall-clock time for the stamps of the next writes.
+  void set_unix_nanoseconds(std::int64_t nanoseconds) {
+    member_->unix_ms = nanoseconds / 1'000'000;
+  }
+
   caller identify(const std::string& token, time_point now);
 
   const auth::auth_state_ptr& auth_state() const {

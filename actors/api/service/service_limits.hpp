@@ -56,6 +56,9 @@ struct service_limits {
   bool joined = false;
   /// A transaction that names another cluster is refused.
   cluster_id cluster;
+  /// Whether changes get a `stamp`, and whether that has the client's address.
+  bool records_authors = false;
+  bool records_addresses = false;
   auth::token_settings tokens;
   std::uint32_t bcrypt_cost = 10;
   std::size_t password_workers = 1;

@@ -6,7 +6,7 @@
 #include "messages/proto/rpc.pb.h"
 #include "messages/raft.hpp"
 #include "messages/wire_reader.hpp"
-#include "storage/auth/auth_commands.hpp"
+#include "storage/requests/command_envelope.hpp"
 
 #include <cstdint>
 #include <string_view>
@@ -53,12 +53,7 @@ std::size_t write_cost(const blob& command) {
   auto what = decode_command(command);
   if (!what)
     return base;
-  if (what->kind == command_kind::with_caller) {
-    caller sender;
-    auth::unwrap_with_caller(*what, sender);
-  }
-  if (what->kind == command_kind::limited_txn)
-    unwrap_limited_txn(*what);
+  apply::unwrap(*what);
   switch (what->kind) {
   case command_kind::txn:
     return base + cost_of_operations(what->body.view());

@@ -5,6 +5,7 @@
 #include "messages/command.hpp"
 #include "messages/ensure.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/stamp.hpp"
 #include "storage/auth/auth_commands.hpp"
 #include "storage/requests/kv_checks.hpp"
 
@@ -35,6 +36,8 @@ command_kind command_of(rpc_method method) {
     return command_kind::alarm;
   case rpc_method::maintenance_downgrade:
     return command_kind::downgrade;
+  case rpc_method::keys_set_quota:
+    return command_kind::set_quota;
   case rpc_method::v2_write:
     return command_kind::v2_write;
   default:
@@ -44,6 +47,33 @@ command_kind command_of(rpc_method method) {
 
 std::size_t cost_of_write(entry_kind kind, const blob& payload) {
   return kind == entry_kind::command ? write_cost(payload) : operation_cost;
+}
+
+/// If so, the store decides when it applies the request.
+bool may_pass_space_alarm(const member_view& member, const judged_request& request) {
+  return member.features.level >= quota_feature_level
+         && (request.kubernetes == kubernetes_txn::compaction
+             || (request.kubernetes == kubernetes_txn::update && member.has_space_reserve));
+}
+
+bool needs_stamp(const member_view& member, command_kind kind) {
+  return member.limits.records_authors && member.features.level >= stamp_feature_level
+         && (kind == command_kind::put || kind == command_kind::delete_range
+             || kind == command_kind::txn || kind == command_kind::lease_revoke);
+}
+
+std::string stamp_of(const member_view& member, command_kind kind, const call_metadata* metadata,
+                     const caller& sender) {
+  std::string_view name;
+  if (sender.proven_by != caller::proof::invalid_token)
+    name = sender.user;
+  if (name.empty() && metadata != nullptr)
+    name = metadata->common_name;
+  return encode_stamp(
+    member.unix_ms,
+    kind == command_kind::lease_revoke ? stamp::cause::revocation : stamp::cause::write, name,
+    member.limits.records_addresses && metadata != nullptr ? std::string_view{metadata->remote}
+                                                           : "");
 }
 
 } // namespace
@@ -58,7 +88,8 @@ errc write_submitter::propose(const call_event& call, const caller_ptr& sender, 
   auto kind = command_of(call.method);
   auto verdict = check_proposal_size(kind, call.body.size(), member_.limits.max_request_bytes);
   if (verdict == errc::none)
-    verdict = check_alarms(member_.alarms, kind, request.puts);
+    verdict =
+      check_alarms(member_.alarms, kind, request.puts && !may_pass_space_alarm(member_, request));
   if (verdict != errc::none)
     return verdict;
   auto body = request.completed.empty() ? call.body.view() : std::string_view{request.completed};
@@ -76,6 +107,9 @@ errc write_submitter::propose(const call_event& call, const caller_ptr& sender, 
     payload =
       named ? auth::encode_with_caller(caller_of(sender), kind, body) : encode_command(kind, body);
   }
+  if (needs_stamp(member_, kind))
+    payload =
+      encode_with_stamp(stamp_of(member_, kind, call.metadata.get(), caller_of(sender)), payload);
   submit(call.call, call.metadata.get(), sender, {.payload = std::move(payload)}, now, out, {},
          call.deadline);
   return errc::none;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 
 namespace troupe::console {
 
@@ -98,6 +99,15 @@ troupepb::ClusterStatus cluster_status(const diagnostics_call& call, const clust
       auto& raised = *cluster.add_alarms();
       raised.set_alarm(static_cast<etcdserverpb::AlarmType>(alarm.first));
       raised.set_memberid(alarm.second);
+    }
+  }
+  if (const auto quotas = local.metrics->counters()->quotas.get()) {
+    for (const auto& each : quotas->folders() | std::views::take(10)) {
+      auto& shown = *cluster.add_quotas() = each;
+      if (!call.is_root) {
+        shown.clear_folder();
+        shown.mutable_quota()->clear_prefix();
+      }
     }
   }
   diagnostics::assess(cluster);

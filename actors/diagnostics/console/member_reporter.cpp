@@ -53,7 +53,8 @@ troupepb::MemberDetails member_reporter::details(bool with_load) const {
   status.set_compact_revision(store.compacted.value_or(0));
   status.set_keys(store.keys.value_or(0));
   status.set_auto_compaction(local_.auto_compaction);
-  status.set_start_time(local_.time->unix_seconds() - uptime.count());
+  status.set_time(local_.time->unix_seconds());
+  status.set_start_time(status.time() - uptime.count());
   status.set_compaction_time(counters.maintenance.last_compaction.value());
   status.set_backup_time(counters.maintenance.backup_stored_until.value());
   status.set_backup_base_failing(counters.maintenance.backup_base_failing.value() != 0);

@@ -31,6 +31,8 @@ constexpr std::uint64_t quota_warning_percent = 80;
 constexpr std::int64_t max_history = 100'000;
 constexpr std::int64_t certificate_warning = 14 * day;
 constexpr std::int64_t max_backup_age = 5 * minute;
+/// The members report up to a second apart, and in whole seconds.
+constexpr std::int64_t max_clock_difference = 3;
 
 struct remedy {
   std::string advice;
@@ -325,6 +327,36 @@ void check_alarms_and_quota(ClusterStatus& cluster) {
         {"It makes /health fail. To see it:", {"troupectl alarm list"}});
 }
 
+void check_prefix_quotas(ClusterStatus& cluster) {
+  using troupepb::QuotaUsage;
+  const remedy fix{"Delete keys there and compact, or raise the quota. To see the limits:",
+                   {"troupectl quota list"}};
+  for (const auto& each : cluster.quotas()) {
+    const auto name = each.folder().empty() ? "A prefix" : fmt::format("{:?}", each.folder());
+    const auto title = fmt::format("{} uses {}% of its quota", name, each.percent());
+    if (each.state() != QuotaUsage::OPEN)
+      add(cluster, "prefix_full", Finding::WARNING,
+          title + ", and refuses " + (each.state() == QuotaUsage::FULL ? "new keys" : "all puts"),
+          fix);
+    else if (std::cmp_greater_equal(each.percent(), quota_warning_percent))
+      add(cluster, "prefix_nearly_full", Finding::WARNING, title, fix);
+  }
+}
+
+void check_clocks(ClusterStatus& cluster) {
+  const auto& ahead = highest(cluster, &MemberStatus::time);
+  const auto& behind = highest(cluster, [](const MemberStatus& member) {
+    return std::pair{member.time() != 0, -member.time()};
+  });
+  if (const auto difference = ahead.time() - behind.time(); difference > max_clock_difference)
+    add(
+      cluster, "clock_difference", Finding::WARNING,
+      fmt::format("The clock of {} is {} ahead of that of {}", display_name(ahead),
+                  difference < 2 * minute ? fmt::format("{} s", difference) : span_text(difference),
+                  display_name(behind)),
+      {"The recorded times of changes are wrong. Synchronize the clocks."});
+}
+
 void check_compaction(ClusterStatus& cluster) {
   const auto& newest = highest(cluster, [](const MemberStatus& member) {
     return std::pair{member.compact_revision() != 0, member.revision()};
@@ -444,6 +476,8 @@ void assess(ClusterStatus& cluster) {
   check_witness(cluster);
   check_compaction(cluster);
   check_alarms_and_quota(cluster);
+  check_prefix_quotas(cluster);
+  check_clocks(cluster);
   check_versions(cluster);
   check_backup(cluster);
   auto& findings = *cluster.mutable_findings();

@@ -1,8 +1,12 @@
 #include "actors/diagnostics/metrics/families.hpp"
 
+#include "actors/runtime/text/utf8.hpp"
 #include "messages/peer.hpp"
+#include "messages/proto/keys.pb.h"
 #include "messages/witness.hpp"
 
+#include <fmt/format.h>
+#include <ranges>
 #include <string>
 
 namespace troupe::metrics {
@@ -221,6 +225,21 @@ void write_alarms(const alarm_gauges& from, family_writer& to) {
     const auto name = type == 1 ? "NOSPACE" : type == 2 ? "CORRUPT" : std::to_string(type);
     to.sample({{"alarm_type", name}, {"server_id", hex(member_id{member})}}, active ? 1 : 0);
   }
+}
+
+void write_quotas(const quota_figures& from, family_writer& to) {
+  constexpr int max_folders = 100;
+  const auto report = from.get();
+  if (!report)
+    return;
+  to.begin("troupe_prefix_quota_usage_ratio",
+           "The share of its quota that a prefix uses, for the 100 fullest. From 1 on it refuses "
+           "new keys.",
+           prometheus::MetricType::Gauge);
+  for (const auto& each : report->folders() | std::views::take(max_folders))
+    to.sample(
+      {{"prefix", is_utf8(each.folder()) ? each.folder() : fmt::format("{:?}", each.folder())}},
+      static_cast<double>(each.percent()) / 100);
 }
 
 void write_maintenance(const maintenance_counters& from, family_writer& to) {

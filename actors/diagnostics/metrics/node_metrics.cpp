@@ -103,6 +103,7 @@ std::vector<prometheus::MetricFamily> node_metrics::parts::collect() const {
     write_leases(counters->leases, to);
     write_operations(*counters, to);
     write_alarms(counters->alarms, to);
+    write_quotas(counters->quotas, to);
     write_degradation(counters->health, to);
     write_witness(counters->witness, to);
     write_maintenance(counters->maintenance, to);

@@ -15,6 +15,7 @@
 #include "actors/scheduler/thread_owner.hpp"
 #include "actors/watch/history/history.hpp"
 #include "actors/watch/hub/watch_hub.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/version.hpp"
 
 #include <algorithm>
@@ -104,6 +105,10 @@ lease::lease_manager_actor spawn_leases(caf::actor_system& system, const node_co
     lease::lease_identity{data.identity.cluster, data.identity.member, data.hard.boot},
     lease_limits_of(config), std::move(peers), *data.store, std::move(time));
   host->calls.check_callers(core.auth);
+  if (config.record_authors != author_recording::off)
+    host->stamps_expiries = [meter] {
+      return meter->apply.feature_level.value() >= stamp_feature_level;
+    };
   return system.spawn(lease::lease_manager_behavior, host);
 }
 

@@ -11,7 +11,7 @@
 #include "messages/proto/record.pb.h"
 #include "messages/rpc_table.hpp"
 #include "messages/version.hpp"
-#include "storage/auth/auth_commands.hpp"
+#include "storage/requests/command_envelope.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -75,8 +75,8 @@ service::announcement announcement_of(const node_config& config, const opened_da
 
 bool is_lease_revocation(const blob& payload) {
   auto what = decode_command(payload);
-  if (caller sender; what && what->kind == command_kind::with_caller)
-    auth::unwrap_with_caller(*what, sender);
+  if (what)
+    apply::unwrap(*what);
   return what && what->kind == command_kind::lease_revoke;
 }
 
@@ -212,6 +212,9 @@ service::service_core service_core_of(const node_config& config, const opened_da
       limits.required_levels[rule.method] = auth_feature_level;
   limits.required_levels[rpc_method::v2_write] = v2_feature_level;
   limits.required_levels[rpc_method::members_set_leader_priority] = topology_feature_level;
+  limits.required_levels[rpc_method::keys_set_quota] = quota_feature_level;
+  limits.records_authors = config.record_authors != author_recording::off;
+  limits.records_addresses = config.record_authors == author_recording::on;
   limits.max_txn_ops = config.max_txn_ops;
   limits.max_request_bytes = config.max_request_bytes;
   limits.max_waiting_bytes += large_request_allowance(config.max_request_bytes);

@@ -23,6 +23,12 @@
 #include <utility>
 #include <vector>
 
+namespace troupepb {
+
+class ListQuotasResponse;
+
+} // namespace troupepb
+
 namespace troupe::metrics {
 
 /// Counts failures by their cause.
@@ -362,6 +368,27 @@ struct witness_counters {
   counter writes;
 };
 
+/// The latest figures of the prefixes with a quota. Thread-safe.
+class quota_figures {
+public:
+  using report = std::shared_ptr<const troupepb::ListQuotasResponse>;
+
+  void set(report latest) {
+    const std::scoped_lock lock{mutex_};
+    latest_.swap(latest);
+  }
+
+  /// Null until the applier has run.
+  report get() const {
+    const std::scoped_lock lock{mutex_};
+    return latest_;
+  }
+
+private:
+  mutable std::mutex mutex_;
+  report latest_;
+};
+
 /// Everything that actors count while they work. One per node, shared by those who count and those
 /// who show it.
 struct node_counters {
@@ -375,6 +402,7 @@ struct node_counters {
   maintenance_counters maintenance;
   health_counters health;
   witness_counters witness;
+  quota_figures quotas;
   /// Never null.
   std::shared_ptr<load_tracker> load = std::make_shared<load_tracker>();
 };

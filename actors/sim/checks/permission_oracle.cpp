@@ -1,7 +1,7 @@
 #include "actors/sim/checks/permission_oracle.hpp"
 
 #include "messages/command.hpp"
-#include "storage/auth/auth_commands.hpp"
+#include "storage/requests/command_envelope.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -147,8 +147,7 @@ void permission_oracle::committed(const entry& what) {
   auto decoded = decode_command(what.payload);
   if (what.kind != entry_kind::command || !decoded)
     return;
-  if (caller ignored; decoded->kind == command_kind::with_caller)
-    auth::unwrap_with_caller(*decoded, ignored);
+  apply::unwrap(*decoded);
   const std::string body{decoded->body.view()};
   if (decoded->kind == command_kind::auth) {
     changes_[what.id.index].ParseFromString(body);

@@ -1,7 +1,7 @@
 #include "actors/sim/cluster/bug_seams.hpp"
 
 #include "messages/command.hpp"
-#include "storage/auth/auth_commands.hpp"
+#include "storage/requests/command_envelope.hpp"
 
 #include <algorithm>
 #include <caf/send.hpp>
@@ -88,25 +88,48 @@ raft::applier_handle::behavior_type lazy_applier(raft::applier_handle::pointer s
   };
 }
 
+/// Makes a command look as if the node itself had sent it.
 blob as_trusted(const blob& payload) {
-  auto what = decode_command(payload);
-  if (!what || what->kind != command_kind::with_caller)
+  auto what = decode_command(payload).value();
+  if (what.kind == command_kind::with_stamp) {
+    const auto stamp = unwrap_with_stamp(what);
+    return encode_with_stamp(stamp.view(), as_trusted(encode_command(what.kind, what.body.view())));
+  }
+  if (what.kind != command_kind::with_caller)
     return payload;
   caller sender;
-  auth::unwrap_with_caller(*what, sender);
+  auth::unwrap_with_caller(what, sender);
   sender.proven_by = caller::proof::trusted;
-  return auth::encode_with_caller(sender, what->kind, what->body.view());
+  return auth::encode_with_caller(sender, what.kind, what.body.view());
 }
 
-/// Commands are applied as if the node itself had sent them.
-raft::applier_handle::behavior_type trusting_applier(raft::applier_handle::pointer self,
-                                                     const core_actors& core) {
+blob without_verdicts(const blob& payload) {
+  return decode_command(payload).value().kind == command_kind::quota_verdicts
+           ? encode_command(command_kind::quota_verdicts, {})
+           : payload;
+}
+
+/// Drops the stamp of a transaction.
+blob without_txn_stamp(const blob& payload) {
+  auto what = decode_command(payload).value();
+  if (what.kind != command_kind::with_stamp)
+    return payload;
+  unwrap_with_stamp(what);
+  const auto inner = encode_command(what.kind, what.body.view());
+  apply::unwrap(what);
+  return what.kind == command_kind::txn ? inner : payload;
+}
+
+/// Passes each command through `edit`, alike on all members.
+raft::applier_handle::behavior_type editing_applier(raft::applier_handle::pointer self,
+                                                    const core_actors& core,
+                                                    blob (*edit)(const blob&)) {
   self->link_to(core.member);
   return {
     [=, real = core.applier](committed& news) {
       for (auto& each : news.entries)
         if (each.kind == entry_kind::command)
-          each.payload = as_trusted(each.payload);
+          each.payload = edit(each.payload);
       caf::anon_send(real, std::move(news));
     },
     [=, real = core.applier](const propose_refused& refused) { caf::anon_send(real, refused); },
@@ -195,7 +218,9 @@ hasty_member::behavior_type losing_expiries(hasty_member::pointer self,
   return {
     [=, random = std::make_shared<std::mt19937_64>(seed)](propose& request) {
       std::erase_if(request.proposals, [&](const proposal& each) {
-        const auto what = decode_command(each.payload);
+        auto what = decode_command(each.payload);
+        if (what)
+          apply::unwrap(*what);
         return what && what->kind == command_kind::lease_expiry && (*random)() % 4 == 0;
       });
       caf::anon_send(member, std::move(request));
@@ -294,6 +319,11 @@ std::shared_ptr<const clock> clock_of(planted_bug bug, std::shared_ptr<const clo
 
 core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t seed) {
   core_seams seams;
+  const auto edit_commands = [&](blob (*edit)(const blob&)) {
+    seams.around_member = [=, &system](const core_actors& core, raft::handles& known) {
+      known.applier = system.spawn(editing_applier, core, edit);
+    };
+  };
   switch (bug) {
   case planted_bug::vote_before_durable:
   case planted_bug::ack_before_durable:
@@ -356,9 +386,13 @@ core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t se
     };
     break;
   case planted_bug::skip_apply_check:
-    seams.around_member = [&system](const core_actors& core, raft::handles& known) {
-      known.applier = system.spawn(trusting_applier, core);
-    };
+    edit_commands(&as_trusted);
+    break;
+  case planted_bug::ignore_verdicts:
+    edit_commands(&without_verdicts);
+    break;
+  case planted_bug::lose_author:
+    edit_commands(&without_txn_stamp);
     break;
   case planted_bug::skip_read_check:
     seams.around_service = [&system](const core_actors&, service::service_peers& known) {

@@ -236,9 +236,10 @@ void cluster::call(node_number to, call_batch calls) {
   caf::anon_send(node(to).core().service, std::move(calls));
 }
 
-std::shared_ptr<const call_metadata> cluster::metadata_of(const std::string& user) const {
+std::shared_ptr<const call_metadata> cluster::metadata_of(const std::string& user,
+                                                          const std::string& address) const {
   return std::make_shared<const call_metadata>(
-    call_metadata{.common_name = config_.client_certificates ? user : ""});
+    call_metadata{.remote = address, .common_name = config_.client_certificates ? user : ""});
 }
 
 node_number cluster::leader() {

@@ -208,7 +208,8 @@ public:
   void call(node_number to, call_batch calls);
 
   /// Returns the metadata for a call by `user`, which is anonymous without `client_certificates`.
-  std::shared_ptr<const call_metadata> metadata_of(const std::string& user) const;
+  std::shared_ptr<const call_metadata> metadata_of(const std::string& user,
+                                                   const std::string& address = {}) const;
 
   sim::stage& stage() {
     return stage_;

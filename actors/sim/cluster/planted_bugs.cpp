@@ -126,6 +126,10 @@ constexpr std::array bugs{
             "a member of a pair releases the witness's lock before its peer has caught up", 2},
   bug_entry{planted_bug::recreate_record, "recreate_record", 'K',
             "a member of a pair recreates a missing witness record without its peer", 2},
+  bug_entry{planted_bug::ignore_verdicts, "ignore_verdicts", 'L',
+            "the members accept puts into a prefix that the leader has found full"},
+  bug_entry{planted_bug::lose_author, "lose_author", 'L',
+            "the changes of a transaction get no author"},
 };
 
 } // namespace

@@ -73,13 +73,15 @@ enum class planted_bug : std::uint8_t {
   repeat_at_election,
   give_up_at_election,
   skip_barrier,
+  ignore_verdicts,
+  lose_author,
 };
 
 struct bug_entry {
   planted_bug bug = planted_bug::none;
   std::string_view name;
   /// Of the checklist: A Raft, B reads, C membership, D snapshots, E durability, F leases, G
-  /// watches, H transactions, I authorization, J overload, K witness.
+  /// watches, H transactions, I authorization, J overload, K witness, L quotas and authors.
   char section = 'A';
   std::string_view what;
   /// Members it needs to show.

@@ -226,9 +226,14 @@ void clients::send(client& who, rpc_method method, std::string body, const std::
   call_id id{0, who.number, ++who.stream};
   if (plan_.requests != nullptr)
     body += plan_.requests->begin(id, who.node);
+  const auto metadata = cluster_.metadata_of(user, fmt::format("10.0.0.{}", who.number));
+  if (plan_.authors != nullptr && who.call && cluster_.node(who.node).is_up())
+    for (const auto& each : who.call->call.success)
+      if (each.kind == kind::put)
+        plan_.authors->on_put(each.value, who.node, *metadata);
   call_batch calls;
   auto add = [&](call_event::what kind, blob bytes) {
-    calls.events.push_back({kind, id, method, std::move(bytes), cluster_.metadata_of(user)});
+    calls.events.push_back({kind, id, method, std::move(bytes), metadata});
   };
   if (method == rpc_method::lease_keep_alive) {
     add(call_event::what::open, {});

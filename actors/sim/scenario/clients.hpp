@@ -3,6 +3,7 @@
 #include "actors/sim/checks/history.hpp"
 #include "actors/sim/checks/permission_oracle.hpp"
 #include "actors/sim/cluster/cluster.hpp"
+#include "actors/sim/scenario/author_check.hpp"
 #include "actors/sim/scenario/request_check.hpp"
 
 #include <cstdint>
@@ -29,6 +30,8 @@ struct client_plan {
   permission_oracle* permissions = nullptr;
   /// If set, it sees all calls, and outlives the clients.
   request_check* requests = nullptr;
+  /// If set, it sees all puts, and outlives the clients.
+  author_check* authors = nullptr;
 };
 
 /// They grant nothing for longer.

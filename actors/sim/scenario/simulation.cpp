@@ -8,6 +8,7 @@
 #include "actors/sim/scenario/auth_administrator.hpp"
 #include "actors/sim/scenario/clients.hpp"
 #include "actors/sim/scenario/liveness_check.hpp"
+#include "actors/sim/scenario/quota_administrator.hpp"
 #include "actors/sim/scenario/run_timeline.hpp"
 #include "actors/sim/scenario/topology_check.hpp"
 #include "actors/sim/scenario/watch_clients.hpp"
@@ -36,6 +37,12 @@ bool uses_auth(const simulation_plan& plan) {
   if (plan.bug != planted_bug::none)
     return plan.bug == planted_bug::skip_apply_check || plan.bug == planted_bug::skip_read_check;
   return (plan.seed * 0xd1b54a32d192ed03 >> 32) % 4 == 0;
+}
+
+bool uses_quotas(const simulation_plan& plan) {
+  if (plan.bug != planted_bug::none)
+    return plan.bug == planted_bug::ignore_verdicts;
+  return (plan.seed * 0xa0761d6478bd642f >> 32) % 3 == 0;
 }
 
 std::string title_of(const simulation_plan& plan) {
@@ -106,7 +113,8 @@ public:
         auth_administrator_(cluster_, permissions_, plan.seed ^ 0x61757468),
         clients_(cluster_,
                  client_plan{.permissions = uses_auth(plan) ? &permissions_ : nullptr,
-                             .requests = &requests_},
+                             .requests = &requests_,
+                             .authors = &authors_},
                  plan.seed ^ 0x636c69656e7473),
         watchers_(cluster_, 2, plan.seed ^ 0x7761746368657273), random_(plan.seed ^ 0x666c757368) {}
 
@@ -131,6 +139,8 @@ private:
       administrator_.begin();
     if (uses_auth(plan_))
       auth_administrator_.begin();
+    if (uses_quotas(plan_))
+      quotas_.begin();
     flush_sometimes();
     watchers_.begin();
     clients_.begin();
@@ -155,6 +165,7 @@ private:
     watchers_.calm();
     administrator_.tidy_up();
     auth_administrator_.end();
+    quotas_.end();
     cluster_.heal();
     if (!ends_with_alarm() && cluster_.can_decide() && recover())
       return settle();
@@ -232,6 +243,8 @@ private:
     if (cluster_.failure().empty() && is_level()) {
       cluster_.judge_settled();
       watchers_.check_settled();
+      authors_.judge();
+      quotas_.judge(watchers_);
     }
     return cluster_.failure().empty();
   }
@@ -306,6 +319,7 @@ private:
     report_.reads = clients_.seen().reads;
     report_.unknown = clients_.seen().unknown;
     report_.watch_events = watchers_.events();
+    report_.closed_puts = quotas_.closed_puts();
   }
 
   const simulation_plan& plan_;
@@ -315,6 +329,8 @@ private:
   cluster cluster_;
   administrator administrator_;
   auth_administrator auth_administrator_;
+  quota_administrator quotas_{cluster_, plan_.seed ^ 0x71756f7461};
+  author_check authors_{cluster_};
   request_check requests_{cluster_,
                           [this](node_number node) { return liveness_.connected_for(node); }};
   clients clients_;

@@ -22,6 +22,24 @@ function parseUsage(wire: WireUsage) {
   };
 }
 
+/** A folder with a quota. */
+export type QuotaUsage = ReturnType<typeof parseQuota>;
+
+type WireQuota = { quota?: Partial<Record<"max_bytes" | "max_keys", string>> }
+  & Partial<Record<"folder" | "keys" | "bytes" | "percent" | "state", string>>;
+
+function parseQuota(wire: WireQuota) {
+  return {
+    folder: atob(wire.folder ?? ""),
+    keys: Number(wire.keys ?? 0),
+    bytes: Number(wire.bytes ?? 0),
+    maxKeys: Number(wire.quota?.max_keys ?? 0),
+    maxBytes: Number(wire.quota?.max_bytes ?? 0),
+    percent: Number(wire.percent ?? 0),
+    state: wire.state ?? "OPEN",
+  };
+}
+
 /** Returns the largest folders and keys of all levels, largest first. It has no timeout: a scan can take minutes. */
 export async function measure(prefix: Bytes, limit: number, signal: AbortSignal) {
   const reply = await call<{
@@ -29,11 +47,13 @@ export async function measure(prefix: Bytes, limit: number, signal: AbortSignal)
     total?: WireUsage;
     compacted_bytes?: string;
     database?: Record<string, string>;
+    quotas?: WireQuota[];
   }>("keys/usage", { prefix: btoa(prefix), limit }, signal);
   return {
     entries: (reply.entries ?? []).map(parseUsage),
     total: { ...parseUsage(reply.total ?? {}), key: prefix },
     compactedBytes: Number(reply.compacted_bytes ?? 0),
+    quotas: (reply.quotas ?? []).map(parseQuota),
     /** Only for root. */
     database: reply.database,
   };

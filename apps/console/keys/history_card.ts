@@ -1,5 +1,6 @@
 // A key's history: the list of versions, and the selected one compared with another.
 
+import { readAuthors } from "../api/authors";
 import type { Decoder } from "../api/decode";
 import { failedWith, messageOf } from "../api/http";
 import { type KeyValue, readKey } from "../api/kv";
@@ -26,6 +27,8 @@ export class HistoryCard {
   private readonly detail = h("div");
   private readonly value = new ValueView();
   private readonly toolbar: HTMLElement;
+  /** By revision. Empty while it is being read. */
+  private readonly authors = new Map<bigint, string>();
   private current: KeyValue | undefined;
   private writable = false;
   private selected: bigint | undefined;
@@ -99,14 +102,34 @@ export class HistoryCard {
 
   private render(): void {
     this.ready = true;
+    this.renderList();
+    void this.loadAuthors();
+    void this.renderDetail();
+  }
+
+  /** After a failure, the next change of the list or the selection tries again. */
+  private async loadAuthors(): Promise<void> {
+    const missing = this.history.versions.map(({ revision }) => revision).filter((each) => !this.authors.has(each));
+    if (missing.length === 0) return;
+    for (const revision of missing) this.authors.set(revision, "");
+    const found = await readAuthors(this.key, missing).catch(() => []);
+    for (const [index, revision] of missing.entries()) {
+      const text = found.at(index);
+      if (text === undefined) this.authors.delete(revision);
+      else this.authors.set(revision, text);
+    }
+    this.renderList();
+  }
+
+  private renderList(): void {
     patch(this.list, this.history.versions.map((version) => h("a", {
       "href": href("keys", { key: this.key, rev: `${version.revision}` }),
       "aria-current": version.revision === this.revision && "true",
     },
     h("span", { class: version.number === 0n && "deleted" }, nameOf(version)),
     version.revision === this.current?.modRevision && badge("info", "Current"),
-    h("span", { class: "muted end" }, `rev ${version.revision}`))), this.listEnd());
-    void this.renderDetail();
+    h("span", { class: "muted end" }, `rev ${version.revision}`),
+    h("span", { class: "muted author" }, this.authors.get(version.revision)))), this.listEnd());
   }
 
   private async read(revision: bigint): Promise<KeyValue | undefined> {

@@ -1,6 +1,6 @@
 // Draws sizes as an icicle chart: a tile's width is its share of the bytes, and a folder's entries are below it.
 
-import type { Usage } from "../api/usage";
+import type { QuotaUsage, Usage } from "../api/usage";
 import { href } from "../route";
 import { label } from "../text/bytes";
 import { formatSize } from "../text/format";
@@ -13,23 +13,24 @@ export function usageLink({ key, folder }: Usage): string {
   return folder ? href("size", { prefix: key }) : href("keys", { key });
 }
 
-function tile(entry: Usage, parent: Usage): HTMLElement {
+function tile(entry: Usage, parent: Usage, quota: QuotaUsage | undefined): HTMLElement {
   const name = label(entry.key.slice(parent.key.lastIndexOf("/") + 1)) || "(empty name)";
   const title = `${label(entry.key)}: ${formatSize(entry.liveBytes)} live, ${formatSize(entry.historyBytes)} history`;
   const link = h("a", { href: usageLink(entry), title },
-    h("span", { class: "key" }, name), h("span", {}, formatSize(entry.bytes)));
+    h("span", { class: "key" }, name),
+    h("span", {}, formatSize(entry.bytes), quota && ` · ${quota.percent}% of its quota`));
   link.style.setProperty("--live", `${100 * entry.liveBytes / entry.bytes}%`);
   return link;
 }
 
 /** `entries` are largest first, so a folder precedes its contents. */
-export function sizeMap(total: Usage, entries: Usage[]): HTMLElement {
+export function sizeMap(total: Usage, entries: Usage[], quotas: QuotaUsage[]): HTMLElement {
   const root = { usage: total, row: h("div", { class: "row" }) };
   const folders = [root];
   for (const entry of entries.filter(({ bytes }) => bytes >= MIN_SHARE * total.bytes)) {
     const parent = folders.find(({ usage }) => entry.key.startsWith(usage.key)) ?? root;
     const row = h("div", { class: "row" });
-    const column = h("div", {}, tile(entry, parent.usage), row);
+    const column = h("div", {}, tile(entry, parent.usage, quotas.find(({ folder }) => folder === entry.key)), row);
     column.style.width = `${100 * entry.bytes / parent.usage.bytes}%`;
     parent.row.append(column);
     if (entry.folder) folders.unshift({ usage: entry, row });

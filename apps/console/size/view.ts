@@ -2,13 +2,13 @@
 
 import { messageOf } from "../api/http";
 import { monitor } from "../api/monitor";
-import { measure, type Usage } from "../api/usage";
+import { measure, type QuotaUsage, type Usage } from "../api/usage";
 import { pathHeader } from "../keys/path_header";
 import { href, type Route, type View } from "../route";
 import { label } from "../text/bytes";
 import { formatClock, formatNumber, formatSize, plural } from "../text/format";
 import { type Child, h, patch, replace } from "../ui/dom";
-import { button, card, emptyState, gauge, notice, table } from "../ui/widgets";
+import { badge, button, card, emptyState, gauge, notice, table } from "../ui/widgets";
 import { sizeMap, usageLink } from "./map";
 
 const MAP_ENTRIES = 300;
@@ -33,7 +33,23 @@ function databaseCard(database: Record<string, string>): Child {
     table("database", ["Part", ">Size"], rows));
 }
 
-function usageCards(total: Usage, entries: Usage[]): Child {
+function quotaCard(quotas: QuotaUsage[]): Child {
+  const share = (used: number, limit: number, format: (value: number) => string) => (
+    limit > 0 ? `${format(used)} of ${format(limit)}` : format(used)
+  );
+  const rows = quotas.map(({ folder, keys, maxKeys, bytes, maxBytes, percent, state }) => [
+    h("a", { class: "key folder", href: href("size", { prefix: folder }) }, label(folder)),
+    share(keys, maxKeys, formatNumber),
+    share(bytes, maxBytes, formatSize),
+    gauge(percent, 100, (value) => `${value}%`),
+    state === "OPEN"
+      ? percent >= 80 && badge("warn", "Nearly full")
+      : badge("bad", state === "FULL" ? "Refuses new keys" : "Refuses all puts"),
+  ]);
+  return rows.length > 0 && card("Quotas", null, table("quotas", ["Folder", ">Keys", ">Size", ">Used", "State"], rows));
+}
+
+function usageCards(total: Usage, entries: Usage[], quotas: QuotaUsage[]): Child {
   if (total.bytes === 0) return h("section", { class: "card" }, emptyState("No keys and no history"));
   const legend = h("div", { class: "legend" },
     h("span", { class: "series-0" }, "Live ", h("strong", {}, formatSize(total.liveBytes))),
@@ -47,7 +63,8 @@ function usageCards(total: Usage, entries: Usage[]): Child {
     gauge(entry.bytes, total.bytes, formatSize),
   ]);
   return [
-    card("Size map", legend, sizeMap(total, entries)),
+    card("Size map", legend, sizeMap(total, entries, quotas)),
+    quotaCard(quotas),
     card("Largest folders and keys", null,
       table("entries", ["Name", ">Keys", ">Old versions", ">Live", ">History", ">Total"], rows)),
   ];
@@ -66,11 +83,11 @@ export function sizeView(signal: AbortSignal, { prefix = "" }: Route): View {
     busy = true;
     summarize("Measuring…");
     try {
-      const { total, entries, compactedBytes, database } = await measure(prefix, MAP_ENTRIES, signal);
+      const { total, entries, compactedBytes, database, quotas } = await measure(prefix, MAP_ENTRIES, signal);
       summarize(plural(total.keys, "key"), !monitor.report?.auth.root && " that you may read",
         compactedBytes > 0 && ` · ${formatSize(compactedBytes)} compacted, but not yet removed from storage`,
         ` · measured at ${formatClock(Date.now())}`);
-      replace(content, usageCards(total, entries), prefix === "" && database && databaseCard(database));
+      replace(content, usageCards(total, entries, quotas), prefix === "" && database && databaseCard(database));
     } catch (error) {
       summarize("Not measured");
       replace(content, notice("bad", messageOf(error)));

@@ -330,6 +330,9 @@ constexpr server_flag own[] = {
   {"snapshot-format", text, "troupe", honoured,
    "Format of the backups that the Snapshot call sends: troupe, or etcd for jobs that use etcd's "
    "own tools."},
+  {"record-authors", text, "on", honoured,
+   "Store the time, user and client address of each change that this member receives: on, "
+   "no-addresses or off."},
   {"console", text, "loopback", honoured,
    "Where to serve the web console at /console/: loopback (client listeners on loopback "
    "addresses), on (all client listeners that serve HTTP) or off. It needs --enable-grpc-gateway."},

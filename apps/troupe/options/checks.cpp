@@ -227,6 +227,7 @@ void check_values(const settings& given, problem_list& problems) {
   one_of("logger", {"zap"}, "unknown logger option");
   one_of("log-format", {"", "json", "console"}, "unknown log format");
   one_of("snapshot-format", {"troupe", "etcd"}, "unknown snapshot format");
+  one_of("record-authors", {"on", "no-addresses", "off", "true", "false"}, "unknown value");
   one_of("console", {"loopback", "on", "off", "true", "false"}, "unknown console mode");
   problems.check({"console", "enable-grpc-gateway"}, [&] {
     const auto& mode = given.text("console");

@@ -138,6 +138,10 @@ void add_checked(const settings& given, node_config& node) {
     boost::algorithm::to_lower(origin);
   node.extensive_metrics = given.text("metrics") == "extensive";
   node.etcd_snapshots = given.text("snapshot-format") == "etcd";
+  if (const auto& authors = given.text("record-authors"); authors == "no-addresses")
+    node.record_authors = author_recording::no_addresses;
+  else if (authors == "off" || authors == "false") // YAML reads a bare off as false.
+    node.record_authors = author_recording::off;
 }
 
 /// A setting under its old name is passed on unless today's name is set too.

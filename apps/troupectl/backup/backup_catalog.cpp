@@ -1,7 +1,7 @@
 #include "apps/troupectl/backup/backup_catalog.hpp"
 
 #include "apps/troupectl/backup/backup_clock.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,6 +1,6 @@
 #include "apps/troupectl/backup/backup_moment.hpp"
 
-#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 
 #include <fmt/format.h>
 

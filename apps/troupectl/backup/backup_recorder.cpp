@@ -7,9 +7,9 @@
 #include "apps/troupectl/backup/backup_catalog.hpp"
 #include "apps/troupectl/backup/retention_keeper.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/backup/volume_record.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 #include "storage/fs/temporary_file.hpp"
 

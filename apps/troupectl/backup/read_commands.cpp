@@ -4,7 +4,7 @@
 #include "apps/troupectl/backup/restore_records.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/etcdctl/snapshot_convert.hpp"
 #include "apps/troupectl/system/interrupt.hpp"

@@ -1,7 +1,7 @@
 #include "apps/troupectl/backup/time_selection.hpp"
 
 #include "apps/troupectl/backup/backup_clock.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>

@@ -1,3 +1,4 @@
+#include "apps/troupectl/authors/revision_time.hpp"
 #include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/progress.hpp"
@@ -18,11 +19,13 @@ const std::vector<flag> diff_flags{
 
 constexpr int exit_different = 1; // trouble has another code, in the table of commands
 
-std::int64_t revision_of(const std::string& text) {
+std::int64_t revision_of(context& it, const std::string& text) {
+  if (looks_like_time(text))
+    return revision_at(it, text);
   auto parsed = go::parse_int(text, 10);
   if (!parsed.problem.empty() || parsed.value < 1)
-    throw command_failed(exit_bad_arguments,
-                         "bad revision " + go::quote(text) + ", expecting a positive integer");
+    throw command_failed(exit_bad_arguments, "bad revision " + go::quote(text)
+                                               + ", expecting a positive integer or " + time_hint);
   return parsed.value;
 }
 
@@ -122,8 +125,8 @@ int diff(context& it) {
     throw command_failed(
       exit_bad_arguments,
       "diff needs one or two arguments: REV1 [REV2]; REV2 defaults to the latest revision");
-  auto first = revision_of(it.arguments[0]);
-  auto second = it.arguments.size() > 1 ? revision_of(it.arguments[1]) : 0;
+  auto first = revision_of(it, it.arguments[0]);
+  auto second = it.arguments.size() > 1 ? revision_of(it, it.arguments[1]) : 0;
   return print_differences(it, first, second) == 0 ? exit_success : exit_different;
 }
 
@@ -133,11 +136,11 @@ command diff_command() {
   return {
     "diff",
     "[options] <revision> [revision]",
-    "Prints the keys that differ between two revisions",
+    "Prints the keys that differ between two revisions or times",
     diff,
     diff_flags,
     "diff 100 200\n"
-    "diff 100 --prefix=/services/\n"
+    "diff '10m ago' --prefix=/services/\n"
     "diff 100 200 --keys-only -o json",
     "'+' marks an added key, '-' a deleted key, and '~' a changed value or lease. The second\n"
     "revision defaults to the latest. The exit status is 0 if no key differs, 1 if any key\n"

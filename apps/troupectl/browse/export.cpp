@@ -11,7 +11,8 @@ namespace troupe::ctl {
 namespace {
 
 const std::vector<flag> export_flags{
-  {"rev", flag_kind::integer, "0", "Export the keys as of this revision; 0 means the latest"},
+  {"rev", flag_kind::integer, "0",
+   "Export the keys as of this revision or time; 0 means the latest"},
 };
 
 /// How long leases were granted for, as the server says; 0 for those that are gone.

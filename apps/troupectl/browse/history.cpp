@@ -1,3 +1,4 @@
+#include "apps/troupectl/authors/author_text.hpp"
 #include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/connection/blocking_watch.hpp"
@@ -5,7 +6,7 @@
 #include "apps/troupectl/text/go_text.hpp"
 
 #include <condition_variable>
-#include <iomanip>
+#include <fmt/format.h>
 #include <ostream>
 #include <thread>
 
@@ -80,6 +81,8 @@ public:
   }
 
 private:
+  using event_list = google::protobuf::RepeatedPtrField<mvccpb::Event>;
+
   pb::RangeResponse at(std::int64_t revision) {
     pb::RangeRequest request;
     request.set_key(key_);
@@ -101,8 +104,7 @@ private:
         return print_compacted(response.compact_revision());
       if (response.canceled())
         throw command_failed(exit_error, cancel_reason(response));
-      for (const auto& event : response.events())
-        add(event);
+      add(response.events());
       bool caught_up = response.events().empty() && response.header().revision() >= until_;
       done_ = done_ || (!exists_ && caught_up);
       it_.check_output();
@@ -113,44 +115,67 @@ private:
   }
 
   std::int64_t print_compacted(std::int64_t revision) {
-    mvccpb::Event event;
+    event_list events;
     auto left = at(revision);
-    for (const auto& kv : left.kvs()) {
-      *event.mutable_kv() = kv;
-      add(event);
-    }
+    for (const auto& kv : left.kvs())
+      *events.Add()->mutable_kv() = kv;
+    add(events);
     return revision + 1;
   }
 
-  void add(const mvccpb::Event& event) {
-    auto revision = event.kv().mod_revision();
-    if (revision <= until_)
-      line(event);
-    done_ = done_ || revision > until_ || (exists_ && revision == until_);
+  /// Returns no authors if the server records none.
+  troupepb::AuthorsResponse authors_of(const event_list& events) {
+    troupepb::AuthorsRequest request;
+    request.set_key(key_);
+    for (const auto& event : events)
+      request.add_revisions(event.kv().mod_revision());
+    troupepb::AuthorsResponse response;
+    try {
+      if (has_authors_ && !events.empty())
+        it_.client().call(rpc_method::keys_authors, request, response,
+                          it_.client().options().command_timeout);
+    } catch (const call_failed& error) {
+      if (static_cast<grpc_code>(error.status) != grpc_code::unimplemented)
+        throw;
+      has_authors_ = any_;
+    }
+    return response;
   }
 
-  void line(const mvccpb::Event& event) {
+  void add(const event_list& events) {
+    const auto authors = authors_of(events);
+    for (int i = 0; i < events.size(); ++i) {
+      const auto revision = events[i].kv().mod_revision();
+      if (revision <= until_)
+        line(events[i], i < authors.authors_size() ? authors.authors(i) : troupepb::Author{});
+      done_ = done_ || revision > until_ || (exists_ && revision == until_);
+    }
+  }
+
+  void line(const mvccpb::Event& event, const troupepb::Author& author) {
     if (json_)
-      json_line(event);
+      json_line(event, author);
     else
-      text_line(event);
+      text_line(event, author);
     any_ = true;
   }
 
-  void text_line(const mvccpb::Event& event) {
+  void text_line(const mvccpb::Event& event, const troupepb::Author& author) {
     const auto& kv = event.kv();
+    const auto print_row = [this](const auto& revision, const auto& version, const auto& lease,
+                                  const auto& time, const auto& who, const auto& value) {
+      it_.out << fmt::format("{:>10} {:>8} {:>17}  ", revision, version, lease)
+              << (has_authors_ ? fmt::format("{:29}  {:20}  ", time, who) : "") << value << '\n';
+    };
     if (!any_)
-      it_.out << "  REVISION  VERSION             LEASE  VALUE\n";
-    it_.out << std::setw(10) << kv.mod_revision() << ' ';
-    if (event.type() == mvccpb::Event::DELETE)
-      it_.out << std::setw(8) << '-' << ' ' << std::setw(17) << '-' << "  (deleted)\n";
-    else
-      it_.out << std::setw(8) << kv.version() << ' ' << std::setw(17)
-              << (kv.lease() == 0 ? "-" : go::hex(kv.lease(), 16)) << "  " << it_.shown(kv.value())
-              << '\n';
+      print_row("REVISION", "VERSION", "LEASE", "TIME", "AUTHOR", "VALUE");
+    const bool put = event.type() == mvccpb::Event::PUT;
+    print_row(kv.mod_revision(), put ? std::to_string(kv.version()) : "-",
+              kv.lease() == 0 ? "-" : go::hex(kv.lease(), 16), time_of(author),
+              author_text(it_, author), put ? it_.shown(kv.value()) : "(deleted)");
   }
 
-  void json_line(const mvccpb::Event& event) {
+  void json_line(const mvccpb::Event& event, const troupepb::Author& author) {
     const auto& kv = event.kv();
     bool put = event.type() == mvccpb::Event::PUT;
     it_.out << "{\"revision\":" << kv.mod_revision() << ",\"type\":\"" << (put ? "PUT" : "DELETE")
@@ -161,7 +186,7 @@ private:
       it_.out << ",\"lease\":\"" << go::hex(kv.lease()) << '"';
     if (put)
       it_.out << ",\"value\":" << go::json_bytes(kv.value(), it_.form());
-    it_.out << "}\n";
+    it_.out << author_json(it_, author) << "}\n";
   }
 
   context& it_;
@@ -169,6 +194,7 @@ private:
   bool json_;
   std::int64_t until_ = 0; // the last revision to show: of the key if it exists, else of the store
   bool exists_ = false;
+  bool has_authors_ = true;
   bool any_ = false;
   bool done_ = false;
 };
@@ -186,7 +212,7 @@ command history_command() {
   return {
     "history",
     "<key>",
-    "Prints every retained version of a key",
+    "Prints every retained version of a key, with its time and author",
     history,
     {},
     "history greeting\n"

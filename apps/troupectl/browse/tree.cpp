@@ -22,7 +22,7 @@ constexpr flag no_sizes_flag{
 
 const std::vector<flag> ls_flags{
   no_sizes_flag,
-  {"rev", flag_kind::integer, "0", "Read at this revision; 0 means the latest"},
+  {"rev", flag_kind::integer, "0", "Read at this revision or time; 0 means the latest"},
 };
 
 const std::vector<flag> tree_flags{
@@ -31,7 +31,7 @@ const std::vector<flag> tree_flags{
    "Maximum number of entries under each prefix below the first level; the rest are summed in one "
    "line. 0 means no limit"},
   no_sizes_flag,
-  {"rev", flag_kind::integer, "0", "Read at this revision; 0 means the latest"},
+  {"rev", flag_kind::integer, "0", "Read at this revision or time; 0 means the latest"},
 };
 
 /// One line per entry, those below drawn as branches.

@@ -108,7 +108,7 @@ void read_short(const cli::go_argument& argument, const flag_values& known, flag
 } // namespace
 
 parsed_arguments parse_arguments(std::span<const std::string> arguments,
-                                 std::vector<const flag*> known) {
+                                 std::vector<const flag*> known, bool takes_times) {
   known.push_back(&help_flag);
   parsed_arguments result{flag_values(std::move(known)), {}};
   flag_assignments assignments;
@@ -122,9 +122,12 @@ parsed_arguments parse_arguments(std::span<const std::string> arguments,
       read_short(argument, result.flags, assignments);
   }
   for (const auto& [which, value] : assignments) {
-    if (auto problem = problem_of(which->kind, value); !problem.empty())
-      throw flag_error("invalid argument " + go::quote(value) + " for "
-                       + go::quote(full_name(*which)) + " flag: " + problem);
+    const bool may_be_time = takes_times && is_revision_flag(*which);
+    if (auto problem = problem_of(which->kind, value);
+        !problem.empty() && !(may_be_time && looks_like_time(value)))
+      throw flag_error(
+        "invalid argument " + go::quote(value) + " for " + go::quote(full_name(*which)) + " flag: "
+        + problem + (may_be_time ? std::string{"; expecting a revision, or "} + time_hint : ""));
     if (which->kind == flag_kind::list)
       result.flags.append(*which, value);
     else

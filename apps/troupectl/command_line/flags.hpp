@@ -27,9 +27,22 @@ struct parsed_arguments {
 };
 
 /// `--help` and `-h` are known to every command and end the reading: the rest stays unread.
+/// @param takes_times a revision flag may have a time, which the caller must replace.
 /// @throws flag_error
 parsed_arguments parse_arguments(std::span<const std::string> arguments,
-                                 std::vector<const flag*> known);
+                                 std::vector<const flag*> known, bool takes_times = false);
+
+/// Whether the flag is --rev, or a filter such as --min-mod-rev.
+inline bool is_revision_flag(const flag& which) {
+  return which.name == "rev" || which.name.ends_with("-rev");
+}
+
+/// Every time has a colon or a space, and no number has.
+inline bool looks_like_time(std::string_view text) {
+  return text.find_first_of(": ") != std::string_view::npos;
+}
+
+inline constexpr const char* time_hint = "a time such as '10m ago' or 14:05";
 
 extern const flag help_flag;
 

@@ -4,6 +4,7 @@
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/globals.hpp"
 #include "apps/troupectl/migrate/commands.hpp"
+#include "apps/troupectl/quota/commands.hpp"
 #include "apps/troupectl/statefulset/commands.hpp"
 #include "apps/troupectl/undo/commands.hpp"
 
@@ -15,8 +16,9 @@ namespace troupe::ctl {
 std::span<const command> commands(std::string_view program) {
   static const auto all = [] {
     auto result = etcdctl_commands();
-    for (const auto& folder : {diagnose_commands(), browse_commands(), undo_commands(),
-                               backup_commands(), statefulset_commands(), migrate_commands()})
+    for (const auto& folder :
+         {diagnose_commands(), browse_commands(), undo_commands(), quota_commands(),
+          backup_commands(), statefulset_commands(), migrate_commands()})
       for (const auto& one : folder)
         result.emplace_back(one).added = true;
     return result;

@@ -2,6 +2,7 @@
 #include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/diagnose/commands.hpp"
 #include "apps/troupectl/progress.hpp"
+#include "apps/troupectl/quota/commands.hpp"
 #include "apps/troupectl/text/go_json.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 #include "apps/troupectl/text/size_text.hpp"
@@ -149,6 +150,10 @@ int du(context& it) {
   if (usage.compacted_bytes() > 0)
     it.out << "Another " << du_size(usage.compacted_bytes())
            << " is compacted, but not yet removed from storage.\n";
+  if (!usage.quotas().empty()) {
+    it.out << '\n';
+    print_quota_usage(it, usage.quotas());
+  }
   if (usage.has_database())
     print_database_usage(it.out, usage.database());
   if (request.prefix().empty())

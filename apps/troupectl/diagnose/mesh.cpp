@@ -2,10 +2,10 @@
 #include "actors/mesh/directory.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/diagnose/commands.hpp"
+#include "apps/troupectl/text/table.hpp"
 #include "apps/troupectl/transfer/range_pages.hpp"
 
 #include <algorithm>
-#include <array>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <map>
@@ -71,9 +71,7 @@ auto processes_of(const meshes::directory& keys) {
   return processes;
 }
 
-using mesh_row = std::array<std::string, 7>;
-
-mesh_row mesh_row_of(context& it, const std::string& address, const mesh_process& process) {
+table_row mesh_row_of(context& it, const std::string& address, const mesh_process& process) {
   const auto known = [&](const std::string& text) { return text.empty() ? "-" : it.shown(text); };
   std::vector<std::string> shards;
   shards.reserve(process.shards.size());
@@ -101,18 +99,6 @@ std::string mesh_json_of(const std::string& address, const mesh_process& process
   return json.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
 }
 
-void print_mesh_table(std::ostream& out, const std::vector<mesh_row>& rows) {
-  std::array<std::size_t, std::tuple_size_v<mesh_row>> widths{};
-  for (const auto& row : rows)
-    for (std::size_t i = 0; i < row.size(); ++i)
-      widths[i] = std::max(widths[i], row[i].size());
-  for (const auto& row : rows) {
-    for (std::size_t i = 0; i + 1 < row.size(); ++i)
-      out << fmt::format("{:{}}  ", row[i], widths[i]);
-    out << row.back() << '\n';
-  }
-}
-
 int show_mesh(context& it) {
   it.refuse_surplus(2, "mesh takes a name and an id at most");
   const bool json = it.json_lines();
@@ -137,7 +123,7 @@ int show_mesh(context& it) {
     std::erase_if(processes,
                   [&](const auto& each) { return each.first.second != owner->record.run(); });
   }
-  std::vector<mesh_row> rows{{"ADDRESS", "STATE", "HOST", "PID", "VERSION", "NAMES", "SHARDS"}};
+  std::vector<table_row> rows{{"ADDRESS", "STATE", "HOST", "PID", "VERSION", "NAMES", "SHARDS"}};
   for (const auto& [id, process] : processes)
     if (json)
       it.out << mesh_json_of(id.first, process) << '\n';
@@ -145,7 +131,7 @@ int show_mesh(context& it) {
       rows.push_back(mesh_row_of(it, id.first, process));
   if (json)
     return exit_success;
-  print_mesh_table(it.out, rows);
+  print_aligned(it.out, rows);
   for (const auto& [id, process] : processes)
     if (!process.record.problem().empty())
       it.out << it.shown(id.first) << ' ' << it.shown(process.record.problem()) << '\n';

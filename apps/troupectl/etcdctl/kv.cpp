@@ -1,4 +1,5 @@
 #include "actors/runtime/text/kubernetes_value.hpp"
+#include "apps/troupectl/authors/revision_time.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/deleting.hpp"
@@ -102,11 +103,14 @@ int compaction(context& it) {
   if (it.arguments.size() != 1)
     throw command_failed(exit_bad_arguments, "compaction command needs 1 argument");
   auto revision = go::parse_int(it.arguments[0], 10);
+  if (!it.how.as_etcdctl() && looks_like_time(it.arguments[0]))
+    revision = {.value = revision_at(it, it.arguments[0])};
   if (!revision.problem.empty())
     throw command_failed(exit_error, it.how.as_etcdctl()
                                        ? revision.problem
                                        : "bad revision " + go::quote(it.arguments[0])
-                                           + ", expecting a number: compaction 1000");
+                                           + ", expecting a number: compaction 1000, or "
+                                           + time_hint);
   pb::CompactionRequest request;
   request.set_revision(revision.value);
   request.set_physical(it.flags().boolean("physical"));

@@ -26,7 +26,7 @@ const std::vector<flag> get_flags{
   {"limit", flag_kind::integer, "0", "Maximum number of keys to return; 0 means no limit"},
   {"prefix", flag_kind::boolean, "false", "Get all keys that start with <key>"},
   {"from-key", flag_kind::boolean, "false", "Get all keys from <key> on, in byte order"},
-  {"rev", flag_kind::integer, "0", "Read at this revision; 0 means the latest"},
+  {"rev", flag_kind::integer, "0", "Read at this revision or time; 0 means the latest"},
   {"stream", flag_kind::boolean, "false",
    "Receive the range in chunks; requires Troupe or etcd 3.7"},
   {"keys-only", flag_kind::boolean, "false", "Get keys without their values"},

@@ -67,6 +67,11 @@ void print_conversion_warnings(context& it, const etcd::export_report& report) {
   if (content.v2_nodes > 0)
     it.err << "Warning: " << count_text(content.v2_nodes, "node")
            << " of the v2 API could not be converted: an etcd snapshot holds no v2 data\n";
+  if (content.quotas > 0)
+    it.err << "Warning: " << count_text(content.quotas, "quota")
+           << " could not be converted: etcd cannot limit a prefix\n";
+  if (content.has_stamps)
+    it.err << "Note: the authors and times of changes were not converted: etcd stores none\n";
   for (const auto& alarm : content.alarms)
     it.err << "Warning: the " << alarm.type_name() << " alarm of member "
            << go::hex(alarm.member.value) << " was not converted"

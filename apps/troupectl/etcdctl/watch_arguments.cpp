@@ -8,7 +8,7 @@ const std::vector<flag> watch_flags{
   {"interactive", flag_kind::boolean, "false",
    "Read 'watch' and 'progress' requests from standard input", 'i'},
   {"prefix", flag_kind::boolean, "false", "Watch all keys that start with the given key"},
-  {"rev", flag_kind::integer, "0", "Start at this revision; 0 means new events only"},
+  {"rev", flag_kind::integer, "0", "Start at this revision or time; 0 means new events only"},
   {"prev-kv", flag_kind::boolean, "false", "Also print the key-value pair from before each event"},
   {"progress-notify", flag_kind::boolean, "false",
    "Request periodic progress notifications from the server"},

@@ -1,7 +1,8 @@
 #include "actors/grpc/status_table.hpp"
+#include "apps/troupectl/authors/revision_time.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
-#include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/backup/timeline_consent.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 #include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
@@ -10,6 +11,7 @@
 #include "apps/troupectl/text/go_json.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 #include "apps/troupectl/text/safe_text.hpp"
+#include "apps/troupectl/undo/author_filter.hpp"
 #include "apps/troupectl/undo/commands.hpp"
 #include "apps/troupectl/undo/history_match.hpp"
 #include "apps/troupectl/undo/undo_plan.hpp"
@@ -18,6 +20,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <optional>
 #include <set>
 
 namespace troupe::ctl {
@@ -29,13 +32,14 @@ const std::vector<flag> undo_flags{
   {"exact", flag_kind::list, "",
    "Single keys to undo before the arguments, separated by commas; can be repeated"},
   {"to-revision", flag_kind::integer, "0", "Revision whose state the keys return to"},
-  {"to-time", flag_kind::text, "",
-   "With --from, the time to return to: '10m ago', RFC 3339 or local time"},
+  {"to-time", flag_kind::text, "", "Time to return to: '10m ago', RFC 3339 or local time"},
+  {"by", flag_kind::text, "",
+   "Undo only the keys that this user or address alone has changed since then"},
   {"from", flag_kind::text, "",
    "Continuous backup to read instead of the history: a directory or s3://BUCKET/PREFIX"},
   {"timeline", flag_kind::count, "0", "With --from, the timeline to read; see 'backup list'"},
   {"accept-nearby", flag_kind::boolean, "false",
-   "With --to-time, use the nearest earlier moment if the backup lacks that time"},
+   "With --from and --to-time, use the nearest earlier moment if the backup lacks that time"},
   {"accept-cluster", flag_kind::text, "",
    "With --from, the hexadecimal ID of another cluster whose backup may be used"},
   identity_flag,
@@ -57,8 +61,9 @@ void check_undo_arguments(const context& it) {
   require(flags.integer("max-txn-ops") > 0, "--max-txn-ops must be positive");
   if (flags.given("resume")) {
     it.refuse_surplus(0, "--resume takes the keys from the plan");
-    for (const std::string name : {"prefix", "exact", "to-revision", "to-time", "from", "timeline",
-                                   "include-leased", "accept-nearby", "accept-cluster", "identity"})
+    for (const std::string name :
+         {"prefix", "exact", "to-revision", "to-time", "from", "timeline", "include-leased",
+          "accept-nearby", "accept-cluster", "identity", "by"})
       require(!flags.given(name), "--" + name + " cannot be used with --resume");
     return;
   }
@@ -72,11 +77,13 @@ void check_undo_arguments(const context& it) {
             || (keys.size() == 1 && flags.list("exact").empty()),
           "an empty prefix selects all keys, so it cannot be used with other prefixes or --exact");
   require(flags.given("to-revision") != flags.given("to-time"),
-          "undo needs either --to-revision, or --to-time with --from");
+          "undo needs either --to-revision or --to-time");
   require(flags.given("to-time") || flags.integer("to-revision") > 0,
           "--to-revision must be positive");
-  require(flags.given("from") || (!flags.given("to-time") && !flags.given("timeline")),
-          "--to-time and --timeline need --from: only a backup records times and timelines");
+  require(flags.given("from") || (!flags.boolean("accept-nearby") && !flags.given("timeline")),
+          "--accept-nearby and --timeline need --from");
+  require(!flags.given("by") || !flags.text("by").empty(), "--by needs a name or an address");
+  require(!flags.given("by") || !flags.given("from"), "--by cannot be used with --from");
   require(flags.given("from") || (!flags.given("accept-cluster") && !flags.given("identity")),
           "--accept-cluster and --identity need --from");
   require(flags.given("to-time") || !flags.boolean("accept-nearby"),
@@ -258,9 +265,15 @@ private:
 
   void plan_from_history() {
     client reader{bounded(it_.connection())};
-    const auto revision = it_.flags().integer("to-revision");
+    const auto& flags = it_.flags();
+    const auto revision = flags.given("to-time") ? revision_at(it_, flags.text("to-time"))
+                                                 : flags.integer("to-revision");
     try {
-      for (const auto& range : ranges_) {
+      for (auto range : ranges_) {
+        if (flags.given("by"))
+          range.revision = authors_.emplace(reader, range, revision, flags.text("by")).revision();
+        if (authors_ && authors_->has_unknown())
+          it_.err << "Warning: some changes have no recorded author, and are not undone\n";
         range_pages history{reader, {range.key, range.end, revision}};
         plan_difference(range, std::bind_front(&range_pages::next, &history), reader);
       }
@@ -282,7 +295,12 @@ private:
     };
     for_each_difference(earlier, next_page, [&](const key_difference& change) {
       const auto step = step_to_undo(change);
-      const auto reason = reason_to_spare(change, it_.flags().boolean("include-leased"));
+      const auto authors = authors_ ? authors_->of(step.kv().key()) : author_filter::authors{true};
+      if (!authors.has_wanted)
+        return;
+      const auto reason = authors.has_other
+                            ? "others have changed it too"
+                            : reason_to_spare(change, it_.flags().boolean("include-leased"));
       if (!reason.empty())
         report_skip(step, reason);
       else if (!writer_.skip_if_lease_ended(step))
@@ -374,9 +392,11 @@ private:
         exit_error, "undo stopped with " + std::to_string(writer_.done_count) + " of "
                       + key_count_text(step_count_) + " acknowledged: " + it_.with_cause(error)
                       + (plan_.path().empty() ? "; run it again" : "; resume it as shown above")
-                      + (!too_large  ? ""
-                         : count > 1 ? " with a lower --max-txn-ops"
-                                     : " without --max-request-bytes"));
+                      + (error.message == status_of(errc::no_space).text
+                           ? " after you have freed space or raised the quota"
+                         : !too_large ? ""
+                         : count > 1  ? " with a lower --max-txn-ops"
+                                      : " without --max-request-bytes"));
     }
     plan_.mark_finished(count);
     progress_.update(writer_.done_count, step_count_);
@@ -396,6 +416,8 @@ private:
   bool json_;
   bool resumed_;
   std::vector<paged_range> ranges_;
+  /// With --by, for the range that is being planned.
+  std::optional<author_filter> authors_;
   undo_plan plan_;
   undo_writer writer_;
   progress progress_;
@@ -428,6 +450,7 @@ std::vector<command> undo_commands() {
      "Returns keys to their state at an earlier revision or time", undo, undo_flags,
      "undo greeting --to-revision=100\n"
      "undo /services/ --prefix --to-revision=100 --dry-run\n"
+     "undo /config/ --prefix --to-time='1h ago' --by=alice\n"
      "undo /services/ /config/ --prefix --from=/var/backups/troupe --to-time='10m ago'",
      "Previews the changes, asks for confirmation, and prints the command that reverts them.\n"
      "Newer keys are deleted. Locks and the keys of ended leases are skipped. So is a key that\n"

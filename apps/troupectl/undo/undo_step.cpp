@@ -1,6 +1,7 @@
 #include "apps/troupectl/undo/undo_step.hpp"
 
 #include "apps/troupectl/text/go_text.hpp"
+#include "storage/requests/kubernetes_txn.hpp"
 
 namespace troupe::ctl {
 
@@ -31,7 +32,7 @@ undo_step step_to_undo(const key_difference& change) {
 
 std::string_view reason_to_spare(const key_difference& change, bool include_leased) {
   const auto [before, after] = change;
-  if ((before == nullptr ? after : before)->key() == "compact_rev_key")
+  if ((before == nullptr ? after : before)->key() == service::kubernetes_compaction_key)
     return "Kubernetes coordinates its compactions with it";
   if (is_lock_key(before) || is_lock_key(after))
     return "it belongs to a lock or an election";

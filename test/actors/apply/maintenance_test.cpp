@@ -1,5 +1,7 @@
 // Alarms, the quota and downgrades, as the log does them.
 #include "messages/command.hpp"
+#include "messages/feature_commands.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/proto/record.pb.h"
 #include "storage/engine/memory_engine.hpp"
 #include "test/support/inline_applier.hpp"
@@ -171,6 +173,30 @@ TEST_F(maintenance_test, no_space_keeps_out_what_grows_and_nothing_else) {
   EXPECT_TRUE(out.make_room) << "all of it, now";
   alarm(clear_space);
   EXPECT_EQ(verdict(command_kind::put), errc::none);
+}
+
+TEST_F(maintenance_test, no_space_admits_what_kubernetes_needs_to_delete_and_compact) {
+  const auto guarded_put = [&](const std::string& key, const std::string& guard) {
+    return txn("compare { key: '" + key + "' " + guard + " } success { request_put { key: '" + key
+               + "' value: '7' } } failure { request_range { key: '" + key + "' } }");
+  };
+  const std::string update = "target: MOD mod_revision: 2";
+  verdict(command_kind::put);
+  grow_to(quota);
+  EXPECT_EQ(guarded_put("compact_rev_key", "version: 0"), errc::no_space) << "an old log";
+  run(command_kind::raise_feature_level,
+      std::string{encode_raise_feature_level(quota_feature_level).view().substr(1)});
+  EXPECT_EQ(guarded_put("a", update), errc::no_space) << "no sign of Kubernetes";
+  EXPECT_EQ(guarded_put("compact_rev_key", "version: 0"), errc::none);
+  EXPECT_EQ(guarded_put("a", update), errc::none);
+  EXPECT_EQ(store.revision(), 4);
+  EXPECT_EQ(guarded_put("new", "target: MOD mod_revision: 0"), errc::no_space);
+  EXPECT_TRUE(core->progress().has_space_reserve);
+  grow_to(quota + (quota / 4));
+  EXPECT_FALSE(core->progress().has_space_reserve);
+  alarm("action: ACTIVATE memberID: 3 alarm: NOSPACE");
+  EXPECT_EQ(guarded_put("a", update), errc::no_space) << "an operator has stopped writes";
+  EXPECT_EQ(guarded_put("compact_rev_key", "version: 1"), errc::no_space);
 }
 
 TEST_F(maintenance_test, corrupt_keeps_every_write_out) {

@@ -28,7 +28,7 @@ struct client_retry : testing::Test, conversation {
 
 TEST_F(client_retry, no_unknown_outcome_has_a_status_on_which_clientv3_repeats_a_write) {
   std::vector<errc> repeated;
-  for (int i = 0; i <= static_cast<int>(errc::other_cluster); ++i)
+  for (int i = 0; i <= static_cast<int>(errc::invalid_quota); ++i)
     if (const auto [error, code, text] = status_of(static_cast<errc>(i));
         code == grpc_code::canceled || code == grpc_code::deadline_exceeded
         || (code == grpc_code::unavailable && text == "there is no connection available"))

@@ -241,6 +241,31 @@ class Console(unittest.TestCase):
         self.page.open("size")
         self.page.see("h2", "% of its quota")
 
+    def test_size_map_shows_a_quota_before_and_after_it_is_full(self):
+        self.client.call("keys/set-quota", quota={"prefix": encode("/limited/*/"), "max_keys": 5})
+        self.addCleanup(self.client.call, "keys/set-quota", quota={"prefix": encode("/limited/*/")})
+        for keys, state in ("abcd", "Nearly full"), ("e", "Refuses new keys"):
+            self.client.put_all([f"/limited/{MARKUP}/{key}" for key in keys])
+            used = "100" if keys == "e" else "80"
+            wait_until(lambda used=used: Gateway(self.members[0]).call("keys/list-quotas").get("folders", [{}])[0]
+                       .get("percent") == used, "the measurement")
+            self.page.open("keys")
+            self.page.see(NAMES, "/")
+            self.page.open("size", prefix="/limited/")
+            self.page.see(".quotas td", state)
+            self.page.see(".size-map a", f"{used}% of its quota")
+        self.assertEqual(self.page.texts(".quotas td")[:2], [f"/limited/{MARKUP}/", "5 of 5"])
+        self.assert_no_markup()
+
+    def test_history_shows_authors_and_the_end_of_a_lease(self):
+        lease = self.client.call("lease/grant", TTL=900)["ID"]
+        self.client.put("/authored", "v", lease=lease)
+        self.open_key("/authored", "v")
+        self.page.see(".versions .author", "127.0.0.1")
+        self.client.call("lease/revoke", ID=lease)
+        self.page.see(".versions .author", "127.0.0.1 · lease revoked")
+        self.assertRegex(self.page.texts(".versions .author")[1], r"^20\d\d-\d\d-\d\d \d\d:\d\d:\d\d · 127.0.0.1$")
+
     def test_load_names_a_lister_on_another_member(self):
         self.client.put_all([f"/{MARKUP}/{n}" for n in range(100)])
         scan = {"request_range": {"key": encode(f"/{MARKUP}/"), "range_end": encode(f"/{MARKUP}0")}}

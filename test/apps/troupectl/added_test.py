@@ -157,10 +157,15 @@ class Added(unittest.TestCase):
             {"revision": second, "type": "PUT", "create_revision": first, "version": 2, "lease": lease.lstrip("0"), "value": "2\n"},
             {"revision": second + 1, "type": "DELETE"},
             {"revision": fourth, "type": "PUT", "create_revision": fourth, "version": 1, "value": "3"}]
-        self.assertEqual(self.objects("history", "story", "-o", "json"), expected)
+
+        def history():
+            return [{name: value for name, value in one.items() if name not in ("time", "address")}
+                    for one in self.objects("history", "story", "-o", "json")]
+
+        self.assertEqual(history(), expected)
         self.client("del", "story")
-        self.assertEqual(self.objects("history", "story", "-o", "json"), [*expected, {"revision": fourth + 1, "type": "DELETE"}])
-        self.assertEqual(self.client("history", "story").splitlines()[2], f"{second:10}        2  {lease}  2\\n")
+        self.assertEqual(history(), [*expected, {"revision": fourth + 1, "type": "DELETE"}])
+        self.assertRegex(self.client("history", "story").splitlines()[2], rf"^{second:10}        2  {lease}  (20.* )?2\\n$")
         self.assertEqual(self.client("history", "never"), "")
 
     def test_history_begins_with_what_a_compaction_left(self):

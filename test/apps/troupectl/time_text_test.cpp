@@ -1,5 +1,5 @@
-#include "apps/troupectl/backup/time_text.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 
 #include <cstdlib>
 #include <ctime>

@@ -29,6 +29,7 @@ def provoke_series(leader: Server) -> None:
     """Causes the events without which some metrics have no series."""
     for path in ("/v3/kv/put", "/v3/kv/range"):
         request(leader, path, b'{"key": "aw=="}')
+    request(leader, "/v3/keys/set-quota", b'{"quota": {"prefix": "YS8=", "max_keys": 1}}')
     request(leader, "/readyz")
     voter = json.loads(request(leader, "/v3/cluster/member/list", b"{}"))["members"][0]["ID"]
     with contextlib.suppress(urllib.error.HTTPError):

@@ -63,6 +63,20 @@ groups:
           description: A disk of {{ $labels.instance }} hangs, or it cannot reach its leader.
           action: Its log says what to check, under "member is degraded". It recovers without a restart.
 
+  - name: troupe-quotas
+    rules:
+      - alert: TroupePrefixNearQuota
+        expr: max by (job, prefix) (troupe_prefix_quota_usage_ratio) >= 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A prefix uses 80% of its quota or more.
+          description: >-
+            {{ $labels.prefix }} in {{ $labels.job }} uses {{ $value | humanizePercentage }} of its quota. From 100% on
+            it refuses new keys.
+          action: Run "troupectl du" on the prefix. Delete keys there and compact, or raise the quota.
+
   - name: troupe-witness
     rules:
       # The second part finds a voter without --witness whose peer has the flag.

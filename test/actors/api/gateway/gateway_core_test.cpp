@@ -129,7 +129,7 @@ TEST_F(gateway_core_test, an_answer_may_come_as_head_and_tail) {
 }
 
 TEST_F(gateway_core_test, every_route_has_all_prefixes_and_calls_its_method) {
-  EXPECT_EQ(routes().size(), 57u);
+  EXPECT_EQ(routes().size(), 62u);
   for (const auto& route : routes())
     for (auto prefix : path_prefixes()) {
       gateway_core fresh{config, nullptr};

@@ -1,4 +1,4 @@
-#include "apps/troupectl/backup/time_text.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 
 #include "actors/runtime/text/go_duration.hpp"
 #include "actors/runtime/text/lower_case.hpp"

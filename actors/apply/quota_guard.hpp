@@ -1,0 +1,96 @@
+#pragma once
+
+#include "messages/blob.hpp"
+#include "messages/clock.hpp"
+#include "storage/mvcc/event.hpp"
+#include "storage/quota/quota_scan.hpp"
+#include "storage/quota/quota_store.hpp"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <ranges>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace troupe::apply {
+
+/// Measures the folders that have a quota, and decides on their verdicts. Every member measures, so
+/// a new leader continues at once. Pure: no I/O, no clock.
+///
+/// A folder is scanned once, and then grows by its events. It shrinks only by a compaction, after
+/// which it is scanned again if that could make a difference.
+class quota_guard {
+public:
+  /// Replaces all quotas and verdicts.
+  void on(const quota::quota_state& applied);
+  void on_verdict(const std::string& name, quota::folder_state verdict);
+
+  /// @param floor the compaction revision after the events.
+  void on(std::span<const mvcc::event> events, std::int64_t floor);
+
+  bool wants_scan() const {
+    return scanning_.empty() && !to_scan_.empty();
+  }
+
+  /// @param state is as of the last events. @pre wants_scan().
+  std::shared_ptr<quota::quota_scan> start_scan(std::shared_ptr<const mvcc::pinned> state);
+  void on(const quota::scan_result& result);
+
+  /// For the leader: returns the verdicts that differ from the applied ones, as a command. Returns
+  /// the next one only after verdicts were applied, or after a second.
+  std::optional<blob> take_proposal(time_point now);
+
+  /// Returns the figures if they are due: after a second, or more with very many folders, and at
+  /// once after a scan or a new quota.
+  std::shared_ptr<const troupepb::ListQuotasResponse> take_report(time_point now);
+
+private:
+  struct folder {
+    const troupepb::Quota* quota = nullptr;
+    quota::folder_usage usage = {};
+    /// Since its last scan began.
+    quota::folder_usage recent = {};
+    /// The compaction revision that `usage` accounts for.
+    std::int64_t floor = 0;
+    /// While it is at its byte limit: the size from which it refuses all puts.
+    std::optional<std::int64_t> closes_at = {};
+    quota::folder_state wanted = troupepb::QuotaUsage::OPEN;
+    quota::folder_state applied = troupepb::QuotaUsage::OPEN;
+  };
+
+  using folder_map = std::map<std::string, folder, std::less<>>;
+
+  void change_quotas(const quota::quota_table& before);
+  /// Returns null if there are too many folders, unless `is_required`.
+  folder_map::value_type* track(std::string_view name, const troupepb::Quota* quota,
+                                bool is_required = false);
+  /// Returns the folders that start with `prefix`.
+  std::ranges::subrange<folder_map::iterator> folders_under(const std::string& prefix);
+  void judge(folder_map::value_type& entry);
+  void note_difference(const folder_map::value_type& entry);
+  /// Finds the folders that there was no room for.
+  void queue_scans();
+
+  std::shared_ptr<const quota::quota_table> table_ = quota::quota_state{}.table;
+  folder_map folders_;
+  /// The folders whose verdict differs from the wanted one.
+  std::set<std::string> to_propose_;
+  std::int64_t floor_ = 0;
+  std::set<std::string> to_scan_;
+  /// The prefixes of the scan in progress.
+  std::vector<std::string> scanning_;
+  /// The next scan, or the one in progress, is the first for a quota. Until it has ended, the
+  /// figures may be too low, so no folder is opened.
+  bool next_scan_is_first_ = false;
+  bool scan_is_first_ = false;
+  bool has_too_many_folders_ = false;
+  time_point next_proposal_ = time_point::min();
+  time_point next_report_ = time_point::min();
+  bool has_news_ = true;
+};
+
+} // namespace troupe::apply

@@ -1,0 +1,52 @@
+#include "storage/quota/quota_scan.hpp"
+
+#include <utility>
+
+namespace troupe::quota {
+
+quota_scan::quota_scan(std::shared_ptr<const mvcc::pinned> state,
+                       std::shared_ptr<const quota_table> table, std::vector<std::string> prefixes)
+    : state_{std::move(state)}, table_{std::move(table)}, prefixes_{std::move(prefixes)},
+      versions_{state_->state().compacted}, result_{state_->state().compacted} {}
+
+std::optional<scan_result> quota_scan::step(std::size_t max_versions) {
+  for (std::size_t read = 0; read < max_versions && !prefixes_.empty(); ++read) {
+    const auto range = mvcc::key_range::with_prefix(prefixes_.back());
+    const auto visit = [&](std::string_view key, std::int64_t at,
+                           std::optional<std::string_view> record) {
+      if (read++ >= max_versions && versions_.is_new_key(key))
+        rest_ = key;
+      else
+        add(key, versions_.add(key, at, record));
+      return !rest_;
+    };
+    state_->view().visit_all_versions(std::exchange(rest_, std::nullopt).value_or(range.begin),
+                                      range.end, /*fill_cache=*/false, visit);
+    if (!rest_)
+      prefixes_.pop_back();
+  }
+  return prefixes_.empty() ? std::optional{std::move(result_)} : std::nullopt;
+}
+
+void quota_scan::add(std::string_view key, const read::key_usage& version) {
+  if (version.live.count + version.history.count == 0)
+    return;
+  const auto history_bytes = static_cast<std::int64_t>(version.history.bytes);
+  const folder_usage usage{static_cast<std::int64_t>(version.live.count),
+                           static_cast<std::int64_t>(version.live.bytes) + history_bytes,
+                           history_bytes};
+  auto& folders = result_.folders;
+  for (const auto& [folder, quota] : table_->folders_of(key)) {
+    // A shorter folder has keys that the scan does not read.
+    if (folder.size() < prefixes_.back().size())
+      continue;
+    if (const auto found = folders.find(folder); found != folders.end())
+      found->second += usage;
+    else if (folders.size() < max_folders || folder == quota->prefix())
+      folders.emplace(folder, usage);
+    else
+      result_.has_too_many_folders = true;
+  }
+}
+
+} // namespace troupe::quota

@@ -1,0 +1,246 @@
+// Quotas of prefixes on a leader and a follower that apply the same log.
+
+#include "messages/feature_commands.hpp"
+#include "messages/feature_level.hpp"
+#include "storage/engine/memory_engine.hpp"
+#include "test/support/inline_applier.hpp"
+#include "test/support/text_message.hpp"
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace troupe::apply::quota_tests {
+namespace {
+
+using namespace std::chrono_literals;
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+struct member {
+  void start(raft_role role) {
+    core.emplace(store, apply_identity{{11}, {1}, {1}});
+    core->count_in(meter, 1h);
+    core->on(raft_status{.role = role, .term = {2}, .leader = {1}});
+  }
+
+  /// Runs the scans that are due, one version at a time. Returns what the member proposes.
+  std::vector<blob> tick(time_point now) {
+    apply_output out;
+    core->tick(now, out);
+    for (; out.quota_scan; core->tick(now, out)) {
+      const auto scan = std::exchange(out.quota_scan, nullptr);
+      auto result = scan->step(1);
+      while (!result)
+        result = scan->step(1);
+      core->on(*result, out);
+      ++scans;
+    }
+    std::vector<blob> payloads;
+    for (const auto& each : out.to_propose)
+      payloads.push_back(each.payload);
+    return payloads;
+  }
+
+  storage::memory_disk disk;
+  storage::memory_engine engine{disk, "state"};
+  mvcc::store store{engine};
+  metrics::meter meter;
+  std::optional<test::inline_applier> core;
+  int scans = 0;
+};
+
+struct prefix_quota : testing::Test {
+  prefix_quota() {
+    leader.start(raft_role::leader);
+    follower.start(raft_role::follower);
+    append(encode_raise_feature_level(quota_feature_level));
+  }
+
+  ~prefix_quota() override {
+    EXPECT_EQ(leader.store.digest(), follower.store.digest());
+  }
+
+  /// Applies the command, and then what the leader proposes because of it.
+  errc append(const blob& payload) {
+    const auto index = leader.store.applied().index + 1;
+    const entry next{{{2}, index}, entry_kind::command, {{1}, {1}, index.value}, payload};
+    leader.core->await({{{index.value, {}, time_point::max()}}});
+    apply_output out;
+    for (auto* each : {&follower, &leader}) {
+      out = {};
+      each->core->apply({&next, 1}, out);
+      if (out.quota_scan) {
+        each->core->on(*std::exchange(out.quota_scan, nullptr)->step(SIZE_MAX), out);
+        ++each->scans;
+      }
+    }
+    for (const auto& each : out.to_propose)
+      append(each.payload);
+    settle();
+    return out.answers.empty() ? errc::none : out.answers[0].error;
+  }
+
+  void settle() {
+    now += 1s;
+    EXPECT_THAT(follower.tick(now), IsEmpty());
+    for (const auto& payload : leader.tick(now))
+      append(payload);
+  }
+
+  template <class Request>
+  errc run(command_kind kind, const std::string& text) {
+    return append(encode_command(kind, test::parse<Request>(text).SerializeAsString()));
+  }
+
+  errc set(const std::string& quota) {
+    return run<troupepb::SetQuotaRequest>(command_kind::set_quota, "quota {" + quota + "}");
+  }
+
+  errc put(const std::string& key, std::size_t bytes = 10) {
+    return run<etcdserverpb::PutRequest>(
+      command_kind::put,
+      fmt::format("key: '{}' value: '{}'", key, std::string(bytes - key.size(), 'v')));
+  }
+
+  errc erase(const std::string& key) {
+    return run<etcdserverpb::DeleteRangeRequest>(command_kind::delete_range, "key: '" + key + "'");
+  }
+
+  errc txn(const std::string& text) {
+    return run<etcdserverpb::TxnRequest>(command_kind::txn, text);
+  }
+
+  void compact() {
+    run<etcdserverpb::CompactionRequest>(command_kind::compact,
+                                         fmt::format("revision: {}", leader.store.revision()));
+  }
+
+  /// Returns the follower's figures: "FOLDER KEYS BYTES HISTORY".
+  std::vector<std::string> usage() {
+    settle();
+    std::vector<std::string> rows;
+    for (const auto& each : follower.meter->quotas.get()->folders())
+      rows.push_back(
+        fmt::format("{} {} {} {}", each.folder(), each.keys(), each.bytes(), each.history_bytes()));
+    return rows;
+  }
+
+  member leader;
+  member follower;
+  time_point now{1h};
+};
+
+TEST_F(prefix_quota, a_full_folder_refuses_only_its_own_new_keys_and_reopens_after_a_delete) {
+  put("/r/a/1");
+  ASSERT_EQ(set("prefix: '/r/*/' max_keys: 2"), errc::none);
+  EXPECT_EQ(put("/r/a/2"), errc::none);
+  EXPECT_EQ(put("/r/a/3"), errc::no_space);
+  for (const auto* key : {"/r/a/1", "/r/ab/1", "/r/a", "/other"})
+    EXPECT_EQ(put(key), errc::none) << key;
+  EXPECT_FALSE(leader.core->progress().alarms.no_space);
+  EXPECT_EQ(erase("/r/a/1"), errc::none);
+  EXPECT_EQ(put("/r/a/3"), errc::none);
+}
+
+TEST_F(prefix_quota, history_counts_until_a_compaction_and_updates_have_a_margin) {
+  set("prefix: 'a/' max_bytes: 400");
+  for (int i = 0; i < 4; ++i)
+    ASSERT_EQ(put("a/1", 100), errc::none);
+  EXPECT_THAT(usage(), ElementsAre("a/ 1 400 300"));
+  EXPECT_EQ(put("a/2"), errc::no_space);
+  EXPECT_EQ(put("a/1", 100), errc::none);
+  EXPECT_EQ(put("a/1", 100), errc::no_space);
+  compact();
+  EXPECT_THAT(usage(), ElementsAre("a/ 1 100 0"));
+  EXPECT_EQ(put("a/2"), errc::none);
+}
+
+TEST_F(prefix_quota, a_folder_that_was_far_above_its_new_limit_still_takes_updates) {
+  put("a/1", 1000);
+  put("a/2", 10);
+  set("prefix: 'a/' max_bytes: 100");
+  EXPECT_EQ(put("a/3"), errc::no_space);
+  EXPECT_EQ(put("a/2"), errc::none);
+}
+
+TEST_F(prefix_quota, a_transaction_fails_as_a_whole_but_only_on_the_branch_that_it_takes) {
+  set("prefix: 'a/' max_keys: 1");
+  put("a/1");
+  const std::string other = "success { request_put { key: 'b' } } ";
+  const auto revision = leader.store.revision();
+  EXPECT_EQ(txn(other + "success { request_txn { success { request_put { key: 'a/2' } } } }"),
+            errc::no_space);
+  EXPECT_EQ(leader.store.revision(), revision);
+  EXPECT_EQ(txn(other + "failure { request_put { key: 'a/2' } }"), errc::none);
+}
+
+TEST_F(prefix_quota, the_most_specific_limit_of_a_folder_applies_and_so_do_outer_ones) {
+  set("prefix: '/*/' max_keys: 1");
+  set("prefix: '/big/' max_keys: 3");
+  set("prefix: '/big/small/' max_keys: 1");
+  EXPECT_EQ(put("/big/small/1", 20), errc::none);
+  EXPECT_EQ(put("/big/small/2", 20), errc::no_space);
+  EXPECT_EQ(put("/big/2"), errc::none);
+  EXPECT_EQ(put("/big/3"), errc::none);
+  erase("/big/small/1");
+  EXPECT_EQ(put("/big/4"), errc::none);
+  EXPECT_EQ(put("/big/small/1", 20), errc::no_space);
+}
+
+TEST_F(prefix_quota, raising_or_removing_a_limit_opens_its_folder) {
+  set("prefix: 'a/' max_keys: 1");
+  put("a/1");
+  set("prefix: 'a/' max_keys: 2");
+  EXPECT_EQ(put("a/2"), errc::none);
+  EXPECT_EQ(put("a/3"), errc::no_space);
+  EXPECT_EQ(set("prefix: 'a/'"), errc::none);
+  EXPECT_EQ(put("a/3"), errc::none);
+  EXPECT_THAT(usage(), IsEmpty());
+}
+
+TEST_F(prefix_quota, a_restarted_leader_keeps_a_folder_full_and_measures_the_same) {
+  set("prefix: '*/' max_keys: 2");
+  for (const auto* key : {"a/1", "a/1", "a/2", "b/1", "c/1"})
+    put(key);
+  erase("c/1");
+  const auto before = usage();
+  EXPECT_THAT(before, ElementsAre("a/ 2 30 10", "b/ 1 10 0", "c/ 0 13 13"));
+  leader.start(raft_role::leader);
+  follower.start(raft_role::follower);
+  EXPECT_EQ(put("a/3"), errc::no_space);
+  EXPECT_EQ(usage(), before);
+  EXPECT_EQ(put("a/3"), errc::no_space);
+}
+
+TEST_F(prefix_quota, a_compaction_rereads_no_folder_that_has_little_history) {
+  put("b");
+  compact();
+  EXPECT_EQ(leader.scans, 0) << "no quota";
+  set("prefix: 'a/' max_bytes: 10000");
+  for (const auto bytes : {10U, 1000U})
+    put("a/1", bytes);
+  compact();
+  EXPECT_EQ(leader.scans, 1);
+}
+
+TEST_F(prefix_quota, refuses_a_bad_prefix_or_limit) {
+  for (const auto* quota :
+       {"max_keys: 1", "prefix: '/a*/' max_keys: 1", "prefix: '/*' max_keys: 1",
+        "prefix: '/*/*/' max_keys: 1", "prefix: 'a' max_bytes: -1", "prefix: 'never set'"})
+    EXPECT_EQ(set(quota), errc::invalid_quota) << quota;
+}
+
+TEST_F(prefix_quota, records_have_the_bytes_of_the_format) {
+  set("prefix: '*/' max_bytes: 300 max_keys: 1");
+  put("a/1");
+  std::string value;
+  const auto view = leader.engine.snapshot();
+  ASSERT_TRUE(view->get(storage::family::auth, "quota/*/", value));
+  EXPECT_EQ(value, "\x0a\x02*/\x10\xac\x02\x18\x01");
+  ASSERT_TRUE(view->get(storage::family::meta, "verdict/a/", value));
+  EXPECT_EQ(value, "1");
+}
+
+} // namespace
+} // namespace troupe::apply::quota_tests
