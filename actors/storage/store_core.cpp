@@ -1,6 +1,7 @@
 #include "actors/storage/store_core.hpp"
 
 #include "actors/auth/audit_log.hpp"
+#include "actors/runtime/log/log.hpp"
 #include "actors/runtime/log/slow_request_log.hpp"
 #include "actors/storage/auth_change_log.hpp"
 #include "actors/storage/command_labels.hpp"

@@ -37,6 +37,7 @@ struct member {
       ++scans;
     }
     std::vector<blob> payloads;
+    payloads.reserve(out.to_propose.size());
     for (const auto& each : out.to_propose)
       payloads.push_back(each.payload);
     return payloads;

@@ -52,10 +52,12 @@ class Authors(CommandCase):
         self.assertEqual(self.log(self.as_root, "c/", f"--since={moment}"), changes[:3])
         self.assertEqual(self.log(self.as_root, f"--until={moment}"), changes[3:])
         self.assertEqual(self.log(self.as_root, "--by=alice", "--since=1h"), [changes[0], changes[3]])
-        self.assertRegex(self.ctl("log", self.as_root, "-n1")[0], r"^revision 5  20.*  alice@127.0.0.1\n    delete c/2\n$")
+        self.assertRegex(self.ctl("log", self.as_root, "-n1")[0],
+                         r"^revision 5  20.*  alice@127.0.0.1\n    delete c/2\n$")
 
         as_bob = f"--user=bob:{password_of('bob')}"
-        self.assertEqual(self.log(as_bob, fields=("key", "author", "address")), [(key, None, None) for _, key, _ in changes])
+        self.assertEqual(self.log(as_bob, fields=("key", "author", "address")),
+                         [(key, None, None) for _, key, _ in changes])
         self.assertNotIn("alice", self.ctl("history", as_bob, "c/1")[0])
         self.assertIn("needs the role root", self.ctl("log", as_bob, "--by=alice", code=1)[1])
 
