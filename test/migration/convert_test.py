@@ -196,7 +196,8 @@ class Convert(MigrationCase):
         report = json.loads(self.ctl(*CONVERT, "backup.db", "first.db", "-w", "json").splitlines()[0])
         self.assertEqual((report["revision"], report["compact_revision"], report["keys"]), (2, -1, 1))
         self.assertEqual(report["size"], (self.home / "first.db").stat().st_size)
-        command = self.ctl(*CONVERT, "--", "backup.db", "-it's $x").splitlines()[-2]  # a note on authors follows
+        lines = self.ctl(*CONVERT, "--", "backup.db", "-it's $x").splitlines()
+        [command] = [line for line in lines if line.startswith("  etcdutl")]
         self.assertEqual(shlex.split(command)[:4], ["etcdutl", "snapshot", "restore", "./-it's $x"])
         self.assertEqual((self.home / "-it's $x").read_bytes(), (self.home / "first.db").read_bytes())
 
