@@ -13,6 +13,8 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
@@ -108,6 +110,10 @@ class Processes(unittest.TestCase):
 
     def test_rolling_restarts_fail_no_request(self):
         for turn in range(20 if FULL_SWEEPS else 4):
+            if FULL_SWEEPS and turn == 1:  # The store stalls for longer than the default stop_timeout.
+                self.server.signal(signal.SIGSTOP)
+                threading.Timer(1.5, self.server.signal, [signal.SIGCONT]).start()
+                time.sleep(0.3)
             self.stop(turn % PROCESSES)
             self.start(turn % PROCESSES)
             self.wait_for_work(range(PROCESSES))

@@ -103,7 +103,8 @@ int run_process(const std::string& url) try {
   troupe::log_to_outputs(troupe::log_level::warn);
   const auto ca = env("CHAT_CA"), cert = env("CHAT_CERT"), key = env("CHAT_KEY");
   const troupe::client_options login{{url}, 10s, env("CHAT_USER"), env("CHAT_PASS"), ca, cert, key};
-  troupe::mesh_options options{.ttl = 5s};
+  // A user that moves waits for its posts, which may be queued in a room while the store is slow.
+  troupe::mesh_options options{.ttl = 5s, .stop_timeout = 10s};
   if (!login.cert_file.empty())
     options.tls = {cert, key, ca};
   caf::actor_system_config config;
