@@ -9,21 +9,16 @@ from backup_case import TROUPE, YEAR_SECONDS, BackupCase, SteppedClock, main, me
 
 # isort: split
 from auth_client import password_of
-from etcd_api import supported_feature_level
 from server_process import wait_until
 
 ROOT = f"--user=root:{password_of('root')}"
-
-
-def await_level(member):
-    wait_until(lambda: member.metric("troupe_cluster_feature_level") == supported_feature_level(), "the feature level")
 
 
 class Kept(BackupCase):
     def setUp(self):
         super().setUp()
         self.source = self.running_troupe()
-        await_level(self.source)
+        self.source.wait_for_feature_level()
         self.root = self.caller(self.source).enable_auth()
         self.root.call("Keys/SetQuota", quota={"prefix": b"*/", "max_keys": 2})
         self.root.call("KV/Put", key=b"a/compacted", value=bytes(5000))
@@ -93,8 +88,8 @@ class WrongClock(BackupCase):
         members[2].use(clock.command)
         self.start(*members)
         good, _, wrong = members
-        await_level(good)
-        await_level(wrong)
+        good.wait_for_feature_level()
+        wrong.wait_for_feature_level()
         moments = {}
 
         def write(member):

@@ -352,6 +352,12 @@ class Server:
     def is_leader(self):
         return self.running and self.polled_metric("etcd_server_is_leader") == 1
 
+    def wait_for_feature_level(self):
+        """Waits until the cluster has the highest level of this source tree."""
+        from etcd_api import supported_feature_level  # Other users of this module need no gRPC.
+
+        wait_until(lambda: self.metric("troupe_cluster_feature_level") == supported_feature_level(), "the level")
+
     def wait_for_snapshot(self):
         """Waits until this run of the server has received a snapshot."""
         wait_until(lambda: self.polled_metric("etcd_network_snapshot_receive_success"),

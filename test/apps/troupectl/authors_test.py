@@ -10,7 +10,6 @@ from command_case import CommandCase, main
 
 # isort: split
 from auth_client import CHEAP_HASHES, Caller, password_of, prefix
-from etcd_api import supported_feature_level
 from pki import Authority
 from server_process import Server, wait_until
 
@@ -27,7 +26,7 @@ class Authors(CommandCase):
     def start(self, *flags, authority=None):
         self.server = Server(sys.argv[2], self.home / self.id() / "".join(flags), [CHEAP_HASHES, *flags])
         self.enterContext(self.server.secure(authority) if authority else self.server)
-        wait_until(lambda: self.server.metric("troupe_cluster_feature_level") == supported_feature_level(), "the level")
+        self.server.wait_for_feature_level()
         return self.enterContext(Caller(self.server))
 
     def start_with_users(self):

@@ -8,21 +8,16 @@ from command_case import CommandCase, main
 
 # isort: split
 from auth_client import CHEAP_HASHES, OK, Caller, prefix
-from etcd_api import supported_feature_level
 from server_process import ETCD, Server, founding, wait_until
 
 NO_SPACE = "RESOURCE_EXHAUSTED etcdserver: mvcc: database space exceeded"
-
-
-def await_level(server):
-    wait_until(lambda: server.metric("troupe_cluster_feature_level") == supported_feature_level(), "the feature level")
 
 
 class Quotas(CommandCase):
     def setUp(self):
         self.server = self.enterContext(Server(sys.argv[2], self.home / self.id(), [CHEAP_HASHES]))
         self.caller = self.enterContext(Caller(self.server))
-        await_level(self.server)
+        self.server.wait_for_feature_level()
 
     def see(self, text, *arguments):
         command = [self.troupectl, f"--endpoints={self.server.address}", *arguments]
@@ -57,7 +52,7 @@ class Quotas(CommandCase):
     def test_a_new_leader_keeps_a_prefix_full_and_reopens_it(self):
         members = self.enterContext(founding(3, sys.argv[2], self.home / "three"))
         leader, *others = members.leader_first()
-        await_level(leader)
+        leader.wait_for_feature_level()
         self.ctl("quota", "set", "a/", "--keys=1", endpoints=leader.address)
         callers = [self.enterContext(Caller(member)) for member in others]
         callers[0].call("KV/Put", key=b"a/1")
