@@ -103,8 +103,9 @@ void quota_guard::on(std::span<const mvcc::event> events, std::int64_t floor) {
       for (const auto& [name, quota] : table_->folders_of(change.kv.key)) {
         has_news_ = true;
         if (auto* entry = track(name, quota)) {
-          entry->second.usage += usage_of(change);
-          entry->second.recent += usage_of(change);
+          const auto added = usage_of(change);
+          entry->second.usage += added;
+          entry->second.recent += added;
           judge(*entry);
         }
       }

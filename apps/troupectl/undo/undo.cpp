@@ -388,15 +388,16 @@ private:
       const bool too_large = error.message == status_of(errc::too_many_ops).text
                              || error.message == status_of(errc::request_too_large).text
                              || error.message.find("larger than max") != std::string::npos;
+      std::string remedy;
+      if (error.message == status_of(errc::no_space).text)
+        remedy = " after you have freed space or raised the quota";
+      else if (too_large)
+        remedy = count > 1 ? " with a lower --max-txn-ops" : " without --max-request-bytes";
       throw command_failed(
         exit_error, "undo stopped with " + std::to_string(writer_.done_count) + " of "
                       + key_count_text(step_count_) + " acknowledged: " + it_.with_cause(error)
                       + (plan_.path().empty() ? "; run it again" : "; resume it as shown above")
-                      + (error.message == status_of(errc::no_space).text
-                           ? " after you have freed space or raised the quota"
-                         : !too_large ? ""
-                         : count > 1  ? " with a lower --max-txn-ops"
-                                      : " without --max-request-bytes"));
+                      + remedy);
     }
     plan_.mark_finished(count);
     progress_.update(writer_.done_count, step_count_);
