@@ -52,6 +52,9 @@ struct cluster::impl {
     auto config = at(index).default_config();
     if (options.configure)
       options.configure(index, config);
+    config.advertise_client_urls.clear();
+    if (!options.advertise_client_urls.empty())
+      config.advertise_client_urls = {options.advertise_client_urls[index]};
     return config;
   }
 
@@ -143,6 +146,8 @@ std::unique_ptr<cluster> cluster::launch(cluster_options options) {
                                 + " members, not " + std::to_string(options.members)};
   if (options.timeout.count() <= 0)
     throw std::invalid_argument{"cluster_options::timeout must be positive"};
+  if (const auto urls = options.advertise_client_urls.size(); urls != 0 && urls != options.members)
+    throw std::invalid_argument{"cluster_options::advertise_client_urls needs one URL per member"};
   auto state = std::make_unique<impl>(std::move(options));
   state->bootstrap();
   state->wait_for("all members to be ready", [&] {

@@ -75,7 +75,8 @@ void cluster_member::launch(node_config config,
   const bool peer_tls = config.peer_tls.has_value();
   client_url_ = client_port_.url(config.listen_client.front().tls);
   has_witness_ = !config.witness.urls.empty();
-  config.advertise_client_urls = {client_url_};
+  if (config.advertise_client_urls.empty())
+    config.advertise_client_urls = {client_url_};
   config.advertise_peer_urls = {peer_port_.url(peer_tls)};
   config.initial_cluster.clear();
   for (const auto& each : founders)

@@ -42,8 +42,8 @@ public:
     name_ = name;
   }
 
-  /// Sets the URLs in `config` and launches a node. The member must be stopped, and must be stopped
-  /// again after an exception.
+  /// Sets the URLs in `config`, except given client URLs, and launches a node. The member must be
+  /// stopped, and must be stopped again after an exception.
   /// @throws std::invalid_argument if `config` has another directory or port; launch_error.
   void launch(node_config config, std::span<const std::unique_ptr<cluster_member>> founders);
 

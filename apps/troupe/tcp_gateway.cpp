@@ -2,16 +2,15 @@
 
 #include "actors/net/port/tcp_socket.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "apps/troupe/tcp_tunnel.hpp"
 
 #include <algorithm>
-#include <array>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/ip/udp.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <boost/asio/write.hpp>
 #include <cmath>
 #include <csignal>
 #include <memory>
@@ -107,10 +106,10 @@ private:
   std::minstd_rand random_{std::random_device{}()};
 };
 
-/// One client's connection. Its pending operations keep it alive.
-class tunnel : public std::enable_shared_from_this<tunnel> {
+/// Connects one client to an endpoint. Its pending operations keep it alive.
+class connector : public std::enable_shared_from_this<connector> {
 public:
-  tunnel(tcp_gateway& owner, tcp::socket client)
+  connector(tcp_gateway& owner, tcp::socket client)
       : owner_(owner), untried_(owner.candidates()), client_(std::move(client)) {}
 
   /// Closes the client's connection if no endpoint is left.
@@ -130,8 +129,6 @@ public:
   }
 
 private:
-  using buffer = std::array<char, std::size_t{16} << 10>;
-
   void connect(const tcp::resolver::results_type& addresses) {
     const auto before_each = [this](error_code, const tcp::endpoint& address) {
       deadline_.expires_after(gateway_connect_timeout);
@@ -161,31 +158,7 @@ private:
     }
     if (std::exchange(tried.failed_at, std::nullopt))
       log::info("activated", {{"address", tried.name()}});
-    for (auto* socket : {&client_, &server_}) {
-      std::ignore = socket->set_option(tcp::no_delay{true}, error);
-      std::ignore = socket->set_option(tcp::socket::keep_alive{true}, error);
-      constexpr int keepalive_seconds = 15;
-      for (const int option : {TCP_KEEPIDLE, TCP_KEEPINTVL})
-        ::setsockopt(socket->native_handle(), IPPROTO_TCP, option, &keepalive_seconds, sizeof(int));
-    }
-    copy(client_, server_, requests_);
-    copy(server_, client_, responses_);
-  }
-
-  void copy(tcp::socket& from, tcp::socket& to, buffer& bytes) {
-    // After a failed write, the other direction delivers what `to` has sent, and then ends too.
-    auto on_written = [&, self = shared_from_this()](error_code error, std::size_t) {
-      if (!error)
-        copy(from, to, bytes);
-    };
-    from.async_read_some(asio::buffer(bytes), [&, on_written](error_code error, std::size_t count) {
-      if (!error)
-        asio::async_write(to, asio::buffer(bytes, count), on_written);
-      else if (error == asio::error::eof)
-        std::ignore = to.shutdown(tcp::socket::shutdown_send, error);
-      else
-        std::ignore = to.close(error);
-    });
+    std::make_shared<tcp_tunnel>(std::move(client_), std::move(server_))->start();
   }
 
   tcp_gateway& owner_;
@@ -194,14 +167,12 @@ private:
   tcp::socket server_{client_.get_executor()};
   tcp::resolver resolver_{client_.get_executor()};
   asio::steady_timer deadline_{client_.get_executor()};
-  buffer requests_{};
-  buffer responses_{};
 };
 
 void tcp_gateway::accept() {
   acceptor_.async_accept([this](error_code error, tcp::socket client) {
     if (!error) {
-      std::make_shared<tunnel>(*this, std::move(client))->try_next();
+      std::make_shared<connector>(*this, std::move(client))->try_next();
       return accept();
     }
     log::warn("paused accepting client connections", {{"error", error.message()}});

@@ -28,6 +28,10 @@ struct cluster_options {
   /// peer port must stay. The cluster then sets the advertised URLs and `initial_cluster`, with
   /// https where TLS is configured. Do not call the cluster from here.
   std::function<void(std::size_t member, node_config& config)> configure = {};
+
+  /// Empty, or one URL per member, which the member list then shows instead of its own. For a proxy
+  /// in front of each member.
+  std::vector<std::string> advertise_client_urls = {};
 };
 
 /// A member has failed, or no leader was elected in time.

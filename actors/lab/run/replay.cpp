@@ -1,5 +1,6 @@
 #include "actors/lab/run/replay.hpp"
 
+#include "actors/cli/shell_word.hpp"
 #include "actors/lab/exhaustive/bounds.hpp"
 
 #include <fmt/format.h>
@@ -9,16 +10,7 @@ namespace troupe::lab::detail {
 
 namespace {
 
-std::string shell_word(std::string_view text) {
-  constexpr std::string_view plain =
-    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,/";
-  if (!text.empty() && text.find_first_not_of(plain) == std::string_view::npos)
-    return std::string{text};
-  std::string result = "'";
-  for (const char c : text)
-    result += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return result + "'";
-}
+using cli::shell_word;
 
 std::string string_literal(std::string_view text) {
   std::string result = "\"";

@@ -275,6 +275,7 @@ TEST(in_process_cluster, rejects_bad_options) {
   EXPECT_THROW(cluster::launch(0), std::invalid_argument);
   EXPECT_THROW(cluster::launch(16), std::invalid_argument);
   EXPECT_THROW(cluster::launch({.timeout = 0ms}), std::invalid_argument);
+  EXPECT_THROW(cluster::launch({.advertise_client_urls = {"http://a:1"}}), std::invalid_argument);
   EXPECT_THROW(cluster::launch({.parent_dir = "/dev/null/missing"}), launch_error);
   EXPECT_THROW(
     cluster::launch({.configure = [](auto, node_config& config) { config.listen_peer.clear(); }}),
