@@ -1,6 +1,7 @@
 #include "actors/cli/progress_bar.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "apps/troupe-lab/campaign.hpp"
+#include "apps/troupe-lab/cluster/cluster_command.hpp"
 
 #include <cstdio>
 #include <exception>
@@ -48,6 +49,8 @@ int run(settings chosen) {
 int main(int argc, char** argv) {
   try {
     const std::vector<std::string> arguments(argv + 1, argv + argc);
+    if (!arguments.empty() && arguments[0] == "cluster")
+      return lab_cluster::run_command(std::span{arguments}.subspan(1));
     auto chosen = read_settings(arguments);
     if (chosen.wanted == lab_cli::command::help) {
       std::fputs(chosen.help_text.c_str(), stdout);

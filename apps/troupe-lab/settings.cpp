@@ -96,6 +96,8 @@ Examples:
   troupe-lab run --bug skip_sync --shrink
   # List the bugs that can be planted
   troupe-lab bugs
+  # Test your own etcd application against a real cluster with faults
+  troupe-lab cluster --seed 7 -- go test ./...
 
 )";
 
@@ -106,8 +108,9 @@ constexpr const char* usage = R"(
 Usage: troupe-lab COMMAND [flags]
 
 Commands:
-  run     Simulates a cluster once for each seed.
-  bugs    Lists the bugs that --bug can plant.
+  run      Simulates a cluster once for each seed.
+  bugs     Lists the bugs that --bug can plant.
+  cluster  Runs your own etcd application against a real cluster with faults. It has its own --help.
 
 Exit status: 0 if all runs passed, 1 if a run failed or on a usage error, 2 if the simulation was
 aborted.
@@ -201,7 +204,7 @@ settings read_settings(std::span<const std::string> arguments) {
   }
   const auto& name = arguments[0];
   if (name != "run" && name != "bugs")
-    cli::reject_command("troupe-lab", name, {"run", "bugs", "help"});
+    cli::reject_command("troupe-lab", name, {"run", "bugs", "cluster", "help"});
   if (name == "bugs") {
     if (arguments.size() > 1)
       refuse("'troupe-lab bugs' takes no flags, not '" + arguments[1] + "'");

@@ -86,7 +86,7 @@ install(FILES ${generated}/troupe-backup.service DESTINATION usr/lib/systemd/sys
 
 debian_package(troupe-tools PROGRAMS troupe-bench troupe-lab
   SUMMARY "distributed key-value store compatible with etcd - tools"
-  DESCRIPTION "This package has the load generator and the cluster simulator.")
+  DESCRIPTION "This package has the load generator, the simulator and a test cluster with faults.")
 
 # The libraries need the same development packages as the build, except those that only the programs use.
 file(STRINGS ../packages.txt libraries REGEX "-dev$")

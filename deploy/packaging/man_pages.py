@@ -13,7 +13,7 @@ import textwrap
 from pathlib import Path
 
 # The commands that have a help text of their own, where these are not the ones that the program's help lists.
-COMMANDS: dict[str, list[str]] = {"troupe": ["relay", "grpc-proxy start"], "troupe-lab": []}
+COMMANDS: dict[str, list[str]] = {"troupe": ["relay", "grpc-proxy start"], "troupe-lab": ["cluster"]}
 
 HEADING = re.compile(r"[A-Z][\w ,/()-]*:")
 # The start of an entry in a list of flags or commands, in each of the programs' layouts.

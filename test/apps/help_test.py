@@ -40,6 +40,7 @@ class Help(unittest.TestCase):
             ("troupe-bench put", "--connections"),
             ("troupe-lab", "--nodes"),
             ("troupe-lab run", "--nodes"),
+            ("troupe-lab cluster", "--seeds"),
         ]:
             with self.subTest(command):
                 lines = help_of(command).splitlines()

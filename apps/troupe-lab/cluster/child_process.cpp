@@ -1,0 +1,162 @@
+#include "apps/troupe-lab/cluster/child_process.hpp"
+
+#include "actors/cli/value_text.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <csignal>
+#include <cstring>
+#include <fcntl.h>
+#include <filesystem>
+#include <fmt/format.h>
+#include <fstream>
+#include <poll.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <system_error>
+#include <unistd.h>
+#include <utility>
+
+namespace troupe::lab_cluster {
+
+namespace {
+
+constexpr std::chrono::seconds grace_period{5};
+constexpr std::size_t max_line_bytes = 1'000;
+
+sigset_t stop_signals;
+
+program_end ended_by(int signal, bool is_interrupt) {
+  return {128 + signal,
+          fmt::format("{} by signal {} ({})", is_interrupt ? "interrupted" : "killed", signal,
+                      ::strsignal(signal)),
+          is_interrupt};
+}
+
+/// Returns the ends for reading and for writing.
+std::pair<unique_socket, unique_socket> make_pipe() {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
+    throw std::system_error{errno, std::generic_category(), "cannot create a pipe"};
+  return {unique_socket{ends[0]}, unique_socket{ends[1]}};
+}
+
+/// Runs after `fork`, so it must not allocate. Writes `errno` to `errors` if it fails.
+[[noreturn]] void execute(char* const* arguments, const unique_socket& output, int errors) {
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  sigset_t none;
+  sigemptyset(&none);
+  pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  ::signal(SIGPIPE, SIG_DFL);
+  if (output) {
+    ::dup2(::open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+    ::dup2(output.get(), STDOUT_FILENO);
+    ::dup2(output.get(), STDERR_FILENO);
+  }
+  ::execvp(arguments[0], arguments);
+  const int error = errno;
+  std::ignore = ::write(errors, &error, sizeof error);
+  ::_exit(1);
+}
+
+/// Returns whether there was one that could be killed.
+bool kill_children() {
+  bool has_killed = false;
+  const auto parent = fmt::format("PPid:\t{}", ::getpid());
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator{"/proc", ignored}) {
+    const auto pid = cli::parse_number<pid_t>(entry.path().filename().string());
+    std::ifstream status{entry.path() / "status"};
+    for (std::string line; pid && std::getline(status, line);)
+      if (line == parent && ::kill(*pid, SIGKILL) == 0)
+        has_killed |= ::waitpid(*pid, nullptr, 0) > 0;
+  }
+  return has_killed;
+}
+
+} // namespace
+
+void prepare_for_children() {
+  sigemptyset(&stop_signals);
+  sigaddset(&stop_signals, SIGINT);
+  sigaddset(&stop_signals, SIGTERM);
+  // nohup ignores it.
+  if (struct sigaction set{}; ::sigaction(SIGHUP, nullptr, &set) == 0 && set.sa_handler != SIG_IGN)
+    sigaddset(&stop_signals, SIGHUP);
+  pthread_sigmask(SIG_BLOCK, &stop_signals, nullptr);
+  ::signal(SIGPIPE, SIG_IGN);
+  ::signal(SIGCHLD, SIG_DFL);
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+}
+
+child_process::child_process(std::vector<std::string> command, line_handler on_line)
+    : on_line_{std::move(on_line)} {
+  if (command.empty())
+    return;
+  std::vector<char*> arguments(command.size() + 1);
+  std::ranges::transform(command, arguments.begin(), [](auto& word) { return word.data(); });
+  unique_socket output;
+  if (on_line_)
+    std::tie(output_, output) = make_pipe();
+  auto [errors, errors_of_child] = make_pipe();
+  pid_ = ::fork();
+  if (pid_ == 0)
+    execute(arguments.data(), output, errors_of_child.get());
+  int error = errno;
+  ::close(errors_of_child.release());
+  if (pid_ < 0 || ::read(errors.get(), &error, sizeof error) > 0)
+    throw early_exit{error == ENOENT ? 127 : 126,
+                     fmt::format("cannot run {:?}: {}", command[0], std::strerror(error))};
+}
+
+// The children of a killed process become children of this one.
+child_process::~child_process() {
+  while (kill_children()) {
+  }
+}
+
+std::optional<program_end> child_process::poll() {
+  reap();
+  siginfo_t signal{};
+  if (const timespec no_wait{}; ::sigtimedwait(&stop_signals, &signal, &no_wait) < 0)
+    return end_;
+  // A terminal sends its signals to the program too.
+  if (pid_ > 0 && !end_ && signal.si_code != SI_KERNEL)
+    ::kill(pid_, signal.si_signo);
+  const auto end = std::chrono::steady_clock::now() + grace_period;
+  while (pid_ > 0 && !end_ && std::chrono::steady_clock::now() < end)
+    reap();
+  return ended_by(signal.si_signo, true);
+}
+
+void child_process::reap() {
+  int status = 0;
+  for (auto ended = ::waitpid(-1, &status, WNOHANG); ended > 0;
+       ended = ::waitpid(-1, &status, WNOHANG))
+    if (ended == pid_)
+      end_ = WIFEXITED(status) ? program_end{WEXITSTATUS(status),
+                                             fmt::format("exit status {}", WEXITSTATUS(status))}
+                               : ended_by(WTERMSIG(status), false);
+  read_output();
+  if (end_ && !line_.empty())
+    on_line_(std::exchange(line_, {}));
+}
+
+// One read empties the pipe, whose capacity is 64 KiB.
+void child_process::read_output() {
+  pollfd readable{output_.get(), POLLIN, 0};
+  if (::poll(&readable, 1, end_ ? 0 : 10) <= 0)
+    return;
+  std::string bytes(std::size_t{64} << 10, '\0');
+  bytes.resize(std::max<ssize_t>(::read(output_.get(), bytes.data(), bytes.size()), 0));
+  if (bytes.empty())
+    output_ = {};
+  for (const char byte : bytes)
+    if (byte == '\n')
+      on_line_(std::exchange(line_, {}));
+    else if (line_.size() < max_line_bytes)
+      line_ += byte;
+}
+
+} // namespace troupe::lab_cluster

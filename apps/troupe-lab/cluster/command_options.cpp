@@ -1,0 +1,137 @@
+#include "apps/troupe-lab/cluster/command_options.hpp"
+
+#include "actors/cli/flag_parser.hpp"
+#include "actors/sim/core/script_text.hpp"
+#include "actors/sim/core/timeline.hpp"
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <fmt/format.h>
+#include <fstream>
+#include <iterator>
+#include <tuple>
+#include <unistd.h>
+
+namespace troupe::lab_cluster {
+
+namespace {
+
+constexpr cli::flag cluster_flags[] = {
+  cli::value_flag("seed", "N", "Random seed of the faults, or the first seed of --seeds.", "1"),
+  cli::value_flag("seeds", "N|FIRST-LAST",
+                  "Search: run the program once per seed, on a new cluster, until it fails. Then "
+                  "shrink the faults and explain them."),
+  cli::value_flag("faults", "KIND[,...]",
+                  "Kinds of faults to draw: 'all', 'none', or a list of: compacted_watch, "
+                  "silent_connection, unknown_outcome, lost_lease, new_leader, stale_member, "
+                  "no_quorum, full_store.",
+                  "all"),
+  cli::value_flag("seconds", "N",
+                  "Draw faults for N seconds from the first connection. The cluster is then calm.",
+                  "60"),
+  cli::value_flag("script", "TEXT|@FILE",
+                  "Inject these faults instead of random ones, as in '500 lost_lease; 2000 "
+                  "stale_member ms=3000 member=1'. Times are in ms from the first connection."),
+  cli::value_flag("timeout", "SECONDS", "Kill a program that runs for longer. 0 means no limit.",
+                  "0"),
+  cli::value_flag("port", "N",
+                  "First of four ports: three members, then the HTTP calls. 0 picks free ones.",
+                  "0"),
+  cli::value_flag("timeline", "FILE",
+                  "Draw the run as FILE.html or FILE.svg. A search draws only a failed run, by "
+                  "default as troupe-lab-SEED.html."),
+  cli::switch_flag("help", "Print this help and exit."),
+};
+
+constexpr const char* cluster_help =
+  R"(troupe-lab cluster tests any etcd application under faults. It starts three members on loopback, runs a
+program against them, and returns the program's exit status. Without a program it serves until interrupted.
+
+Examples:
+  # Run a test suite under the faults of one seed
+  troupe-lab cluster --seed 7 -- go test ./...
+  # Search 10 seeds for a failure
+  troupe-lab cluster --seeds 10 --timeout 120 -- python3 registry.py
+  # Serve on the ports 2379 to 2381, with only the faults that HTTP calls ask for
+  troupe-lab cluster --port 2379 --faults none
+
+{}
+Usage: troupe-lab cluster [flags] [-- PROGRAM [ARGUMENT...]]
+
+The program finds the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. POST
+$TROUPE_LAB_URL/faults/KIND causes one fault, and returns when it has ended. POST $TROUPE_LAB_URL/calm
+ends the random faults.
+
+Exit status: the program's; 124 after --timeout, 125 on a usage error or if the cluster failed, 126 or 127
+if the program cannot be run, 128 plus the number of an interrupting signal.
+)";
+
+std::vector<fault_kind> kinds_of(const std::string& text) {
+  std::vector<fault_kind> result;
+  for (const auto& type : fault_types)
+    if (text == "all")
+      result.push_back(parse_kind(type.name));
+  if (text != "all" && text != "none")
+    for (const auto name : sim::split_at(text, ","))
+      result.push_back(parse_kind(name));
+  return result;
+}
+
+fault_script script_of(const std::string& text) try {
+  if (!text.starts_with('@'))
+    return parse_script(text);
+  std::ifstream file{text.substr(1)};
+  if (!file)
+    throw cli::usage_error{fmt::format("cannot read {:?}", text.substr(1))};
+  return parse_script(std::string{std::istreambuf_iterator<char>{file}, {}});
+} catch (const std::exception& error) {
+  throw cli::usage_error{std::string{"--script: "} + error.what()};
+}
+
+cli::flag_values values_of(std::span<const std::string> arguments) try {
+  return cli::parse_flags(arguments, cluster_flags, "troupe-lab cluster");
+} catch (const cli::unexpected_argument& error) {
+  throw cli::usage_error{std::string{error.what()} + "; put ' -- ' before the program"};
+}
+
+} // namespace
+
+std::optional<command_options> read_options(std::span<const std::string> arguments) {
+  const auto dashes = std::ranges::find(arguments, "--");
+  const auto values = values_of({arguments.begin(), dashes});
+  if (values.given("help")) {
+    fmt::print(cluster_help,
+               cli::describe_flags("Flags (defaults in parentheses)", cluster_flags, 110, 60));
+    return std::nullopt;
+  }
+  command_options result{
+    .first_seed = cli::read_integer(values, "seed", 0, INT64_MAX),
+    .is_search = values.given("seeds"),
+    .kinds = kinds_of(values.text("faults")),
+    .span = std::chrono::seconds{cli::read_integer(values, "seconds", 1, 86'400)},
+    .timeout = std::chrono::seconds{cli::read_integer(values, "timeout", 0, 1'000'000)},
+    .port = static_cast<std::uint16_t>(cli::read_integer(values, "port", 0, 65'535 - member_count)),
+    .timeline = values.text("timeline")};
+  if (dashes != arguments.end())
+    result.program.assign(dashes + 1, arguments.end());
+  if (result.program.empty() && (result.is_search || dashes != arguments.end()))
+    throw cli::usage_error{"name the program to run after ' -- '"};
+  result.last_seed = result.first_seed;
+  if (values.text("seeds").find('-') != std::string::npos)
+    std::tie(result.first_seed, result.last_seed) = cli::read_range(values, "seeds");
+  else if (result.is_search)
+    result.last_seed += cli::read_integer(values, "seeds", 1, 1'000'000) - 1;
+  if (values.given("script") && (values.given("faults") || values.given("seconds")))
+    throw cli::usage_error{"--script replaces --faults and --seconds"};
+  if (values.given("script"))
+    result.script = script_of(values.text("script"));
+  if (values.given("timeline") && !sim::timeline_format_of(result.timeline))
+    throw cli::usage_error{"--timeline must end in .svg or .html"};
+  const auto folder = std::filesystem::path{result.timeline}.parent_path() / ".";
+  if (values.given("timeline") && ::access(folder.c_str(), W_OK) != 0)
+    throw cli::usage_error{fmt::format("--timeline: cannot write in {:?}", folder.string())};
+  return result;
+}
+
+} // namespace troupe::lab_cluster

@@ -1,0 +1,24 @@
+#pragma once
+
+#include "apps/troupe-lab/cluster/fault_scheduler.hpp"
+
+namespace troupe::lab_cluster {
+
+/// Serves `POST /faults/KIND?FIELDS` and `POST /calm` on a thread of its own, one call at a time.
+class control_server {
+public:
+  /// @throws std::system_error
+  control_server(std::uint16_t port, fault_scheduler& faults);
+  ~control_server();
+
+  const std::string& url() const {
+    return listener_.url();
+  }
+
+private:
+  boost::asio::io_context io_;
+  loopback_listener listener_;
+  std::jthread thread_;
+};
+
+} // namespace troupe::lab_cluster

@@ -1,0 +1,53 @@
+#pragma once
+
+#include "actors/client/transport/event_loop.hpp"
+#include "apps/troupe-lab/cluster/client_proxy.hpp"
+#include "apps/troupe-lab/cluster/fault.hpp"
+#include "apps/troupe-lab/cluster/run_log.hpp"
+#include "messages/rpc_method.hpp"
+
+#include <google/protobuf/message.h>
+#include <set>
+#include <stop_token>
+#include <troupe/cluster.hpp>
+
+namespace troupe::lab_cluster {
+
+/// Returns false if `stop` was requested before `deadline`.
+bool sleep_until(std::chrono::steady_clock::time_point deadline, const std::stop_token& stop);
+
+/// Three members behind a proxy, and the faults that they can have. Not thread-safe.
+class faulty_cluster {
+public:
+  /// Calls `on_connection` on another thread whenever a client connects.
+  /// @throws std::exception if a port is taken or the members cannot start.
+  faulty_cluster(std::uint16_t first_port, run_log& log, std::function<void()> on_connection);
+  ~faulty_cluster();
+
+  std::vector<std::string> endpoints() const {
+    return proxy_.urls();
+  }
+
+  /// Causes a fault, ends it after its duration or on `stop`, and waits until all members are
+  /// current again. Returns what the fault hit. @throws std::exception
+  std::string inject(const fault& one, const std::stop_token& stop);
+
+private:
+  std::string cause(const fault& one, const std::stop_token& stop);
+  std::string compact();
+  std::string expire_leases(milliseconds limit, const std::stop_token& stop);
+  std::set<std::int64_t> list_leases();
+  void set_space_alarm(bool is_raised);
+  void stop_member(std::size_t member);
+  void recover();
+
+  template <class Response>
+  Response call(rpc_method method, const google::protobuf::Message& request);
+
+  run_log& log_;
+  client_proxy proxy_;
+  const std::unique_ptr<cluster> members_;
+  const std::shared_ptr<clients::event_loop> loop_ = clients::make_thread_loop();
+};
+
+} // namespace troupe::lab_cluster

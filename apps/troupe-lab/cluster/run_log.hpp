@@ -1,0 +1,83 @@
+#pragma once
+
+#include "actors/sim/core/timeline.hpp"
+
+#include <chrono>
+#include <cstdio>
+#include <deque>
+#include <fmt/format.h>
+#include <mutex>
+#include <string>
+#include <utility>
+
+namespace troupe::lab_cluster {
+
+/// Records the last events and lines of a run. Thread-safe.
+class run_log {
+public:
+  using event_type = sim::trace_event::type;
+
+  static constexpr sim::node_number program_lane = 1;
+
+  static sim::node_number lane_of(std::size_t member) {
+    return static_cast<sim::node_number>(program_lane + 1 + member);
+  }
+
+  /// If `is_quiet`, lines are kept for `last_lines` and not printed.
+  explicit run_log(bool is_quiet) : is_quiet_{is_quiet} {}
+
+  sim::sim_time now() const {
+    return std::chrono::duration_cast<sim::sim_time>(std::chrono::steady_clock::now() - start_);
+  }
+
+  void add(sim::trace_event event) {
+    const std::scoped_lock lock{mutex_};
+    keep(events_, std::move(event), max_events);
+  }
+
+  void add(event_type kind, sim::node_number lane, std::string text = {}, sim::node_number to = 0) {
+    add({kind, now(), now(), lane, to, std::move(text)});
+  }
+
+  /// Says what the lab does.
+  void report(const std::string& text) {
+    add_line(
+      fmt::format("troupe-lab: {:.1f} s: {}", std::chrono::duration<double>{now()}.count(), text));
+  }
+
+  void add_line(std::string line) {
+    const std::scoped_lock lock{mutex_};
+    if (is_quiet_)
+      keep(lines_, std::move(line), max_lines);
+    else
+      std::fputs((line + '\n').c_str(), stderr);
+  }
+
+  /// Call these once the other threads have ended.
+  const std::deque<sim::trace_event>& events() const {
+    return events_;
+  }
+
+  const std::deque<std::string>& last_lines() const {
+    return lines_;
+  }
+
+private:
+  static constexpr std::size_t max_events = 50'000;
+  static constexpr std::size_t max_lines = 40;
+
+  template <class Item>
+  static void keep(std::deque<Item>& items, Item added, std::size_t limit) {
+    items.push_back(std::move(added));
+    if (items.size() > limit)
+      items.pop_front();
+  }
+
+  const bool is_quiet_;
+  const std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
+  std::mutex mutex_;
+  std::deque<sim::trace_event> events_;
+  std::deque<std::string> lines_;
+};
+
+} // namespace troupe::lab_cluster

@@ -1,0 +1,252 @@
+"""troupe-lab cluster, as a user runs it.
+
+Usage: cluster_test.py TROUPE_LAB [TEST...]
+"""
+
+import concurrent.futures
+import os
+import pathlib
+import re
+import shlex
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+import urllib.error
+import urllib.request
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+sys.path.insert(0, str(ROOT / "test/support"))
+from server_process import DIE_WITH_PARENT, wait_until
+
+EXAMPLES = ROOT / "apps/examples/clients"
+REGISTRY = [sys.executable, EXAMPLES / "python/registry.py"]
+FAULTS = ["compacted_watch", "silent_connection", "unknown_outcome", "lost_lease", "new_leader", "stale_member",
+          "no_quorum", "full_store"]
+
+
+def client(bug, *faults):
+    return [sys.executable, HERE / "buggy_client.py", bug, *faults]
+
+
+def is_running(pid):
+    try:
+        return ") Z " not in pathlib.Path(f"/proc/{pid}/stat").read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+class ClusterCase(unittest.TestCase):
+    def setUp(self):
+        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.temporary = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def start(self, *arguments):
+        process = self.enterContext(subprocess.Popen(
+            [*DIE_WITH_PARENT, LAB, "cluster", *arguments], cwd=self.home, text=True, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, env=os.environ | {"TMPDIR": str(self.temporary)}))
+        self.addCleanup(process.kill)
+        return process
+
+    def finish(self, process, status):
+        output = process.communicate()[0]
+        self.assertEqual(process.returncode, status, output)
+        return output
+
+    def lab(self, status, *arguments):
+        return self.finish(self.start(*arguments), status)
+
+    def in_parallel(self, check, cases):
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(check, cases))
+
+    def passes_30_seeds(self, *arguments):
+        def check(first):
+            output = self.lab(0, "--seeds", f"{first}-{first + 9}", "--timeout=150", *arguments)
+            print(re.search(rf"PASSED: seeds {first}-{first + 9}, with \d+ faults", output)[0])
+
+        self.in_parallel(check, [1, 11, 21])
+
+
+class Command(ClusterCase):
+    def tearDown(self):
+        self.assertEqual(list(self.temporary.iterdir()), [])
+
+    def serve(self, *arguments):
+        process = self.start("--faults=none", *arguments)
+        return process, dict(word.split("=") for word in process.stdout.readline().split()[1:])
+
+    def test_returns_the_status_and_lists_the_proxies_as_members(self):
+        output = self.lab(7, "--faults=none", "--", "sh", "-c", 'echo "$ETCD_ENDPOINTS"; etcdctl member list; exit 7')
+        endpoints = re.search(r"(?m)^http://.*", output)[0].split(",")
+        self.assertCountEqual(re.findall(r"(http://\S+), false", output), endpoints)
+        self.assertEqual(len(endpoints), 3)
+        self.assertIn("The program fails without any fault.", output)
+        self.assertEqual(list(self.home.iterdir()), [])
+
+    def test_a_seed_fixes_the_faults(self):
+        def faults(seed):
+            program = 'etcdctl endpoint status; until grep -q "begins" "$0"; do sleep 0.1; done'
+            log = self.home / f"{seed[0]}.txt"
+            with log.open("w") as output:
+                subprocess.run([LAB, "cluster", "--seed", seed[1], "--", "sh", "-c", program, log], check=True,
+                               stdout=output, stderr=output)
+            return re.search(r" s: (.*) begins", log.read_text())[1]
+
+        first, again, other = map(faults, enumerate("117"))
+        self.assertEqual(first, again)
+        self.assertNotEqual(first, other)
+
+    def test_kills_what_the_program_has_left(self):
+        output = self.lab(0, "--", "sh", "-c", "setsid sh -c 'sleep 600 & echo $! >pid; wait' & "
+                          "until test -s pid; do sleep 0.1; done")
+        self.assertFalse(is_running((self.home / "pid").read_text().strip()))
+        self.assertIn("the program never connected", output)
+
+    def test_stops_a_program_after_the_timeout(self):
+        self.assertIn("still running after 1 s", self.lab(124, "--timeout=1", "--", "sleep", "600"))
+
+    def test_a_signal_reaches_the_program_and_ends_a_fault(self):
+        program = 'trap "echo cleaned up; exit" INT TERM; etcdctl get a & while :; do sleep 0.1; done'
+        for number in (signal.SIGINT, signal.SIGTERM):
+            process = self.start("--script=0 no_quorum ms=3600000", "--", "env", "--default-signal", "sh", "-c", program)
+            next(line for line in process.stdout if "begins" in line)
+            process.send_signal(number)
+            self.assertRegex(self.finish(process, 128 + number), r"(?s)cleaned up.*interrupted by signal")
+
+    def test_the_program_ends_with_a_killed_command(self):
+        process = self.start("--", "sh", "-c", "echo $$; exec sleep 600")
+        pid = next(line for line in process.stdout if line.strip().isdigit()).strip()
+        process.kill()
+        wait_until(lambda: not is_running(pid), "the end of the program")
+        for left in self.temporary.iterdir():
+            shutil.rmtree(left)
+
+    def test_reports_bad_input(self):
+        taken = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        for status, arguments, message in [
+            (127, ["--", "no-such-program"], 'cannot run "no-such-program": No such file'),
+            (126, ["--", "/dev/null"], "Permission denied"),
+            (125, [f"--port={taken}"], rf"127.0.0.1:{taken}.*in use"),
+            (125, ["--script=5 lost_lease; 9 lost_leese"], 'line 1, fault 2: unknown fault "lost_leese"; the faults'),
+            (125, ["--script=soon new_leader"], 'time in ms must be a number .*, not "soon"'),
+            (125, ["--script=0 no_quorum member=3"], "member must be a number from 0 to 2"),
+            (125, ["--script=0 silent_connection ms=5"], 'has no field "ms=5"'),
+            (125, ["--script=@missing"], 'cannot read "missing"'),
+            (125, ["--faults=cut"], 'unknown fault "cut"'),
+            (125, ["--seeds=3"], "name the program"),
+            (125, ["go", "test"], "put ' -- ' before the program"),
+            (125, ["--timeline=missing/a.html"], "cannot write in"),
+            (125, ["--seeds=1", "--", "true"], "no run met a fault"),
+        ]:
+            with self.subTest(arguments):
+                self.assertRegex(self.lab(status, *arguments).splitlines()[-1], "^troupe-lab: .*" + message)
+
+    def test_serves_until_interrupted_and_causes_a_fault_on_request(self):
+        process, variables = self.serve()
+
+        def post(path, headers=()):
+            try:
+                request = urllib.request.Request(variables["TROUPE_LAB_URL"] + path, b"", dict(headers))
+                with urllib.request.urlopen(request) as response:
+                    return response.status, response.read().decode()
+            except urllib.error.HTTPError as error:
+                return error.status, error.read().decode()
+
+        def etcdctl(*arguments):
+            return subprocess.check_output(["etcdctl", *arguments], text=True, env=os.environ | variables)
+
+        etcdctl("put", "short", "", "--lease", etcdctl("lease", "grant", "4").split()[1])
+        etcdctl("put", "long", "", "--lease", etcdctl("lease", "grant", "600").split()[1])
+        self.assertRegex(post("/faults/lost_lease?ms=9000")[1], "let (1 lease expire, of 2|0 leases expire, of 1)")
+        self.assertEqual(post("/faults/compacted_watch?ms=0")[0], 200)
+        self.assertEqual(etcdctl("get", "--prefix", "", "--keys-only").split(), ["long"])
+        self.assertEqual(post("/faults/full_store?ms=soon")[0], 400)
+        self.assertEqual(post("/")[0], 404)
+        self.assertEqual(post("/faults/no_quorum", {"Origin": "http://example.com"})[0], 403)
+        self.assertEqual(post("/faults/no_quorum", {"Host": "example.com"})[0], 421)
+        process.send_signal(signal.SIGINT)
+        self.assertNotIn("no_quorum", self.finish(process, 130))
+
+
+class Page(unittest.TestCase):
+    def test_excerpts_are_in_the_examples_and_the_table_has_all_faults(self):
+        page = (ROOT / "docs/develop/faults.md").read_text()
+        for language, path in (("python", "python/registry.py"), ("go", "go/registry/registry.go")):
+            excerpt = re.search(rf"(?s)```{language}\n(.*?)```", page)[1]
+            self.assertIn(" ".join(excerpt.split()), " ".join((EXAMPLES / path).read_text().split()))
+        refusal = subprocess.run([LAB, "cluster", "--faults=x"], capture_output=True, text=True, check=False).stderr
+        self.assertEqual(re.findall(r"(?m)^\| `(\w+)`", page), refusal.strip().split(" are ")[1].split(", "))
+
+
+class Faults(ClusterCase):
+    def test_each_fault_fails_the_client_with_its_bug(self):
+        def check(fault):
+            lasts = "?ms=5000" if fault in ("stale_member", "no_quorum", "unknown_outcome") else ""
+            output = self.lab(1, "--faults=none", "--", *client(fault, fault + lasts))
+            self.assertRegex(output, rf"(?s)\n(wrote \d+|read \d+|not registered|gave up).*does:\n  {fault}: ")
+
+        self.in_parallel(check, FAULTS)
+
+    def test_the_correct_client_passes_each_fault(self):
+        output = self.lab(0, "--faults=none", "--", *client("none", *FAULTS))
+        self.assertEqual(re.findall(r"ended: (\w+)", output), FAULTS)
+
+    def test_a_search_shrinks_the_faults_and_explains_them(self):
+        program = """etcdctl put a 1 && echo '<b>output</b>' &&
+            until etcdctl get troupe-lab/scratch -w json | grep -q '"revision":4' || [ $((n += 1)) = 30 ]; do
+            sleep 0.1; done; curl -sd '' $TROUPE_LAB_URL/calm; etcdctl get a --rev 2"""
+        script = "300 silent_connection; 300 compacted_watch ms=0; 3600000 no_quorum"
+        output = self.lab(1, "--seeds=5", "--script", script, "--", "sh", "-c", program)
+        self.assertRegex(output, r"(?s)FAILED with seed 1: exit status 1.*required revision has been compacted.*"
+                         r"does:\n  compacted_watch: [^\n]*\n\nRepeat .* timing is not replayed")
+        command = shlex.split(re.search(r"(?s)\n  (troupe-lab cluster .*)\n\nTimeline", output)[1])
+        self.assertEqual(command[2:], ["--script", "300 compacted_watch ms=0", "--", "sh", "-c", program])
+        page = (self.home / "troupe-lab-1.html").read_text()
+        self.assertIn("compacted_watch closed", page)
+        self.assertIn("output", page)
+        self.assertNotIn("output</b>", page)
+
+
+class Searches(ClusterCase):
+    def test_each_bug_is_found_within_10_seeds(self):
+        def check(fault):
+            output = self.lab(1, "--seeds=10", "--", *client(fault))
+            print(fault, re.search("FAILED with seed .*", output)[0], re.search("--script (.*) -- ", output)[1])
+
+        self.in_parallel(check, FAULTS)
+
+    def test_the_correct_client_passes(self):
+        self.passes_30_seeds("--", *client("none"))
+
+    def test_python_example(self):
+        self.assertIn("\n  lost_lease: ", self.lab(1, "--seeds=10", "--", *REGISTRY, "--naive"))
+        self.passes_30_seeds("--", *REGISTRY)
+
+
+class Go(ClusterCase):
+    def build(self, package):
+        module = self.home / "go"
+        shutil.copytree(EXAMPLES / "go", module)
+        (module / "recipes").mkdir()
+        shutil.copy(HERE / "recipes_test.go", module / "recipes")
+        for command in ("go vet ./...", "gofmt -d . | diff /dev/null -", f"go test -c ./{package}"):
+            subprocess.run(command, shell=True, cwd=module, check=True)
+        return module / f"{package}.test"
+
+    def test_example(self):
+        program = self.build("registry")
+        self.assertIn("the list lacks a running service", self.lab(1, "--seeds=10", "--", program, "-naive"))
+        self.passes_30_seeds("--", program)
+
+    def test_mutex_election_and_watch_pass(self):
+        self.passes_30_seeds("--", self.build("recipes"))
+
+
+if __name__ == "__main__":
+    LAB = str(pathlib.Path(sys.argv.pop(1)).resolve())
+    unittest.main()
