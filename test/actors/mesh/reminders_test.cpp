@@ -100,6 +100,7 @@ TEST_F(mesh_reminders, that_keep_failing_delay_no_other) {
 TEST_F(mesh_reminders, of_a_stuck_entity_do_not_block_the_others) {
   options.window = 2;
   options.timeout = 600s;
+  options.stop_timeout = 50ms;
   for (int i = 0; i < 3; ++i)
     store().put(fmt::format("mesh/reminders/4:many/000000000000001/x/stuck{}", i), "");
   auto& a = join("a");
