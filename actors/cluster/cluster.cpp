@@ -23,6 +23,8 @@ temporary_directory make_cluster_directory(const std::filesystem::path& parent) 
   return {parent.empty() ? std::filesystem::temp_directory_path()
                          : std::filesystem::absolute(parent),
           "troupe-cluster-"};
+} catch (const std::filesystem::filesystem_error& error) {
+  throw launch_error{"cannot use the temporary directory; check TMPDIR: " + error.code().message()};
 } catch (const std::system_error& error) {
   throw launch_error{error.what()};
 }

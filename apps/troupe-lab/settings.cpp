@@ -97,7 +97,7 @@ Examples:
   # List the bugs that can be planted
   troupe-lab bugs
   # Test your own etcd application against a real cluster with faults
-  troupe-lab cluster --seed 7 -- go test ./...
+  troupe-lab cluster --seed 7 -- go test -count=1 ./...
 
 )";
 

@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 #include <fstream>
 #include <poll.h>
+#include <set>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <system_error>
@@ -26,6 +27,8 @@ constexpr std::chrono::seconds grace_period{5};
 constexpr std::size_t max_line_bytes = 1'000;
 
 sigset_t stop_signals;
+/// From before `exec`, such as the `tee` of a shell's process substitution.
+std::set<pid_t> inherited_children;
 
 program_end ended_by(int signal, bool is_interrupt) {
   return {128 + signal,
@@ -42,37 +45,40 @@ std::pair<unique_socket, unique_socket> make_pipe() {
   return {unique_socket{ends[0]}, unique_socket{ends[1]}};
 }
 
-/// Runs after `fork`, so it must not allocate. Writes `errno` to `errors` if it fails.
-[[noreturn]] void execute(char* const* arguments, const unique_socket& output, int errors) {
+/// Runs after `fork`. Writes `errno` to `errors` if it fails.
+[[noreturn]] void execute(char* const* arguments, const variable_map& variables,
+                          const unique_socket& output, int errors) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
-  ::signal(SIGPIPE, SIG_DFL);
+  for (const int number : {SIGINT, SIGPIPE})
+    ::signal(number, SIG_DFL);
   if (output) {
     ::dup2(::open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
     ::dup2(output.get(), STDOUT_FILENO);
     ::dup2(output.get(), STDERR_FILENO);
   }
+  for (const auto& [name, value] : variables)
+    ::setenv(name.c_str(), value.c_str(), 1);
   ::execvp(arguments[0], arguments);
   const int error = errno;
   std::ignore = ::write(errors, &error, sizeof error);
   ::_exit(1);
 }
 
-/// Returns whether there was one that could be killed.
-bool kill_children() {
-  bool has_killed = false;
+std::set<pid_t> own_children() {
+  std::set<pid_t> result;
   const auto parent = fmt::format("PPid:\t{}", ::getpid());
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator{"/proc", ignored}) {
     const auto pid = cli::parse_number<pid_t>(entry.path().filename().string());
     std::ifstream status{entry.path() / "status"};
     for (std::string line; pid && std::getline(status, line);)
-      if (line == parent && ::kill(*pid, SIGKILL) == 0)
-        has_killed |= ::waitpid(*pid, nullptr, 0) > 0;
+      if (line == parent && !inherited_children.contains(*pid))
+        result.insert(*pid);
   }
-  return has_killed;
+  return result;
 }
 
 } // namespace
@@ -88,9 +94,11 @@ void prepare_for_children() {
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGCHLD, SIG_DFL);
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  inherited_children = own_children();
 }
 
-child_process::child_process(std::vector<std::string> command, line_handler on_line)
+child_process::child_process(std::vector<std::string> command, const variable_map& variables,
+                             line_handler on_line)
     : on_line_{std::move(on_line)} {
   if (command.empty())
     return;
@@ -102,7 +110,7 @@ child_process::child_process(std::vector<std::string> command, line_handler on_l
   auto [errors, errors_of_child] = make_pipe();
   pid_ = ::fork();
   if (pid_ == 0)
-    execute(arguments.data(), output, errors_of_child.get());
+    execute(arguments.data(), variables, output, errors_of_child.get());
   int error = errno;
   ::close(errors_of_child.release());
   if (pid_ < 0 || ::read(errors.get(), &error, sizeof error) > 0)
@@ -112,7 +120,10 @@ child_process::child_process(std::vector<std::string> command, line_handler on_l
 
 // The children of a killed process become children of this one.
 child_process::~child_process() {
-  while (kill_children()) {
+  const auto kill_child = [](pid_t pid) {
+    return ::kill(pid, SIGKILL) == 0 && ::waitpid(pid, nullptr, 0) > 0;
+  };
+  while (std::ranges::count_if(own_children(), kill_child) > 0) {
   }
 }
 
@@ -122,12 +133,17 @@ std::optional<program_end> child_process::poll() {
   if (const timespec no_wait{}; ::sigtimedwait(&stop_signals, &signal, &no_wait) < 0)
     return end_;
   // A terminal sends its signals to the program too.
-  if (pid_ > 0 && !end_ && signal.si_code != SI_KERNEL)
-    ::kill(pid_, signal.si_signo);
-  const auto end = std::chrono::steady_clock::now() + grace_period;
-  while (pid_ > 0 && !end_ && std::chrono::steady_clock::now() < end)
-    reap();
+  stop(signal.si_code == SI_KERNEL ? 0 : signal.si_signo);
   return ended_by(signal.si_signo, true);
+}
+
+void child_process::stop(int signal) {
+  if (pid_ == 0 || end_)
+    return;
+  ::kill(pid_, signal);
+  const auto end = std::chrono::steady_clock::now() + grace_period;
+  while (!end_ && std::chrono::steady_clock::now() < end)
+    reap();
 }
 
 void child_process::reap() {
@@ -152,11 +168,12 @@ void child_process::read_output() {
   bytes.resize(std::max<ssize_t>(::read(output_.get(), bytes.data(), bytes.size()), 0));
   if (bytes.empty())
     output_ = {};
-  for (const char byte : bytes)
-    if (byte == '\n')
+  for (const char byte : bytes) {
+    if (byte == '\n' || line_.size() == max_line_bytes)
       on_line_(std::exchange(line_, {}));
-    else if (line_.size() < max_line_bytes)
+    if (byte != '\n')
       line_ += byte;
+  }
 }
 
 } // namespace troupe::lab_cluster

@@ -3,6 +3,7 @@
 #include "actors/net/port/tcp_socket.hpp"
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -17,6 +18,8 @@ struct early_exit : std::runtime_error {
 
   int status;
 };
+
+using variable_map = std::map<std::string, std::string>;
 
 struct program_end {
   /// As a shell reports it.
@@ -38,14 +41,17 @@ public:
 
   /// With `on_line`, the program has no input, and its output is captured. An empty command never
   /// ends. @throws early_exit with status 127 or 126, as a shell.
-  child_process(std::vector<std::string> command, line_handler on_line);
+  child_process(std::vector<std::string> command, const variable_map& variables,
+                line_handler on_line);
 
   /// Kills the program and all its descendants.
   ~child_process();
 
-  /// Waits a moment, and returns nothing if the program still runs. After an interrupt, it gives
-  /// the program a few seconds to react.
+  /// Waits a moment, and returns nothing if the program still runs. An interrupt `stop`s it.
   std::optional<program_end> poll();
+
+  /// Sends a signal, unless it is 0, and gives the program a few seconds to end.
+  void stop(int signal);
 
 private:
   void reap();

@@ -35,8 +35,12 @@ bool client_proxy::connect(loopback_listener::tcp::socket client, std::uint16_t 
   const auto now = mode_.load();
   loopback_listener::tcp::socket server{io_};
   boost::system::error_code error;
-  if (now == mode::close || server.connect({boost::asio::ip::address_v4::loopback(), port}, error))
+  if (now == mode::close
+      || server.connect({boost::asio::ip::address_v4::loopback(), port}, error)) {
+    if (error == boost::asio::error::no_descriptors)
+      log::error("cannot forward a connection; raise RLIMIT_NOFILE", {{"error", error.message()}});
     return false;
+  }
   const auto tunnel = std::make_shared<tcp_tunnel>(std::move(client), std::move(server));
   if (now == mode::drop_responses)
     tunnel->drop_responses();

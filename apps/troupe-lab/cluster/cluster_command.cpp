@@ -2,12 +2,13 @@
 
 #include "actors/cli/shell_word.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/sim/chart/text.hpp"
 #include "actors/sim/core/fault_shrinker.hpp"
 #include "apps/troupe-lab/cluster/child_process.hpp"
 #include "apps/troupe-lab/cluster/command_options.hpp"
 #include "apps/troupe-lab/cluster/control_server.hpp"
 
-#include <cstdlib>
+#include <csignal>
 #include <fmt/ranges.h>
 
 namespace troupe::lab_cluster {
@@ -17,6 +18,8 @@ namespace {
 constexpr int timeout_status = 124;
 constexpr int own_failure_status = 125;
 constexpr std::size_t max_shrink_runs = 30;
+constexpr const char* never_connected = "the program never connected to the cluster; it must use "
+                                        "$ETCD_ENDPOINTS, and go test needs -count=1";
 
 struct run_result {
   program_end end;
@@ -29,18 +32,20 @@ void say(const std::string& text) {
   std::fputs(("troupe-lab: " + text + '\n').c_str(), stderr);
 }
 
-program_end run_program(const command_options& options, const fault_scheduler& faults,
-                        run_log& log) {
+program_end run_program(const command_options& options, const variable_map& variables,
+                        const fault_scheduler& faults, run_log& log) {
   const auto on_line = [&log](const std::string& line) {
     log.add(run_log::event_type::note, run_log::program_lane, line);
-    log.add_line(line);
+    log.add_line(sim::chart::printable(line));
   };
-  child_process program{options.program,
-                        options.is_search ? on_line : child_process::line_handler{}};
+  const bool is_captured = options.is_search || !options.timeline.empty();
+  child_process program{options.program, variables,
+                        is_captured ? on_line : child_process::line_handler{}};
   const auto deadline = log.now() + options.timeout;
   while (!faults.has_failed() && (options.timeout.count() == 0 || log.now() < deadline))
     if (auto end = program.poll())
       return std::move(*end);
+  program.stop(SIGINT); // It may flush its output, or say where it waits.
   return {timeout_status, fmt::format("still running after {} s", options.timeout.count())};
 }
 
@@ -52,24 +57,23 @@ run_result run_once(const command_options& options, const fault_script& script) 
     fault_scheduler faults{script, options.port, log};
     const control_server control(options.port == 0 ? 0 : options.port + member_count, faults);
     const auto endpoints = fmt::to_string(fmt::join(faults.endpoints(), ","));
-    ::setenv("ETCD_ENDPOINTS", endpoints.c_str(), 1);
-    ::setenv("ETCDCTL_ENDPOINTS", endpoints.c_str(), 1);
-    ::setenv("TROUPE_LAB_URL", control.url().c_str(), 1);
-    if (options.program.empty()) {
-      fmt::print("export ETCD_ENDPOINTS={0} ETCDCTL_ENDPOINTS={0} TROUPE_LAB_URL={1}\n", endpoints,
-                 control.url());
-      std::fflush(stdout);
-    }
+    const variable_map variables{{"ETCD_ENDPOINTS", endpoints},
+                                 {"ETCDCTL_ENDPOINTS", endpoints},
+                                 {"TROUPE_LAB_URL", control.url()}};
+    if (options.program.empty())
+      for (const auto& [name, value] : variables)
+        fmt::print("export {}={}\n", name, value);
+    std::fflush(stdout);
     log.report("the cluster is ready");
-    result.end = run_program(options, faults, log);
+    result.end = run_program(options, variables, faults, log);
     if (result.end.status != 0)
       log.add(run_log::event_type::violation, run_log::program_lane, result.end.text);
     result.faults = faults.finish();
   }
   if (result.end.is_interrupt && options.is_search)
     throw early_exit{result.end.status, result.end.text};
-  if (!result.faults.was_connected && !result.end.is_interrupt && !options.program.empty())
-    say("warning: the program never connected to the cluster; it must use $ETCD_ENDPOINTS");
+  if (result.end.status == 0 && !result.faults.was_connected && options.is_search)
+    throw early_exit{own_failure_status, never_connected};
   result.last_lines = log.last_lines();
   result.timeline = {fmt::to_string(fmt::join(options.program, " ")),
                      {"program", "member 0", "member 1", "member 2"},
@@ -81,13 +85,14 @@ fault_script faults_of(const command_options& options, std::uint64_t seed) {
   return options.script ? *options.script : draw_faults(seed, options.kinds, options.span);
 }
 
-/// Tries subsets only: other changes would each cost a run in real time.
-run_result shrink(const command_options& options, run_result failed) {
+/// Replaces `failed` with runs that end alike. Tries subsets only: other changes would each cost a
+/// run in real time.
+void shrink(const command_options& options, run_result& failed) try {
   const auto fails = [&](const fault_script& script) {
     auto run = run_once(options, script);
     say(fmt::format("shrinking: {} with {}", run.end.text,
                     script.empty() ? "no faults" : print_script(script)));
-    if (run.end.status == 0)
+    if (run.end.status != failed.end.status)
       return false;
     failed = std::move(run);
     return true;
@@ -98,7 +103,8 @@ run_result shrink(const command_options& options, run_result failed) {
       {.fails = [&](const fault_script& script) { return !script.empty() && fails(script); },
        .is_valid = [](const fault&) { return false; },
        .max_attempts = max_shrink_runs});
-  return failed;
+} catch (const std::runtime_error& error) {
+  say(std::string{"stopped shrinking: "} + error.what());
 }
 
 std::string explain(const command_options& options, const run_result& failed) {
@@ -115,7 +121,8 @@ std::string explain(const command_options& options, const run_result& failed) {
     text += fmt::format(" --timeout {}", options.timeout.count());
   if (options.port != 0)
     text += fmt::format(" --port {}", options.port);
-  text += " --script " + cli::shell_word(print_script(failed.faults.scripted)) + " --";
+  const auto script = print_script(failed.faults.scripted);
+  text += script.empty() ? " --faults none --" : " --script " + cli::shell_word(script) + " --";
   for (const auto& word : options.program)
     text += ' ' + cli::shell_word(word);
   return text + '\n';
@@ -127,6 +134,12 @@ int run_one_seed(const command_options& options) {
     say(run.end.text);
   else if (run.end.status != 0)
     say("the program failed: " + run.end.text + '\n' + explain(options, run));
+  else if (!run.faults.was_connected)
+    say(std::string{"warning: "} + never_connected);
+  else if (options.script && run.faults.scripted != *options.script)
+    say("warning: the program ended before the script's last fault");
+  else if (run.faults.kinds.empty())
+    say("warning: the program ended before any fault");
   if (!options.timeline.empty())
     sim::write_timeline(run.timeline, options.timeline);
   return run.end.status;
@@ -135,26 +148,27 @@ int run_one_seed(const command_options& options) {
 int search(const command_options& options) {
   std::size_t faults = 0;
   for (auto seed = options.first_seed;; ++seed) {
-    const auto run = run_once(options, faults_of(options, seed));
+    auto run = run_once(options, faults_of(options, seed));
     faults += run.faults.kinds.size();
-    say(fmt::format("seed {}: {} after {} faults", seed, run.end.text, run.faults.kinds.size()));
+    say(fmt::format("seed {}: {} after {}", seed, run.end.text,
+                    count_of(run.faults.kinds.size(), "fault")));
     if (run.end.status != 0) {
-      const auto least = shrink(options, run);
-      fmt::print("FAILED with seed {}: {}\n\nLast output:\n  {}\n{}", seed, least.end.text,
-                 fmt::join(least.last_lines, "\n  "), explain(options, least));
+      shrink(options, run);
+      fmt::print("FAILED with seed {}: {}\n\nLast output:\n  {}\n{}", seed, run.end.text,
+                 fmt::join(run.last_lines, "\n  "), explain(options, run));
       const auto path =
         options.timeline.empty() ? fmt::format("troupe-lab-{}.html", seed) : options.timeline;
-      sim::write_timeline(least.timeline, path);
+      sim::write_timeline(run.timeline, path);
       fmt::print("\nTimeline: {}\n", path);
-      return least.end.status;
+      return run.end.status;
     }
     if (seed == options.last_seed)
       break;
   }
   if (faults == 0)
     throw early_exit{own_failure_status, "no run met a fault, so the search has shown nothing"};
-  fmt::print("PASSED: seeds {}-{}, with {} faults\n", options.first_seed, options.last_seed,
-             faults);
+  fmt::print("PASSED: seeds {}-{}, with {}\n", options.first_seed, options.last_seed,
+             count_of(faults, "fault"));
   return 0;
 }
 
@@ -165,7 +179,7 @@ int run_command(std::span<const std::string> arguments) try {
   if (!options)
     return 0;
   prepare_for_children();
-  log::configure({.least = log::level::fatal});
+  log::configure({.least = log::level::error});
   return options->is_search ? search(*options) : run_one_seed(*options);
 } catch (const early_exit& exit) {
   say(exit.what());

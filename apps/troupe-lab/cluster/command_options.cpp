@@ -28,12 +28,13 @@ constexpr cli::flag cluster_flags[] = {
                   "no_quorum, full_store.",
                   "all"),
   cli::value_flag("seconds", "N",
-                  "Draw faults for N seconds from the first connection. The cluster is then calm.",
+                  "Draw faults for N seconds from the first connection, plus the time that leases "
+                  "take to expire and members to recover.",
                   "60"),
   cli::value_flag("script", "TEXT|@FILE",
                   "Inject these faults instead of random ones, as in '500 lost_lease; 2000 "
                   "stale_member ms=3000 member=1'. Times are in ms from the first connection."),
-  cli::value_flag("timeout", "SECONDS", "Kill a program that runs for longer. 0 means no limit.",
+  cli::value_flag("timeout", "SECONDS", "Stop a program that runs for longer. 0 means no limit.",
                   "0"),
   cli::value_flag("port", "N",
                   "First of four ports: three members, then the HTTP calls. 0 picks free ones.",
@@ -50,7 +51,7 @@ program against them, and returns the program's exit status. Without a program i
 
 Examples:
   # Run a test suite under the faults of one seed
-  troupe-lab cluster --seed 7 -- go test ./...
+  troupe-lab cluster --seed 7 -- go test -count=1 ./...
   # Search 10 seeds for a failure
   troupe-lab cluster --seeds 10 --timeout 120 -- python3 registry.py
   # Serve on the ports 2379 to 2381, with only the faults that HTTP calls ask for
@@ -82,8 +83,9 @@ fault_script script_of(const std::string& text) try {
   if (!text.starts_with('@'))
     return parse_script(text);
   std::ifstream file{text.substr(1)};
-  if (!file)
-    throw cli::usage_error{fmt::format("cannot read {:?}", text.substr(1))};
+  if (file.peek(); !file)
+    throw std::system_error{errno, std::generic_category(),
+                            fmt::format("cannot read {:?}", text.substr(1))};
   return parse_script(std::string{std::istreambuf_iterator<char>{file}, {}});
 } catch (const std::exception& error) {
   throw cli::usage_error{std::string{"--script: "} + error.what()};
@@ -92,7 +94,7 @@ fault_script script_of(const std::string& text) try {
 cli::flag_values values_of(std::span<const std::string> arguments) try {
   return cli::parse_flags(arguments, cluster_flags, "troupe-lab cluster");
 } catch (const cli::unexpected_argument& error) {
-  throw cli::usage_error{std::string{error.what()} + "; put ' -- ' before the program"};
+  throw cli::usage_error{error.flag_name ? error.what() : "put ' -- ' before the program"};
 }
 
 } // namespace
@@ -118,7 +120,10 @@ std::optional<command_options> read_options(std::span<const std::string> argumen
   if (result.program.empty() && (result.is_search || dashes != arguments.end()))
     throw cli::usage_error{"name the program to run after ' -- '"};
   result.last_seed = result.first_seed;
-  if (values.text("seeds").find('-') != std::string::npos)
+  const bool is_range = values.text("seeds").find('-') != std::string::npos;
+  if (is_range && values.given("seed"))
+    throw cli::usage_error{"--seeds FIRST-LAST replaces --seed"};
+  if (is_range)
     std::tie(result.first_seed, result.last_seed) = cli::read_range(values, "seeds");
   else if (result.is_search)
     result.last_seed += cli::read_integer(values, "seeds", 1, 1'000'000) - 1;
@@ -128,9 +133,10 @@ std::optional<command_options> read_options(std::span<const std::string> argumen
     result.script = script_of(values.text("script"));
   if (values.given("timeline") && !sim::timeline_format_of(result.timeline))
     throw cli::usage_error{"--timeline must end in .svg or .html"};
-  const auto folder = std::filesystem::path{result.timeline}.parent_path() / ".";
-  if (values.given("timeline") && ::access(folder.c_str(), W_OK) != 0)
-    throw cli::usage_error{fmt::format("--timeline: cannot write in {:?}", folder.string())};
+  const auto folder = std::filesystem::path{result.timeline}.parent_path() / "";
+  if (!folder.empty() && ::access(folder.c_str(), W_OK) != 0)
+    throw std::system_error{errno, std::generic_category(),
+                            fmt::format("--timeline: cannot write in {:?}", folder.string())};
   return result;
 }
 

@@ -23,7 +23,7 @@ struct command_options {
   std::string timeline;
 };
 
-/// Returns nothing after it has printed the help. @throws std::invalid_argument
+/// Returns nothing after it has printed the help. @throws std::exception
 std::optional<command_options> read_options(std::span<const std::string> arguments);
 
 } // namespace troupe::lab_cluster

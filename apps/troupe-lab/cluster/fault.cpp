@@ -24,8 +24,7 @@ const std::array<fault_type, 8> fault_types{{
    "comparison."},
   {"lost_lease", 65s, false,
    "When renewals fail for a whole TTL or report a TTL of 0, stop acting as the holder, grant a "
-   "new "
-   "lease and write its keys again."},
+   "new lease and write its keys again."},
   {"new_leader", 2s, false,
    "Use all endpoints, retry with backoff, and resume each watch after the last revision it saw."},
   {"stale_member", 3s, true,

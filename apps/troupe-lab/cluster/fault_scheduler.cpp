@@ -54,6 +54,7 @@ fault_scheduler::summary fault_scheduler::finish() {
   finished_.request_stop();
   calm();
   const std::scoped_lock lock{mutex_};
+  cluster_.recover(); // A member that has failed, as on a full disk, is not the program's fault.
   summary_.was_connected = was_connected_;
   return summary_;
 }

@@ -29,7 +29,7 @@ public:
   /// Ends the script, and waits until its current fault has ended. @throws cluster_error
   void calm();
 
-  /// Ends all faults. @throws cluster_error if one could not be caused or ended.
+  /// Ends all faults. @throws cluster_error if one has failed, or a member does not serve.
   summary finish();
 
   bool has_failed() const {

@@ -17,10 +17,6 @@ using proxy_mode = client_proxy::mode;
 const std::string scratch_key = "troupe-lab/scratch";
 constexpr auto call_timeout = 30s;
 
-std::string count_of(std::size_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 } // namespace
 
 bool sleep_until(steady_clock::time_point deadline, const std::stop_token& stop) {
@@ -59,7 +55,8 @@ std::string faulty_cluster::inject(const fault& one, const std::stop_token& stop
   recover();
   proxy_.set_mode(proxy_mode::forward);
   const auto lane = one.kind == fault_kind::stale_member ? run_log::lane_of(one.member) : 0;
-  log_.add({run_log::event_type::fault, began, log_.now(), lane, 0, hit});
+  log_.add({run_log::event_type::fault, began, log_.now(), lane, 0, describe(one)});
+  log_.add(run_log::event_type::note, run_log::program_lane, "troupe-lab: " + hit);
   log_.report("ended: " + hit);
   return hit;
 }
@@ -160,7 +157,12 @@ void faulty_cluster::recover() {
       log_.add(run_log::event_type::restarted, run_log::lane_of(member));
     }
   for (std::size_t member = 0; member < member_count; ++member)
-    members_->connect(member, {.timeout = call_timeout}).get(scratch_key);
+    try {
+      members_->connect(member, {.timeout = call_timeout}).get(scratch_key);
+      members_->member(member).await_ready(call_timeout);
+    } catch (const kv::error& error) {
+      throw cluster_error{fmt::format("member {} does not serve: {}", member, error.what())};
+    }
 }
 
 template <class Response>

@@ -32,6 +32,9 @@ public:
   /// current again. Returns what the fault hit. @throws std::exception
   std::string inject(const fault& one, const std::stop_token& stop);
 
+  /// Restarts and reconnects the members, and waits until all serve. @throws std::exception
+  void recover();
+
 private:
   std::string cause(const fault& one, const std::stop_token& stop);
   std::string compact();
@@ -39,7 +42,6 @@ private:
   std::set<std::int64_t> list_leases();
   void set_space_alarm(bool is_raised);
   void stop_member(std::size_t member);
-  void recover();
 
   template <class Response>
   Response call(rpc_method method, const google::protobuf::Message& request);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/net/port/tcp_socket.hpp"
+#include "actors/runtime/log/log.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
@@ -29,8 +30,10 @@ public:
     acceptor_.async_accept([this, serve](boost::system::error_code error, tcp::socket client) {
       if (!error)
         serve(std::move(client));
+      else
+        log::error("cannot accept a connection; raise RLIMIT_NOFILE", {{"error", error.message()}});
       // An error, such as too many open files, would repeat at once.
-      pause_.expires_after(std::chrono::milliseconds{error ? 100 : 0});
+      pause_.expires_after(std::chrono::milliseconds{error ? 1000 : 0});
       pause_.async_wait([this, serve](boost::system::error_code) { accept(serve); });
     });
   }

@@ -2,6 +2,7 @@
 
 #include "actors/sim/core/timeline.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <deque>
@@ -11,6 +12,10 @@
 #include <utility>
 
 namespace troupe::lab_cluster {
+
+inline std::string count_of(std::size_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
 
 /// Records the last events and lines of a run. Thread-safe.
 class run_log {
@@ -32,7 +37,8 @@ public:
 
   void add(sim::trace_event event) {
     const std::scoped_lock lock{mutex_};
-    keep(events_, std::move(event), max_events);
+    const bool is_routine = event.from == program_lane && event.kind != event_type::violation;
+    keep(is_routine ? program_events_ : fault_events_, std::move(event), max_events);
   }
 
   void add(event_type kind, sim::node_number lane, std::string text = {}, sim::node_number to = 0) {
@@ -54,8 +60,11 @@ public:
   }
 
   /// Call these once the other threads have ended.
-  const std::deque<sim::trace_event>& events() const {
-    return events_;
+  std::deque<sim::trace_event> events() const {
+    std::deque<sim::trace_event> all;
+    std::ranges::merge(program_events_, fault_events_, std::back_inserter(all), {},
+                       &sim::trace_event::at, &sim::trace_event::at);
+    return all;
   }
 
   const std::deque<std::string>& last_lines() const {
@@ -63,7 +72,7 @@ public:
   }
 
 private:
-  static constexpr std::size_t max_events = 50'000;
+  static constexpr std::size_t max_events = 10'000;
   static constexpr std::size_t max_lines = 40;
 
   template <class Item>
@@ -76,7 +85,9 @@ private:
   const bool is_quiet_;
   const std::chrono::steady_clock::time_point start_ = std::chrono::steady_clock::now();
   std::mutex mutex_;
-  std::deque<sim::trace_event> events_;
+  /// Apart, so that much output cannot push the faults out.
+  std::deque<sim::trace_event> program_events_;
+  std::deque<sim::trace_event> fault_events_;
   std::deque<std::string> lines_;
 };
 

@@ -127,8 +127,10 @@ def undergo_faults(client):
     if not FAULTS:
         time.sleep(15)
     for fault in FAULTS:
-        goal = client.written + 15
+        goal, end = client.written + 15, time.monotonic() + 30
         while client.watched < goal or "kvs" not in Connection().call("kv/range", key=NAME):
+            if time.monotonic() > end:
+                break
             time.sleep(0.05)
         ask_lab("/faults/" + fault)
     ask_lab("/calm")

@@ -78,7 +78,7 @@ class Command(ClusterCase):
 
     def serve(self, *arguments):
         process = self.start("--faults=none", *arguments)
-        return process, dict(word.split("=") for word in process.stdout.readline().split()[1:])
+        return process, dict(process.stdout.readline().split()[1].split("=") for _ in range(3))
 
     def test_returns_the_status_and_lists_the_proxies_as_members(self):
         output = self.lab(7, "--faults=none", "--", "sh", "-c", 'echo "$ETCD_ENDPOINTS"; etcdctl member list; exit 7')
@@ -107,13 +107,30 @@ class Command(ClusterCase):
         self.assertFalse(is_running((self.home / "pid").read_text().strip()))
         self.assertIn("the program never connected", output)
 
+    def test_spares_the_children_of_the_shell_that_it_replaces(self):
+        output = subprocess.getoutput(shlex.join(["bash", "-c", 'exec "$0" cluster -- false > >(cat) 2>&1', LAB]))
+        self.assertIn("the program failed", output)
+
+    def test_an_interrupt_or_another_status_while_shrinking_keeps_the_failure(self):
+        program = """echo >>runs; case $(wc -l <runs) in
+            1) until etcdctl get a -w json | grep -q 'revision":3'; do sleep 0.1; done; echo first; exit 3;;
+            2) exit 4;;
+            *) kill $PPID; exec sleep 600;; esac"""
+        script = "--script=0 silent_connection; 0 compacted_watch"
+        output = self.lab(3, "--seeds=1", script, "--", "bash", "-c", program)
+        self.assertRegex(output, r"(?s)stopped shrinking: interrupted.*FAILED with seed 1: exit status 3.*  first")
+
     def test_stops_a_program_after_the_timeout(self):
         self.assertIn("still running after 1 s", self.lab(124, "--timeout=1", "--", "sleep", "600"))
+
+    def test_draws_the_output_of_a_single_run(self):
+        self.assertIn("42\n", self.lab(0, "--timeline=run.html", "--", "expr", "6", "*", "7"))
+        self.assertIn('"42"', (self.home / "run.html").read_text())
 
     def test_a_signal_reaches_the_program_and_ends_a_fault(self):
         program = 'trap "echo cleaned up; exit" INT TERM; etcdctl get a & while :; do sleep 0.1; done'
         for number in (signal.SIGINT, signal.SIGTERM):
-            process = self.start("--script=0 no_quorum ms=3600000", "--", "env", "--default-signal", "sh", "-c", program)
+            process = self.start("--script=0 no_quorum ms=3600000", "--", "sh", "-c", program)
             next(line for line in process.stdout if "begins" in line)
             process.send_signal(number)
             self.assertRegex(self.finish(process, 128 + number), r"(?s)cleaned up.*interrupted by signal")
@@ -136,12 +153,13 @@ class Command(ClusterCase):
             (125, ["--script=soon new_leader"], 'time in ms must be a number .*, not "soon"'),
             (125, ["--script=0 no_quorum member=3"], "member must be a number from 0 to 2"),
             (125, ["--script=0 silent_connection ms=5"], 'has no field "ms=5"'),
-            (125, ["--script=@missing"], 'cannot read "missing"'),
+            (125, ["--script=@."], 'cannot read ".": Is a directory'),
             (125, ["--faults=cut"], 'unknown fault "cut"'),
             (125, ["--seeds=3"], "name the program"),
             (125, ["go", "test"], "put ' -- ' before the program"),
             (125, ["--timeline=missing/a.html"], "cannot write in"),
-            (125, ["--seeds=1", "--", "true"], "no run met a fault"),
+            (125, ["--seeds=1", "--", "true"], "never connected"),
+            (125, ["--seeds=1", "--faults=none", "--", "etcdctl", "get", "a"], "no run met a fault"),
         ]:
             with self.subTest(arguments):
                 self.assertRegex(self.lab(status, *arguments).splitlines()[-1], "^troupe-lab: .*" + message)
@@ -197,25 +215,26 @@ class Faults(ClusterCase):
         self.assertEqual(re.findall(r"ended: (\w+)", output), FAULTS)
 
     def test_a_search_shrinks_the_faults_and_explains_them(self):
-        program = """etcdctl put a 1 && echo '<b>output</b>' &&
-            until etcdctl get troupe-lab/scratch -w json | grep -q '"revision":4' || [ $((n += 1)) = 30 ]; do
-            sleep 0.1; done; curl -sd '' $TROUPE_LAB_URL/calm; etcdctl get a --rev 2"""
-        script = "300 silent_connection; 300 compacted_watch ms=0; 3600000 no_quorum"
+        program = """etcdctl put a 1 || exit 2
+            for n in $(seq 80); do etcdctl get a --rev 2 2>&1 | grep -q 'been compacted' && break; sleep 0.1; done
+            curl -sd '' $TROUPE_LAB_URL/calm; seq 20000; echo '<b>output</b>'; etcdctl get a --rev 2"""
+        script = "3000 silent_connection; 3000 compacted_watch ms=0; 3600000 no_quorum"
         output = self.lab(1, "--seeds=5", "--script", script, "--", "sh", "-c", program)
         self.assertRegex(output, r"(?s)FAILED with seed 1: exit status 1.*required revision has been compacted.*"
                          r"does:\n  compacted_watch: [^\n]*\n\nRepeat .* timing is not replayed")
         command = shlex.split(re.search(r"(?s)\n  (troupe-lab cluster .*)\n\nTimeline", output)[1])
-        self.assertEqual(command[2:], ["--script", "300 compacted_watch ms=0", "--", "sh", "-c", program])
+        self.assertEqual(command[2:], ["--script", "3000 compacted_watch ms=0", "--", "sh", "-c", program])
         page = (self.home / "troupe-lab-1.html").read_text()
-        self.assertIn("compacted_watch closed", page)
-        self.assertIn("output", page)
+        self.assertIn("compacted_watch ms=0", page)
+        self.assertIn("&lt;b&gt;output", page)
         self.assertNotIn("output</b>", page)
 
 
 class Searches(ClusterCase):
     def test_each_bug_is_found_within_10_seeds(self):
         def check(fault):
-            output = self.lab(1, "--seeds=10", "--", *client(fault))
+            output = self.lab(1, "--seeds=10", f"--faults={fault}", "--", *client(fault))
+            self.assertIn(f"\n  {fault}: ", output)
             print(fault, re.search("FAILED with seed .*", output)[0], re.search("--script (.*) -- ", output)[1])
 
         self.in_parallel(check, FAULTS)

@@ -20,7 +20,7 @@ NAIVE = "--naive" in sys.argv
 def call(path: str, **request: object) -> Any:
     """Calls any member through the JSON gateway. Raises OSError if that fails."""
     url = random.choice(os.environ["ETCD_ENDPOINTS"].split(","))
-    with urllib.request.urlopen(f"{url}/v3/{path}", json.dumps(request).encode(), timeout=1) as response:
+    with urllib.request.urlopen(f"{url}/v3/{path}", json.dumps(request).encode(), timeout=5) as response:
         return json.load(response)
 
 
