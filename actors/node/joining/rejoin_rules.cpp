@@ -208,12 +208,15 @@ private:
   /// Takes the place of `old_id`.
   rejoin_decision succeed(member_id old_id) const {
     const auto voters = voters_for(old_id);
-    if (!raft::is_quorum(voters, [&](member_id id) { return running_.contains(id); }))
+    const auto runs = [&](member_id id) { return running_.contains(id); };
+    if (!raft::is_quorum(voters, runs))
       return waiting(fmt::format(
         "rejoining needs a quorum: {} of the {} voters must run with their data. If that data is "
         "lost, restore a backup, or restart a survivor with --force-new-cluster and add the others",
         raft::majority_of(voters.incoming.size()), voters.incoming.size()));
-    if (is_unused(old_id) && !(attempt_.stored && attempt_.stored->member == old_id)) {
+    // One member of a pair cannot vouch for an id: the other may have taken the lock and used it.
+    if (raft::is_quorum(raft::electorate_of(now_), runs) && is_unused(old_id)
+        && !(attempt_.stored && attempt_.stored->member == old_id)) {
       auto alone = config_;
       // The usual flags may list members that have left since.
       std::erase_if(alone.initial_cluster,

@@ -102,6 +102,19 @@ TEST_F(rejoin_rules, a_learner_stays_a_learner) {
   EXPECT_FALSE(now.coming_voters().contains({11}));
 }
 
+TEST_F(rejoin_rules, takes_an_added_id_only_if_both_members_of_a_pair_answer) {
+  now.members[old.member] = {.is_learner = true, .peer_urls = {"n3"}};
+  now.witness_epoch.index = {1};
+  config.join_existing = true;
+  for (auto& reply : replies) {
+    reply.description->configuration = encode(now);
+    reply.description->started.pop_back();
+  }
+  expect(action::join);
+  replies.pop_back();
+  expect(action::replace);
+}
+
 TEST_F(rejoin_rules, asks_each_peer_in_turn) {
   const auto first = decide().via;
   ++attempt.round;
