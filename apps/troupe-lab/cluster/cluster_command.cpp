@@ -97,7 +97,10 @@ void shrink(const command_options& options, run_result& failed) try {
     failed = std::move(run);
     return true;
   };
-  if (!failed.faults.scripted.empty() && !fails({}))
+  if (failed.faults.scripted.empty())
+    return;
+  say("shrinking the faults; Ctrl-C ends that, and prints the report");
+  if (!fails({}))
     sim::fault_shrinker<fault>::shrink(
       failed.faults.scripted,
       {.fails = [&](const fault_script& script) { return !script.empty() && fails(script); },

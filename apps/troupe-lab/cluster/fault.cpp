@@ -21,7 +21,7 @@ const std::array<fault_type, 8> fault_types{{
    "progress notifications."},
   {"unknown_outcome", 1s, false,
    "A write that failed may have been applied: repeat it only if it is idempotent or guarded by a "
-   "comparison."},
+   "comparison, and reopen the watches of the closed connection."},
   {"lost_lease", 65s, false,
    "When renewals fail for a whole TTL or report a TTL of 0, stop acting as the holder, grant a "
    "new lease and write its keys again."},
