@@ -29,6 +29,7 @@ sys.path[1:1] = [str(TEST / "support"), str(TEST / "faults")]
 
 import namespaces
 import previous_release
+from auth_client import new_request, new_response
 from cluster import CLIENT_PORT, PEER_PORT, Timing
 from etcd_api import EtcdApi, supported_feature_level
 from fault_run import BrokenPromise, FaultRun, Settings
@@ -66,6 +67,7 @@ class RollingUpgrade:
         first, second = self.cluster.followers()
         last = self.cluster.leader()
         self.stage("all old")
+        old_revision = self.cluster.status(last).header.revision
 
         self.restart(first, self.new, by_snapshot=True)
         self.stage("one new follower, after a snapshot from an old leader")
@@ -91,6 +93,7 @@ class RollingUpgrade:
         if self.old_level < NEW_LEVEL:
             self.old_release_refuses_data(last, signal.SIGKILL)
         self.stage("all new")
+        self.only_new_changes_have_authors(old_revision)
         run.must(self.common_bootstrap_id() == bootstrap_id, "the bootstrap id changed")
         if self.old_level == NEW_LEVEL:
             self.restart(first, self.old)
@@ -163,6 +166,14 @@ class RollingUpgrade:
             return done.returncode == int(degraded) and ("different versions" in done.stdout) == mixed
 
         self.wait(reported, f"status at {name}")
+
+    def only_new_changes_have_authors(self, old_revision):
+        newest = self.cluster.status(self.cluster.leader()).header.revision
+        for name in self.cluster.names:
+            for first, last, is_known in (1, old_revision, False), (newest - 5, 0, True):
+                request = new_request("Keys/Log", range_end=b"\0", start_revision=first, end_revision=last)
+                entries = new_response("Keys/Log").FromString(self.call(name, "Keys/Log", request)).entries
+                self.run.must({each.author.ByteSize() > 0 for each in entries} == {is_known}, f"{name}: {entries}")
 
     def auth_calls_are_refused(self):
         requests = {
