@@ -26,8 +26,15 @@ void liveness_check::run_until(sim_time end) {
     progress next{.at = now};
     for (const auto number : members)
       next.revision = std::max(next.revision, cluster_.node(number).data().store->revision());
-    if (const auto found = before.find(members);
-        found != before.end() && found->second.revision == next.revision)
+    // A pair runs at the pace of its slower store, and that pace may go to entries without a
+    // revision, such as those of leases.
+    for (node_number other = 1; awaits_lock && other <= cluster_.size(); ++other)
+      if (const auto& peer = cluster_.node(other);
+          peer.is_up() && peer.id() == first->witness().peer() && now < peer.slow_store.until)
+        next.applied = first->applied_index();
+    if (const auto found = before.find(members); found != before.end()
+                                                 && found->second.revision == next.revision
+                                                 && next.applied <= found->second.applied)
       next = found->second;
     progress_[members] = next;
     check(members, now - next.at);

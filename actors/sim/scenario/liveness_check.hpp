@@ -33,6 +33,8 @@ private:
 
   struct progress {
     std::int64_t revision = 0;
+    /// Set only while any entry counts as progress.
+    log_index applied = {};
     sim_time at{0};
   };
 
