@@ -14,6 +14,7 @@ using troupepb::QuotaUsage;
 
 constexpr int max_verdicts_per_entry = 256;
 constexpr std::size_t max_reported_folders = 10'000;
+constexpr std::size_t max_cheap_report_folders = 1'000;
 
 std::int64_t percent_of(const quota::folder_usage& usage, const troupepb::Quota& limits) {
   const auto share = [](std::int64_t used, std::int64_t limit) {
@@ -47,6 +48,8 @@ void quota_guard::on_verdict(const std::string& name, quota::folder_state verdic
   entry.second.applied = verdict;
   note_difference(entry);
   next_proposal_ = time_point::min();
+  if (folders_.size() <= max_cheap_report_folders)
+    next_report_ = time_point::min();
   has_news_ = true;
 }
 

@@ -45,7 +45,7 @@ public:
   std::optional<blob> take_proposal(time_point now);
 
   /// Returns the figures if they are due: after a second, or more with very many folders, and at
-  /// once after a scan or a new quota.
+  /// once after a scan, a new quota, or a verdict among few folders.
   std::shared_ptr<const troupepb::ListQuotasResponse> take_report(time_point now);
 
 private:

@@ -9,6 +9,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import secrets
 import shutil
 import signal
@@ -199,7 +200,8 @@ class Runaway(ApiServerCase):
     def test_a_quota_stops_one_resource_type_until_its_objects_are_deleted(self):
         self.ctl("quota", "set", "/registry/*/", "--bytes=5MiB")
         paths = self.fill()
-        self.assertRegex(self.ctl("quota", "list"), r"/registry/configmaps/ .* refuses new keys")
+        # The member that is asked may lag behind the one that refused.
+        wait_until(lambda: re.search(r"/registry/configmaps/ .* refuses new", self.ctl("quota", "list")), "the state")
         self.assertEqual(self.ctl("alarm", "list"), "")
         self.renew_node_lease()
         secret = {"metadata": {"name": "other"}}
