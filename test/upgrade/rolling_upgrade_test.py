@@ -29,7 +29,7 @@ sys.path[1:1] = [str(TEST / "support"), str(TEST / "faults")]
 
 import namespaces
 import previous_release
-from auth_client import new_request, new_response
+from auth_client import Caller
 from cluster import CLIENT_PORT, PEER_PORT, Timing
 from etcd_api import EtcdApi, supported_feature_level
 from fault_run import BrokenPromise, FaultRun, Settings
@@ -171,8 +171,8 @@ class RollingUpgrade:
         newest = self.cluster.status(self.cluster.leader()).header.revision
         for name in self.cluster.names:
             for first, last, is_known in (1, old_revision, False), (newest - 5, 0, True):
-                request = new_request("Keys/Log", range_end=b"\0", start_revision=first, end_revision=last)
-                entries = new_response("Keys/Log").FromString(self.call(name, "Keys/Log", request)).entries
+                with Caller(self.cluster[name]) as caller:
+                    entries = caller.call("Keys/Log", range_end=b"\0", start_revision=first, end_revision=last).entries
                 self.run.must({each.author.ByteSize() > 0 for each in entries} == {is_known}, f"{name}: {entries}")
 
     def auth_calls_are_refused(self):
