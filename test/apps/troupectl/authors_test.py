@@ -11,7 +11,7 @@ from command_case import CommandCase, main
 # isort: split
 from auth_client import CHEAP_HASHES, Caller, password_of, prefix
 from pki import Authority
-from server_process import Server, wait_until
+from server_process import Server
 
 
 def mark():
