@@ -7,4 +7,4 @@ target_link_libraries(messages_grpc PUBLIC troupe_messages_proto PkgConfig::trou
 
 troupe_test(node_test ACTORS
   SOURCES *_test.cpp ALONE installation_test.cpp joining_test.cpp quarantine_test.cpp
-  LINKS messages_grpc troupe_node_core troupe_sim_core ISOLATED WAITS)
+  LINKS messages_grpc troupe_cluster troupe_sim_core ISOLATED WAITS)

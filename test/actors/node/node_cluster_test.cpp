@@ -1,41 +1,23 @@
 /// Clusters of whole nodes in this process.
 
+#include "actors/cluster/cluster_member.hpp"
 #include "storage/raft_log/raft_log_segment.hpp"
 #include "test/actors/node/node_fixture.hpp"
 
 #include <mutex>
-#include <netinet/in.h>
 #include <set>
-#include <sys/socket.h>
-#include <unistd.h>
 
 namespace troupe {
 namespace {
 
-/// A port that was free a moment ago.
-std::uint16_t free_port() {
-  const int probe = ::socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t length = sizeof address;
-  EXPECT_EQ(::bind(probe, reinterpret_cast<sockaddr*>(&address), length), 0);
-  EXPECT_EQ(::getsockname(probe, reinterpret_cast<sockaddr*>(&address), &length), 0);
-  ::close(probe);
-  return ntohs(address.sin_port);
-}
-
 struct three_nodes : node_test {
   three_nodes() {
     std::vector<founding_member> founders;
-    std::set<std::uint16_t> ports;
     for (std::string name : {"n1", "n2", "n3"}) {
       auto config = config_of(name);
-      auto port = free_port();
-      while (!ports.insert(port).second)
-        port = free_port();
-      config.listen_peer = {{"127.0.0.1", port}};
-      config.advertise_peer_urls = {"http://127.0.0.1:" + std::to_string(port)};
+      const auto& port = peer_ports.emplace_back();
+      config.listen_peer = {port.address()};
+      config.advertise_peer_urls = {port.url(false)};
       founders.push_back({name, config.advertise_peer_urls});
       configs.push_back(std::move(config));
     }
@@ -57,6 +39,7 @@ struct three_nodes : node_test {
     EXPECT_TRUE(status.ok()) << status.error_message();
   }
 
+  std::vector<clusters::reserved_port> peer_ports;
   std::vector<node_config> configs;
   std::vector<std::unique_ptr<node>> nodes;
 };
