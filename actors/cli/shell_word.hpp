@@ -8,8 +8,10 @@ namespace troupe::cli {
 /// Quotes `text` for a POSIX shell, if it needs that.
 inline std::string shell_word(std::string_view text) {
   constexpr std::string_view plain =
-    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,/";
-  if (!text.empty() && text.find_first_not_of(plain) == std::string_view::npos)
+    "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,:/=@";
+  // zsh expands a word that begins with "=".
+  if (!text.empty() && text.front() != '='
+      && text.find_first_not_of(plain) == std::string_view::npos)
     return std::string{text};
   std::string result = "'";
   for (const char c : text)

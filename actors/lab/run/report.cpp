@@ -1,5 +1,6 @@
 #include "actors/lab/exhaustive/bounds.hpp"
 #include "actors/lab/run/printable_text.hpp"
+#include "actors/runtime/text/count_text.hpp"
 
 #include <fmt/format.h>
 #include <ostream>
@@ -25,10 +26,6 @@ namespace {
 
 using detail::printable_text;
 
-std::string counted(std::uint64_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 void print_section(std::ostream& out, std::string_view heading,
                    const std::vector<std::string>& lines) {
   if (lines.empty())
@@ -40,8 +37,8 @@ void print_section(std::ostream& out, std::string_view heading,
 
 void print_passed(std::ostream& out, const report& result) {
   out << fmt::format("PASSED {}: {}, {}, {}, {}", printable_text(result.name),
-                     counted(result.runs, "run"), counted(result.faults, "fault"),
-                     counted(result.messages, "message"), counted(result.steps, "step"));
+                     count_text(result.runs, "run"), count_text(result.faults, "fault"),
+                     count_text(result.messages, "message"), count_text(result.steps, "step"));
   std::string_view separator = "; with one seed, a script or a time limit, not judged: ";
   for (const auto& name : result.not_judged) {
     out << separator << '"' << printable_text(name) << '"';
@@ -51,27 +48,27 @@ void print_passed(std::ostream& out, const report& result) {
   for (const auto& [property, runs] : result.reached)
     if (runs != 0)
       out << fmt::format("  reached \"{}\" in {}\n", printable_text(property),
-                         counted(runs, "run"));
+                         count_text(runs, "run"));
 }
 
 void print_coverage(std::ostream& out, const report& result, const search_coverage& covered) {
   out << fmt::format("{} {}: {} {}, to depth {}\n", result.passed() ? "PASSED" : "INCOMPLETE",
                      printable_text(result.name), result.passed() ? "all" : "no violation in",
-                     counted(covered.states, "state"), covered.depth);
+                     count_text(covered.states, "state"), covered.depth);
   if (!result.passed())
     out << "  " << printable_text(covered.incomplete) << '\n';
   for (const auto& [property, states] : result.reached)
     out << fmt::format("  {} \"{}\" in {}\n", states != 0 ? "reached" : "did NOT reach",
                        printable_text(property),
-                       states != 0 ? counted(states, "state") : "any state");
+                       states != 0 ? count_text(states, "state") : "any state");
   print_section(out, "Bounds", {detail::print_bounds(covered.bounds)});
   print_section(out, "Not covered", covered.not_covered);
 }
 
 void print_failed(std::ostream& out, const report& result, const failure& found) {
-  const auto where = found.unreached ? "in " + counted(result.runs, "run")
+  const auto where = found.unreached ? "in " + count_text(result.runs, "run")
                      : !found.steps.empty()
-                       ? "after " + counted(found.steps.size(), "step")
+                       ? "after " + count_text(found.steps.size(), "step")
                        : fmt::format("with seed {} at {:.3f} s", found.seed,
                                      std::chrono::duration<double>{found.at}.count());
   out << fmt::format("FAILED {}: \"{}\" {}\n", printable_text(result.name),

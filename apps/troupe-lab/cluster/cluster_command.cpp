@@ -2,6 +2,7 @@
 
 #include "actors/cli/shell_word.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/text/count_text.hpp"
 #include "actors/sim/chart/text.hpp"
 #include "actors/sim/core/fault_shrinker.hpp"
 #include "apps/troupe-lab/cluster/child_process.hpp"
@@ -154,7 +155,7 @@ int search(const command_options& options) {
     auto run = run_once(options, faults_of(options, seed));
     faults += run.faults.kinds.size();
     say(fmt::format("seed {}: {} after {}", seed, run.end.text,
-                    count_of(run.faults.kinds.size(), "fault")));
+                    count_text(run.faults.kinds.size(), "fault")));
     if (run.end.status != 0) {
       shrink(options, run);
       fmt::print("FAILED with seed {}: {}\n\nLast output:\n  {}\n{}", seed, run.end.text,
@@ -171,7 +172,7 @@ int search(const command_options& options) {
   if (faults == 0)
     throw early_exit{own_failure_status, "no run met a fault, so the search has shown nothing"};
   fmt::print("PASSED: seeds {}-{}, with {}\n", options.first_seed, options.last_seed,
-             count_of(faults, "fault"));
+             count_text(faults, "fault"));
   return 0;
 }
 

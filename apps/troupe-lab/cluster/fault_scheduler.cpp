@@ -1,5 +1,7 @@
 #include "apps/troupe-lab/cluster/fault_scheduler.hpp"
 
+#include "actors/runtime/sleep_until.hpp"
+
 namespace troupe::lab_cluster {
 
 fault_scheduler::fault_scheduler(fault_script script, std::uint16_t first_port, run_log& log)

@@ -2,9 +2,9 @@
 
 #include "actors/cluster/member_call.hpp"
 #include "actors/node/wiring/node_internals.hpp"
+#include "actors/runtime/sleep_until.hpp"
+#include "actors/runtime/text/count_text.hpp"
 #include "messages/proto/rpc.pb.h"
-
-#include <condition_variable>
 
 namespace troupe::lab_cluster {
 
@@ -18,13 +18,6 @@ const std::string scratch_key = "troupe-lab/scratch";
 constexpr auto call_timeout = 30s;
 
 } // namespace
-
-bool sleep_until(steady_clock::time_point deadline, const std::stop_token& stop) {
-  std::mutex mutex;
-  std::unique_lock lock{mutex};
-  std::condition_variable_any{}.wait_until(lock, stop, deadline, [] { return false; });
-  return !stop.stop_requested();
-}
 
 faulty_cluster::faulty_cluster(std::uint16_t first_port, run_log& log,
                                std::function<void()> on_connection)
@@ -63,7 +56,7 @@ std::string faulty_cluster::inject(const fault& one, const std::stop_token& stop
 
 std::string faulty_cluster::cause(const fault& one, const std::stop_token& stop) {
   const auto set_mode = [this](proxy_mode next) {
-    return count_of(proxy_.set_mode(next), "connection");
+    return count_text(proxy_.set_mode(next), "connection");
   };
   switch (one.kind) {
   case fault_kind::compacted_watch: {
@@ -71,7 +64,7 @@ std::string faulty_cluster::cause(const fault& one, const std::stop_token& stop)
     return fmt::format("closed {} and {}", closed, compact());
   }
   case fault_kind::silent_connection:
-    return fmt::format("left {} open, but dead", count_of(proxy_.silence(), "connection"));
+    return fmt::format("left {} open, but dead", count_text(proxy_.silence(), "connection"));
   case fault_kind::unknown_outcome:
     return fmt::format("dropped the responses on {} and all new ones, and closed them",
                        set_mode(proxy_mode::drop_responses));
@@ -124,7 +117,7 @@ std::string faulty_cluster::expire_leases(milliseconds limit, const std::stop_to
          && sleep_until(steady_clock::now() + 100ms, stop))
     expired +=
       std::erase_if(waiting, [left = list_leases()](auto id) { return !left.contains(id); });
-  return fmt::format("let {} expire, of {}", count_of(expired, "lease"), all);
+  return fmt::format("let {} expire, of {}", count_text(expired, "lease"), all);
 }
 
 std::set<std::int64_t> faulty_cluster::list_leases() {
@@ -159,7 +152,8 @@ void faulty_cluster::recover() {
   for (std::size_t member = 0; member < member_count; ++member)
     try {
       members_->connect(member, {.timeout = call_timeout}).get(scratch_key);
-      members_->member(member).await_ready(call_timeout);
+      if (!members_->member(member).await_ready(call_timeout))
+        throw cluster_error{fmt::format("member {} does not become ready", member)};
     } catch (const kv::error& error) {
       throw cluster_error{fmt::format("member {} does not serve: {}", member, error.what())};
     }

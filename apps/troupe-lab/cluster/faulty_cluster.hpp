@@ -13,9 +13,6 @@
 
 namespace troupe::lab_cluster {
 
-/// Returns false if `stop` was requested before `deadline`.
-bool sleep_until(std::chrono::steady_clock::time_point deadline, const std::stop_token& stop);
-
 /// Three members behind a proxy, and the faults that they can have. Not thread-safe.
 class faulty_cluster {
 public:

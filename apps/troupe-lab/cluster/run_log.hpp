@@ -13,10 +13,6 @@
 
 namespace troupe::lab_cluster {
 
-inline std::string count_of(std::size_t count, std::string_view noun) {
-  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
-}
-
 /// Records the last events and lines of a run. Thread-safe.
 class run_log {
 public:

@@ -1,21 +1,12 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <functional>
 #include <future>
-#include <mutex>
 #include <stop_token>
 #include <thread>
 
 namespace troupe::ctl {
-
-/// Returns early if a stop is requested.
-inline void sleep_until(std::chrono::steady_clock::time_point due, const std::stop_token& stop) {
-  std::mutex mutex;
-  std::unique_lock lock{mutex};
-  std::condition_variable_any{}.wait_until(lock, stop, due, [] { return false; });
-}
 
 /// Runs a function on its own thread. Destroying or replacing the job requests a stop and waits.
 template <class Result>

@@ -3,6 +3,7 @@
 #include "actors/grpc/status_table.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/sleep_until.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
 #include "apps/troupectl/backup/backup_catalog.hpp"
 #include "apps/troupectl/backup/retention_keeper.hpp"

@@ -1,5 +1,6 @@
 // `troupectl backup prune`.
 
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/backup/backup_clock.hpp"
 #include "apps/troupectl/backup/backup_expiry.hpp"
 #include "apps/troupectl/backup/commands.hpp"

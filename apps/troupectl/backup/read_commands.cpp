@@ -1,5 +1,6 @@
 // `troupectl backup list`, `verify`, `restore` and `export`.
 
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/backup/commands.hpp"
 #include "apps/troupectl/backup/restore_records.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"

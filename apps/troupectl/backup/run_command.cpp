@@ -1,7 +1,7 @@
 // `troupectl backup run`: its flags and metrics.
 
 #include "actors/diagnostics/metrics/family_writer.hpp"
-#include "apps/troupectl/backup/background_job.hpp"
+#include "actors/runtime/sleep_until.hpp"
 #include "apps/troupectl/backup/backup_files.hpp"
 #include "apps/troupectl/backup/backup_recorder.hpp"
 #include "apps/troupectl/backup/commands.hpp"

@@ -1,5 +1,6 @@
 #include "apps/troupectl/etcdctl/snapshot_convert.hpp"
 
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"

@@ -1,6 +1,7 @@
 #include "apps/troupectl/migrate/live_migration.hpp"
 
 #include "actors/node/data/log_directory.hpp"
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/changes/etcd_queries.hpp"
 #include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/connection_arguments.hpp"

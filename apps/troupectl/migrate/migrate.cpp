@@ -1,4 +1,5 @@
 #include "actors/node/data/log_directory.hpp"
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/migrate/commands.hpp"
 #include "apps/troupectl/migrate/live_migration.hpp"
 #include "apps/troupectl/migrate/running_source.hpp"

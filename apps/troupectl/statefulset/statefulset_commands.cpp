@@ -1,7 +1,7 @@
 // `troupectl statefulset`: the controller and the pod hooks of the Helm chart. See
 // docs/operate/helm.md.
 
-#include "apps/troupectl/backup/background_job.hpp"
+#include "actors/runtime/sleep_until.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
 #include "apps/troupectl/statefulset/commands.hpp"
 #include "apps/troupectl/statefulset/member_set.hpp"

@@ -3,9 +3,6 @@
 #include "actors/runtime/text/utf8.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 
-#include <algorithm>
-#include <cctype>
-
 namespace troupe::ctl {
 
 namespace {
@@ -62,19 +59,6 @@ std::string safe_text_if(bool wanted, std::string_view bytes) {
 
 bool is_safe(std::string_view bytes) {
   return safe_line(bytes) == bytes;
-}
-
-std::string shell_word(std::string_view text) {
-  const auto is_plain = [](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0
-           || std::string_view{"_-+.,:/=@"}.find(c) != std::string_view::npos;
-  };
-  if (!text.empty() && text.front() != '=' && std::ranges::all_of(text, is_plain))
-    return std::string{text};
-  std::string quoted = "'";
-  for (const char c : text)
-    quoted += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return quoted + "'";
 }
 
 } // namespace troupe::ctl

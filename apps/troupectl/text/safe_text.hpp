@@ -1,5 +1,7 @@
 #pragma once
 
+#include "actors/cli/shell_word.hpp"
+
 #include <string>
 #include <string_view>
 
@@ -20,7 +22,6 @@ std::string safe_text_if(bool wanted, std::string_view bytes);
 /// Whether safe_line would leave it as it is.
 bool is_safe(std::string_view bytes);
 
-/// Quotes `text` for a POSIX shell, if it needs that.
-std::string shell_word(std::string_view text);
+using cli::shell_word;
 
 } // namespace troupe::ctl

@@ -3,6 +3,7 @@
 #include "actors/node/data/log_directory.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/launch_error.hpp"
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupe/options/checks.hpp"
 #include "apps/troupe/options/command_line.hpp"
 #include "apps/troupectl/system/output_path.hpp"
@@ -190,10 +191,6 @@ void warn_of_single_member(context& it, const restore_order& order,
            << " members, but the new cluster has one. Start only one such directory: each is a "
               "separate cluster, even with the same ID. To keep all members, list them in "
               "--initial-cluster.\n";
-}
-
-std::string count_text(std::uint64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
 void rethrow_restore_error() {

@@ -77,9 +77,6 @@ std::string quota_flag_for(std::uint64_t store_bytes);
 /// Warns if the data of a cluster with several members has become a cluster of one.
 void warn_of_single_member(context& it, const restore_order& order, const restored_directory& made);
 
-/// Returns "1 key" or "2 keys".
-std::string count_text(std::uint64_t count, const std::string& noun);
-
 /// Rethrows the current exception, as command_failed if it is an error of the functions above.
 [[noreturn]] void rethrow_restore_error();
 
