@@ -39,7 +39,7 @@ class Row:
     at_follower: bool = False  # otherwise the clients connect to the leader
     round_trip_ms: float = 0  # added between the members
     aged: bool = False  # the load starts once the compactions that `prepare` caused have ended
-    long: bool = False  # the same, and the costs include the compactions that the load leaves behind; one round
+    long: bool = False  # the same, and the costs include the compactions that the load leaves behind
     api_server: ApiServerLoad | None = None
     floor: bool = False  # put_floor runs too, with as many members
 

@@ -2,7 +2,7 @@
 
 The results are {"setup": {...}, "rows": {name: {"title": ..., "samples": [ours, theirs]}}}, as in the JSON file.
 Each side is a list with one sample per round, and setup["servers"] describes the two sides. A row of lone puts also
-has "floor", with the samples of put_floor.
+has "floor", with the samples of put_floor, and a row of the README may have "plain", with those of the plain build.
 """
 
 import math
@@ -115,9 +115,13 @@ def detail_tables(results: Results) -> list[str]:
 
 
 def headline_table(results: Results) -> str:
-    lines = [["", "Troupe", results["setup"]["servers"][1]["version"]]]
+    builds = ["Troupe, packaged", "Troupe, plain build"] if results["setup"].get("plain") else ["Troupe"]
+    lines = [["", *builds, results["setup"]["servers"][1]["version"]]]
     for text, name, figure, unit in HEADLINES:
-        lines.append([text, *(number(value / unit) for value in medians(results["rows"][name], figure))])
+        if row := results["rows"].get(name):
+            ours, theirs = medians(row, figure)
+            plain = [statistics.median(sample[figure] for sample in row["plain"])] if "plain" in row else []
+            lines.append([text, *(number(value / unit) for value in (ours, *plain, theirs))])
     return table(lines)
 
 
@@ -134,11 +138,8 @@ def noise(rows: dict[str, Any]) -> str:
 
 
 def describe_rounds(results: Results) -> str:
-    repeated = {name: row for name, row in results["rows"].items() if len(row["samples"][0]) > 1}
-    if not repeated:
-        return "One round."
-    once = ", ".join(f"`{name}`" for name in results["rows"] if name not in repeated)
-    return f"Medians of {results['setup']['rounds']} rounds{once and f'; one round of {once}'}.\n{noise(repeated)}"
+    rounds = results["setup"]["rounds"]
+    return f"Medians of {rounds} rounds.\n{noise(results['rows'])}" if rounds > 1 else "One round."
 
 
 def markdown(results: Results, chart: str | None = None) -> str:
@@ -156,6 +157,8 @@ def markdown(results: Results, chart: str | None = None) -> str:
     if chart:
         parts.append(f"![The ratios of rate, p99 latency and CPU per call for each row]({chart})")
     parts += [speed_table(results), cost_table(results), *floor_tables(results), *detail_tables(results)]
+    if setup.get("plain"):
+        parts += [f"The plain build is {setup['plain']}, measured in the same rounds.", headline_table(results)]
     return "\n\n".join(parts)
 
 

@@ -62,7 +62,7 @@ class SavedResults(unittest.TestCase):
         self.assertIn("idle, per second | – | – |", output)
         self.assertNotIn("put-16", output)
 
-    def test_names_rows_of_one_round_and_shows_the_details_that_both_servers_have(self):
+    def test_shows_the_details_that_both_servers_have(self):
         content = results()
         (sample,) = samples([None], 50)
         content["rows"]["nodes-5000"]["samples"] = [
@@ -70,9 +70,16 @@ class SavedResults(unittest.TestCase):
             [sample | {"count_us": 1000, "streamed_list_us": None}],
         ]
         output = self.report(content)
-        self.assertIn("Medians of 3 rounds; one round of `nodes-5000`.", output)
         self.assertIn("| count of all pods, median | 3.00 / 1.00 | 3.00× |", output)
         self.assertNotIn("RangeStream", output)
+
+    def test_shows_the_plain_build_beside_the_headline_figures(self):
+        content = results(plain="Troupe at commit 1")
+        content["rows"]["put-1"]["plain"] = samples([1, 1500, 1600], 60)
+        output = self.report(content, "put-1", "queue")
+        self.assertIn("Medians of 3 rounds.", output)
+        self.assertIn("| durable puts per second, one client | 2,000 | 1,500 | 1,000 |", output)
+        self.assertNotIn("plain build", self.report(results()))
 
     def test_shows_the_floor_beside_the_rows_that_have_one(self):
         content = results()
