@@ -15,6 +15,8 @@ troupe_python_test(kube_apiserver_relay SCRIPT kube_apiserver_test.py ARGUMENTS 
   LABELS long TIMEOUT 900)
 troupe_python_test(kube_apiserver_restarts SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} RollingRestarts
   LABELS long TIMEOUT 900)
+troupe_python_test(kube_apiserver_upgrade SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Upgrade
+  LABELS long SERIAL TIMEOUT 7200)
 troupe_python_test(kube_apiserver_runaway SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Runaway
   LABELS long TIMEOUT 900)
 troupe_python_test(kube_apiserver_migration SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Migration

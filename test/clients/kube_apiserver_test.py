@@ -1,6 +1,6 @@
-"""Runs kube-apiserver on three members with mutual TLS. Kills their leader, restarts or migrates them.
+"""Runs kube-apiserver on three members with mutual TLS. Kills their leader, restarts, upgrades or migrates them.
 
-Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|RollingRestarts|Runaway|Migration]
+Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|RollingRestarts|Upgrade|Runaway|Migration]
 Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
 """
 
@@ -19,7 +19,8 @@ import tempfile
 import time
 import unittest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("support", "upgrade")]
+import previous_release
 from api_server import ApiServer
 from etcd_api import Client, EtcdApi
 from leader_events import Repeater, restart
@@ -77,6 +78,22 @@ class ApiServerCase(unittest.TestCase):
         connection.request("GET", f"{CONFIG_MAPS}?watch=1&labelSelector=test&resourceVersion={version}")
         return connection.getresponse()
 
+    def updater(self, name):
+        """Returns a function that reads the object and updates it at the version that it has read."""
+        self.create([name])
+
+        def request(method, body=None):
+            status, response = self.server.request(method, f"{CONFIG_MAPS}/{name}", body)
+            if status != 200:
+                raise ServerFailed(f"{method} {name}: {status} {response}")
+            return json.loads(response)
+
+        def update():
+            found = request("GET")
+            request("PUT", {**found, "data": {"k": found["data"]["k"] + "v"}})
+
+        return update
+
 
 class Kubernetes(ApiServerCase):
     def listed(self):
@@ -127,22 +144,6 @@ class BehindRelay(Kubernetes):
 
 
 class RollingRestarts(ApiServerCase):
-    def updater(self, name):
-        """Returns a function that reads the object and updates it at the version that it has read."""
-        self.create([name])
-
-        def request(method, body=None):
-            status, response = self.server.request(method, f"{CONFIG_MAPS}/{name}", body)
-            if status != 200:
-                raise ServerFailed(f"{method} {name}: {status} {response}")
-            return json.loads(response)
-
-        def update():
-            found = request("GET")
-            request("PUT", {**found, "data": {"k": found["data"]["k"] + "v"}})
-
-        return update
-
     def test_returns_no_error_during_ten_rolling_restarts(self):
         with contextlib.ExitStack() as stack:
             updates = {name: stack.enter_context(Repeater(self.updater(name))) for name in "abcd"}
@@ -155,6 +156,30 @@ class RollingRestarts(ApiServerCase):
             print(f"{name}: {each.acknowledged} updates, the slowest in {each.slowest:.2f} s")
             self.assertEqual(each.errors, [])
             self.assertEqual(len(self.get(f"{CONFIG_MAPS}/{name}")["data"]["k"]), 1 + each.acknowledged)
+
+
+class Upgrade(ApiServerCase):
+    def setUp(self):
+        self.program = str(previous_release.build("9f5564c5") / "troupe")
+        super().setUp()
+
+    def test_loses_no_update_and_no_event(self):
+        updater = self.updater("a")
+        watch = self.watch(self.get(CONFIG_MAPS)["metadata"]["resourceVersion"])
+        with Repeater(updater, 0.02) as updates:
+            for member in self.members:
+                member.use([PROGRAM])
+                restart(self.members, member)
+                time.sleep(3)  # so that kube-apiserver has reconnected when the next member stops
+                updates.await_progress()
+            self.members[0].wait_for_feature_level()
+            updates.await_progress()
+        print(f"{updates.acknowledged} updates, the slowest in {updates.slowest:.2f} s; errors: {updates.errors}")
+        # The earlier release may fail the calls that it holds when it stops.
+        applied = len(self.get(f"{CONFIG_MAPS}/a")["data"]["k"]) - 1
+        self.assertIn(applied - updates.acknowledged, range(len(updates.errors) + 1))
+        sizes = [len(json.loads(watch.readline())["object"]["data"]["k"]) for _ in range(applied)]
+        self.assertEqual(sizes, list(range(2, applied + 2)))
 
 
 class Runaway(ApiServerCase):
