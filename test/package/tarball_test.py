@@ -101,6 +101,12 @@ class Starting(EmptyRoot):
             self.assertIn(program, self.call(f"{HOME}/bin/{program}", "--help"))
             self.assertNotIn(".symtab", run("readelf", "--sections", UNPACKED / "libexec" / program))
 
+    def test_the_lab_runs_a_program_against_a_cluster(self):
+        self.path("/tmp").mkdir(exist_ok=True)
+        output = self.call(f"{HOME}/bin/troupe-lab", "cluster", "--faults=none", "--", "troupectl", "put", "a", "b")
+        self.assertIn("OK\n", output)
+        self.assertEqual(list(self.path("/tmp").iterdir()), [])
+
     def test_a_snapshot_is_saved_restored_and_served_with_relative_paths(self):
         with self.running(f"..{HOME}/bin/troupe"):
             self.assert_serves()
