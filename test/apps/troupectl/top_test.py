@@ -40,9 +40,11 @@ class Top(CommandCase):
             root.add_user(name, prefix("READWRITE", b"/"))
             clients.append(self.enterContext(Caller(cluster[number % 3])).login(name))
         lister, writer, watcher, *quiet = clients
-        root.call("KV/Txn", success=[{"request_put": {"key": b"/registry/pods/%d/web" % n}} for n in range(100)])
+        pods = root.call("KV/Txn", success=[{"request_put": {"key": b"/registry/pods/%d/web" % n}} for n in range(100)])
 
-        create = new_request("Watch/Watch", create_request={"key": b"/", "range_end": b"0"}).SerializeToString()
+        # Without a revision, a watch starts at that of its member, which may not have applied the pods yet.
+        after_pods = {"key": b"/", "range_end": b"0", "start_revision": pods.header.revision + 1}
+        create = new_request("Watch/Watch", create_request=after_pods).SerializeToString()
         watches = [watcher.begin("Watch/Watch", create) for _ in range(8)]
         for watch in watches:
             next(watch)
