@@ -1,4 +1,5 @@
 #include "actors/grpc/status_table.hpp"
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/authors/revision_time.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/timeline_consent.hpp"
@@ -127,10 +128,6 @@ std::string selection_arguments(const context& it) {
   for (const auto& key : it.arguments)
     text += " " + quoted(key);
   return text;
-}
-
-std::string key_count_text(std::int64_t count) {
-  return std::to_string(count) + (count == 1 ? " key" : " keys");
 }
 
 /// One run of the command: plans, previews, asks and writes.
@@ -339,9 +336,9 @@ private:
     if (step_count_ == 0)
       it_.err << "Nothing to change.\n";
     else if (transaction_count_ == 1)
-      it_.err << key_count_text(step_count_) << " to change, in one transaction.\n";
+      it_.err << count_text(step_count_, "key") << " to change, in one transaction.\n";
     else
-      it_.err << key_count_text(step_count_) << " to change, in " << transaction_count_
+      it_.err << count_text(step_count_, "key") << " to change, in " << transaction_count_
               << " transactions. This is not atomic: clients can see a partial undo.\n";
   }
 
@@ -395,7 +392,7 @@ private:
         remedy = count > 1 ? " with a lower --max-txn-ops" : " without --max-request-bytes";
       throw command_failed(
         exit_error, "undo stopped with " + std::to_string(writer_.done_count) + " of "
-                      + key_count_text(step_count_) + " acknowledged: " + it_.with_cause(error)
+                      + count_text(step_count_, "key") + " acknowledged: " + it_.with_cause(error)
                       + (plan_.path().empty() ? "; run it again" : "; resume it as shown above")
                       + remedy);
     }
@@ -404,11 +401,11 @@ private:
   }
 
   int report() {
-    it_.err << "Changed " << key_count_text(writer_.done_count) << ", skipped " << skipped_count_
+    it_.err << "Changed " << count_text(writer_.done_count, "key") << ", skipped " << skipped_count_
             << ".\n";
     if (writer_.failed_count > 0)
       throw command_failed(exit_error,
-                           "the undo is incomplete: " + key_count_text(writer_.failed_count)
+                           "the undo is incomplete: " + count_text(writer_.failed_count, "key")
                              + " of the preview could not be written");
     return exit_success;
   }
