@@ -163,7 +163,7 @@ void measure_reminders(bench_process& host, int count) {
                  [](const caf::error& failure) { throw troupe::kv::to_error(failure); });
     // The store has work to do for a minute after the last write. The measured minute includes
     // one read of the due reminders.
-    std::this_thread::sleep_for(std::chrono::seconds{stored == 0 ? 5 : 90});
+    std::this_thread::sleep_for(std::chrono::seconds{90});
     const auto start = std::clock();
     std::this_thread::sleep_for(std::chrono::minutes{1});
     fmt::print("{} stored reminders: {} ms of CPU in a minute, with the store\n", stored,
