@@ -50,7 +50,8 @@ def markdown(results: Results, chart: str | None = None) -> str:
               "lost leases"]]
     for scenario, server, series in series_of(results):
         retries = ", immediate retries" if series["retry"] else ""
-        setups[f"{series['version']}: {series['seconds']:g} s per point{retries}; {series['machine']}."] = None
+        rounds = f", the median of {series['rounds']} runs" if series.get("rounds", 1) > 1 else ""
+        setups[f"{series['version']}: {series['seconds']:g} s per point{rounds}{retries}; {series['machine']}."] = None
         labels = [f"`{scenario}`", server, series["write"], number(series["capacity"])]
         for point in series["points"]:
             lines.append([
