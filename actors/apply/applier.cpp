@@ -145,8 +145,6 @@ void applier_host::publish(std::vector<mvcc::event>&& events) {
                       .term = now.term,
                       .caught_up = now.caught_up};
   published = now;
-  if (gate && gate->try_hold(news))
-    return;
   if (!events.empty())
     news.events = std::make_shared<std::vector<mvcc::event>>(std::move(events));
   caf::anon_send(hub, std::move(news));
@@ -315,7 +313,6 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
     [=](const watched_by& introduction) {
       auto& host = *self->state.host;
       host.hub = introduction.hub;
-      host.gate = introduction.gate;
       host.ready = introduction.ready;
       // The hub begins with the revision there is; the rest it learns now.
       host.published = {.revision = host.core.watched(host.ready).revision};

@@ -8,7 +8,7 @@
 #include "actors/runtime/routing/answer_router.hpp"
 #include "actors/storage/store_actor.hpp"
 #include "actors/storage/store_keeper.hpp"
-#include "actors/watch/events/publish_gate.hpp"
+#include "actors/watch/events/publish.hpp"
 #include "messages/clock.hpp"
 #include "messages/type_ids.hpp"
 
@@ -67,8 +67,6 @@ struct watched_by {
   /// The last entry that may have been applied before the start; changes up to it are no news (see
   /// service::catch_up).
   entry_id ready;
-  /// The hub's. Null: every `publish` is sent.
-  std::shared_ptr<watch::publish_gate> gate;
 };
 
 /// Introduces the lease manager: it hears of every change of leases from now on, and at once how
@@ -169,7 +167,6 @@ struct applier_host {
   compaction_sink member;
   lost_writes_sink repeater;
   publish_sink hub;
-  std::shared_ptr<watch::publish_gate> gate;
   entry_id ready;
   /// The hub was told something at least.
   bool hub_knows = false;

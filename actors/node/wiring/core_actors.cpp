@@ -383,7 +383,6 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   const auto hub = std::make_shared<watch::hub_host>(
     data.store->revision(), core.hub_history, meter,
     watch::hub_limits{.waiting_bytes = memory_plan::pending_events.of_member(budget)});
-  core.hub_gate = hub->gate = std::make_shared<watch::publish_gate>();
   core.hub = system.spawn(watch::hub_behavior, hub);
   core.watches = spawn_watches(system, config, data, meter, core, time);
 
@@ -484,8 +483,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   caf::anon_send(core.applier, apply::follow_members{core.supervisor});
   caf::anon_send(core.recipes, recipe::call_through{core.service});
   caf::anon_send(core.applier, apply::propose_to{core.member, core.service});
-  caf::anon_send(core.applier,
-                 apply::watched_by{core.hub, data.last_applied_before(), core.hub_gate});
+  caf::anon_send(core.applier, apply::watched_by{core.hub, data.last_applied_before()});
   caf::anon_send(core.applier, apply::leases_managed_by{core.leases});
   caf::anon_send(core.applier, apply::follow_applied{core.member});
   caf::anon_send(core.applier, apply::follow_auth{core.service});

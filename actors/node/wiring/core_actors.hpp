@@ -64,7 +64,6 @@ struct core_actors {
   watch::history_actor history;
   watch::history_actor hub_history;
   watch::hub_actor hub;
-  std::shared_ptr<watch::publish_gate> hub_gate;
   watch::watch_service_actor watches;
   lease::lease_manager_actor leases;
   recipe::recipe_actor recipes;

@@ -338,11 +338,8 @@ data_identity node::parts::new_identity() {
 }
 
 std::int64_t node::parts::subscription_revision() const {
-  if (!may_replay)
-    return data.store->snapshot()->revision();
   // The hub holds registrations back during a replay, so that old writes do not appear as new.
-  actors.hub_gate->keep_open();
-  return 0;
+  return may_replay ? 0 : data.store->snapshot()->revision();
 }
 
 void node::parts::take_subscriptions() {

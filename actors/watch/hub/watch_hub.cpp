@@ -108,14 +108,6 @@ void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointe
   meter->watches.pending_events.set(static_cast<std::int64_t>(core.waiting_events()));
 }
 
-void hub_host::open_gate(hub_actor::pointer self) {
-  if (const auto held = gate ? gate->open() : std::nullopt) {
-    hub_core<watcher_face>::output out;
-    core.on_publish(pending_of(*held), held->floor, out);
-    carry_out(std::move(out), self);
-  }
-}
-
 void hub_host::enroll(const register_watches& wanted) {
   const auto after =
     std::max(core.published(), acknowledged_revision ? acknowledged_revision() : 0);
@@ -145,7 +137,6 @@ hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> sel
   return {
     [=](const publish& news) {
       auto& host = *self->state.host;
-      host.open_gate(self);
       output out;
       if (news.lost)
         host.core.on_loss(news.last, out);
@@ -154,12 +145,9 @@ hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> sel
       host.carry_out(std::move(out), self);
       if (news.caught_up && !std::exchange(host.caught_up, true))
         host.enroll_early();
-      if (host.gate)
-        host.gate->on_received(host.caught_up && host.core.watchers() == 0);
     },
     [=](const register_watches& wanted) {
       auto& host = *self->state.host;
-      host.open_gate(self);
       if (host.caught_up)
         host.enroll(wanted);
       else
@@ -168,7 +156,6 @@ hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> sel
     [=](const drop_watches& unwanted) {
       auto& host = *self->state.host;
       auto& core = host.core;
-      host.open_gate(self);
       for (const auto& watcher : unwanted.watchers) {
         core.drop(watcher.id());
         if (!host.early.empty())
@@ -181,7 +168,6 @@ hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> sel
         self->state.host->defer_progress(question);
         return;
       }
-      self->state.host->open_gate(self);
       output out;
       self->state.host->questions.push_back(question);
       self->state.host->core.on_progress_question(out);

@@ -2,7 +2,6 @@
 
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/watch/events/handles.hpp"
-#include "actors/watch/events/publish_gate.hpp"
 #include "actors/watch/hub/hub_core.hpp"
 
 #include <caf/stateful_actor.hpp>
@@ -25,16 +24,12 @@ struct hub_host {
            hub_limits limits = {});
 
   void carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointer self);
-  /// Passes what `gate` has held to the core. Precedes every message that depends on the revision.
-  void open_gate(hub_actor::pointer self);
   void enroll(const register_watches& wanted);
   void enroll_early();
 
   hub_core<watcher_face> core;
   history_actor history;
   metrics::meter meter;
-  /// Shared with the applier. Null in a relay.
-  std::shared_ptr<publish_gate> gate;
   /// In a relay: returns a revision that may not be published yet. Registrations begin after it,
   /// and the history must serve it. Runs on the hub's thread, and never decreases.
   std::function<std::int64_t()> acknowledged_revision;
