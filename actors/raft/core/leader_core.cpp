@@ -73,7 +73,7 @@ output leader_core::on(const append& rpc) {
 output leader_core::finish(output&& step) {
   if (is_dismissed())
     return make_way(std::move(step), "this member is no longer a voter");
-  hand_over_if_stopping(step);
+  transfer_.start_if_stopping(view(), step);
   resume_delayed(step);
   request_progress(step);
   state_.finish(step);
@@ -83,7 +83,7 @@ output leader_core::finish(output&& step) {
 
 output leader_core::follow() {
   return end(role_core::finish({}), true, true,
-             transfer_ ? "transferred leadership" : "received a message with a higher term");
+             transfer_.is_active() ? "transferred leadership" : "received a message with a higher term");
 }
 
 output leader_core::end(output step, bool repeat, bool superseded, std::string_view reason) {
@@ -92,8 +92,7 @@ output leader_core::end(output step, bool repeat, bool superseded, std::string_v
   refuse_delayed(delayed_.take_if([](const auto&) { return true; }), errc::leader_changed, step);
   for (const auto& waiting : changes_)
     turn_down(waiting.origin, {waiting.origin.counter}, errc::leader_changed, step);
-  if (transfer_)
-    step.transfers.push_back({transfer_->request, superseded ? errc::none : errc::leader_changed});
+  transfer_.end(superseded ? errc::none : errc::leader_changed, step);
   step.end_role(step_down(std::move(state_), repeat, reason));
   return step;
 }
@@ -114,15 +113,14 @@ output leader_core::on(const tick&) {
       return make_way(std::move(step),
                       "stepped down since an fsync of the Raft log took two election timeouts");
   }
-  if (transfer_ && now_ - transfer_->since >= state_.config().election_timeout_ticks)
-    step.transfers.push_back({std::exchange(transfer_, std::nullopt)->request, errc::timeout});
-  if (state_.config().lacks_state && !transfer_)
-    choose_successor();
+  transfer_.expire(view(), step);
+  transfer_.start_if_stateless(view());
   update_pace();
   expire_delayed(step);
   compare_stores();
-  hand_over_if_degraded(step);
-  hand_over_if_outranked(step);
+  transfer_.start_if_degraded(view(), step);
+  if (may_change())
+    transfer_.start_if_outranked(view(), step);
   if (const auto announcement = state_.priority_announcement())
     take(announcement->proposals, self_, state_.hard().boot, step);
   drop_who_left();
@@ -136,10 +134,7 @@ output leader_core::on(const tick&) {
   if (++since_heartbeat_ >= state_.config().heartbeat_ticks)
     speak_to_all(step);
   if (may_be_lost) {
-    // What asked for it may be lost as well.
-    if (transfer_)
-      transfer_->asked = false;
-    hand_over_if_ready(step);
+    transfer_.retry(view(), step);
     // Who has caught up needs them no more, also if nothing else happens.
     state_.release_flushed(kept_behind());
   }
@@ -291,7 +286,7 @@ output leader_core::on(const append_reply& reply) {
   replicate_to(reply.follower, follower, step);
   tell_commit_to(reply.follower, follower, step);
   serve_reads(step);
-  hand_over_if_ready(step);
+  transfer_.advance(view(), step);
   return finish(std::move(step));
 }
 
@@ -410,7 +405,7 @@ void leader_core::finish_read_round(output& step) {
 }
 
 bool leader_core::is_unrivalled() const {
-  if (!uses_lease() || has_yielded_)
+  if (!uses_lease() || transfer_.has_yielded())
     return false;
   return *time_ < reached_by_quorum(
            state_.voters(),

@@ -4,6 +4,7 @@
 #include "actors/raft/core/apply_pacer.hpp"
 #include "actors/raft/core/config_change.hpp"
 #include "actors/raft/core/lead_lease.hpp"
+#include "actors/raft/core/leadership_transfer.hpp"
 #include "actors/raft/core/progress.hpp"
 #include "actors/raft/core/read_rounds.hpp"
 #include "actors/raft/core/role_core.hpp"
@@ -19,7 +20,7 @@ namespace troupe::raft {
 
 /// The rules of a member that leads (paper 5.3, 5.4, 6, 8). It gives up when it has not heard of a
 /// quorum for an election timeout, when its disk has not answered for two, and when a configuration
-/// without it is committed. It transfers leadership when its `health_monitor` says so.
+/// without it is committed. See `leadership_transfer` for when it hands over.
 class leader_core final : public role_core {
 public:
   explicit leader_core(replica state);
@@ -67,7 +68,7 @@ public:
   raft_status status() const {
     auto result = status_as(raft_role::leader);
     result.delays_stop =
-      state_.is_stopping() && (transfer_ || state_.witness().is_writing() || has_idle_lock());
+      state_.is_stopping() && (transfer_.is_active() || state_.witness().is_writing() || has_idle_lock());
     return result;
   }
 
@@ -84,17 +85,9 @@ private:
     std::uint64_t arrival_tick;
   };
 
-  /// Which voters a transfer may turn to if it loses its target.
-  enum class fallback : std::uint8_t { none, any, healthy };
-
-  /// A handover under way; no proposal is taken meanwhile.
-  struct transfer {
-    std::uint64_t request;
-    member_id to;
-    std::uint64_t since;
-    bool asked;
-    fallback alternatives;
-  };
+  leader_view view() {
+    return {state_, followers_, pacer_, now_};
+  }
 
   output finish(output&& step);
   output follow();
@@ -198,24 +191,6 @@ private:
   bool is_unrivalled() const;
   void answer(const waiting_read& read, errc error, log_index index, output& step) const;
 
-  // Transfer.
-  void hand_over_if_ready(output& step);
-  void hand_over_if_degraded(output& step);
-  void hand_over_if_outranked(output& step);
-  void hand_over_if_stopping(output& step);
-  /// Whether `id` reaches every voter that this member reaches. Probes the links that are in doubt.
-  bool reaches_voters(member_id id, output& step) const;
-  /// Turns a transfer without a named target to another voter if its own is gone, or has never
-  /// responded. Ends the transfer if there is no candidate.
-  void replace_lost_target(output& step);
-  /// Begins to hand over, if there is somebody.
-  void choose_successor();
-  /// Whether `id` is another voter that is connected, has responded recently and is not stopping.
-  bool can_take_over(member_id id) const;
-  /// The voter with most of the log among those that can take over, a healthy one with a high
-  /// priority if possible; 0 if there is none.
-  member_id heir(fallback among = fallback::any) const;
-
   // Replication.
   /// Sends what the follower lacks, if it may be sent anything now.
   void replicate_to(member_id id, progress& follower, output& step);
@@ -255,8 +230,6 @@ private:
   read_rounds reads_;
   std::optional<time_point> time_;
   lead_lease lease_;
-  /// Somebody was asked to take over; that may come to pass at any time in this term.
-  bool has_yielded_ = false;
   /// In order; at most `max_waiting_changes`.
   std::deque<waiting_change> changes_;
   /// The origin of the entry that ends a pair's joint configuration. The client gets its response
@@ -267,9 +240,7 @@ private:
   /// See `schedule_stamp`: the index, and the earliest tick.
   log_index stamp_mark_;
   std::uint64_t stamp_at_ = 0;
-  std::optional<transfer> transfer_;
-  /// A stopping leader tries one transfer, and serves until its end if that fails.
-  bool has_tried_stop_transfer_ = false;
+  leadership_transfer transfer_;
   /// The newest write that the disk has answered, and since when it has not answered the next.
   std::uint64_t disk_answered_ = 0;
   unsigned disk_silent_ = 0;

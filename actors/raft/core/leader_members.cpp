@@ -6,7 +6,6 @@
 #include "messages/feature_level.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 #include <variant>
 
@@ -46,7 +45,7 @@ void leader_core::take_change(const proposal& change, const entry_origin& origin
 // decide by majorities that share nobody (checklist 27).
 bool leader_core::may_change() const {
   const auto& now = state_.membership();
-  return !transfer_ && !now.what.is_joint() && now.at <= state_.applied_index()
+  return !transfer_.is_active() && !now.what.is_joint() && now.at <= state_.applied_index()
          && has_committed_in_term();
 }
 
@@ -197,7 +196,7 @@ bool leader_core::is_dismissed() const {
 output leader_core::make_way(output step, std::string_view reason) {
   step = role_core::finish(std::move(step));
   // Whoever has most of the log need not wait for our silence (thesis 4.2.2).
-  if (const auto next = heir(); next != member_id{})
+  if (const auto next = view().best_successor(); next != member_id{})
     step.to_send_now.push_back({next, timeout_now{state_.term(), self_}});
   return end(std::move(step), false, false, reason);
 }
@@ -206,68 +205,15 @@ output leader_core::make_way(output step, std::string_view reason) {
 
 output leader_core::on(const transfer_leadership& request) {
   output step;
-  auto refuse_it = [&](errc why) { step.transfers.push_back({request.request, why}); };
-  const bool is_named = request.to != member_id{};
-  const auto to = is_named ? request.to : heir();
-  const auto has_hung_store = [&] {
-    return state_.health().is_degraded(to) && pacer_.has_state(to)
-           && followers_.at(to).store_lag.stalled_for() >= state_.config().time_unit_ticks();
-  };
-  if (to == self_)
-    refuse_it(errc::none);
-  else if (!std::ranges::binary_search(state_.membership().voters.incoming, to))
-    refuse_it(errc::bad_leader_transferee);
-  else if (transfer_)
-    refuse_it(errc::too_many_requests);
-  else if (!can_take_over(to) || has_hung_store())
-    refuse_it(errc::unhealthy);
-  else
-    transfer_ = {.request = request.request,
-                 .to = to,
-                 .since = now_,
-                 .asked = false,
-                 .alternatives = is_named ? fallback::none : fallback::any};
-  const bool is_accepted = step.transfers.empty() || (to == self_ && !transfer_);
-  if (is_named && is_accepted && state_.membership().what.has_priorities()) {
+  if (transfer_.start(view(), request, step) && request.to != member_id{}
+      && state_.membership().what.has_priorities()) {
     auto next = state_.membership().what;
-    next.pinned_leader = to;
-    next.pinned_term = state_.term() + (to == self_ ? 0 : 1);
+    next.pinned_leader = request.to;
+    next.pinned_term = state_.term() + (request.to == self_ ? 0 : 1);
     amend_configuration(next, step);
   }
-  hand_over_if_ready(step);
+  transfer_.advance(view(), step);
   return finish(std::move(step));
-}
-
-void leader_core::replace_lost_target(output& step) {
-  if (!transfer_ || transfer_->alternatives == fallback::none
-      || (can_take_over(transfer_->to) && followers_.at(transfer_->to).has_answered))
-    return;
-  transfer_->to = heir(transfer_->alternatives);
-  transfer_->asked = false;
-  if (transfer_->to == member_id{})
-    step.transfers.push_back({std::exchange(transfer_, std::nullopt)->request, errc::unhealthy});
-}
-
-void leader_core::hand_over_if_ready(output& step) {
-  replace_lost_target(step);
-  if (!transfer_ || transfer_->asked)
-    return;
-  const auto target = followers_.find(transfer_->to);
-  if (target == followers_.end() || target->second.match_index < state_.log().last().index)
-    return;
-  transfer_->asked = true;
-  has_yielded_ = true;
-  step.to_send_now.push_back({transfer_->to, timeout_now{state_.term(), self_}});
-}
-
-void leader_core::hand_over_if_degraded(output& step) {
-  const auto to = transfer_ ? member_id{} : heir(fallback::healthy);
-  if (to == member_id{} || !state_.health().take_handover())
-    return;
-  transfer_ = {
-    .request = 0, .to = to, .since = now_, .asked = false, .alternatives = fallback::healthy};
-  step.handover = to;
-  hand_over_if_ready(step);
 }
 
 output leader_core::on(const begin_stop& order) {
@@ -275,18 +221,6 @@ output leader_core::on(const begin_stop& order) {
   state_.on(order, stop_phase::announcing);
   update_witness(step);
   return finish(std::move(step));
-}
-
-// A leader that has the witness's lock releases it first.
-void leader_core::hand_over_if_stopping(output& step) {
-  if (!state_.is_stopping() || transfer_ || has_tried_stop_transfer_
-      || state_.witness().is_holder())
-    return;
-  if (const auto to = heir(); to != member_id{})
-    transfer_ = {
-      .request = 0, .to = to, .since = now_, .asked = false, .alternatives = fallback::any};
-  has_tried_stop_transfer_ = transfer_.has_value();
-  hand_over_if_ready(step);
 }
 
 output leader_core::on(const stop_notice_v1& notice) {
@@ -297,53 +231,11 @@ output leader_core::on(const stop_notice_v1& notice) {
     found->second.stopping_until = now_ + state_.config().election_timeout_ticks;
     state_.witness().refresh();
     update_witness(step);
-    hand_over_if_ready(step);
+    transfer_.advance(view(), step);
   }
   if (!state_.witness().is_writing())
     step.to_send_now.push_back({notice.from, stop_notice_v1{self_, false}});
   return finish(std::move(step));
-}
-
-void leader_core::hand_over_if_outranked(output& step) {
-  const auto& members = state_.membership().what;
-  if (!may_change() || members.is_pinned(self_, state_.term()))
-    return;
-  const bool is_urgent = members.priority_of(self_) == 0;
-  // Writes pause until the target has the whole log.
-  const auto is_close = [&](const progress& follower) {
-    return follower.log_lag.lag() <= state_.config().election_timeout_ticks / 2
-           && follower.store_lag.lag() <= state_.config().time_unit_ticks();
-  };
-  auto best = self_;
-  for (const auto& [id, follower] : followers_)
-    if (members.priority_of(id) > members.priority_of(best) && can_take_over(id)
-        && follower.steady_for >= state_.backoff().wait_for(id, is_urgent) && is_close(follower)
-        && reaches_voters(id, step))
-      best = id;
-  if (best == self_)
-    return;
-  state_.backoff().on_transfer(best);
-  followers_.at(best).steady_for = 0;
-  transfer_ = {
-    .request = 0, .to = best, .since = now_, .asked = false, .alternatives = fallback::none};
-  step.preferred = best;
-  hand_over_if_ready(step);
-}
-
-bool leader_core::reaches_voters(member_id id, output& step) const {
-  if (state_.store().feature_level < handover_feature_level)
-    return true;
-  const auto& proofs = followers_.at(id).reaches_until;
-  bool result = true;
-  for (const auto& [other, follower] : followers_) {
-    if (other == id || !state_.voters().contains(other) || follower.is_disconnected
-        || !was_heard(follower) || (proofs.contains(other) && now_ < proofs.at(other)))
-      continue;
-    result = false;
-    if (now_ % state_.config().heartbeat_ticks == 0)
-      step.to_send_now.push_back({id, link_probe_v1{self_, {id, other, id, self_}, 0}});
-  }
-  return result;
 }
 
 output leader_core::on(const link_probe_v1& probe) {
@@ -351,46 +243,6 @@ output leader_core::on(const link_probe_v1& probe) {
     if (const auto found = followers_.find(probe.route[0]); found != followers_.end())
       found->second.reaches_until[probe.route[1]] = now_ + state_.config().election_timeout_ticks;
   return role_core::on(probe);
-}
-
-// Among those that lack nothing another one each time: one of them may have no state either.
-void leader_core::choose_successor() {
-  std::vector<member_id> ready;
-  for (const auto& [id, follower] : followers_)
-    if (can_take_over(id) && follower.match_index >= state_.log().last().index)
-      ready.push_back(id);
-  if (!ready.empty())
-    transfer_ = {.request = 0,
-                 .to = ready[state_.term().value % ready.size()],
-                 .since = now_,
-                 .asked = false,
-                 .alternatives = fallback::any};
-}
-
-bool leader_core::can_take_over(member_id id) const {
-  const auto found = followers_.find(id);
-  return found != followers_.end() && std::ranges::binary_search(state_.voters().incoming, id)
-         && !found->second.is_disconnected && was_heard(found->second)
-         && now_ >= found->second.stopping_until && !is_joining_pair(state_.membership().what, id);
-}
-
-member_id leader_core::heir(fallback among) const {
-  const auto is_healthy = [&](member_id id) { return !state_.health().is_degraded(id); };
-  // A voter that has not responded in this term may have been gone before it began.
-  const auto rank = [&](const auto& follower) {
-    const auto& members = state_.membership().what;
-    const bool is_proven =
-      members.has_priorities() && follower.second.steady_for >= state_.config().transfer_wait_ticks;
-    return std::tuple{follower.second.has_answered, is_healthy(follower.first),
-                      is_proven ? members.priority_of(follower.first) : 0,
-                      follower.second.match_index};
-  };
-  const std::pair<const member_id, progress>* best = nullptr;
-  for (const auto& each : followers_)
-    if (can_take_over(each.first) && (best == nullptr || rank(each) > rank(*best)))
-      best = &each;
-  const bool qualifies = best != nullptr && (among != fallback::healthy || is_healthy(best->first));
-  return qualifies ? best->first : member_id{};
 }
 
 // --- links
@@ -402,7 +254,7 @@ output leader_core::on(const link_lost& link) {
     found->second.steady_for = 0;
     found->second.on_link_lost();
   }
-  hand_over_if_ready(step);
+  transfer_.advance(view(), step);
   return finish(std::move(step));
 }
 

@@ -75,7 +75,7 @@ bool leader_core::bypasses_pacing(const proposal& what) const {
 void leader_core::resume_delayed(output& step) {
   if (delayed_.empty())
     return;
-  if (transfer_)
+  if (transfer_.is_active())
     return refuse_delayed(delayed_.take_if([](const auto&) { return true; }), errc::leader_changed,
                           step);
   const auto last = state_.log().last();
@@ -128,7 +128,7 @@ void leader_core::turn_down(const entry_origin& origin, std::vector<std::uint64_
 errc leader_core::refusal_of(member_id from) const {
   if (!state_.membership().what.contains(from))
     return errc::not_leader;
-  return transfer_ ? errc::leader_changed : errc::none;
+  return transfer_.is_active() ? errc::leader_changed : errc::none;
 }
 
 std::size_t leader_core::write_cost_of(const blob& payload, entry_kind kind) const {
