@@ -1,4 +1,4 @@
-#include "apps/troupe-bench/scenarios.hpp"
+#include "apps/troupe-bench/scenarios/scenarios.hpp"
 
 #include <cstdio>
 #include <exception>

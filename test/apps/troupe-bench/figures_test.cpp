@@ -1,6 +1,6 @@
-#include "apps/troupe-bench/delivery_ledger.hpp"
-#include "apps/troupe-bench/key_space.hpp"
-#include "apps/troupe-bench/report.hpp"
+#include "apps/troupe-bench/figures/report.hpp"
+#include "apps/troupe-bench/load/delivery_ledger.hpp"
+#include "apps/troupe-bench/options/key_space.hpp"
 
 #include <gmock/gmock.h>
 #include <set>

@@ -1,5 +1,5 @@
-#include "apps/troupe-bench/flag_table.hpp"
-#include "apps/troupe-bench/settings.hpp"
+#include "apps/troupe-bench/options/flag_table.hpp"
+#include "apps/troupe-bench/options/settings.hpp"
 
 #include <gmock/gmock.h>
 #include <sstream>

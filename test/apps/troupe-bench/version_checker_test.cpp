@@ -1,4 +1,4 @@
-#include "apps/troupe-bench/version_checker.hpp"
+#include "apps/troupe-bench/load/version_checker.hpp"
 
 #include <gtest/gtest.h>
 

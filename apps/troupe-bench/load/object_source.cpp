@@ -1,0 +1,81 @@
+#include "apps/troupe-bench/load/object_source.hpp"
+
+#include <algorithm>
+
+namespace troupe::bench {
+
+object_source::object_source(std::string prefix, std::uint64_t objects, std::uint64_t value_size,
+                             std::vector<verb> cycle)
+    : space_{std::move(prefix), 32, 0}, objects_{objects}, value_size_{value_size},
+      cycle_{std::move(cycle)} {}
+
+rpc_method object_source::method() const {
+  return method_;
+}
+
+object_source::operation object_source::next_operation(std::uint64_t call) {
+  const auto kind = call < objects_ ? verb::create : cycle_[(call - objects_) % cycle_.size()];
+  if (kind == verb::create || unused_.empty())
+    return {verb::create, {.number = next_number_++}};
+  const auto target = unused_.front();
+  unused_.pop_front();
+  return {kind, target};
+}
+
+void object_source::request(std::uint64_t call, std::string& to) {
+  if (!in_flight_.contains(call)) // a call is repeated after its token has expired
+    in_flight_[call] = next_operation(call);
+  const auto& [kind, target] = in_flight_[call];
+  const auto key = space_.key(target.number);
+  method_ = kind == verb::get ? rpc_method::kv_range : rpc_method::kv_txn;
+  if (kind == verb::get)
+    encode_range(key, "", 0, false, to);
+  else if (kind == verb::remove)
+    encode_compare_and_put(key, target.mod_revision, std::nullopt, to);
+  else
+    encode_compare_and_put(key, target.mod_revision,
+                           value(target.number, target.version + 1, value_size_), to);
+}
+
+std::string object_source::judge(std::uint64_t call, std::string_view answer, instant, instant) {
+  const auto [kind, target] = in_flight_.at(call);
+  in_flight_.erase(call);
+  if (kind == verb::get) {
+    unused_.push_back(target);
+    const auto* read = decoder_.range(answer);
+    if (read == nullptr || read->kvs.size() != 1 || read->kvs[0].mod_revision != target.mod_revision
+        || !has_expected_value(read->kvs[0]))
+      return "a get did not return the last write";
+    return {};
+  }
+  const auto* update = decoder_.compare_and_put(answer);
+  if (update == nullptr || !update->succeeded)
+    return "a transaction did not find the revision of the last write";
+  writes_.push_back({update->mod_revision, target.mod_revision, kind == verb::remove});
+  if (kind != verb::remove)
+    unused_.push_back({target.number, target.version + 1, update->mod_revision});
+  return {};
+}
+
+std::string object_source::value(std::uint64_t number, std::int64_t version,
+                                 std::uint64_t size) const {
+  return space_.value(number + (static_cast<std::uint64_t>(version) << 32), size);
+}
+
+bool object_source::has_expected_value(const key_value& kv) const {
+  // Generating whole values would take CPU from the servers.
+  const auto checked_bytes = std::min<std::uint64_t>(value_size_, 8);
+  const auto number = space_.number_of(kv.key);
+  return number && kv.value.size() == value_size_
+         && kv.value.starts_with(value(*number, kv.version, checked_bytes));
+}
+
+key_digest object_source::digest_at(std::int64_t revision) const {
+  key_digest result;
+  for (const auto& each : writes_)
+    if (each.revision <= revision)
+      result.replace(each.replaced_revision, each.deleted ? 0 : each.revision);
+  return result;
+}
+
+} // namespace troupe::bench
