@@ -14,7 +14,8 @@ void start_status(const member_view& member, const call_event& call, time_point 
   if (verdict != errc::none)
     return out.answers.push_back(refuse_with(call.call, verdict, std::move(detail)));
   // etcd responds only once it has applied what it published at its start.
-  const bool lags = member.has_leader() && (!member.own.is_announced() || !member.health.serving);
+  const bool lags =
+    member.has_leader() && (member.stage() != catch_up_stage::caught_up || !member.health.serving);
   out.points.push_back({.call = call.call,
                         .method = call.method,
                         .deadline = member.read_deadline(call, now),

@@ -27,8 +27,7 @@ errc member_view::check_health(const call_event& call) const {
   // A renewal does not need this member's disk.
   const bool renews = (relayed || call.method == rpc_method::lease_keep_alive)
                       && health.cause != health_cause::replication_stalled;
-  const bool needs_progress =
-    (path == rpc_path::lease && !renews) || path == rpc_path::recipe || needs_current_state(call);
+  const bool needs_progress = (path == rpc_path::lease && !renews) || path == rpc_path::recipe;
   return writes || (needs_progress && !health.serving) ? errc::not_serving : errc::none;
 }
 
@@ -68,16 +67,21 @@ bool member_view::needs_current_state(const call_event& call) const {
     return true;
   if (rule.path == rpc_path::transfer && auth_state->enabled && raft.role == raft_role::leader)
     return health.writable;
-  if (own.is_announced())
+  if (stage() == catch_up_stage::caught_up)
     return false;
-  if (is_joining())
+  if (stage() == catch_up_stage::joining)
     return rule.path != rpc_path::local_read;
   if (rule.path == rpc_path::defragment)
-    return !replay.done();
+    return !is_readable();
   if (rule.path == rpc_path::lease || call.method == rpc_method::lease_grant)
     return true;
   return !is_read_path(rule.path)
          && (rule.guard == rpc_guard::root || call.method == rpc_method::maintenance_alarm);
+}
+
+bool member_view::may_lack_login(const caller& sender) const {
+  return sender.token_revision > auth_state->revision
+         || (sender.proven_by == caller::proof::invalid_token && auth_state->enabled);
 }
 
 } // namespace troupe::service

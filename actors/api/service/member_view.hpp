@@ -12,10 +12,24 @@
 #include "storage/requests/catch_up.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
 #include <utility>
 
 namespace troupe::service {
+
+/// How far a member has caught up since it started or installed a snapshot.
+enum class catch_up_stage : std::uint8_t {
+  /// It was added to a running cluster, and its state may be from any time in the past.
+  joining,
+  /// Its state may be older than what it has served before.
+  replaying,
+  /// It may serve serializable reads, but can lack whatever was committed while it was down.
+  replayed,
+  /// It has applied the attributes that it published in this run, and so every earlier entry. It
+  /// can still lag, as any follower can; only a read index rules that out.
+  caught_up,
+};
 
 /// The state of this member as last reported to the service, and the checks of a new call that
 /// depend only on it. Only `service_core` changes it.
@@ -27,9 +41,17 @@ struct member_view {
     return raft.leader != member_id{};
   }
 
-  /// Whether this member was added to a running cluster and has not caught up with it yet.
-  bool is_joining() const {
-    return limits.joined && !own.was_ever_announced();
+  catch_up_stage stage() const {
+    if (limits.joined && !own.was_ever_announced())
+      return catch_up_stage::joining;
+    if (!replay.done())
+      return catch_up_stage::replaying;
+    return own.is_announced() ? catch_up_stage::caught_up : catch_up_stage::replayed;
+  }
+
+  /// Whether clients may see this member's state.
+  bool is_readable() const {
+    return stage() >= catch_up_stage::replayed;
   }
 
   time_point read_deadline(const call_event& call, time_point start) const {
@@ -46,6 +68,8 @@ struct member_view {
   errc check_guard(rpc_guard guard, const caller& sender) const;
   /// Whether the call must wait for a read index before its caller is checked.
   bool needs_current_state(const call_event& call) const;
+  /// Whether the caller's token may be from a login that this member has not applied yet.
+  bool may_lack_login(const caller& sender) const;
 
   service_limits limits;
   catch_up replay;

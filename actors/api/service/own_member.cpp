@@ -24,7 +24,7 @@ void own_member::on(const members_applied& news) {
   is_learner_ =
     member != news.now.members.end() && member->second.is_learner && !member->second.awaits_vote;
   const auto own = news.published.find(announcement_->member);
-  ever_announced_ = own != news.published.end();
+  ever_announced_ |= own != news.published.end();
   announced_ = own != news.published.end() && own->second == announcement_->what;
 }
 

@@ -37,7 +37,7 @@ public:
     return !announcement_ || announced_;
   }
 
-  /// The applied state has the attributes that this member published in this run or an earlier one.
+  /// The applied state has had attributes that this member published in this run or an earlier one.
   bool was_ever_announced() const {
     return ever_announced_;
   }

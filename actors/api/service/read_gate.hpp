@@ -21,10 +21,8 @@ struct gated_read {
   time_point patience = time_point::max();
   /// Whether `read_gate::forget` can find it. That costs an index entry, which plain reads avoid.
   bool cancellable = false;
-  /// Goes to no reader: a learner's call waits here to see whether the member has been promoted.
-  bool checks_role = false;
-  /// Goes to no reader: a call waits here to be checked against the current auth state.
-  bool checks_auth = false;
+  /// Goes to no reader: it ends the wait of a call in `waiting_calls`.
+  bool is_barrier = false;
 };
 
 /// Holds reads until the state is new enough for them. A linearizable read waits for a read round

@@ -125,6 +125,9 @@ judged_request request_judge::judge(const call_event& call) {
 errc request_judge::check_keys(rpc_method method, const auth::auth_state& state,
                                const caller& sender) const {
   switch (method) {
+  case rpc_method::kv_range:
+  case rpc_method::kv_range_stream:
+    return auth::check_request(state, sender, range_);
   case rpc_method::kv_put:
     return auth::check_request(state, sender, put_);
   case rpc_method::kv_delete_range:
@@ -134,6 +137,19 @@ errc request_judge::check_keys(rpc_method method, const auth::auth_state& state,
   default:
     return errc::none;
   }
+}
+
+bool request_judge::forbids_watch(const blob& body, const auth::auth_state& state,
+                                  const caller& sender) {
+  etcdserverpb::WatchRequest request;
+  if (state.permissions_of(sender).unrestricted || parse(request, body.view()).error != errc::none
+      || !request.has_create_request())
+    return false;
+  const auto& wanted = request.create_request();
+  // An empty key stands for the least one.
+  const auto keys =
+    mvcc::key_range::of(std::max(wanted.key(), std::string(1, '\0')), wanted.range_end());
+  return state.check_range(sender, auth::access::read, keys) != errc::none;
 }
 
 judged_request request_judge::judge_read(const call_event& call) {

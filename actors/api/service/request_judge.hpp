@@ -40,9 +40,12 @@ public:
   /// @pre `rpc_table` gives its method the path `proposal` or `either`, or a read path.
   judged_request judge(const call_event& call);
 
-  /// Checks the caller's permissions for the put, delete or transaction that was judged last. The
-  /// keys of its leases are checked when it is applied. Other methods pass.
+  /// Checks the caller's permissions for the range, put, delete or transaction that was judged
+  /// last. The keys of its leases are checked when it is applied. Other methods pass.
   errc check_keys(rpc_method method, const auth::auth_state& state, const caller& sender) const;
+
+  /// Whether this message of a watch stream asks for a range that the caller may not read.
+  static bool forbids_watch(const blob& body, const auth::auth_state& state, const caller& sender);
 
 private:
   judged_request judge_read(const call_event& call);

@@ -191,7 +191,9 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
     [=](const transfer_reply& reply) {
       step([&](service_core& core, service_output& out) { core.on(reply, out); });
     },
-    [=](const feature_status& status) { self->state.host->core.on(status); },
+    [=](const feature_status& status) {
+      step([&](service_core& core, service_output& out) { core.on(status, out); });
+    },
     [=](const auth_update& update) {
       auto& host = *self->state.host;
       if (update.state != host.core.auth_state())

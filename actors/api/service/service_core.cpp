@@ -54,28 +54,31 @@ bool is_cancellable(rpc_method method) {
   return rule_of(method).duration == rpc_duration::cancellable;
 }
 
+std::string explain_missing_level(const feature_status& features) {
+  return "etcdserver: the request needs a cluster feature level above "
+         + std::to_string(features.level)
+         + (features.waiting_for == member_id{}
+              ? ", which the leader has not enabled yet"
+              : ", which waits for member " + hex(features.waiting_for)
+                  + ": upgrade it, start it or remove it");
+}
+
 } // namespace
 
 service_core::service_core(service_limits limits, catch_up replay)
     : member_(std::make_unique<member_view>(std::move(limits), replay)),
-      reads_(replay.applied(), replay.done()), writes_(*member_),
-      early_(member_->limits.max_waiting_reads, member_->limits.max_waiting_bytes),
-      held_(member_->limits.max_waiting_reads, member_->limits.max_waiting_bytes),
-      role_checks_(member_->limits.max_waiting_reads, member_->limits.max_waiting_bytes),
-      level_waits_(member_->limits.max_parked_writes, member_->limits.max_waiting_bytes),
-      auth_checks_(member_->limits.max_waiting_reads, member_->limits.max_waiting_bytes),
-      auth_calls_(*member_), requests_(member_->limits.max_txn_ops,
-                                       member_->limits.min_lease_seconds, member_->limits.seed) {}
+      reads_(replay.applied(), member_->is_readable()), writes_(*member_), auth_calls_(*member_),
+      requests_(member_->limits.max_txn_ops, member_->limits.min_lease_seconds,
+                member_->limits.seed) {}
 
 void service_core::on(const call_batch& batch, time_point now, service_output& out) {
   note_leaderless(now);
   for (const auto& event : batch.events)
-    on(event, now, out);
-  out.to_confirm = reads_.next_round(now);
+    route(event, false, out);
   release(out);
 }
 
-void service_core::on(const call_event& event, time_point now, service_output& out) {
+void service_core::route(const call_event& event, bool confirmed, service_output& out) {
   const bool begins = begins_call(event);
   if (!member_->limits.out_of_service.empty() && event.method != rpc_method::diagnostics_status) {
     if (begins)
@@ -83,44 +86,37 @@ void service_core::on(const call_event& event, time_point now, service_output& o
         refuse_with(event.call, errc::unhealthy, member_->limits.out_of_service));
     return;
   }
-  if (rule_of(event.method).path == rpc_path::health) {
-    grpc_health_.on(event, out.answers);
+  if (rule_of(event.method).path == rpc_path::health)
+    return grpc_health_.on(event, out.answers);
+  if (!begins) {
+    if (const auto reason = waiting_.reason_of(event.call); !reason)
+      dispatch(event, confirmed, out);
+    else if (event.kind == call_event::what::cancel)
+      drop_waiting(event.call, out);
+    else
+      hold(event, *reason, out);
     return;
   }
-  if (begins ? member_->is_below_level(event) : level_waits_.contains(event.call)) {
-    if (!level_waits_.add(event, now + member_->limits.leader_wait))
-      refuse_below_level(event.call, out);
-    return;
-  }
-  if (begins ? is_beyond_a_learner(event) : role_checks_.contains(event.call)) {
-    check_role(event, begins, now, out);
-    return;
-  }
-  if (begins ? member_->lacks_leader(event) : held_.contains(event.call)) {
-    hold(event, now, out);
-    return;
-  }
-  dispatch(event, false, now, out);
+  const bool needs_voter = is_beyond_a_learner(event);
+  const bool needs_level = member_->is_below_level(event);
+  if (!confirmed && member_->lacks_leader(event))
+    hold(event, wait_reason::leader, out);
+  else if (const auto refusal = member_->check_health(event); refusal != errc::none)
+    out.answers.push_back(refuse_with(event.call, refusal));
+  else if (!confirmed && (needs_voter || needs_level || member_->needs_current_state(event)))
+    hold(event, wait_reason::read_index, out);
+  else if (needs_voter)
+    out.answers.push_back(refuse_with(event.call, errc::not_supported_for_learner));
+  else if (needs_level)
+    hold(event, wait_reason::feature_level, out);
+  else
+    dispatch(event, confirmed, out);
 }
 
-void service_core::dispatch(const call_event& event, bool confirmed, time_point now,
-                            service_output& out) {
-  const bool begins = begins_call(event);
-  if (const auto refusal = begins ? member_->check_health(event) : errc::none;
-      refusal != errc::none) {
-    out.answers.push_back(refuse_with(event.call, refusal));
-    return;
-  }
-  if (begins ? !confirmed && member_->needs_current_state(event)
-             : auth_checks_.contains(event.call)) {
-    if (!(begins ? await_current_state(event, now) : auth_checks_.add(event, time_point::max())))
-      out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
-    return;
-  }
-  if (is_delegated(event.method)) {
-    delegate(event, confirmed, now, out);
-    return;
-  }
+void service_core::dispatch(const call_event& event, bool confirmed, service_output& out) {
+  if (is_delegated(event.method))
+    return delegate(event, confirmed, out);
+  const auto now = member_->now;
   switch (event.kind) {
   case call_event::what::request:
     start({event, member_->callers.identify(event.metadata, now), confirmed}, now, out);
@@ -142,74 +138,84 @@ void service_core::dispatch(const call_event& event, bool confirmed, time_point 
 
 // Events of a call that was refused here reach a service that does not know the call, which ignores
 // them.
-void service_core::delegate(const call_event& event, bool confirmed, time_point now,
-                            service_output& out) {
-  if (!member_->replay.done()) {
-    if (!early_.add(event,
-                    is_patient(event) ? time_point::max() : now + member_->limits.request_timeout))
-      out.answers.push_back(refuse_with(event.call, errc::too_many_requests));
+void service_core::delegate(const call_event& event, bool confirmed, service_output& out) {
+  if (!member_->is_readable()) {
+    if (begins_call(event))
+      hold(event, wait_reason::replay, out);
     return;
   }
-  auto sender = member_->callers.identify(event.metadata, now);
-  if (begins_call(event)
-      && !admit({event, sender, confirmed},
-                member_->check_guard(rule_of(event.method).guard, caller_of(sender)), now, out))
-    return;
+  auto sender = member_->callers.identify(event.metadata, member_->now);
+  if (begins_call(event)) {
+    const auto verdict = member_->check_guard(rule_of(event.method).guard, caller_of(sender));
+    if (!admit({event, sender, confirmed}, verdict, out))
+      return;
+  } else if (!confirmed && event.method == rpc_method::watch_watch
+             && request_judge::forbids_watch(event.body, *member_->auth_state, caller_of(sender))) {
+    return hold(event, wait_reason::read_index, out);
+  }
   sink_of(event.method, out).emplace_back(event).sender = std::move(sender);
 }
 
-void service_core::hold(const call_event& event, time_point now, service_output& out) {
-  const auto deadline = *leaderless_since_ + member_->limits.leader_wait;
-  // The next tick refuses calls that are already held.
-  const bool too_late = now >= deadline && !held_.contains(event.call);
-  if (too_late || !held_.add(event, deadline))
-    refuse_held(event, out);
+void service_core::hold(const call_event& event, wait_reason reason, service_output& out) {
+  const auto& limits = member_->limits;
+  const bool is_new = !waiting_.reason_of(event.call);
+  const bool needs_barrier = is_new && reason == wait_reason::read_index;
+  const auto deadline = deadline_of(event, reason);
+  waiting_.add(event, reason, deadline);
+  if (waiting_.size() > limits.max_waiting_reads || waiting_.bytes() > limits.max_waiting_bytes
+      || (needs_barrier && reads_.waiting() >= limits.max_waiting_reads))
+    give_up(event.call, errc::too_many_requests, out);
+  else if ((is_new && deadline <= member_->now) || (needs_barrier && !member_->health.serving))
+    give_up(event.call, errc::timeout, out);
+  else if (needs_barrier)
+    reads_.add_linearizable({.call = {event.call, event.method, {}, event.deadline},
+                             .patience = deadline,
+                             .is_barrier = true});
+}
+
+time_point service_core::deadline_of(const call_event& call, wait_reason reason) const {
+  if (reason == wait_reason::leader)
+    return leaderless_since_.value_or(member_->now) + member_->limits.leader_wait;
+  if (reason == wait_reason::feature_level)
+    return member_->now + member_->limits.leader_wait;
+  return reason == wait_reason::replay && is_patient(call)
+           ? time_point::max()
+           : member_->now + member_->limits.request_timeout;
+}
+
+void service_core::resume(const std::vector<call_event>& events, bool confirmed,
+                          service_output& out) {
+  for (const auto& event : events)
+    route(event, confirmed, out);
+}
+
+call_event service_core::drop_waiting(call_id call, service_output& out) {
+  auto first = std::move(waiting_.take(call).front());
+  if (!begins_call(first))
+    dispatch({.kind = call_event::what::cancel, .call = call, .method = first.method}, true, out);
+  return first;
 }
 
 // "No leader" ends clientv3's watches and keep-alives for good. A member that has had no leader
 // since its start may be the first of a restarting cluster, so its streams get a status that is
 // retried.
-void service_core::refuse_held(const call_event& event, service_output& out) const {
-  const bool resumes = !had_leader_ && shape_of(event.method).server_stream;
-  out.answers.push_back(refuse_with(event.call, resumes ? errc::not_serving : errc::no_leader));
-}
-
-void service_core::check_role(const call_event& event, bool begins, time_point now,
-                              service_output& out) {
-  const bool can_ask = member_->health.serving && member_->has_leader()
-                       && reads_.waiting() < member_->limits.max_waiting_reads;
-  if ((begins && !can_ask) || !role_checks_.add(event, time_point::max()))
-    out.answers.push_back(refuse_with(event.call, errc::not_supported_for_learner));
-  else if (begins)
-    reads_.add_linearizable({.call = {event.call, event.method, {}, event.deadline},
-                             .patience = now + member_->limits.leader_wait,
-                             .checks_role = true});
-}
-
-void service_core::fail_read(call_id call, errc reason, service_output& out) {
-  if (const auto events = auth_checks_.take(call); !events.empty()) {
-    if (!member_->needs_current_state(events.front()))
-      resume(events, out);
+void service_core::give_up(call_id call, errc cause, service_output& out) {
+  if (const auto reason = waiting_.reason_of(call)) {
+    const auto first = drop_waiting(call, out);
+    const bool has_room = cause != errc::too_many_requests;
+    if (reason == wait_reason::leader)
+      cause =
+        !had_leader_ && shape_of(first.method).server_stream ? errc::not_serving : errc::no_leader;
+    else if (has_room && reason == wait_reason::feature_level)
+      return out.answers.push_back(
+        refuse_with(call, errc::unhealthy, explain_missing_level(member_->features)));
     else if (!member_->health.serving || member_->raft.is_cut_off
-             || is_patient(events.front())) // "no leader" ends clientv3's watches
-      out.answers.push_back(refuse_with(call, errc::not_serving));
-    else
-      out.answers.push_back(refuse_with(call, !member_->has_leader() ? errc::no_leader : reason));
-    return;
+             || (has_room && is_patient(first)))
+      cause = errc::not_serving;
+    else if (has_room && !member_->has_leader())
+      cause = errc::no_leader;
   }
-  const bool checks_role = !role_checks_.take(call).empty();
-  out.answers.push_back(refuse_with(call, checks_role ? errc::not_supported_for_learner : reason));
-}
-
-void service_core::refuse_below_level(call_id call, service_output& out) const {
-  out.answers.push_back(
-    refuse_with(call, errc::unhealthy,
-                "etcdserver: the request needs a cluster feature level above "
-                  + std::to_string(member_->features.level)
-                  + (member_->features.waiting_for == member_id{}
-                       ? ", which the leader has not enabled yet"
-                       : ", which waits for member " + hex(member_->features.waiting_for)
-                           + ": upgrade it, start it or remove it")));
+  out.answers.push_back(refuse_with(call, cause));
 }
 
 void service_core::note_leaderless(time_point now) {
@@ -229,14 +235,13 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
         || reply.error == errc::leader_changed)
       reads_.add_linearizable(std::move(read));
     else
-      fail_read(read.call.call, reply.error, out);
+      give_up(read.call.call, reply.error, out);
   }
   if (reply.error == errc::timeout)
     out.reads_without_index += failed.size();
   // After a refusal the next leader or the next tick asks again, not this very moment.
   if (reply.error == errc::none)
-    out.to_confirm = reads_.next_round(now);
-  release(out);
+    release(out);
 }
 
 void service_core::on(const applied& done, service_output& out) {
@@ -244,11 +249,6 @@ void service_core::on(const applied& done, service_output& out) {
   member_->alarms = done.alarms;
   member_->has_space_reserve = done.has_space_reserve;
   writes_.on(done, out);
-  if (member_->replay.done()) {
-    for (const auto& event : early_.take())
-      dispatch(event, false, member_->now, out);
-  }
-  reads_.on_applied(member_->replay.applied(), member_->replay.done());
   release(out);
 }
 
@@ -271,9 +271,15 @@ void service_core::on(const raft_status& status, time_point now, service_output&
   if (!has_new_leader)
     return;
   writes_.on_new_leader(out);
-  // This also begins a round for the reads that wait.
-  const auto events = held_.take();
-  on(call_batch{{events.begin(), events.end()}}, now, out);
+  resume(waiting_.take(wait_reason::leader), false, out);
+  release(out);
+}
+
+void service_core::on(const feature_status& status, service_output& out) {
+  if (std::exchange(member_->features, status).level == status.level)
+    return;
+  resume(waiting_.take(wait_reason::feature_level), true, out);
+  release(out);
 }
 
 void service_core::on(const transfer_reply& reply, service_output& out) {
@@ -289,27 +295,18 @@ void service_core::on_tick(time_point now, service_output& out) {
   }
   out.retried_round = reads_.abandon_round(now, member_->limits.round_retry);
   for (auto& [call, reason] : reads_.expire(now)) {
-    fail_read(call, reason, out);
+    give_up(call, reason, out);
     out.reads_without_index += reason == errc::timeout ? 1 : 0;
   }
-  if (std::exchange(tried_level_, member_->features.level) != member_->features.level)
-    for (const auto& event : level_waits_.take())
-      on(event, now, out);
-  for (const auto& event : level_waits_.expire(now))
-    refuse_below_level(event.call, out);
+  for (const auto& call : waiting_.due_by(now))
+    give_up(call, errc::timeout, out);
   auth_calls_.expire(now, out);
   member_->callers.on_tick(now);
-  for (const auto& event : held_.expire(now))
-    refuse_held(event, out);
-  for (const auto& event : early_.expire(now))
-    out.answers.push_back(
-      refuse_with(event.call, !member_->has_leader() ? errc::no_leader : errc::timeout));
   writes_.expire_writes(now, out);
   moves_.expire(now, out.answers);
   if (member_->has_leader())
     if (auto command = member_->own.on_tick(now))
       writes_.submit(std::move(*command), out);
-  out.to_confirm = reads_.next_round(now);
   release(out);
 }
 
@@ -319,29 +316,22 @@ void service_core::on(const members_applied& news) {
 }
 
 void service_core::release(service_output& out) {
+  reads_.on_applied(member_->replay.applied(), member_->is_readable());
+  if (member_->is_readable())
+    resume(waiting_.take(wait_reason::replay), false, out);
   bool resumed = false;
   for (auto& read : reads_.take_ready()) {
-    if (read.checks_auth) {
-      resumed = true;
-      passed_read_index_ = true;
-      resume(auth_checks_.take(read.call.call), out);
-    } else if (!read.checks_role) {
-      if (!member_->auth_state->enabled || admit_released(read.call, out))
-        (read.point ? out.points : out.lists).push_back(std::move(read.call));
-    } else if (member_->own.is_learner()) {
-      fail_read(read.call.call, errc::not_supported_for_learner, out);
-    } else {
-      resumed = true;
-      for (const auto& event : role_checks_.take(read.call.call))
-        on(event, member_->now, out);
-    }
+    resumed |= read.is_barrier;
+    if (read.is_barrier)
+      resume(waiting_.take(read.call.call), true, out);
+    else if (!member_->auth_state->enabled || admit_released(read.call, out))
+      (read.point ? out.points : out.lists).push_back(std::move(read.call));
   }
-  if (!resumed)
-    return;
-  if (!out.to_confirm)
-    out.to_confirm = reads_.next_round(member_->now);
   // The resumed calls may be serializable reads, which are ready at once.
-  release(out);
+  if (resumed)
+    release(out);
+  else if (!out.to_confirm)
+    out.to_confirm = reads_.next_round(member_->now);
 }
 
 bool service_core::is_beyond_a_learner(const call_event& call) {
@@ -368,19 +358,18 @@ void service_core::on(const member_health& health, service_output& out) {
 }
 
 void service_core::refuse_waiting_reads(time_point limit, service_output& out) {
-  for (const auto& event : early_.expire(limit))
-    out.answers.push_back(refuse_with(event.call, errc::not_serving));
+  for (const auto& call : waiting_.due_by(limit))
+    if (waiting_.reason_of(call) == wait_reason::replay)
+      give_up(call, errc::not_serving, out);
   for (const auto& read : reads_.expire(limit))
-    fail_read(read.call, errc::not_serving, out);
-  release(out);
+    give_up(read.call, errc::not_serving, out);
 }
 
+// As in etcd, a token's idle time counts from when this member applies its login, however late.
 void service_core::on(const auth_update& update, time_point now) {
   member_->auth_state = update.state;
-  // A login that is applied while this member catches up after a start may be long past.
-  if (member_->replay.done() && (member_->own.is_announced() || passed_read_index_))
-    for (const auto& token : update.tokens)
-      member_->callers.add(token, now);
+  for (const auto& token : update.tokens)
+    member_->callers.add(token, now);
 }
 
 caller service_core::identify(const std::string& token, time_point now) {
@@ -388,44 +377,26 @@ caller service_core::identify(const std::string& token, time_point now) {
     std::make_shared<const call_metadata>(call_metadata{.token = token}), now));
 }
 
-bool service_core::await_current_state(const call_event& call, time_point now) {
-  const bool required = member_->needs_current_state(call);
-  if (!member_->health.serving || (!required && !member_->has_leader())
-      || reads_.waiting() >= member_->limits.max_waiting_reads
-      || !auth_checks_.add(call, time_point::max()))
-    return false;
-  reads_.add_linearizable(
-    {.call = {call.call, call.method, {}, call.deadline},
-     .patience = now + (required ? member_->limits.request_timeout : member_->limits.leader_wait),
-     .checks_auth = true});
-  return true;
-}
-
-void service_core::resume(const std::vector<call_event>& events, service_output& out) {
-  for (const auto& event : events)
-    dispatch(event, true, member_->now, out);
-}
-
-bool service_core::admit(const admission& attempt, errc verdict, time_point now,
-                         service_output& out) {
+bool service_core::admit(const admission& attempt, errc verdict, service_output& out,
+                         bool serializable) {
   const auto& [call, sender, confirmed] = attempt;
+  const bool may_lack_login = member_->may_lack_login(caller_of(sender));
+  // A call for this member's own state can go nowhere else, and is needed most without a leader.
+  const bool is_local = serializable || rule_of(call.method).leader == rpc_leader::leaderless;
+  const bool is_final = confirmed
+                        || (is_local && !may_lack_login && !member_->has_leader()
+                            && member_->stage() == catch_up_stage::caught_up);
   if (member_->auth_state->enabled && call.metadata && call.metadata->from_gateway
       && !call.metadata->common_name.empty())
     verdict = errc::gateway_common_name;
-  // This member may not have applied the login or the grant yet.
-  const bool unknown_token =
-    sender && sender->proven_by == caller::proof::invalid_token && member_->auth_state->enabled;
-  const bool newer_token = sender && sender->token_revision > member_->auth_state->revision;
-  if (!confirmed && (verdict != errc::none || unknown_token || newer_token)
-      && await_current_state(call, now))
+  if (!is_final && (verdict != errc::none || may_lack_login)) {
+    hold(call, wait_reason::read_index, out);
     return false;
+  }
   if (verdict == errc::none)
     return true;
-  if (member_->health.serving)
-    auth::audit_denial(shape_of(call.method).name, audited_caller(call, sender), verdict);
-  // A member that is up to date may know the token or the grant.
-  out.answers.push_back(
-    refuse_with(call.call, member_->health.serving ? verdict : errc::not_serving));
+  auth::audit_denial(shape_of(call.method).name, audited_caller(call, sender), verdict);
+  out.answers.push_back(refuse_with(call.call, verdict));
   return false;
 }
 
@@ -452,11 +423,10 @@ void service_core::start(const admission& attempt, time_point now, service_outpu
   const auto& call = attempt.call;
   const auto& rule = rule_of(call.method);
   if (rule.path == rpc_path::diagnostics)
-    return start_diagnostics(attempt, now, out);
+    return start_diagnostics(attempt, out);
   const bool judged =
     rule.path == rpc_path::proposal || rule.path == rpc_path::either || is_read_path(rule.path);
-  if (!judged
-      && !admit(attempt, member_->check_guard(rule.guard, caller_of(attempt.sender)), now, out))
+  if (!judged && !admit(attempt, member_->check_guard(rule.guard, caller_of(attempt.sender)), out))
     return;
   switch (rule.path) {
   case rpc_path::proposal:
@@ -507,21 +477,25 @@ void service_core::start_judged(const admission& attempt, time_point now, servic
     const auto& sender = caller_of(attempt.sender);
     const auto guard = guard_of(call.method, request.reads);
     auto verdict = member_->check_guard(guard, sender);
-    if (verdict == errc::none && member_->auth_state->enabled && !request.reads)
+    // The reader checks a linearizable read, after its read index.
+    const bool serializable = request.reads && request.serializable;
+    if (verdict == errc::none && member_->auth_state->enabled && (!request.reads || serializable))
       verdict = requests_.check_keys(call.method, *member_->auth_state, sender);
-    if (!admit(attempt, verdict, now, out))
+    if (!admit(attempt, verdict, out, serializable))
       return;
     request.error = request.reads ? start_read(attempt, request, now)
                                   : writes_.propose(call, attempt.sender, guard, request, now, out);
   }
-  if (request.error != errc::none)
+  if (!attempt.confirmed && (request.error == errc::no_space || request.error == errc::corrupt))
+    hold(call, wait_reason::read_index, out);
+  else if (request.error != errc::none)
     out.answers.push_back(refuse_with(call.call, request.error, std::move(request.detail)));
 }
 
 errc service_core::start_read(const admission& attempt, const judged_request& request,
                               time_point now) {
   const auto& call = attempt.call;
-  if (!member_->health.serving && !(request.serializable && member_->replay.done()))
+  if (!member_->health.serving && !(request.serializable && member_->is_readable()))
     return errc::not_serving;
   // Lists leave room for gets, which include health checks.
   const auto usable = [&](std::size_t limit) {
@@ -549,22 +523,20 @@ errc service_core::start_read(const admission& attempt, const judged_request& re
 }
 
 // A login needs a quorum, and the status is needed most when there is none.
-void service_core::start_diagnostics(const admission& attempt, time_point now,
-                                     service_output& out) {
+void service_core::start_diagnostics(const admission& attempt, service_output& out) {
   using enum diagnostics_call::access;
   const auto& call = attempt.call;
   troupepb::ClusterStatusRequest empty;
   if (auto [error, detail] = parse(empty, call.body.view()); error != errc::none)
     return out.answers.push_back(refuse_with(call.call, error, std::move(detail)));
   const auto verdict = member_->check_guard(rule_of(call.method).guard, caller_of(attempt.sender));
-  const bool is_stale =
-    !member_->replay.done() || !member_->limits.out_of_service.empty() || member_->is_joining();
+  const bool is_stale = !member_->is_readable() || !member_->limits.out_of_service.empty();
   const bool can_log_in = member_->has_leader() && member_->health.writable;
   const bool is_status = call.method == rpc_method::diagnostics_status;
   if (is_status && (is_stale || (verdict != errc::none && !can_log_in)))
     out.diagnostics.push_back(
       {call.call, call.method, is_stale ? unverified : restricted, member_->members});
-  else if (admit(attempt, verdict, now, out))
+  else if (admit(attempt, verdict, out))
     out.diagnostics.push_back(
       {call.call, call.method, full, member_->members,
        member_->check_guard(rpc_guard::root, caller_of(attempt.sender)) == errc::none});

@@ -2,12 +2,12 @@
 
 #include "actors/api/service/auth_calls.hpp"
 #include "actors/api/service/cluster_calls.hpp"
-#include "actors/api/service/early_calls.hpp"
 #include "actors/api/service/grpc_health.hpp"
 #include "actors/api/service/member_view.hpp"
 #include "actors/api/service/read_gate.hpp"
 #include "actors/api/service/request_judge.hpp"
 #include "actors/api/service/service_output.hpp"
+#include "actors/api/service/waiting_calls.hpp"
 #include "actors/api/service/write_submitter.hpp"
 
 #include <cstddef>
@@ -22,6 +22,9 @@ namespace troupe::service {
 
 /// Admits each call: holds it while the member is not ready for it, checks its caller, and then
 /// refuses it or starts it as a read, a write or a call of another service. Pure: no I/O, no clock.
+///
+/// A refusal that rests on replicated state (tokens, permissions, alarms, the feature level, being
+/// a learner) is final only after a read index. Without one, the call ends as unavailable.
 class service_core {
 public:
   /// @param replay until it is done nothing is read, not even serializably.
@@ -41,9 +44,7 @@ public:
   void on(const members_applied& news);
   /// Refuses the waiting calls that a member with this health cannot serve.
   void on(const member_health& health, service_output& out);
-  void on(const feature_status& status) {
-    member_->features = status;
-  }
+  void on(const feature_status& status, service_output& out);
   void on(const auth_update& update, time_point now);
   /// Takes a job back from a password worker.
   void on(auth::password_job done, time_point now, service_output& out) {
@@ -81,7 +82,7 @@ public:
 
   /// A leader is known, and whoever asks for the members finds this one with its client URLs.
   bool is_ready() const {
-    return member_->has_leader() && member_->own.is_announced();
+    return member_->has_leader() && member_->stage() == catch_up_stage::caught_up;
   }
 
   /// Whether this member serves only what a learner may.
@@ -100,25 +101,6 @@ public:
   }
 
 private:
-  void on(const call_event& event, time_point now, service_output& out);
-  /// Starts a call, or passes a later event on. @param confirmed see `admission`.
-  void dispatch(const call_event& event, bool confirmed, time_point now, service_output& out);
-  void delegate(const call_event& event, bool confirmed, time_point now, service_output& out);
-  /// Queues an event of a require-leader call until a leader is known, or refuses the call.
-  void hold(const call_event& event, time_point now, service_output& out);
-  void refuse_held(const call_event& event, service_output& out) const;
-  /// Starts the `leader_wait` period if no leader is known and it has not started yet.
-  void note_leaderless(time_point now);
-  /// Returns whether this member is a learner and the call needs a voter.
-  bool is_beyond_a_learner(const call_event& call);
-  /// Queues an event of a call that a learner does not serve, or refuses the call.
-  void check_role(const call_event& event, bool begins, time_point now, service_output& out);
-  /// Refuses a read that leaves the gate without a read index.
-  void fail_read(call_id call, errc reason, service_output& out);
-  /// Refuses the reads and early calls that would time out by `limit`, with errc::not_serving.
-  void refuse_waiting_reads(time_point limit, service_output& out);
-  void refuse_below_level(call_id call, service_output& out) const;
-
   /// A call that is about to start.
   struct admission {
     const call_event& call;
@@ -127,23 +109,45 @@ private:
     bool confirmed = false;
   };
 
+  /// Holds, refuses or dispatches an event. @param confirmed see `admission`.
+  void route(const call_event& event, bool confirmed, service_output& out);
+  /// Starts a call, or passes a later event on.
+  void dispatch(const call_event& event, bool confirmed, service_output& out);
+  void delegate(const call_event& event, bool confirmed, service_output& out);
+  /// Starts the `leader_wait` period if no leader is known and it has not started yet.
+  void note_leaderless(time_point now);
+  /// Returns whether this member is a learner and the call needs a voter.
+  bool is_beyond_a_learner(const call_event& call);
+
+  /// Adds an event to `waiting_`, or gives its call up if it cannot wait.
+  void hold(const call_event& event, wait_reason reason, service_output& out);
+  time_point deadline_of(const call_event& call, wait_reason reason) const;
+  /// Routes events that have left `waiting_`.
+  void resume(const std::vector<call_event>& events, bool confirmed, service_output& out);
+  /// Removes a call from `waiting_`, and cancels it in its service if it has started there.
+  /// @returns its first event that waited.
+  call_event drop_waiting(call_id call, service_output& out);
+  /// Refuses a call that has waited in vain, in `waiting_` or as a read.
+  void give_up(call_id call, errc cause, service_output& out);
+  /// Gives up, with errc::not_serving, the reads and the calls that wait for the replay, if they
+  /// would time out by `limit`.
+  void refuse_waiting_reads(time_point limit, service_output& out);
+  /// Passes on the reads and calls whose wait for the state is over, and asks for a read index.
+  void release(service_output& out);
+
   void cancel(const call_event& event, service_output& out);
   void start(const admission& attempt, time_point now, service_output& out);
   /// Starts a call that becomes a read or a command of the log.
   void start_judged(const admission& attempt, time_point now, service_output& out);
   /// @returns errc::none, or why there is no room for it.
   errc start_read(const admission& attempt, const judged_request& request, time_point now);
-  void release(service_output& out);
-
-  /// Holds a call in `auth_checks_`. Returns false if there is no room, or no point in waiting.
-  bool await_current_state(const call_event& call, time_point now);
-  /// Dispatches the events of a call that has left `auth_checks_`.
-  void resume(const std::vector<call_event>& events, service_output& out);
   /// Returns true if the call may start. Otherwise it is held to be checked again, or refused.
-  bool admit(const admission& attempt, errc verdict, time_point now, service_output& out);
+  /// @param serializable the call accepts this member's state, however old.
+  bool admit(const admission& attempt, errc verdict, service_output& out,
+             bool serializable = false);
   /// Checks a read again as it leaves the gate. Returns false if it is refused.
   bool admit_released(const read_call& read, service_output& out) const;
-  void start_diagnostics(const admission& attempt, time_point now, service_output& out);
+  void start_diagnostics(const admission& attempt, service_output& out);
 
   /// On the heap, because `writes_` and `auth_calls_` refer to it and the core is movable.
   std::unique_ptr<member_view> member_;
@@ -151,35 +155,12 @@ private:
   read_gate reads_;
   write_submitter writes_;
   leader_moves moves_;
-
-  /// For the other services, which see nothing of the time before the replay is done either.
-  early_calls early_;
-
-  /// Require-leader calls that arrived during an election. Clients treat "no leader" as a sign of a
-  /// partition (clientv3 cancels its watches), so a normal failover must not produce it. Empty
-  /// while a leader is known. When it is full, a call is refused with errc::no_leader.
-  early_calls held_;
+  /// When it is full, the call whose event does not fit is given up.
+  waiting_calls waiting_;
   /// When the leader was lost, or the first tick or call after the start. Empty with a leader.
   std::optional<time_point> leaderless_since_;
   bool had_leader_ = false;
-
-  /// Calls that a learner does not serve. A promotion returns before the promoted member has
-  /// applied it, so each waits for a read index first. When it is full, a call is refused at once.
-  early_calls role_checks_;
-
-  /// Calls that wait for a higher cluster feature level. When it is full, a call is refused at
-  /// once.
-  early_calls level_waits_;
-  /// The level at which they were last tried.
-  std::uint32_t tried_level_ = 0;
-
-  /// Calls that wait for a read index before their callers are checked. When it is full, a call is
-  /// judged by the state as it is, or refused if `needs_current_state`.
-  early_calls auth_checks_;
-  /// One of them has passed, so this member has caught up with the leader since it started.
-  bool passed_read_index_ = false;
   auth_calls auth_calls_;
-
   request_judge requests_;
 };
 

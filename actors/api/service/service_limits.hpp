@@ -40,8 +40,7 @@ struct service_limits {
   /// Writes that may wait for a leader; beyond that, the heaviest client's are refused.
   std::size_t max_parked_writes = 5'000;
   /// Reads that may wait for a read round or for the applier; one more is refused. The same bound
-  /// applies to the events of calls that wait for log replay, and of require-leader calls, and to
-  /// writes that wait for `write_window_bytes`.
+  /// applies to the events in `waiting_calls`, and to writes that wait for `write_window_bytes`.
   std::size_t max_waiting_reads = 200'000;
   /// Not empty: this member has nothing to serve from. Every call is refused with this text.
   std::string out_of_service = {};

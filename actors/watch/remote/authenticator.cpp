@@ -2,6 +2,7 @@
 
 #include "actors/runtime/failure/failure.hpp"
 #include "messages/proto/rpc.pb.h"
+#include "storage/auth/auth_state.hpp"
 
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
@@ -51,12 +52,14 @@ void identify(authenticator_pointer self, std::uint64_t number, const std::strin
   self->request(self->state.config.service, caf::infinite, identify_token{token})
     .then(
       [=](caller sender) {
+        const auto& known = self->state.latest;
         if (source == token_source::subscriber
-            && sender.proven_by == caller::proof::invalid_token) {
-          // Another member may have issued it just now. The service answers a call with an unknown
+            && (sender.proven_by == caller::proof::invalid_token
+                || (known && sender.token_revision > known->revision))) {
+          // Another member may have issued it just now. The service answers a call with such a
           // token only after a read barrier.
           self->state.unknown_tokens[number] = token;
-          call_service(self, number, rpc_method::cluster_member_list, {}, token);
+          call_service(self, number, rpc_method::maintenance_status, {}, token);
           return;
         }
         // Any auth change outdates a JWT, and this subscriber has no token to renew.
@@ -78,7 +81,8 @@ void log_in(authenticator_pointer self, const identify_subscriber& wanted) {
 void on_response(authenticator_pointer self, const rpc_answer& answer) {
   const auto number = answer.call.connection;
   etcdserverpb::AuthenticateResponse response;
-  if (const auto waited = self->state.unknown_tokens.extract(number))
+  if (const auto waited = self->state.unknown_tokens.extract(number);
+      waited && (answer.error == errc::none || answer.error == errc::invalid_auth_token))
     identify(self, number, waited.mapped(), token_source::subscriber_again);
   else if (answer.error != errc::none)
     report_failure(self, number, answer.error);

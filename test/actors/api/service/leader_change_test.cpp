@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 struct leader_change : service_fixture {
   leader_change() {
     hear({.term = {2}, .leader = {8}});
-    core.on(feature_status{.level = handover_feature_level});
+    set_level(handover_feature_level);
     first = call(rpc_method::kv_put, put("a"));
   }
 
@@ -38,7 +38,7 @@ struct leader_change : service_fixture {
 TEST_F(leader_change, binds_proposals_only_from_the_feature_level_on) {
   EXPECT_EQ(first.bound_term, term_t{2});
   EXPECT_TRUE(first.to_await.at(0).is_bound);
-  core.on(feature_status{.level = handover_feature_level - 1});
+  set_level(handover_feature_level - 1);
   const auto out = call(rpc_method::kv_put, put("b"));
   EXPECT_EQ(out.bound_term, term_t{});
   EXPECT_FALSE(out.to_await.at(0).is_bound);

@@ -15,6 +15,12 @@ using namespace std::chrono_literals;
 using testing::HasSubstr;
 using testing::Not;
 
+etcdserverpb::RangeRequest serializable_range(std::string key) {
+  auto request = range(std::move(key));
+  request.set_serializable(true);
+  return request;
+}
+
 struct service_auth_test : service_fixture, test::memory_auth {
   service_auth_test() {
     enable();
@@ -97,17 +103,78 @@ TEST_F(service_auth_test, a_grant_that_this_member_applies_late_still_counts) {
   EXPECT_EQ(confirm(held).to_propose.size(), 1U);
 }
 
-TEST_F(service_auth_test, a_refusal_does_not_wait_for_a_leader_that_does_not_answer) {
+TEST_F(service_auth_test, a_refusal_is_not_final_without_a_read_index) {
+  call(rpc_method::kv_put, put("z"), alice);
+  hear({});
   call(rpc_method::kv_put, put("z"), alice);
   service_output out;
-  core.on_tick(start + 1s, out);
-  EXPECT_EQ(out.answers.at(0).error, errc::permission_denied);
+  core.on_tick(start + 7s, out);
+  EXPECT_THAT(out.answers,
+              testing::AllOf(testing::SizeIs(2),
+                             testing::Each(testing::Field(&rpc_answer::error, errc::no_leader))));
+}
+
+TEST_F(service_auth_test, a_serializable_read_sees_a_grant_that_this_member_applies_late) {
+  const auto held = call(rpc_method::kv_range, serializable_range("z"), alice);
+  EXPECT_TRUE(held.answers.empty() && held.points.empty());
+  apply("role_grant_permission { name: 'app' perm { permType: READ key: 'z' } }");
+  publish();
+  EXPECT_EQ(confirm(held).points.size(), 1U);
+}
+
+TEST_F(service_auth_test, judges_a_local_call_without_a_leader_unless_its_token_may_be_new) {
+  hear({});
+  EXPECT_EQ(call(rpc_method::kv_range, serializable_range("z"), alice).answers.at(0).error,
+            errc::permission_denied);
+  EXPECT_EQ(call(rpc_method::maintenance_status, "").answers.at(0).error, errc::user_empty);
+  EXPECT_TRUE(call(rpc_method::maintenance_status, "", {.token = "new.5"}).answers.empty());
+}
+
+/// An open watch stream of alice.
+struct watch_permission_test : service_auth_test {
+  watch_permission_test() {
+    EXPECT_EQ(send(call_event::what::open).watches.size(), 1U);
+  }
+
+  service_output send(call_event::what kind, const std::string& request = {}) {
+    service_output out;
+    core.on({{{.kind = kind,
+               .method = rpc_method::watch_watch,
+               .body = blob{test::parse<etcdserverpb::WatchRequest>(request).SerializeAsString()},
+               .metadata = std::make_shared<call_metadata>(alice)}}},
+            start, out);
+    return out;
+  }
+
+  service_output create(const std::string& key) {
+    return send(call_event::what::message, "create_request { key: '" + key + "' }");
+  }
+};
+
+TEST_F(watch_permission_test, a_forbidden_watch_and_later_requests_wait_for_a_read_index) {
+  EXPECT_EQ(create("b").watches.size(), 1U);
+  const auto held = create("z");
+  EXPECT_TRUE(held.watches.empty() && create("b").watches.empty());
+  const auto released = confirm(held).watches;
+  ASSERT_EQ(released.size(), 2U);
+  EXPECT_THAT(std::string{released[0].body.view()}, HasSubstr("z"));
+}
+
+TEST_F(watch_permission_test, a_stream_that_cannot_wait_ends_in_the_watch_service_too) {
+  create("z");
+  const auto out = set_health({.serving = false});
+  EXPECT_EQ(out.answers.at(0).error, errc::not_serving);
+  EXPECT_EQ(out.watches.at(0).kind, call_event::what::cancel);
+}
+
+TEST_F(watch_permission_test, the_cancellation_of_a_waiting_stream_reaches_the_watch_service) {
+  const auto held = create("z");
+  EXPECT_EQ(send(call_event::what::cancel).watches.at(0).kind, call_event::what::cancel);
+  EXPECT_TRUE(confirm(held).watches.empty());
 }
 
 TEST_F(service_auth_test, a_token_works_before_this_member_has_applied_its_login) {
-  auto serializable = range("a");
-  serializable.set_serializable(true);
-  const auto held = call(rpc_method::kv_range, serializable, {.token = issue_token()});
+  const auto held = call(rpc_method::kv_range, serializable_range("a"), {.token = issue_token()});
   publish();
   EXPECT_EQ(confirm(held).points.at(0).sender->user, "alice");
 }
@@ -230,13 +297,19 @@ TEST_F(stale_auth_test, lease_calls_are_checked_against_the_current_state) {
   }
 }
 
-TEST_F(stale_auth_test, a_login_from_before_the_start_yields_no_token) {
-  const auth_update login{users.published(), {{auth::fingerprint_of("old"), "alice", 100}}};
+TEST_F(stale_auth_test, keeps_a_login_that_it_applies_before_its_announcement) {
+  const auth_update login{users.published(), {{auth::fingerprint_of("new"), "alice", 100}}};
   core.on(login, start);
-  EXPECT_EQ(core.identify("old", start).proven_by, caller::proof::invalid_token);
-  const auto token = issue_token();
-  publish();
-  EXPECT_EQ(core.identify(token, start).user, "alice") << "its own login has caught it up";
+  core.on(members_applied{.now = {}, .published = {{{7}, {}}}});
+  ASSERT_TRUE(core.is_ready());
+  EXPECT_EQ(core.identify("new", start).user, "alice");
+}
+
+TEST_F(stale_auth_test, does_not_judge_even_a_local_call_without_a_leader) {
+  catch_up();
+  hear({});
+  EXPECT_TRUE(call(rpc_method::kv_range, serializable_range("z"), alice).answers.empty());
+  EXPECT_EQ(call(rpc_method::kv_range, serializable_range("b"), alice).points.size(), 1U);
 }
 
 TEST_F(stale_auth_test, a_read_is_checked_again_after_its_read_index) {
@@ -300,7 +373,8 @@ struct login_crowd_test : service_jwt_test {
                     .method = rpc_method::auth_authenticate,
                     .body = blob{request.SerializeAsString()}}}},
                  now, out);
-      member->on(read_index_reply{out.to_confirm.value().round, errc::none, {5}}, now, out);
+      const auto round = std::exchange(out.to_confirm, {}).value().round;
+      member->on(read_index_reply{round, errc::none, {5}}, now, out);
     }
   }
 
@@ -418,8 +492,7 @@ TEST_F(service_jwt_test, forged_tokens_exhaust_verification_for_one_tick_but_not
 TEST(joining_member, serves_no_serializable_read_from_the_history_that_it_replays) {
   service_core core{{.joined = true}, {{}, {}}};
   core.announce({.member = {7}});
-  auto request = range("a");
-  request.set_serializable(true);
+  const auto request = serializable_range("a");
   service_output out;
   core.on({{{.method = rpc_method::kv_range, .body = blob{request.SerializeAsString()}}}}, start,
           out);

@@ -26,27 +26,44 @@ TEST_F(service_features_test, a_txn_carries_the_read_limit_only_from_feature_lev
   *request.add_success()->mutable_request_put() = put("a");
   EXPECT_EQ(call_of(limited, rpc_method::kv_txn, request).to_propose.at(0).payload,
             encode_command(command_kind::txn, request.SerializeAsString()));
-  limited.on(feature_status{.level = 1});
+  service_output unused;
+  limited.on(feature_status{.level = 1}, unused);
   EXPECT_EQ(call_of(limited, rpc_method::kv_txn, request).to_propose.at(0).payload,
             encode_limited_txn({5, 6}, request.SerializeAsString()));
 }
 
-TEST_F(service_features_test, a_call_that_needs_the_level_names_the_member_it_waits_for) {
+/// A put needs level 1, and the member has applied only level 0.
+struct level_test : service_features_test {
+  void answer_read_index(std::uint64_t index) {
+    gated.on(read_index_reply{out.to_confirm.value().round, errc::none, {index}}, start, out);
+  }
+
   service_core gated{{.required_levels = {{rpc_method::kv_put, 1}}}, {{{2}, {5}}, {{2}, {5}}}};
-  gated.on(feature_status{.waiting_for = {0xabc}});
-  auto out = call_of(gated, rpc_method::kv_put, put("a"));
+  service_output out = call_of(gated, rpc_method::kv_put, put("a"));
+};
+
+TEST_F(level_test, a_call_that_needs_the_level_names_the_member_it_waits_for) {
+  gated.on(feature_status{.waiting_for = {0xabc}}, out);
+  answer_read_index(5);
   gated.on_tick(start + 1s, out);
   EXPECT_TRUE(out.to_propose.empty());
   EXPECT_THAT(out.answers.at(0).detail, testing::HasSubstr("waits for member abc"));
 }
 
-TEST_F(service_features_test, a_call_waits_briefly_for_the_level) {
-  service_core gated{{.required_levels = {{rpc_method::kv_put, 1}}}, {{{2}, {5}}, {{2}, {5}}}};
-  auto out = call_of(gated, rpc_method::kv_put, put("a"));
+TEST_F(level_test, a_call_waits_briefly_for_the_level) {
+  answer_read_index(5);
   EXPECT_TRUE(out.to_propose.empty());
-  gated.on(feature_status{.level = 1});
-  gated.on_tick(start + 100ms, out);
+  gated.on(feature_status{.level = 1}, out);
   EXPECT_EQ(out.to_propose.size(), 1U);
+}
+
+TEST_F(level_test, a_member_that_is_behind_does_not_blame_the_level) {
+  answer_read_index(9);
+  gated.on_tick(start + 2s, out);
+  EXPECT_TRUE(out.answers.empty());
+  gated.on(member_health{health_cause::lagging, false, false}, out);
+  EXPECT_EQ(out.answers.at(0).error, errc::not_serving);
+  EXPECT_EQ(call_of(gated, rpc_method::kv_put, put("a")).answers.at(0).error, errc::not_serving);
 }
 
 v2::Request v2_request(const std::string& text) {
@@ -72,10 +89,22 @@ TEST_F(service_features_test, a_v2_request_must_fit_its_method) {
 TEST_F(service_features_test, nospace_refuses_v2_sets_before_the_log_but_not_deletes) {
   service_output unused;
   core.on(applied{.upto = {{2}, {6}}, .alarms = {.no_space = true}}, unused);
-  EXPECT_EQ(call(rpc_method::v2_write, v2_request("op: SET")).answers.at(0).error, errc::no_space);
+  EXPECT_EQ(confirm(call(rpc_method::v2_write, v2_request("op: SET"))).answers.at(0).error,
+            errc::no_space);
   const auto request = v2_request("op: DELETE");
   EXPECT_EQ(call(rpc_method::v2_write, request).to_propose.at(0).payload,
             encode_command(command_kind::v2_write, request.SerializeAsString()));
+}
+
+TEST_F(service_features_test, an_alarm_that_was_disarmed_before_a_write_does_not_refuse_it) {
+  for (const raised_alarms alarms : {raised_alarms{.no_space = true}, {.corrupt = true}}) {
+    service_output unused;
+    core.on(applied{.upto = {{2}, {6}}, .alarms = alarms}, unused);
+    const auto held = call(rpc_method::kv_put, put("a"));
+    EXPECT_TRUE(held.answers.empty() && held.to_propose.empty());
+    core.on(applied{.upto = {{2}, {6}}}, unused);
+    EXPECT_EQ(confirm(held).to_propose.size(), 1U);
+  }
 }
 
 /// Member 8 is a learner as of index 5, and has received a put.
@@ -112,9 +141,9 @@ TEST_F(learner_call_test, is_refused_if_the_member_is_still_a_learner) {
   EXPECT_TRUE(out.to_propose.empty() && out.points.empty() && out.lists.empty());
 }
 
-TEST_F(learner_call_test, is_refused_if_no_read_index_arrives) {
-  core.on_tick(start + 1s, out);
-  EXPECT_EQ(out.answers.at(0).error, errc::not_supported_for_learner);
+TEST_F(learner_call_test, is_unavailable_if_no_read_index_arrives) {
+  core.on_tick(start + 7s, out);
+  EXPECT_EQ(out.answers.at(0).error, errc::timeout);
 }
 
 TEST_F(learner_call_test, a_local_v2_get_is_served) {

@@ -163,8 +163,9 @@ TEST_F(service_writes_test, what_an_alarm_forbids_is_not_proposed) {
     for (auto [alarms, reason] : {std::pair{raised_alarms{.no_space = true}, errc::no_space},
                                   std::pair{raised_alarms{true, true}, errc::corrupt}}) {
       raise(alarms);
-      auto out = call(rule.method, growing(rule.method));
-      EXPECT_TRUE(out.to_propose.empty());
+      const auto held = call(rule.method, growing(rule.method));
+      const auto out = confirm(held);
+      EXPECT_TRUE(held.to_propose.empty() && out.to_propose.empty());
       ASSERT_EQ(out.answers.size(), 1u);
       EXPECT_EQ(out.answers[0].error, reason);
     }
