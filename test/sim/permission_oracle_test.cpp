@@ -68,6 +68,18 @@ TEST_F(permission_oracle_test, rejects_a_denial_of_a_permitted_write) {
   EXPECT_NE(violation().find("is denied despite"), std::string::npos);
 }
 
+TEST_F(permission_oracle_test, rejects_a_denial_from_a_state_before_the_call) {
+  const auto deny_during = [&](std::uint64_t first, std::uint64_t last) {
+    const operation read{.client = "r" + std::to_string(last), .call = {.success = {{.key = "a"}}}};
+    oracle.invoked(read, "u", log_index{first});
+    oracle.returned(read, errc::permission_denied, log_index{last});
+  };
+  deny_during(6, 10);
+  EXPECT_EQ(violation(), "");
+  deny_during(6, 9);
+  EXPECT_NE(violation().find("is denied despite"), std::string::npos);
+}
+
 TEST_F(permission_oracle_test, a_read_needs_permission_at_some_index_during_the_call) {
   read_during(9, 12);
   EXPECT_EQ(violation(), "");

@@ -1,8 +1,8 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/sim/checks/linearizability.hpp"
 #include "actors/sim/core/timeline.hpp"
-#include "test/sim/handover.hpp"
 #include "actors/sim/scenario/simulation.hpp"
+#include "test/sim/handover.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -73,6 +73,7 @@ protected:
       watch_events += report.watch_events;
       auth_changes += report.auth_changes;
       denials += report.denials;
+      accepted_tokens += report.accepted_tokens;
       forbidden_entries += report.forbidden_entries;
     }
   }
@@ -95,6 +96,7 @@ protected:
   std::uint64_t watch_events = 0;
   std::uint64_t auth_changes = 0;
   std::uint64_t denials = 0;
+  std::uint64_t accepted_tokens = 0;
   std::uint64_t forbidden_entries = 0;
 };
 
@@ -102,7 +104,7 @@ TEST_F(simulation, a_sample_of_many_seeds_passes) {
   run_seeds({3, 1, 100});
   run_seeds({5, 1, 50});
   for (const auto count : {elections, restarts, installations, quarantines, configurations, writes,
-                           reads, watch_events, denials})
+                           reads, watch_events, denials, accepted_tokens})
     EXPECT_GT(count, 0u);
 }
 

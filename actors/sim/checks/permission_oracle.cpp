@@ -2,6 +2,7 @@
 
 #include "messages/command.hpp"
 #include "storage/requests/command_envelope.hpp"
+#include "storage/requests/command_parser.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -113,12 +114,12 @@ struct account_model {
 /// The accounts from each log index on at which they changed, and from index 0.
 using account_history = std::map<log_index, account_model>;
 
-/// Returns whether the call is allowed at any index in [first, last].
-bool is_ever_allowed(const account_history& accounts, log_index first, log_index last,
-                     const std::string& user, const kv_call& call) {
+/// Returns whether `allows` is `wanted` for the call at any index in [first, last].
+bool is_ever(bool wanted, const account_history& accounts, log_index first, log_index last,
+             const std::string& user, const kv_call& call) {
   return std::any_of(std::prev(accounts.upper_bound(first)),
                      accounts.upper_bound(std::max(first, last)),
-                     [&](const auto& each) { return each.second.allows(user, call); });
+                     [&](const auto& each) { return each.second.allows(user, call) == wanted; });
 }
 
 } // namespace
@@ -150,7 +151,8 @@ void permission_oracle::committed(const entry& what) {
   apply::unwrap(*decoded);
   const std::string body{decoded->body.view()};
   if (decoded->kind == command_kind::auth) {
-    changes_[what.id.index].ParseFromString(body);
+    if (auto change = apply::parse<record::AuthCommand>(*decoded); !change.has_login())
+      changes_[what.id.index] = std::move(change);
   } else if (const auto at = body.find(tag_prefix); at != std::string::npos) {
     requests_.at(std::stoul(body.substr(at + tag_prefix.size(), tag_digits))).index = what.id.index;
   }
@@ -168,14 +170,16 @@ permission_oracle::verdict permission_oracle::judge(std::vector<operation>& oper
   std::set<std::pair<std::string, history_time>> forbidden;
   for (const auto& [id, number] : calls_) {
     const auto& each = requests_[number];
-    const bool allowed =
-      is_ever_allowed(accounts, each.index.value_or(each.oldest), each.index.value_or(each.newest),
-                      each.user, each.call.call);
+    const auto is_ever_judged = [&](bool wanted) {
+      return is_ever(wanted, accounts, each.index.value_or(each.oldest),
+                     each.index.value_or(each.newest), each.user, each.call.call);
+    };
+    const bool allowed = is_ever_judged(true);
     const bool denied = each.error == errc::permission_denied;
     result.denials += denied ? 1 : 0;
     if (each.index && !allowed)
       forbidden.insert(id);
-    const bool wrong = allowed ? denied && each.index : each.error == errc::none;
+    const bool wrong = allowed ? denied && !is_ever_judged(false) : each.error == errc::none;
     if (wrong && result.violation.empty())
       result.violation =
         fmt::format("the call of client {} as user '{}', invoked at {} ns on {}, {} permission",

@@ -49,9 +49,9 @@ public:
   void committed(const entry& what);
 
   /// Checks that a write succeeded only with permission at its index and was denied there only
-  /// without, and that a read succeeded only with permission at some index during the call.
-  /// Removes the forbidden writes whose outcome is unknown from `operations`, so that any effect of
-  /// theirs violates linearizability.
+  /// without, and that any other call succeeded only with permission, and was denied only without,
+  /// at some index during the call. Removes the forbidden writes whose outcome is unknown from
+  /// `operations`, so that any effect of theirs violates linearizability.
   verdict judge(std::vector<operation>& operations) const;
 
 private:

@@ -1,7 +1,9 @@
 #include "actors/sim/cluster/bug_seams.hpp"
 
 #include "messages/command.hpp"
+#include "messages/proto/auth_record.pb.h"
 #include "storage/requests/command_envelope.hpp"
+#include "storage/requests/command_parser.hpp"
 
 #include <algorithm>
 #include <caf/send.hpp>
@@ -120,15 +122,28 @@ blob without_txn_stamp(const blob& payload) {
   return what.kind == command_kind::txn ? inner : payload;
 }
 
-/// Passes each command through `edit`, alike on all members.
+blob without_token(const blob& payload) {
+  auto what = decode_command(payload).value();
+  const auto sender = apply::unwrap(what).sender.value_or(caller{});
+  if (what.kind != command_kind::auth)
+    return payload;
+  auto change = apply::parse<record::AuthCommand>(what);
+  if (change.has_login())
+    change.mutable_login()->clear_token_fingerprint();
+  return auth::encode_with_caller(sender, what.kind, change.SerializeAsString());
+}
+
+/// Passes each command of the first `batches` after a start through `edit`.
 raft::applier_handle::behavior_type editing_applier(raft::applier_handle::pointer self,
                                                     const core_actors& core,
-                                                    blob (*edit)(const blob&)) {
+                                                    blob (*edit)(const blob&),
+                                                    std::size_t batches) {
   self->link_to(core.member);
   return {
-    [=, real = core.applier](committed& news) {
+    [=, real = core.applier, seen = std::size_t{0}](committed& news) mutable {
+      const bool edits = seen++ < batches;
       for (auto& each : news.entries)
-        if (each.kind == entry_kind::command)
+        if (edits && each.kind == entry_kind::command)
           each.payload = edit(each.payload);
       caf::anon_send(real, std::move(news));
     },
@@ -319,9 +334,9 @@ std::shared_ptr<const clock> clock_of(planted_bug bug, std::shared_ptr<const clo
 
 core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t seed) {
   core_seams seams;
-  const auto edit_commands = [&](blob (*edit)(const blob&)) {
+  const auto edit_commands = [&](blob (*edit)(const blob&), std::size_t batches = SIZE_MAX) {
     seams.around_member = [=, &system](const core_actors& core, raft::handles& known) {
-      known.applier = system.spawn(editing_applier, core, edit);
+      known.applier = system.spawn(editing_applier, core, edit, batches);
     };
   };
   switch (bug) {
@@ -393,6 +408,9 @@ core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t se
     break;
   case planted_bug::lose_author:
     edit_commands(&without_txn_stamp);
+    break;
+  case planted_bug::lose_logins:
+    edit_commands(&without_token, 1);
     break;
   case planted_bug::skip_read_check:
     seams.around_service = [&system](const core_actors&, service::service_peers& known) {

@@ -35,6 +35,8 @@ node_config config_of(const cluster_config& config, node_number number) {
   result.election_timeout_ms = config.election_timeout_ms;
   result.json_gateway = false;
   result.max_learners = 2;
+  result.bcrypt_cost = 4;
+  result.auth_token_ttl = 24h; // beyond any clock jump
   result.pre_vote = config.bug != planted_bug::heed_removed;
   result.watch_progress_notify_interval = 400ms;
   result.log_segment_bytes = config.log_segment_bytes;

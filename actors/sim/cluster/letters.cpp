@@ -90,8 +90,8 @@ std::string text_of(const snapshot_message& message) {
                            static_cast<int>(x.result));
       },
       [](const state_mark_v1& x) {
-        return fmt::format("state_mark at={} keys={:x} records={:x}", show(x.mark.at),
-                           x.mark.keys & 0xffff, x.mark.records & 0xffff);
+        // The hash of the records covers a password's salt, which is not from the seed.
+        return fmt::format("state_mark at={} keys={:x}", show(x.mark.at), x.mark.keys & 0xffff);
       },
       [](const state_wanted_v1& x) {
         return fmt::format("state_wanted behind={}", x.behind.value);

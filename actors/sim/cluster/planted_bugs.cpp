@@ -116,6 +116,8 @@ constexpr std::array bugs{
             "the permissions of writes are checked at admission but not at apply"},
   bug_entry{planted_bug::skip_read_check, "skip_read_check", 'I',
             "readers do not check permissions"},
+  bug_entry{planted_bug::lose_logins, "lose_logins", 'I',
+            "a member drops the logins among the first entries that it applies after a start"},
   bug_entry{planted_bug::pace_by_leader, "pace_by_leader", 'J',
             "a leader assumes that its followers have applied every committed entry"},
   bug_entry{planted_bug::stay_throttled, "stay_throttled", 'J',

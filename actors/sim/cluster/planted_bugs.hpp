@@ -62,6 +62,7 @@ enum class planted_bug : std::uint8_t {
   half_txn,
   skip_apply_check,
   skip_read_check,
+  lose_logins,
   ignore_health,
   pace_by_leader,
   stay_throttled,

@@ -11,8 +11,8 @@
 namespace troupe::sim {
 
 /// Creates root and the limited users u1 and u2, enables auth, and then changes users, roles and
-/// permissions at random through any member. Users have no passwords, because salts and tokens are
-/// not drawn from the seed. Responses are ignored: the oracle sees what is committed.
+/// permissions at random through any member. These users have certificates, not passwords.
+/// Responses are ignored: the oracle sees what is committed.
 class auth_administrator {
 public:
   auth_administrator(cluster& of, permission_oracle& oracle, std::uint64_t seed);

@@ -8,6 +8,7 @@
 #include "actors/sim/scenario/auth_administrator.hpp"
 #include "actors/sim/scenario/clients.hpp"
 #include "actors/sim/scenario/liveness_check.hpp"
+#include "actors/sim/scenario/login_check.hpp"
 #include "actors/sim/scenario/quota_administrator.hpp"
 #include "actors/sim/scenario/run_timeline.hpp"
 #include "actors/sim/scenario/topology_check.hpp"
@@ -35,7 +36,8 @@ bool uses_auth(const simulation_plan& plan) {
   if (plan.auth)
     return *plan.auth;
   if (plan.bug != planted_bug::none)
-    return plan.bug == planted_bug::skip_apply_check || plan.bug == planted_bug::skip_read_check;
+    return plan.bug == planted_bug::skip_apply_check || plan.bug == planted_bug::skip_read_check
+           || plan.bug == planted_bug::lose_logins;
   return (plan.seed * 0xd1b54a32d192ed03 >> 32) % 4 == 0;
 }
 
@@ -127,7 +129,7 @@ public:
 
 private:
   bool work() {
-    cluster_.serve({&watchers_, &clients_, &requests_});
+    cluster_.serve({&watchers_, &clients_, &requests_, &logins_});
     for (const auto& each : report_.faults)
       if (changes_members(each.kind))
         administrator_.plan(each);
@@ -137,8 +139,10 @@ private:
           return changes_members(x.kind) || x.kind == fault_kind::bit_rot;
         }))
       administrator_.begin();
-    if (uses_auth(plan_))
+    if (uses_auth(plan_)) {
       auth_administrator_.begin();
+      logins_.begin();
+    }
     if (uses_quotas(plan_))
       quotas_.begin();
     flush_sometimes();
@@ -165,6 +169,7 @@ private:
     watchers_.calm();
     administrator_.tidy_up();
     auth_administrator_.end();
+    logins_.end();
     quotas_.end();
     cluster_.heal();
     if (!ends_with_alarm() && cluster_.can_decide() && recover())
@@ -319,6 +324,7 @@ private:
     report_.reads = clients_.seen().reads;
     report_.unknown = clients_.seen().unknown;
     report_.watch_events = watchers_.events();
+    report_.accepted_tokens = logins_.accepted();
     report_.closed_puts = quotas_.closed_puts();
   }
 
@@ -329,6 +335,7 @@ private:
   cluster cluster_;
   administrator administrator_;
   auth_administrator auth_administrator_;
+  login_check logins_{cluster_, plan_.seed ^ 0x6c6f67696e};
   quota_administrator quotas_{cluster_, plan_.seed ^ 0x71756f7461};
   author_check authors_{cluster_};
   request_check requests_{cluster_,

@@ -96,6 +96,8 @@ struct simulation_report {
   std::uint64_t denials = 0;
   /// Writes that were admitted and had lost their permission by their place in the log.
   std::uint64_t forbidden_entries = 0;
+  /// Calls that succeeded with the token of a login.
+  std::uint64_t accepted_tokens = 0;
   /// Puts that were committed while a quota refused them.
   std::uint64_t closed_puts = 0;
   /// Virtual time from healing to the first acknowledged write.
