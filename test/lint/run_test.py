@@ -61,7 +61,16 @@ class LintRunner(unittest.TestCase):
         return done.stdout
 
     def tidy(self, status):
-        return self.lint(status, "--only", "clang-tidy")
+        return self.lint(status, "--only", "clang-tidy", "--all")
+
+    def git(self, *arguments):
+        command = ["git", "-c", "user.name=test", "-c", "user.email=test@example.com", *arguments]
+        return subprocess.check_output(command, cwd=self.root, text=True, stderr=subprocess.STDOUT).strip()
+
+    def commit(self):
+        self.git("add", "--all")
+        self.git("commit", "--message=change")
+        return self.git("rev-parse", "HEAD")
 
     def test_reports_a_planted_error_of_each_kind(self):
         for name, text, _, _ in PLANTED:
@@ -97,6 +106,21 @@ class LintRunner(unittest.TestCase):
                 self.assertIn("1 cached" if number else "0 cached", self.tidy(0))
                 change()
                 self.assertIn(NAMING, self.tidy(1))
+
+    def test_checks_what_changed_since_the_release_and_everything_if_that_is_unknown(self):
+        self.write("old.cpp", BAD_NAME)
+        self.write("edited.cpp", "")
+        self.git("init")
+        self.write("test/lint/last_release.txt", self.commit())
+        self.assertIn("passed (0 files", self.lint(0, "--only", "clang-tidy"))
+        self.assertIn("old.cpp:1:", self.tidy(1))
+        self.write("edited.cpp", "int Edited = 0;\n")
+        self.commit()
+        self.git("commit", "--allow-empty", "--message=later")
+        self.write("untracked.cpp", "int Untracked = 0;\n")
+        self.assertRegex(self.lint(1, "--only", "clang-tidy"), r"(?s)edited.cpp:1:.*untracked.cpp:1:.*\(2 files")
+        shutil.rmtree(self.root / ".git")
+        self.assertIn("old.cpp:1:", self.lint(1, "--only", "clang-tidy"))
 
     def test_clashing_names_neither_hide_nor_add_findings(self):
         for name in ("a.cpp", "b.cpp", "c.cpp"):

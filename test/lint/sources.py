@@ -2,12 +2,16 @@
 
 import os
 import re
+import shutil
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 from tools import SetupError
 
 EXEMPT_LIST = Path("test/lint/exempt.txt")
+LAST_RELEASE = Path("test/lint/last_release.txt")
+BENCHMARKS = Path("test/bench")
 LANGUAGES = {
     **dict.fromkeys((".cpp", ".hpp", ".cc", ".cxx"), "c++"),
     **dict.fromkeys((".c", ".h"), "c"),
@@ -58,6 +62,27 @@ def checked_files() -> dict[str, list[Path]]:
     return result
 
 
+def changed_among(files: list[Path]) -> list[Path]:
+    """Returns the files that differ from the commit in LAST_RELEASE. Returns all of them if git cannot tell, as in a
+    source archive or a shallow clone, or if the checks have changed.
+    """
+    if not LAST_RELEASE.exists() or not shutil.which("git"):
+        return files
+    commit = LAST_RELEASE.read_text().split()[-1]
+
+    def paths(*arguments: str) -> set[Path]:
+        listed = subprocess.run(["git", *arguments], capture_output=True, text=True, check=True).stdout
+        return set(map(Path, listed.split("\0")))
+
+    try:
+        unchanged = paths("ls-tree", "-rz", "--name-only", commit)
+        unchanged -= paths("diff", "-z", "--name-only", "--no-renames", "--relative", commit, "--")
+    except subprocess.CalledProcessError:
+        return files
+    return [path for path in files if path not in unchanged] if Path(".clang-tidy") in unchanged else files
+
+
 def is_test(path: Path) -> bool:
-    """Everything under test/ is test code, except for the linter itself."""
-    return path.is_relative_to("test") and (path.parent != EXEMPT_LIST.parent or path.stem.endswith("_test"))
+    """Everything under test/ is test code, except for the linter and the benchmarks."""
+    is_tool = path.parent in (EXEMPT_LIST.parent, BENCHMARKS) and not path.stem.endswith("_test")
+    return path.is_relative_to("test") and not is_tool

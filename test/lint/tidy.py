@@ -167,14 +167,16 @@ def cache_of_passes() -> Path:
     return directory
 
 
-def check(files: list[Path], jobs: int) -> bool:
-    """Prints the findings in `files`, and returns whether there are none."""
+def check(files: list[Path], jobs: int, follows_includes: bool) -> bool:
+    """Prints the findings in `files`, and returns whether there are none. With `follows_includes`, a cached pass also
+    ends with a change of a header that the batch includes.
+    """
     if not files:
         return True
     passes = cache_of_passes()
     with tempfile.TemporaryDirectory(prefix="troupe-lint-") as scratch, ThreadPoolExecutor(jobs) as pool:
         tidy = Tidy([path.resolve() for path in files], Path(scratch))
-        groups, dependencies = batches(files), tidy.dependencies()
+        groups, dependencies = batches(files), tidy.dependencies() if follows_includes else {}
         keys = tidy.cache_keys(groups, dependencies)
         pending = {key: batch for key, batch in zip(keys, groups, strict=True) if not (passes / key).exists()}
         count = sum(map(len, pending.values()))
