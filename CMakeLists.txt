@@ -10,6 +10,7 @@ option(TROUPE_CLIENT_ONLY "As part of another project, define only troupe::clien
 option(TROUPE_COLD "In an -O2 build, compile code that no request runs with -O1, which takes less time" OFF)
 option(TROUPE_WERROR "Treat compiler warnings as errors" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Value for -fsanitize=, for example address,undefined")
+set(TROUPE_PATIENCE 1 CACHE STRING "Whole number that multiplies the deadlines of tests")
 set(TROUPE_PROFILE "" CACHE STRING "Phase of deploy/packaging/profile_guided.py: generate or use")
 if(TROUPE_TESTS)
   set(TROUPE_PROGRAMS ON)

@@ -47,6 +47,8 @@ troupe_python_test(report_self_test SCRIPT support/report_test.py LABELS unit)
 
 # The linter reads the compile commands of the release build.
 if(PROJECT_BINARY_DIR STREQUAL "${PROJECT_SOURCE_DIR}/build/release")
-  troupe_python_test(lint SCRIPT lint/run LABELS lint TIMEOUT 7200 WAITS COST 10000)
-  troupe_python_test(lint_runner SCRIPT lint/run_test.py LABELS lint TIMEOUT 3600) # lint has the lowest priority
+  troupe_python_test(lint SCRIPT lint/run ARGUMENTS --nice LABELS lint TIMEOUT 7200 WAITS COST 10000 DOWNLOADS)
+  troupe_python_test(lint_all SCRIPT lint/run ARGUMENTS --nice --all
+    LABELS release TIMEOUT 14400 WAITS COST 10000 DOWNLOADS)
+  troupe_python_test(lint_runner SCRIPT lint/run_test.py LABELS lint DOWNLOADS)
 endif()

@@ -42,6 +42,16 @@ jobs:
           # The upgrade tests build earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
+      # A key is never overwritten, so each run saves its own and restores the newest one.
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/troupe/lint/clang-tidy
+          key: debian${{ inputs.debian }}-${{ github.workflow }}-${{ github.run_id }}
+          restore-keys: debian${{ inputs.debian }}-${{ github.workflow }}-
+        # Published files are built from nothing.
+        if: inputs.artifact == ''
       - run: ${{ inputs.run }}
       - if: inputs.artifact != ''
         uses: actions/upload-artifact@v4

@@ -15,15 +15,19 @@ if(PROJECT_IS_TOP_LEVEL)
   # unwind entry of an empty cold function of g++ hides that of the next function, where an exception then aborts.
 endif()
 
-# The time limits of tests are for native builds without sanitizers; in others a test may take so many times as long.
-set(TROUPE_PATIENCE 1)
+# The factor for all deadlines of tests, and for their time limits.
+set(TROUPE_DEADLINE_FACTOR ${TROUPE_PATIENCE})
 if(TROUPE_SANITIZE)
-  set(TROUPE_PATIENCE 4)
+  math(EXPR TROUPE_DEADLINE_FACTOR "4 * ${TROUPE_PATIENCE}")
   add_compile_options(-fsanitize=${TROUPE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${TROUPE_SANITIZE})
 elseif(CMAKE_CROSSCOMPILING_EMULATOR)
-  set(TROUPE_PATIENCE 20)
+  math(EXPR TROUPE_DEADLINE_FACTOR "20 * ${TROUPE_PATIENCE}")
 endif()
+
+# Precedes the command of every test. A test that downloads has only the first part, and shares the machine's network.
+set(TROUPE_ONLINE_LAUNCHER env TROUPE_PATIENCE=${TROUPE_DEADLINE_FACTOR})
+set(TROUPE_TEST_LAUNCHER ${TROUPE_ONLINE_LAUNCHER} ${PROJECT_SOURCE_DIR}/test/support/isolated)
 
 if(TROUPE_PROFILE)
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU OR NOT TROUPE_PROFILE MATCHES "^(generate|use)$")
@@ -142,7 +146,7 @@ function(troupe_test_properties out default_label)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)
   endif()
-  math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * ${TROUPE_PATIENCE}")
+  math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * ${TROUPE_DEADLINE_FACTOR}")
   set(properties LABELS ${ARG_LABELS} TIMEOUT ${ARG_TIMEOUT} RUN_SERIAL ${ARG_SERIAL})
   # test/run gives ctest three slots per core. Under sanitizers every test needs a whole core.
   if(NOT ARG_WAITS OR TROUPE_SANITIZE)
@@ -185,6 +189,8 @@ function(troupe_test name)
   cmake_parse_arguments(ARG "ISOLATED;SWEEPS;WAITS;SERIAL" "LONG_CASES;LABELS;TIMEOUT;COST" "" ${ARGN})
   troupe_test_program(${name} ${ARG_UNPARSED_ARGUMENTS})
   target_link_libraries(${name} PRIVATE GTest::gmock GTest::gtest_main)
+  # Before CMake 3.29, only this property puts a command before the tests that are discovered.
+  set_property(TARGET ${name} PROPERTY CROSSCOMPILING_EMULATOR ${TROUPE_TEST_LAUNCHER} ${CMAKE_CROSSCOMPILING_EMULATOR})
   troupe_test_properties(properties unit ${ARGN})
   if(unit IN_LIST properties)
     add_dependencies(unit_tests ${name})

@@ -7,6 +7,7 @@ import subprocess
 
 from auth_case import AuthCase, main
 from auth_client import BAD_TOKEN, CHEAP_HASHES, DENIED, NO_USER, OK, password_of, prefix
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from pki import CLIENT, Authority
 from server_process import DIE_WITH_PARENT, founding
 
@@ -14,7 +15,8 @@ ENVIRONMENT = {"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}
 
 
 def run(command):
-    return subprocess.run(command, capture_output=True, text=True, timeout=90, env=ENVIRONMENT, check=False)
+    return subprocess.run(command, capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS, env=ENVIRONMENT,
+                          check=False)
 
 
 class Clients(AuthCase):
@@ -27,7 +29,7 @@ class Clients(AuthCase):
 
     def etcdctl(self, *arguments, tls=None):
         endpoints = ",".join(member.url for member in self.cluster)
-        return ["etcdctl", f"--endpoints={endpoints}", "--dial-timeout=30s", "--command-timeout=30s",
+        return ["etcdctl", f"--endpoints={endpoints}", *LONG_TIMEOUTS,
                 *(tls or self.cluster[0].tls).ctl_flags(), *arguments]
 
     def succeeds(self, *arguments, tls=None):

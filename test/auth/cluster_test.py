@@ -18,6 +18,7 @@ from auth_client import (
     password_of,
     prefix,
 )
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from server_process import wait_until
 
@@ -40,6 +41,7 @@ class Cluster(AuthCase):
         root = self.connect(self.cluster[0]).enable_auth()
         self.alice = root.add_user("alice", prefix("READWRITE", b"a/"))
         self.root = root.login("root")
+        self.cluster.settle()
 
     def everywhere(self, token, method="KV/Range", **fields):
         """The set of statuses of one request on all members."""
@@ -77,7 +79,7 @@ class Followers(Cluster):
             self.assertEqual((status, getattr(response, "cancel_reason", "")), (OK, ""), method)
 
     def test_a_fresh_grant_works_on_a_lagging_follower(self):
-        self.check_lagging_follower(LINEARIZABLE, log_in=False)
+        self.check_lagging_follower(LINEARIZABLE + LOCAL[:2], log_in=False)
 
     def test_a_fresh_simple_token_works_on_a_lagging_follower(self):
         self.check_lagging_follower(LINEARIZABLE + LOCAL, log_in=True)
@@ -288,7 +290,7 @@ class State(Cluster):
                 self.connect(member, self.root.token).call("Maintenance/Defragment")
             return not any(path.exists() for path in needed)
 
-        wait_until(log_is_released, "the log to be released", 120)
+        wait_until(log_is_released, "the log to be released", 2 * PATIENCE_SECONDS)
         self.start([lagging])
         self.await_snapshot(lagging)
         self.assert_accounts(expected)

@@ -16,6 +16,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "migration"))
 from migration_case import ENVIRONMENT, TIMEOUT_SECONDS, TROUPE, TROUPECTL, MigrationCase, main, member_flags
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT, Server, ServerFailed, free_port, wait_until
 
 __all__ = ["ENVIRONMENT", "TROUPE", "TROUPECTL", "BackupCase", "Recorder", "SteppedClock", "main", "member_flags",
@@ -102,7 +103,7 @@ class Recorder:
         if self.process.poll() is not None:
             raise ServerFailed(f"backup run ended with {self.process.returncode}\n{self.log()}")
         try:
-            with urllib.request.urlopen(f"http://{self._address}/metrics", timeout=30) as page:
+            with urllib.request.urlopen(f"http://{self._address}/metrics", timeout=PATIENCE_SECONDS) as page:
                 return float(re.findall(rf"(?m)^troupe_backup_{name} (\S+)$", page.read().decode())[0])
         except OSError:
             return 0

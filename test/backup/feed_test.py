@@ -42,7 +42,6 @@ class Feed(BackupCase):
 
     def test_base_has_v2_keys_although_snapshots_are_in_etcd_format(self):
         member = self.running_troupe("--enable-v2", "--snapshot-format=etcd")
-        member.wait_for_v2_writes()
         urllib.request.urlopen(urllib.request.Request(f"{member.url}/v2/keys/k", b"value=kept", method="PUT")).close()
         self.record([member]).stop()
         self.assertIn(b"kept", self.caller(self.restored(server_flags=("--enable-v2",))).page("/v2/keys/k")[1])

@@ -9,6 +9,7 @@ from pathlib import Path
 from backup_case import ENVIRONMENT, BackupCase, main
 from s3_mock import Bucket, Version, s3_error, serve
 
+from deadlines import PATIENCE_SECONDS
 from minio_server import Minio
 from server_process import wait_until
 
@@ -75,7 +76,7 @@ class Merging(BackupCase):
                     waiting.append(request.path)
                     if len(waiting) == 16:
                         together.set()
-                if not together.wait(60):
+                if not together.wait(PATIENCE_SECONDS):
                     return s3_error(403, "AccessDenied")
             return bucket(request)
 

@@ -18,6 +18,7 @@ from backup_case import (
     member_flags,
     time_text,
 )
+from deadlines import LONG_TIMEOUTS
 
 
 def consent_in(refusal):
@@ -101,12 +102,10 @@ class Moments(MomentsCase):
 
     def test_undo_from_the_backup_of_another_cluster_needs_consent(self):
         member = self.running_troupe()
-        member.wait_for_v2_writes()
         revision = self.put(member, b"theirs")
         self.record([member]).stop()
         self.wipe(member)  # keeps its cluster ID
         for other in (member, self.running_troupe()):
-            other.wait_for_v2_writes()
             self.put(other, b"ours")
             flags = ("key", f"--to-revision={revision}")
             consent = consent_in(self.undo(other, *flags, code=1))
@@ -234,7 +233,7 @@ class LongMoments(MomentsCase):
         recorder.stop()
         member.signal(signal.SIGSTOP)  # holds the undo between the catalog and the base
         with subprocess.Popen([TROUPECTL, "undo", "key", "--to-revision=1", f"--from={self.location}",
-                               f"--endpoints={member.address}", "--command-timeout=60s", "--dial-timeout=60s"],
+                               f"--endpoints={member.address}", *LONG_TIMEOUTS],
                               env=ENVIRONMENT, stderr=subprocess.PIPE, text=True) as undo:
             self.assertIn("Reading revision 1", undo.stderr.readline())
             self.backup("prune", "--keep=1ms")

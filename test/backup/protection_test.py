@@ -11,6 +11,7 @@ from backup_case import ENVIRONMENT, TROUPECTL, YEAR_SECONDS, BackupCase, Steppe
 from s3_mock import Bucket, s3_error, serve
 
 # isort: split
+from deadlines import PATIENCE_SECONDS
 from minio_server import Minio
 from server_process import wait_until
 
@@ -73,7 +74,7 @@ class Protection(ProtectionCase):
             wait_until(lambda: list(self.home.glob("troupectl-*")), "the temporary directory")
             verify.send_signal(signal.SIGHUP)
             with base.open("r+b", buffering=0):
-                verify.wait(60)
+                verify.wait(PATIENCE_SECONDS)
         self.assertEqual(list(self.home.glob("troupectl-*")), [])
 
     def test_tilde_is_the_home_directory(self):

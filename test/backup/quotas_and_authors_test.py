@@ -18,7 +18,6 @@ class Kept(BackupCase):
     def setUp(self):
         super().setUp()
         self.source = self.running_troupe()
-        self.source.wait_for_feature_level()
         self.root = self.caller(self.source).enable_auth()
         self.root.call("Keys/SetQuota", quota={"prefix": b"*/", "max_keys": 2})
         self.root.call("KV/Put", key=b"a/compacted", value=bytes(5000))
@@ -88,8 +87,6 @@ class WrongClock(BackupCase):
         members[2].use(clock.command)
         self.start(*members)
         good, _, wrong = members
-        good.wait_for_feature_level()
-        wrong.wait_for_feature_level()
         moments = {}
 
         def write(member):

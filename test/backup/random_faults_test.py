@@ -30,6 +30,7 @@ from backup_case import (
 # isort: split
 from auth_client import OK, Caller, password_of
 from random_history import ALL_KEYS, RandomHistory, observe, revision_of
+from deadlines import PATIENCE_SECONDS
 from server_process import Cluster, ServerFailed, wait_until
 
 SEED = int(os.environ.get("SEED", "1"))
@@ -222,7 +223,7 @@ class RandomTimes(BackupCase):
     def attempt(self, *arguments):
         """Returns the output, and whether the command succeeded."""
         done = subprocess.run([TROUPECTL, *arguments, f"--from={self.location}"], env=ENVIRONMENT, text=True,
-                              capture_output=True, timeout=120, check=False)
+                              capture_output=True, timeout=2 * PATIENCE_SECONDS, check=False)
         if done.returncode != 0:
             self.assertRegex(done.stderr, "nearest moments|--accept-cluster", f"seed {SEED}")
         return done.stderr, done.returncode == 0

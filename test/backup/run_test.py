@@ -14,6 +14,7 @@ from backup_case import TROUPE, YEAR_SECONDS, BackupCase, SteppedClock, main
 # isort: split
 from auth_client import password_of
 from random_history import ALL_KEYS, RandomHistory, observe
+from deadlines import PATIENCE_SECONDS
 from server_process import Cluster, free_port, wait_until
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "upgrade"))
@@ -37,7 +38,7 @@ class Run(BackupCase):
         for _ in range(70):
             self.enterContext(socket.create_connection(("127.0.0.1", port))).sendall(b"GET /met")
         for host in ("127.0.0.1", "[::1]"):
-            with urllib.request.urlopen(f"http://{host}:{port}/metrics", timeout=30) as page:
+            with urllib.request.urlopen(f"http://{host}:{port}/metrics", timeout=PATIENCE_SECONDS) as page:
                 self.assertIn(b"troupe_backup_revision", page.read())
 
     def test_stores_keys_leases_users_and_v2_across_a_kill_and_an_outage(self):
@@ -162,7 +163,6 @@ class LongRun(BackupCase):
 
     def test_cluster_that_lost_its_data_is_refused(self):
         member = self.running_troupe()
-        member.wait_for_v2_writes()
         self.put(member, b"precious")
         recorder = self.record([member])
         recorder.sync()

@@ -13,6 +13,7 @@ import unittest.mock
 from backup_case import ENVIRONMENT, BackupCase, main
 from s3_mock import Bucket, GoogleBucket, R2Bucket, s3_error, serve
 
+from deadlines import PATIENCE_SECONDS
 from minio_server import ACCESS_KEY, KMS_KEY, SECRET_KEY, Minio
 from server_process import free_port, wait_until
 
@@ -67,7 +68,7 @@ class OnMock(BackupCase):
         recorder.wait_for_log("S3 request failed; retrying")
         wait_until(lambda: recorder.metric("failures_total") > 1 and recorder.metric("age_seconds") > 0.5, recorder.log)
         recorder.process.terminate()
-        recorder.process.wait(60)
+        recorder.process.wait(PATIENCE_SECONDS)
 
     def test_gives_up_early_on_a_lasting_error_a_wrong_address_or_the_attempt_limit(self):
         for status, code in ((507, "XMinioStorageFull"), (501, "NotImplemented"), (400, "InvalidRequest")):
@@ -270,7 +271,8 @@ class OnMinio(BackupCase):
             attempt = attempts[request.command, request.path] % 3 if "If-None-Match" in request.headers else 0
             if attempt == 1:
                 return s3_error(200 if request.command == "POST" else 500, "InternalError")
-            with contextlib.closing(http.client.HTTPConnection(self.minio.address, timeout=60)) as upstream:
+            with contextlib.closing(http.client.HTTPConnection(self.minio.address,
+                                                               timeout=PATIENCE_SECONDS)) as upstream:
                 upstream.request(request.command, request.path, request.body, dict(request.headers))
                 response = upstream.getresponse()
                 result = response.status, dict(response.headers), response.read()

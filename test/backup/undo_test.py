@@ -10,6 +10,7 @@ import unittest
 from backup_case import TROUPE, BackupCase, main, member_flags
 
 from api_server import ApiServer
+from deadlines import PATIENCE_SECONDS
 from pki import Authority
 from server_process import founding, wait_until
 
@@ -56,7 +57,7 @@ class Kubernetes(BackupCase):
     def start_api_server(self, members):
         self.server = ApiServer(APISERVER, self.home, self.authority, members)
         self.addCleanup(self.server.kill)
-        wait_until(lambda: self.server.request("GET", "/readyz")[0] == 200, self.server.log_tail, 300)
+        wait_until(lambda: self.server.request("GET", "/readyz")[0] == 200, self.server.log_tail, 5 * PATIENCE_SECONDS)
 
     def request(self, method, path, body=None):
         status, response = self.server.request(method, path, body)

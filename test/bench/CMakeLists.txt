@@ -24,7 +24,7 @@ if(NOT TROUPE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   troupe_python_test(call_budget SCRIPT call_cost
     ARGUMENTS --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>
       --stopped-clock $<TARGET_FILE:stopped_clock> --calls 50 --check
-    COST 60 TIMEOUT 900)
+    LABELS release TIMEOUT 900)
 endif()
 
 # Smoke tests: the scripts run and their correctness checks pass. They judge no figure.
@@ -74,4 +74,4 @@ troupe_python_test(fleet_short SCRIPT fleet
     --clients 9 --history 1 --ttl 600 --timeout 60 --check
   LABELS long)
 troupe_python_test(leader_changes_go SCRIPT leader_changes
-  ARGUMENTS * ${programs} ${on_disk} --events 5 --etcd= --check LABELS release TIMEOUT 900)
+  ARGUMENTS * ${programs} ${on_disk} --events 5 --etcd= --check LABELS release TIMEOUT 900 DOWNLOADS)

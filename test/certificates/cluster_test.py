@@ -12,6 +12,7 @@ sys.path[1:1] = [str(TESTS / each) for each in ("support", "faults")]
 
 import namespaces
 import pki
+from deadlines import LONG_TIMEOUTS
 from server_process import Cluster, Server, founding, free_port, wait_until
 
 TROUPE, TROUPECTL = (os.path.abspath(each) for each in sys.argv[1:3])
@@ -19,7 +20,7 @@ FAST_ELECTIONS = ("--heartbeat-interval=30", "--election-timeout=300")
 
 
 def troupectl(server, *arguments):
-    return subprocess.check_output([TROUPECTL, f"--endpoints={server.url}", "--command-timeout=60s", *arguments],
+    return subprocess.check_output([TROUPECTL, f"--endpoints={server.url}", *LONG_TIMEOUTS, *arguments],
                                    text=True)
 
 

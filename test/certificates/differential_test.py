@@ -25,11 +25,10 @@ import pki
 import previous_release
 from certificate_sets import ALL, TLS12, all_sets, leaf
 from dns_server import DnsServer, encode_name
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from server_process import Server, ServerFailed, free_port, wait_until
 
 PTR = 12
-TIMEOUT_SECONDS = 60
-TOOL_TIMEOUTS = ("--dial-timeout=30s", "--command-timeout=30s")
 SAMPLE = (
     "CA's subject, no key id", "CA's subject, expired", "CA renewed", "forged, with its CA",
     "issued by a leaf; stale key id", "revoked intermediate; stale key id", "constraints and a user's name",
@@ -101,11 +100,11 @@ class Trial:
 
     def put_command(self, port):
         return [self.tool, f"--endpoints=https://{self.case.host}:{port}", *self.files.ctl_flags(),
-                *TOOL_TIMEOUTS, "put", "a", "b"]
+                *LONG_TIMEOUTS, "put", "a", "b"]
 
     def port_accepts(self, port):
         context = self.context(ssl.PROTOCOL_TLS_CLIENT)
-        with socket.create_connection(("127.0.0.1", port), TIMEOUT_SECONDS) as plain:
+        with socket.create_connection(("127.0.0.1", port), PATIENCE_SECONDS) as plain:
             own_address = f'"127.0.0.1:{plain.getsockname()[1]}"'
             try:
                 with context.wrap_socket(plain) as connection:
@@ -127,7 +126,7 @@ class Trial:
         context = self.context(ssl.PROTOCOL_TLS_SERVER)
         context.set_alpn_protocols(["h2"])
         with listener.accept()[0] as plain:
-            plain.settimeout(TIMEOUT_SECONDS)
+            plain.settimeout(PATIENCE_SECONDS)
             try:
                 with context.wrap_socket(plain, server_side=True) as connection:
                     return bool(connection.recv(1))
@@ -144,7 +143,7 @@ class Trial:
 
     def dialer_accepts(self):
         with socket.create_server(("127.0.0.1", 0)) as listener:
-            subprocess.check_output([self.tool, f"--endpoints={self.server.url}", *TOOL_TIMEOUTS, "member", "add", "m2",
+            subprocess.check_output([self.tool, f"--endpoints={self.server.url}", *LONG_TIMEOUTS, "member", "add", "m2",
                                      "--learner", f"--peer-urls=https://{self.case.host}:{listener.getsockname()[1]}"])
             return self.receives_data(listener, lambda: True)
 

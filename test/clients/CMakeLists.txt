@@ -1,12 +1,12 @@
 troupe_python_test(live_clients SCRIPT live_clients_test.py ARGUMENTS $<TARGET_FILE:troupe>
-  LABELS long TIMEOUT 900)
+  LABELS long TIMEOUT 900 DOWNLOADS)
 troupe_python_test(go_client SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:troupe> --rounds 50
-  LABELS release TIMEOUT 900)
+  LABELS release TIMEOUT 900 DOWNLOADS)
 troupe_python_test(go_client_relay SCRIPT go_client_test.py ARGUMENTS $<TARGET_FILE:troupe> --rounds 20 --relays
-  LABELS long TIMEOUT 900)
+  LABELS long TIMEOUT 900 DOWNLOADS)
 troupe_test_program(recipe_peer SOURCES recipe_peer.cpp LINKS troupe_client)
 troupe_python_test(go_recipes SCRIPT go_recipes_test.py
-  ARGUMENTS $<TARGET_FILE:recipe_peer> $<TARGET_FILE:troupe> ${ETCD_PROGRAM} LABELS release TIMEOUT 900)
+  ARGUMENTS $<TARGET_FILE:recipe_peer> $<TARGET_FILE:troupe> ${ETCD_PROGRAM} LABELS release TIMEOUT 900 DOWNLOADS)
 set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 troupe_python_test(proxies SCRIPT proxies_test.py ARGUMENTS ${programs} LABELS release TIMEOUT 900)
 troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Kubernetes
@@ -29,6 +29,6 @@ function(add_client_example language)
     ARGUMENTS $<TARGET_FILE:troupe> ${language} ${CMAKE_CURRENT_BINARY_DIR}/${name} ${ARGN})
 endfunction()
 add_client_example(curl WAITS)
-add_client_example(Python WAITS)
-add_client_example(Go LABELS long TIMEOUT 900)
-add_client_example(Java LABELS long TIMEOUT 900)
+add_client_example(Python WAITS DOWNLOADS)
+add_client_example(Go LABELS long TIMEOUT 900 DOWNLOADS)
+add_client_example(Java LABELS long TIMEOUT 900 DOWNLOADS)

@@ -21,6 +21,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "test/support"))
+from deadlines import LONG_TIMEOUTS
 from server_process import DIE_WITH_PARENT, Server, wait_until
 
 PAGE = (ROOT / "docs/develop/clients.md").read_text()
@@ -106,7 +107,7 @@ class Example(unittest.TestCase):
         return instance
 
     def etcdctl(self, *arguments):
-        command = ["etcdctl", "--endpoints", self.server.url, "--command-timeout=60s", *arguments]
+        command = ["etcdctl", "--endpoints", self.server.url, *LONG_TIMEOUTS, *arguments]
         return subprocess.check_output(command, text=True, env=os.environ | {"ETCDCTL_API": "3"})
 
     def wait_for_watch(self, instance):

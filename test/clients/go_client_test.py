@@ -23,12 +23,12 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "support"))
 
+from deadlines import PATIENCE_SECONDS
 from relay_process import Relay
 from server_process import DIE_WITH_PARENT, Cluster, ServerFailed, founding
 
 GO_SOURCES = "/usr/share/gocode"
 CLIENT_OF_3_4, CLIENT_SINCE_3_5 = "go.etcd.io/etcd/clientv3", "go.etcd.io/etcd/client/v3"
-PATIENCE_SECONDS = 20.0
 WRITES_BETWEEN_KILLS = 20
 # Require-leader calls wait this long for an election. Generous, so that a busy machine does not fail the test.
 ELECTION_TIMEOUT = "--election-timeout=5000"

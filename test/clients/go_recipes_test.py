@@ -16,6 +16,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from go_client_test import HERE, build
+from deadlines import PATIENCE_SECONDS
 from server_process import founding, wait_until
 
 
@@ -35,7 +36,7 @@ class OnTroupe(unittest.TestCase):
 
     def keys(self):
         command = ["etcdctl", "--endpoints", self.address, "get", "--prefix", "--keys-only", self.id()]
-        return subprocess.check_output(command, timeout=60).split()
+        return subprocess.check_output(command, timeout=PATIENCE_SECONDS).split()
 
     def join(self, program, role):
         before = len(self.keys())
@@ -45,7 +46,8 @@ class OnTroupe(unittest.TestCase):
 
     def expect(self, line, *peers):
         for peer in peers:
-            self.assertTrue(select.select([peer.stdout], [], [], 60)[0], f"{peer.args} did not print {line}")
+            self.assertTrue(select.select([peer.stdout], [], [], PATIENCE_SECONDS)[0],
+                            f"{peer.args} did not print {line}")
             self.assertEqual(peer.stdout.readline().decode().strip(), line, peer.args)
 
     def expect_blocked(self, *peers):

@@ -22,6 +22,7 @@ import unittest
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("support", "upgrade")]
 import previous_release
 from api_server import ApiServer
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from leader_events import Repeater, restart
 from pki import Authority
@@ -59,7 +60,8 @@ class ApiServerCase(unittest.TestCase):
         return self.members
 
     def wait_for(self, method, path, body=None, statuses=(200,)):
-        wait_until(lambda: self.server.request(method, path, body)[0] in statuses, self.server.log_tail, 300)
+        wait_until(lambda: self.server.request(method, path, body)[0] in statuses, self.server.log_tail,
+                   5 * PATIENCE_SECONDS)
 
     def create(self, names):
         for name in names:
@@ -190,7 +192,7 @@ class Runaway(ApiServerCase):
     def ctl(self, *arguments):
         member = self.members[0]
         command = [TROUPECTL, f"--endpoints={member.url}", *member.tls.ctl_flags(), *arguments]
-        return subprocess.check_output(command, text=True, timeout=60)
+        return subprocess.check_output(command, text=True, timeout=PATIENCE_SECONDS)
 
     def fill(self):
         """Creates objects with finalizers until that is refused, and returns their paths."""
@@ -267,7 +269,7 @@ class Migration(ApiServerCase):
                 TROUPECTL, "migrate", f"--endpoints={','.join(each.url for each in sources)}",
                 *sources[0].tls.ctl_flags(), f"--name={member.name}", f"--data-dir={member.data_dir}",
                 f"--initial-advertise-peer-urls={member.peer_url}", f"--initial-cluster={member.initial_cluster}",
-            ], check=True, timeout=300)
+            ], check=True, timeout=5 * PATIENCE_SECONDS)
         for source in sources:
             source.signal(signal.SIGTERM)
         self.enterContext(self.members)

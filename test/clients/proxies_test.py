@@ -25,6 +25,7 @@ import websocket
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import pki
 from auth_client import API, CHEAP_HASHES, DENIED, OK, Caller, prefix
+from deadlines import PATIENCE_SECONDS
 from etcd_api import SOURCE_ROOT, Client
 from relay_process import GrpcProxy
 from server_process import DIE_WITH_PARENT, founding, free_port, wait_until
@@ -92,7 +93,8 @@ class BehindProxy:
 
     def troupectl(self, *arguments, status=0):
         done = subprocess.run([TROUPECTL, f"--endpoints=https://{self.address}", *self.tls.ctl_flags(), *arguments],
-                              capture_output=True, text=True, timeout=120, check=False, cwd=self.directory)
+                              capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS, check=False,
+                              cwd=self.directory)
         self.assertEqual(done.returncode, status, done.stderr)
         return done.stdout
 
@@ -101,7 +103,7 @@ class BehindProxy:
         requests = queue.Queue()
         client = self.enterContext(closing(Client(self.address, tls=self.tls)))
         self.addCleanup(requests.put, None)
-        call = client.stream(method, iter(requests.get, None), timeout=120)
+        call = client.stream(method, iter(requests.get, None), timeout=2 * PATIENCE_SECONDS)
         return lambda request: requests.put(request.SerializeToString()), call
 
     def test_calls_large_values_and_tokens(self):
@@ -122,12 +124,14 @@ class BehindProxy:
         send, responses = self.grpc_stream("Watch/Watch")
         send(API.WatchRequest(create_request={"key": b"k"}))
         self.assertTrue(API.WatchResponse.FromString(next(responses)).created)
-        connection = http.client.HTTPSConnection(self.address, timeout=60, context=self.tls.context())
+        connection = http.client.HTTPSConnection(self.address, timeout=PATIENCE_SECONDS, context=self.tls.context())
         self.enterContext(closing(connection)).request("POST", "/v3/watch", JSON_WATCH)
         lines = connection.getresponse()
         host, port = self.address.split(":")
-        secured = self.tls.context().wrap_socket(socket.create_connection((host, int(port)), 60), server_hostname=host)
-        messages = websocket.create_connection(f"ws://{self.address}/v3/watch", 60, socket=self.enterContext(secured))
+        secured = self.tls.context().wrap_socket(socket.create_connection((host, int(port)), PATIENCE_SECONDS),
+                                                 server_hostname=host)
+        messages = websocket.create_connection(f"ws://{self.address}/v3/watch", PATIENCE_SECONDS,
+                                               socket=self.enterContext(secured))
         messages.send(JSON_WATCH)
         for read in (lines.readline, messages.recv):
             self.assertTrue(json.loads(read())["result"]["created"])

@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from server_process import DIE_WITH_PARENT, free_port, wait_until  # noqa: E402
 
 CLUSTER, PROGRAM, TROUPECTL = (os.path.abspath(path) for path in sys.argv[1:4])
@@ -35,15 +36,17 @@ class ClusterScript(unittest.TestCase):
                 told = [script.stdout.readline() for _ in range(3)]
                 self.assertEqual(told[2], "Ctrl-C stops them.\n")
                 endpoints = re.search(r"ETCDCTL_ENDPOINTS=(\S+)", told[1])[1]
-                wait_until(lambda: self.etcdctl(endpoints, "endpoint", "health") == 0, "health", seconds=30.0)
-                second = subprocess.run([CLUSTER, "3"], env=environment, capture_output=True, text=True, timeout=60,
+                wait_until(lambda: self.etcdctl(endpoints, "endpoint", "health") == 0, "health",
+                           seconds=PATIENCE_SECONDS)
+                second = subprocess.run([CLUSTER, "3"], env=environment, capture_output=True, text=True,
+                                        timeout=PATIENCE_SECONDS,
                                         check=False)
                 self.assertIn("a cluster is running", second.stderr)
                 self.assertTrue(os.path.exists(f"{directory}/n1.pid"))
                 self.assertEqual(self.etcdctl(endpoints, "put", "k", "v"), 0)
             finally:
                 script.send_signal(signal.SIGHUP)
-                self.assertEqual(script.wait(30), 0)
+                self.assertEqual(script.wait(PATIENCE_SECONDS), 0)
                 script.stdout.close()
             self.assertFalse([each for each in clients if listens(each)], "nodes that go on")
 
@@ -56,7 +59,8 @@ class ClusterScript(unittest.TestCase):
                 self.assertNotEqual(anonymous.returncode, 0)
             with self.tls_cluster(environment) as shell:
                 self.assertEqual(shell('"$0" get k').stdout, "k\nv\n")
-            plain = subprocess.run([CLUSTER, "3"], env=environment, capture_output=True, text=True, timeout=60,
+            plain = subprocess.run([CLUSTER, "3"], env=environment, capture_output=True, text=True,
+                                   timeout=PATIENCE_SECONDS,
                                    check=False)
             self.assertEqual(plain.returncode, 2)
             self.assertIn("was created with --tls", plain.stderr)

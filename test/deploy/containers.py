@@ -23,11 +23,12 @@ sys.path[:0] = [str(TESTS / name) for name in ("support", "faults", "apps/troupe
 import namespaces
 from chroot import SKIPPED, run
 from dns_server import DnsServer
+from deadlines import PATIENCE_SECONDS
 from server_process import wait_until
 
 DEPLOY = TESTS.parent / "deploy"
 GATEWAY = "10.77.0.1"
-TIMEOUT_SECONDS = 120
+TIMEOUT_SECONDS = 2 * PATIENCE_SECONDS
 _numbers = itertools.count(2)
 
 
@@ -46,7 +47,7 @@ def new_address():
 
 def http_ok(url):
     try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=10):
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=PATIENCE_SECONDS):
             return True
     except OSError:
         return False

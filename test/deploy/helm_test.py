@@ -10,7 +10,7 @@ import sys
 import tempfile
 
 import yaml
-from kubernetes_case import CLIENT_TLS, ROOT, KubernetesCase, block, container_image, main, wait_until
+from kubernetes_case import CLIENT_TLS, PATIENCE_SECONDS, ROOT, KubernetesCase, block, container_image, main, wait_until
 
 sys.path.insert(1, str(ROOT / "test/upgrade"))
 import previous_release
@@ -63,7 +63,7 @@ class Chart(KubernetesCase):
         wait_until(log.tell, f"the log of {pod}")
 
         def finish():
-            process.wait(600)
+            process.wait(10 * PATIENCE_SECONDS)
             log.seek(0)
             return log.read()
         return finish

@@ -9,6 +9,7 @@ import yaml
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import container_image
 import kubernetes_node
+from deadlines import PATIENCE_SECONDS
 from kubeadm_case import ApiClient, KubeadmCase, blocks
 from systemd_host import wait_until
 
@@ -31,7 +32,7 @@ class Kubeadm(KubeadmCase):
             return len(ready) == replicas and {pod["metadata"]["uid"] for pod in ready}
 
         wait_until(lambda: self.node.kubectl("scale", "deployment/idle", f"--replicas={replicas}"), "the API server")
-        return wait_until(ready_pods, f"{replicas} ready pods", 600, interval=2)
+        return wait_until(ready_pods, f"{replicas} ready pods", 10 * PATIENCE_SECONDS, interval=2)
 
     def members(self):
         """The name of each member, and whether it is a learner."""

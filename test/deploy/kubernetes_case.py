@@ -19,6 +19,7 @@ import container_image
 import kubernetes_node
 import minio_server
 import systemd_host
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from systemd_host import Testbed, wait_until
 
 SOURCE = "/root/troupe"
@@ -74,7 +75,7 @@ class KubernetesCase(unittest.TestCase):
 
     def shell(self, script):
         started = time.monotonic()
-        output = self.node.shell(f"cd {SOURCE}\n{script}", timeout=1800)
+        output = self.node.shell(f"cd {SOURCE}\n{script}", timeout=30 * PATIENCE_SECONDS)
         print(f"{time.monotonic() - started:4.0f} s: {script.strip().splitlines()[-1][:110]}", flush=True)
         return output
 
@@ -116,7 +117,7 @@ class KubernetesCase(unittest.TestCase):
         return [tuple(map(int, line.split())) for line in self.node.kubectl("logs", "client").splitlines()]
 
     def ctl(self, *arguments):
-        return self.node.kubectl("exec", "client", "--", "troupectl", "--dial-timeout=30s", "--command-timeout=30s",
+        return self.node.kubectl("exec", "client", "--", "troupectl", *LONG_TIMEOUTS,
                                  *arguments)
 
     def assert_writes_survive(self, expected=None):
@@ -149,7 +150,7 @@ class KubernetesCase(unittest.TestCase):
                     and not any("deletionTimestamp" in self.node.get("pod", name)["metadata"] for name in names)
                     and sorted(self.members()[1]) == names)
         names = [f"troupe-{n}" for n in range(count)]
-        wait_until(settled, f"{count} members", timeout=600, interval=3)
+        wait_until(settled, f"{count} members", timeout=10 * PATIENCE_SECONDS, interval=3)
         return self.members()
 
     def assert_replaces_a_lost_volume(self, page, count):

@@ -16,6 +16,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(1, str(ROOT / "test/support"))
 
+from deadlines import PATIENCE_SECONDS
 from server_process import free_port, wait_until
 
 # Like the real one, it handles SIGINT although a background job starts with that signal ignored.
@@ -97,7 +98,7 @@ class DeployRun(InMockTree):
                 self.setUp()
                 node = self.start_and_wait_for_the_build_of_troupectl()
                 send(node.pid, number)
-                self.assertEqual(node.wait(60), -number)
+                self.assertEqual(node.wait(PATIENCE_SECONDS), -number)
                 self.assertIn("starting the node", self.last_message())
 
     def test_a_terminal_gets_a_text_log_and_then_the_addresses(self):
@@ -120,7 +121,7 @@ class DeployRun(InMockTree):
 
     def test_a_failed_build_of_the_server_starts_nothing(self):
         node = self.start(cmake="exit 3")
-        self.assertEqual((node.stdout.read(), node.wait(60)), ("", 3))
+        self.assertEqual((node.stdout.read(), node.wait(PATIENCE_SECONDS)), ("", 3))
         self.assertTrue(self.is_unlocked())
 
 

@@ -10,6 +10,9 @@ import sys
 import tempfile
 import unittest
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from deadlines import PATIENCE_SECONDS
+
 
 class WalkThrough(unittest.TestCase):
     maxDiff = None
@@ -22,7 +25,7 @@ class WalkThrough(unittest.TestCase):
     def check(self, program, session, status):
         command, output = session
         done = subprocess.run(command.split(), executable=program, cwd=self.directory, capture_output=True, text=True,
-                              timeout=120, check=False)
+                              timeout=2 * PATIENCE_SECONDS, check=False)
         self.assertEqual((done.stdout, done.stderr, done.returncode), (output, "", status))
 
     def test_the_first_program_fails_as_shown(self):
@@ -35,7 +38,8 @@ class WalkThrough(unittest.TestCase):
 
     def test_the_exhaustive_search_ends_as_shown(self):
         self.check(FIXED, self.exhaustive, 0)
-        done = subprocess.run([BROKEN, "--exhaustive"], capture_output=True, text=True, timeout=120, check=False)
+        done = subprocess.run([BROKEN, "--exhaustive"], capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS,
+                              check=False)
         self.assertIn(re.search(r"fails (after \d+ steps)", PAGE.read_text())[1], done.stdout)
 
 

@@ -9,11 +9,15 @@ import subprocess
 import sys
 import unittest
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from deadlines import PATIENCE_SECONDS
+
 
 class Programs(unittest.TestCase):
     def test_each_program_prints_what_the_page_shows(self):
         shown = dict(re.findall(r"(?ms)^\$ build/(\w+)\n(.*?)^```", PAGE.read_text()))
-        printed = {program.name: subprocess.check_output(program, text=True, timeout=120) for program in PROGRAMS}
+        printed = {program.name: subprocess.check_output(program, text=True,
+                                                         timeout=2 * PATIENCE_SECONDS) for program in PROGRAMS}
         self.assertEqual(printed, shown)
 
 

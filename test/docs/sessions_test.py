@@ -21,12 +21,12 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from deadlines import PATIENCE_SECONDS
 from relay_process import Relay
 from server_process import DIE_WITH_PARENT, ETCD, READY, Server, free_port, wait_until
 
 CLUSTER_PORTS = (2379, 2380, 2389, 2390, 2399, 2400)
 VARIABLE_TEXT = re.compile(r"\b[0-9a-f]{12,16}\b|(?<=took = )\S+|(?<=remaining\()\d+")
-TIMEOUT_SECONDS = 30.0
 
 
 @dataclasses.dataclass
@@ -103,14 +103,14 @@ class Session(unittest.TestCase):
             env={**self.environment, "PORT": str(self.ports[2379]), "PROGRAM": TROUPE},
             stdout=subprocess.DEVNULL,
         )
-        self.servers.callback(script.wait, TIMEOUT_SECONDS)
+        self.servers.callback(script.wait, PATIENCE_SECONDS)
         self.servers.callback(script.terminate)
 
         def ready():
             logs = (self.directory / "cluster.troupe").glob("*.log")
             return sum(bool(READY.search(log.read_bytes())) for log in logs) == int(size)
 
-        wait_until(ready, "the cluster is ready", TIMEOUT_SECONDS)
+        wait_until(ready, "the cluster is ready", PATIENCE_SECONDS)
 
     def run_step(self, step):
         """Runs one command in a new shell that inherits the variables and the exit status of the last one."""
@@ -138,10 +138,10 @@ class Session(unittest.TestCase):
 
         try:
             if step.output[-1:] == ["^C"]:
-                wait_until(lambda: matches(step.output[:-1], printed()), report, TIMEOUT_SECONDS)
+                wait_until(lambda: matches(step.output[:-1], printed()), report, PATIENCE_SECONDS)
                 self.status = 0
             else:
-                wait_until(lambda: shell.poll() is not None, report, TIMEOUT_SECONDS)
+                wait_until(lambda: shell.poll() is not None, report, PATIENCE_SECONDS)
                 self.assertTrue(matches(step.output, printed()), report())
                 self.status = shell.returncode
                 variables = (self.directory / "environment").read_text().split("\0")[:-1]

@@ -34,7 +34,7 @@ if(NOT TROUPE_SANITIZE)
   troupe_python_test(faults_partial SCRIPT partial_faults_test.py
     ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:unsynced> $<TARGET_FILE:check_history>
       hung_log hung_store slow_log slow_store no_egress no_ingress pause lost_volume
-    LABELS long TIMEOUT 1800)
+    LABELS long TIMEOUT 1800 DOWNLOADS)
 endif()
 
 set(pair SCRIPT pair_test.py ARGUMENTS

@@ -11,17 +11,12 @@ import subprocess
 from typing import NamedTuple
 
 import server_process
-from etcd_api import Client
+from deadlines import PATIENCE_SECONDS
+from etcd_api import RECONNECT, Client
 from server_process import Server, wait_until
 
 CLIENT_PORT, PEER_PORT = 2379, 2380
 STATUS_TIMEOUT = 0.5
-# gRPC waits up to two minutes before it tries a lost server again.
-RECONNECT = (
-    ("grpc.min_reconnect_backoff_ms", 50),
-    ("grpc.initial_reconnect_backoff_ms", 50),
-    ("grpc.max_reconnect_backoff_ms", 200),
-)
 
 
 class Timing(NamedTuple):
@@ -132,7 +127,7 @@ class Cluster:
                 claims.append((status.raftTerm, name))
         return max(claims)[1] if claims else None
 
-    def leader(self, timeout=15.0):
+    def leader(self, timeout=PATIENCE_SECONDS):
         return wait_until(self.leader_now, lambda: f"a leader\n{self.log_tails()}", timeout)
 
     def followers(self):

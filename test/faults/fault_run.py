@@ -12,6 +12,7 @@ import time
 from typing import NamedTuple
 
 from cluster import Cluster, Timing, mount_tmpfs
+from deadlines import PATIENCE_SECONDS
 from load import Load, Recorder, Session
 from network import Network
 from watching import Watcher, check_watches
@@ -21,7 +22,7 @@ WARM_UP = 0.5
 PROBE_TIMEOUT = 0.25
 LEASES_LATE = 10.0  # seconds
 LEASES_LATE_PER_TERM = 4.0  # a new leader may start a TTL anew
-PATIENCE = 30.0  # seconds until a cluster that should serve counts as stuck
+PATIENCE = PATIENCE_SECONDS  # seconds until a cluster that should serve counts as stuck
 
 
 def is_endless(line):

@@ -34,9 +34,8 @@ class ClusterCase(unittest.TestCase):
         self.members = founding(3, PROGRAMS.troupe, self.directory, ["--memory-budget-bytes=64M", *flags])
 
     def start(self):
-        """Returns the members with the leader first, once the feature level has risen."""
+        """Returns the members with the leader first."""
         self.enterContext(self.members)
-        wait_until(lambda: all(each.metric("troupe_cluster_feature_level") for each in self.members), "a feature level")
         return self.members.leader_first()
 
     def observing(self):

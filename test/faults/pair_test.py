@@ -25,6 +25,7 @@ from cluster import Timing
 from fault_run import FaultRun, Settings
 from network import Network
 from partial_faults_test import inject, prepare_disk
+from deadlines import PATIENCE_SECONDS
 from pki import Authority
 from server_process import wait_until
 from witness_state import WITNESS_KEY, await_witness, witness_writes
@@ -287,7 +288,7 @@ def hang_disks(run, fault):
         member = run.await_health()[role]
         peer = run.peer_of(member)
         heal = inject(fault, member, run.network)
-        end = time.monotonic() + 120
+        end = time.monotonic() + 2 * PATIENCE_SECONDS
         with run._session("filler", peer.name) as session:
             while not peer.metric("troupe_witness_alone"):
                 run.must(time.monotonic() < end, f"the peer of a {role} with a {fault} does not continue alone")
@@ -352,17 +353,17 @@ def kubernetes(run):
                 for line in connection.getresponse():
                     yield json.loads(line).get("object", {}).get("metadata", {}).get("name")
 
-    wait_until(lambda: server.request("GET", "/readyz")[0] == 200 and create(), server.log_tail, 180)
+    wait_until(lambda: server.request("GET", "/readyz")[0] == 200 and create(), server.log_tail, 3 * PATIENCE_SECONDS)
     names, watched = watch_names(), set()
     for each in SINGLE_FAULTS:
         fault, start = Fault(run, run.await_health(), *each), time.monotonic()
-        wait_until(create, server.log_tail, 120)
+        wait_until(create, server.log_tail, 2 * PATIENCE_SECONDS)
         run.note(f"{fault.name}, write", time.monotonic() - start)
-        wait_until(lambda: watched.add(next(names)) or created <= watched, server.log_tail, 120)
+        wait_until(lambda: watched.add(next(names)) or created <= watched, server.log_tail, 2 * PATIENCE_SECONDS)
         run.note(f"{fault.name}, event", time.monotonic() - start)
         # etcd's client spreads its calls over both members. An isolated one cannot know that its peer serves.
         if each[0] != "isolate":
-            wait_until(lambda: all(create() for _ in range(10)), server.log_tail, 120)
+            wait_until(lambda: all(create() for _ in range(10)), server.log_tail, 2 * PATIENCE_SECONDS)
             run.note(f"{fault.name}, ten in a row", time.monotonic() - start)
         fault.heal()
     run.await_health()

@@ -74,7 +74,6 @@ def run(fault, role, programs, directory, stack):
     for member in members if fault in DISK_FAULTS else []:
         prepare_disk(fault, member, preload)
     stack.enter_context(cluster)
-    wait_until(lambda: all(each.metric("troupe_cluster_feature_level") >= 4 for each in members), cluster.log_tails)
     leader, (follower, healthy) = cluster.leader(), cluster.followers()
     faulty = cluster[leader if role == "leader" else follower]
     client = GoClient(go_program, members, cluster[healthy].address, directory / "history")

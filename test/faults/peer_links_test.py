@@ -16,6 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 import grpc
 import namespaces
 from cluster import PEER_PORT, Cluster, Timing
+from deadlines import PATIENCE_SECONDS
 from etcd_api import EtcdApi
 from network import Network
 from server_process import wait_until
@@ -36,7 +37,7 @@ class PeerLinks(unittest.TestCase):
         channel = self.enterContext(grpc.insecure_channel(self.cluster[follower].address))
         request = self.api.WatchRequest(create_request={"key": b"k"}).SerializeToString()
         watch = channel.stream_stream("/etcdserverpb.Watch/Watch")
-        responses = watch(iter([request]), timeout=30, metadata=[("hasleader", "true")])
+        responses = watch(iter([request]), timeout=PATIENCE_SECONDS, metadata=[("hasleader", "true")])
         next(responses)
 
         self.network.block(follower, "dport", PEER_PORT)

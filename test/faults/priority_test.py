@@ -25,8 +25,6 @@ def main():
         cluster = Cluster(EtcdApi(), [os.path.abspath(sys.argv[1])], network, Path(directory), Timing(100, 1000))
         cluster["m1"].arguments.append("--leader-priority=200")
         with cluster:
-            members = cluster.members.values()
-            wait_until(lambda: all(each.metric("troupe_cluster_feature_level") for each in members), cluster.log_tails)
             wait_until(lambda: cluster.leader_now() == "m1", cluster.log_tails)
             cluster.kill(["m1"])
             (other,) = {"m2", "m3"} - {cluster.leader(60)}

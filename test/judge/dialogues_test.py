@@ -11,13 +11,13 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from server_process import ETCD, Server
 from watch_stream import GrpcWatch
 
 API = EtcdApi()
 OURS = None
-WAIT_SECONDS = 30.0
 
 
 def on(binary, dialogue):
@@ -42,16 +42,16 @@ def id_after_compaction(client):
     stream = GrpcWatch(API, client, lambda message: message)
     inbox = stream.inbox
     stream.create([API.WatchCreateRequest(key=b"a", start_revision=2, watch_id=1)])
-    ended = stream.wait(lambda: inbox.records and inbox.records[0].canceled, WAIT_SECONDS)
+    ended = stream.wait(lambda: inbox.records and inbox.records[0].canceled, PATIENCE_SECONDS)
     stream.create([API.WatchCreateRequest(key=b"a", watch_id=1)])
     stream.create([API.WatchCreateRequest(key=b"a")])
     stream.create([API.WatchCreateRequest(key=b"a")])
-    stream.wait(lambda: len(inbox.created) == 4, WAIT_SECONDS)
+    stream.wait(lambda: len(inbox.created) == 4, PATIENCE_SECONDS)
     cancel = API.WatchRequest()
     cancel.cancel_request.watch_id = 1
     stream.send(cancel)
     stream.create([API.WatchCreateRequest(key=b"a", watch_id=1)])
-    stream.wait(lambda: len(inbox.created) == 5, WAIT_SECONDS)
+    stream.wait(lambda: len(inbox.created) == 5, PATIENCE_SECONDS)
     answers = [(answer.watch_id, answer.cancel_reason) for answer in inbox.created]
     stream.close()
     return bool(ended), answers
@@ -61,7 +61,7 @@ def leader_when_ready(client):
     """How a watch that requires a leader begins as the first call of all."""
     stream = GrpcWatch(API, client, lambda message: message, (("hasleader", "true"),))
     stream.create([API.WatchCreateRequest(key=b"a")])
-    stream.wait(lambda: stream.inbox.created, WAIT_SECONDS)
+    stream.wait(lambda: stream.inbox.created, PATIENCE_SECONDS)
     end = stream.end
     stream.close()
     return end

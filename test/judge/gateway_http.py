@@ -8,10 +8,10 @@ from typing import NamedTuple
 
 from google.protobuf import json_format
 
+from deadlines import PATIENCE_SECONDS
 from recording import tape_of
 from watch_stream import WatchInbox
 
-TIMEOUT_SECONDS = 20.0
 
 
 class HttpAnswer(NamedTuple):
@@ -40,7 +40,7 @@ class Gateway:
 
     def _call(self, verb, path, headers, body):
         if self._connection is None:
-            self._connection = http.client.HTTPConnection(self._address, timeout=TIMEOUT_SECONDS)
+            self._connection = http.client.HTTPConnection(self._address, timeout=PATIENCE_SECONDS)
         try:
             send(self._connection, verb, path, headers, body)
             response = self._connection.getresponse()
@@ -90,7 +90,7 @@ class HttpWatch:
         threading.Thread(target=self._read, args=[messages], daemon=True).start()
 
     def _start(self, address, path, body):
-        self._connection = http.client.HTTPConnection(address, timeout=3 * TIMEOUT_SECONDS)
+        self._connection = http.client.HTTPConnection(address, timeout=3 * PATIENCE_SECONDS)
         self._connection.connect()
         self._socket = self._connection.sock
         send(self._connection, "POST", path, [("Content-Type", "application/json")], body)

@@ -14,6 +14,7 @@ import unittest
 
 import judge
 from compare import Comparison, Rule, read_rules, request_properties
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Answer, Client, EtcdApi
 from generator import Call, Generator
 
@@ -119,7 +120,7 @@ class Planted(unittest.TestCase):
 
         real = Client.call
 
-        def losing(client, method, payload, timeout=20.0):
+        def losing(client, method, payload, timeout=PATIENCE_SECONDS):
             answer = real(client, method, payload, timeout)
             if method == "KV/Put" and answer.ok and client is losing.victim and b"k1" in payload:
                 real(

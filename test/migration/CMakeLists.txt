@@ -14,4 +14,5 @@ troupe_python_test(migration_live SCRIPT live_test.py ARGUMENTS ${programs} Quic
 troupe_python_test(migration_live_thorough SCRIPT live_test.py ARGUMENTS ${programs} Thorough LABELS long TIMEOUT 900)
 troupe_python_test(migration_live_second_etcd SCRIPT ../judge/second_etcd.py
   ARGUMENTS ${CMAKE_CURRENT_SOURCE_DIR}/live_test.py ${programs} LABELS long TIMEOUT 900)
-troupe_python_test(migration_live_kubeadm SCRIPT kubelet_test.py ARGUMENTS ${programs} LABELS long TIMEOUT 3600 SERIAL)
+troupe_python_test(migration_live_kubeadm SCRIPT kubelet_test.py ARGUMENTS ${programs}
+  LABELS long TIMEOUT 3600 SERIAL DOWNLOADS)

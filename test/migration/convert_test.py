@@ -137,7 +137,6 @@ class Convert(MigrationCase):
 
     def test_deep_trees_of_users_survive_deletions(self):
         troupe = self.source()
-        self.member.wait_for_v2_writes()
         # Only a few of these names fit into a branch page.
         names = [f"{n:03}" + "x" * (900 + n * 37 % 5000) for n in range(60)]
         for name in names:
@@ -180,7 +179,6 @@ class Convert(MigrationCase):
 
     def test_reports_v2_data_and_alarms_as_left_out(self):
         troupe = self.source("--enable-v2")
-        self.member.wait_for_v2_writes()
         request = urllib.request.Request(f"{self.member.url}/v2/keys/dir/key", b"value=1", method="PUT")
         urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS).close()
         troupe.call("Maintenance/Alarm", action="ACTIVATE", alarm="NOSPACE", memberID=0xAB)

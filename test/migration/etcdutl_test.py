@@ -19,6 +19,7 @@ from migration_case import (
 
 # isort: split
 from random_history import RandomHistory, observe, revision_of
+from deadlines import LONG_TIMEOUTS
 from server_process import ETCD, Server, wait_until
 
 ETCD_FORMAT = "--snapshot-format=etcd"
@@ -54,7 +55,7 @@ class Case(MigrationCase):
         self.stop(member)
 
     def save(self, member, name="b.db"):
-        self.output("etcdctl", f"--endpoints={member.url}", "--dial-timeout=60s", "snapshot", "save", name)
+        self.output("etcdctl", f"--endpoints={member.url}", *LONG_TIMEOUTS, "snapshot", "save", name)
 
     @staticmethod
     def write_history(caller):

@@ -11,10 +11,11 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 from auth_client import CHEAP_HASHES, Caller
+from deadlines import PATIENCE_SECONDS
 from server_process import ETCD, Cluster, Server, founding
 
 TROUPECTL, TROUPE = (os.path.abspath(path) for path in sys.argv[1:3])
-TIMEOUT_SECONDS = 120
+TIMEOUT_SECONDS = 2 * PATIENCE_SECONDS
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD")}
 # For single members only: on a busy machine, a cluster would lose its leader.
 QUICK_START = ("--heartbeat-interval=20", "--election-timeout=200")

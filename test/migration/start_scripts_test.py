@@ -9,6 +9,7 @@ import urllib.request
 from migration_case import MigrationCase, main, member_flags
 
 # isort: split
+from deadlines import PATIENCE_SECONDS
 from server_process import free_port, wait_until
 
 
@@ -97,7 +98,7 @@ class RunningMember(MigrationCase):
                          [f"{header.member_id:x}", f"{header.member_id:x}", header.raft_term, "StateLeader"])
         for path in "/debug/vars", "/debug/%76ars", "//debug/vars":
             with self.assertRaisesRegex(urllib.error.HTTPError, "404"):
-                urllib.request.urlopen(metrics + path, timeout=60)
+                urllib.request.urlopen(metrics + path, timeout=PATIENCE_SECONDS)
 
 
 if __name__ == "__main__":

@@ -20,6 +20,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from auth_client import Caller, new_request, new_response, password_of, prefix
 from lab_examples_test import FULL_SWEEPS, run
+from deadlines import PATIENCE_SECONDS
 from pki import Authority
 from server_process import DIE_WITH_PARENT, Server, wait_until
 
@@ -58,7 +59,7 @@ class Processes(unittest.TestCase):
 
     def stop(self, number):
         self.processes[number].terminate()
-        self.assertEqual(self.processes[number].wait(60), 0)
+        self.assertEqual(self.processes[number].wait(PATIENCE_SECONDS), 0)
 
     def ctl(self, *arguments, check=True):
         login = ["--endpoints", self.server.url, "--cacert", self.identity.ca, "--user", f"root:{password_of('root')}"]

@@ -10,12 +10,13 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT
 
 
 def check_example(test, source, program):
     comment = re.search(r"(?m)^// Output:\n((?://   .*\n)+)", source.read_text())[1]
-    done = subprocess.run([*DIE_WITH_PARENT, program], stdout=subprocess.PIPE, text=True, timeout=240)
+    done = subprocess.run([*DIE_WITH_PARENT, program], stdout=subprocess.PIPE, text=True, timeout=4 * PATIENCE_SECONDS)
     test.assertEqual(done.stdout, re.sub(r"(?m)^//   ", "", comment))
     test.assertEqual(done.returncode, 0)
 

@@ -19,6 +19,7 @@ import namespaces
 from auth_client import Caller, new_request, new_response
 from lab_examples_test import FULL_SWEEPS, run, section
 from network import Network
+from deadlines import PATIENCE_SECONDS
 from server_process import wait_until
 
 NAMES = ["1", "2", "3"]
@@ -60,7 +61,7 @@ class Processes(unittest.TestCase):
 
     def stop(self, name):
         self.processes[name].terminate()
-        self.assertEqual(self.processes[name].wait(60), 0)
+        self.assertEqual(self.processes[name].wait(PATIENCE_SECONDS), 0)
 
     def store(self, name):
         return Caller(types.SimpleNamespace(address=f"{self.network.address[name]}:2379", tls=None))

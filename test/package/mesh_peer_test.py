@@ -15,6 +15,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / name) for name in ("support", "faults", "upgrade")]
 import namespaces
 import previous_release
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT, Server, wait_until
 
 
@@ -31,7 +32,7 @@ class Mesh(unittest.TestCase):
 
     def stop(self, process):
         process.stdin.close()
-        self.assertEqual(process.wait(60), 0)
+        self.assertEqual(process.wait(PATIENCE_SECONDS), 0)
 
     def rows(self):
         done = subprocess.run([TROUPECTL, "--endpoints", self.store, "mesh", "-o", "json"],

@@ -15,6 +15,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from example_test import check_example
 from lab_examples_test import EXAMPLES, check_bug
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT, Server, free_port
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -77,7 +78,7 @@ class Project(unittest.TestCase):
         self.addCleanup(node.kill)
         self.assertEqual(node.stdout.readline(), "ready\n")
         run(client, f"127.0.0.1:{port}", "services/web", "10.0.0.1")
-        self.assertEqual(node.communicate(timeout=60)[0], "local 10.0.0.1\nremote 10.0.0.1\n")
+        self.assertEqual(node.communicate(timeout=PATIENCE_SECONDS)[0], "local 10.0.0.1\nremote 10.0.0.1\n")
         self.assertEqual(node.returncode, 0)
 
 

@@ -18,6 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import systemd_host
 from chroot import run
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from minio_server import ACCESS_KEY, SECRET_KEY
 from pki import Authority
 from systemd_host import SystemdHost, Testbed, wait_until
@@ -84,7 +85,7 @@ class Host(SystemdHost):
         self.write("/etc/default/troupe", "\n".join([*lines, ""]))
 
     def ctl(self, *arguments):
-        return self.run("troupectl", "--dial-timeout=60s", "--command-timeout=60s", *arguments)
+        return self.run("troupectl", *LONG_TIMEOUTS, *arguments)
 
     def value(self, key="greeting"):
         return wait_until(lambda: [self.ctl("get", key, "--print-value-only").strip()], "a read")[0]
@@ -131,7 +132,7 @@ class Case(unittest.TestCase):
 
     def assert_fails_for_good(self, host, unit, status, text):
         host.attempt("systemctl", "restart", unit)
-        wait_until(lambda: host.show(unit, "ActiveState") == ("failed",), f"{unit} to fail", timeout=60)
+        wait_until(lambda: host.show(unit, "ActiveState") == ("failed",), f"{unit} to fail", timeout=PATIENCE_SECONDS)
         self.assertEqual(host.show(unit, "ExecMainStatus"), (str(status),))
         self.assertIn(text, host.journal(unit, *(["-p", "err"] if unit == "troupe" else [])))
 
@@ -397,7 +398,7 @@ class Cluster(Case):
         third.attempt("systemctl", "start", "troupe")
         # If its log lacks the removal, the member starts, and a peer tells it again.
         wait_until(lambda: third.show("troupe", "ActiveState", "ExecMainStatus")
-                   in [("failed", "78"), ("inactive", "0")], "the second exit", timeout=60)
+                   in [("failed", "78"), ("inactive", "0")], "the second exit", timeout=PATIENCE_SECONDS)
         self.assertIn("permanently removed", third.journal("troupe", "-p", "warning", "-n", "10"))
 
     def test_watchdog_spares_members_that_are_busy_starved_or_waiting(self):

@@ -20,6 +20,7 @@ sys.path[:0] = [str(TESTS / name) for name in ("support", "faults", "apps/troupe
 import namespaces
 from chroot import run
 from dns_server import DnsServer
+from deadlines import PATIENCE_SECONDS
 from minio_server import s3_environment
 from pki import Authority
 from server_process import wait_until
@@ -86,7 +87,7 @@ class EmptyRoot(unittest.TestCase):
                 self.assertIsNone(process.poll(), log())
                 yield process, log
                 process.terminate()
-                self.assertEqual(process.wait(60), 0, log())
+                self.assertEqual(process.wait(PATIENCE_SECONDS), 0, log())
             finally:
                 process.kill()
 

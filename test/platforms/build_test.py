@@ -13,6 +13,7 @@ sys.path.insert(1, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 import chroot
 from build_tree import BuildTree
+from deadlines import PATIENCE_SECONDS
 from server_process import wait_until
 
 # ./deploy/run installs and builds whatever these commands leave to do.
@@ -44,7 +45,8 @@ def main(trees, name):
             return subprocess.run(tree.command(script, network=network), stdout=subprocess.PIPE, text=True).stdout
 
         try:
-            wait_until(lambda: server.poll() is not None or ctl("put greeting hello") == "OK\n", "a put", 1800)
+            wait_until(lambda: server.poll() is not None or ctl("put greeting hello") == "OK\n", "a put",
+                       30 * PATIENCE_SECONDS)
             assert ctl("get greeting") == "greeting\nhello\n"
             assert chroot.terminate(server) == 0
         finally:

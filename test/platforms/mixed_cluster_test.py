@@ -27,14 +27,13 @@ import namespaces
 from auth_client import API, CHEAP_HASHES, Caller, password_of
 from build_tree import CLONE, BuildTree
 from contents import Connection, read_secured_contents
-from etcd_api import supported_feature_level
+from deadlines import PATIENCE_SECONDS
 from server_process import Server, founding, wait_until
 
 WRITERS = runpy.run_path(str(TEST / "upgrade/make_fixtures"))
 # Members keep a sixteenth of the quota as log. The emulated member is slow.
 FLAGS = [CHEAP_HASHES, "--auto-rejoin", f"--quota-backend-bytes={256 << 20}", "--election-timeout=5000"]
 COMPARISON_SECONDS = 3  # members compare their state hashes once a second
-PATIENCE_SECONDS = 300
 
 
 class Build(NamedTuple):
@@ -71,9 +70,6 @@ class MixedCluster(unittest.TestCase):
         self.use(BUILDS)
         self.enterContext(self.members)
         self.addCleanup(self.check_logs)
-        for member in self.members:
-            wait_until(lambda member=member: member.metric("troupe_cluster_feature_level") == supported_feature_level(),
-                       member.log_tail)
         with Caller(self.members.leader()) as anonymous:
             anonymous.enable_auth().call("KV/Put", key=b"first", value=b"value")
         self.write(self.members.leader())
@@ -113,7 +109,7 @@ class MixedCluster(unittest.TestCase):
                     store.send("Maintenance/MoveLeader", targetID=member_id)
             return leader is member
 
-        wait_until(leads, self.members.log_tail, PATIENCE_SECONDS)
+        wait_until(leads, self.members.log_tail, 5 * PATIENCE_SECONDS)
 
     def equal_contents(self):
         """Returns what all members serve, with the HashKV of each revision."""
@@ -177,7 +173,7 @@ class MixedCluster(unittest.TestCase):
             self.flush()
             return not any(path.exists() for path in needed)
 
-        wait_until(released, "the log to be released", PATIENCE_SECONDS)
+        wait_until(released, "the log to be released", 5 * PATIENCE_SECONDS)
 
     def test_each_build_restores_the_backups_of_each_other(self):
         recorders = []
@@ -213,7 +209,7 @@ class MixedCluster(unittest.TestCase):
     def wait_for_backup(self, directory, text):
         command = [*BUILDS[0].troupectl, "backup", "list", f"--from={directory}"]
         wait_until(lambda: text in subprocess.run(command, capture_output=True, text=True).stdout,
-                   f"'{text}' from {shlex.join(command)}", PATIENCE_SECONDS)
+                   f"'{text}' from {shlex.join(command)}", 5 * PATIENCE_SECONDS)
 
 
 if __name__ == "__main__":

@@ -10,13 +10,13 @@ import unittest
 
 sys.path[1:1] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("support", "judge")]
 from auth_client import API, OK, Caller
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from pki import Authority
 from relay_process import Relay
 from server_process import DIE_WITH_PARENT, Server, founding, wait_until
 from watch_stream import GrpcWatch
 
-TIMEOUT_SECONDS = 60
 NO_LEADER = "UNAVAILABLE etcdserver: no leader"
 REQUIRE_LEADER = (("hasleader", "true"),)
 
@@ -34,11 +34,11 @@ class RelayCase(unittest.TestCase):
         return stream
 
     def await_created(self, stream):
-        self.assertTrue(stream.wait(lambda: stream.inbox.created, TIMEOUT_SECONDS), stream.end)
+        self.assertTrue(stream.wait(lambda: stream.inbox.created, PATIENCE_SECONDS), stream.end)
 
     def await_event(self, stream, revision):
         records = stream.inbox.records
-        arrived = stream.wait(lambda: records and revision in dict(records[0].events), TIMEOUT_SECONDS)
+        arrived = stream.wait(lambda: records and revision in dict(records[0].events), PATIENCE_SECONDS)
         self.assertTrue(arrived, stream.end)
 
 
@@ -56,12 +56,12 @@ class Etcdctl(RelayCase):
     def command(self, *words, server=None):
         server = server or self.relay
         tls = server.tls.ctl_flags() if server.tls else []
-        return [*DIE_WITH_PARENT, "etcdctl", f"--endpoints={server.url}", f"--command-timeout={TIMEOUT_SECONDS}s",
-                f"--dial-timeout={TIMEOUT_SECONDS}s", *tls, *words]
+        return [*DIE_WITH_PARENT, "etcdctl", f"--endpoints={server.url}", f"--command-timeout={PATIENCE_SECONDS}s",
+                f"--dial-timeout={PATIENCE_SECONDS}s", *tls, *words]
 
     def run_ctl(self, *words, server=None, stdin=""):
         return subprocess.run(self.command(*words, server=server), input=stdin, capture_output=True, text=True,
-                              timeout=2 * TIMEOUT_SECONDS, check=False)
+                              timeout=2 * PATIENCE_SECONDS, check=False)
 
     def ctl(self, *words, **options):
         done = self.run_ctl(*words, **options)
@@ -142,10 +142,10 @@ class Outages(RelayCase):
         self.await_created(patient)
 
         members[1].kill()
-        strict.wait(lambda: False, TIMEOUT_SECONDS)
+        strict.wait(lambda: False, PATIENCE_SECONDS)
         self.assertEqual(strict.end, NO_LEADER)
         refused = self.watch(outer, REQUIRE_LEADER, key=b"k")
-        refused.wait(lambda: False, TIMEOUT_SECONDS)
+        refused.wait(lambda: False, PATIENCE_SECONDS)
         self.assertEqual(refused.end, NO_LEADER)
         wait_until(lambda: outer.health() == 503, "the relay is unhealthy")
 

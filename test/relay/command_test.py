@@ -10,6 +10,7 @@ from relay_case import TROUPE, RelayCase
 
 # isort: split
 from auth_client import API, OK, new_request, new_response
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from relay_process import GrpcProxy
 from server_process import Server, free_port, wait_until
@@ -18,7 +19,7 @@ SERVING, NOT_SERVING = 1, 2
 
 
 def run(*arguments):
-    return subprocess.run([TROUPE, *arguments], capture_output=True, text=True, timeout=60, check=False)
+    return subprocess.run([TROUPE, *arguments], capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False)
 
 
 class Command(RelayCase):
@@ -66,9 +67,9 @@ class Command(RelayCase):
         self.relay("relay", endpoints, "--insecure-skip-tls-verify").start()
         http2_preface, tls_handshake = b"P", b"\x16"
         for listener, first_byte in (first, http2_preface), (second, tls_handshake):
-            listener.settimeout(60)
+            listener.settimeout(PATIENCE_SECONDS)
             with listener.accept()[0] as connection:
-                connection.settimeout(60)
+                connection.settimeout(PATIENCE_SECONDS)
                 self.assertEqual(connection.recv(1), first_byte)
 
     def test_metrics_listener_shows_the_relay_and_no_raft(self):
@@ -76,7 +77,7 @@ class Command(RelayCase):
         relay = self.ready_relay("relay", [self.member()], f"--listen-metrics-urls={url}")
         revision = self.connect(relay).call("KV/Put", key=b"k").header.revision
         wait_until(lambda: relay.metric("troupe_relay_revision") == revision, "the relay has the event")
-        with urllib.request.urlopen(f"{url}/metrics", timeout=60) as page:
+        with urllib.request.urlopen(f"{url}/metrics", timeout=PATIENCE_SECONDS) as page:
             text = page.read().decode()
         for line in "troupe_relay_lag_revisions 0", "troupe_relay_forwarded_calls_total 1", "process_open_fds ":
             self.assertIn("\n" + line, text)
@@ -98,7 +99,7 @@ class Command(RelayCase):
 
     def test_notifies_systemd_drains_on_a_signal_and_writes_no_file(self):
         manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
-        manager.settimeout(60)
+        manager.settimeout(PATIENCE_SECONDS)
         manager.bind(str(self.directory / "notify"))
         member = self.member()
         relay = self.relay("relay", [member], environment={"NOTIFY_SOCKET": self.directory / "notify"})

@@ -11,6 +11,7 @@ import unittest
 
 sys.path[1:1] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("support", "bench")]
 from measure import WATCHERS, Programs
+from deadlines import PATIENCE_SECONDS
 from relay_process import Group, Relay
 from server_process import Server
 
@@ -32,7 +33,8 @@ class FanOut(unittest.TestCase):
             self.assertEqual([relay.metric(WATCHERS) for relay in relays], [subscribers / len(relays)] * len(relays))
             self.assertEqual(self.member.metric(WATCHERS), cluster_watchers)
         # troupe-bench fails unless each subscriber gets each event exactly once.
-        events = programs.bench(Group(relays), "watch-fanout", watchers=subscribers, puts=PUTS, timeout=120)["events"]
+        events = programs.bench(Group(relays), "watch-fanout", watchers=subscribers, puts=PUTS,
+                                timeout=2 * PATIENCE_SECONDS)["events"]
         self.assertEqual(events["received"], subscribers * PUTS)
         self.assertEqual(self.member.metric(EVENTS_SENT), cluster_watchers * PUTS)
         self.assertEqual(self.member.metric(WATCHERS), cluster_watchers)

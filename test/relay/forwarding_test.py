@@ -8,6 +8,7 @@ from relay_case import RelayCase
 
 # isort: split
 from auth_client import API, new_request
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from raw_grpc import RawCall
 from server_process import wait_until
@@ -67,7 +68,7 @@ class Forwarding(RelayCase):
         self.relayed.call("Lease/LeaseGrant", ID=1, TTL=3600)
         count = 3000
         request = API.LeaseKeepAliveRequest(ID=1).SerializeToString()
-        responses = self.client.stream("Lease/LeaseKeepAlive", iter([request] * count), timeout=120)
+        responses = self.client.stream("Lease/LeaseKeepAlive", iter([request] * count), timeout=2 * PATIENCE_SECONDS)
         self.assertEqual(sum(API.LeaseKeepAliveResponse.FromString(each).ID for each in responses), count)
 
     def test_large_responses_wait_for_their_readers(self):
@@ -80,7 +81,7 @@ class Forwarding(RelayCase):
         self.addCleanup(stalled.close)
         wait_until(lambda: self.subject.metric("troupe_client_unsent_bytes") > 0, "the snapshot has begun")
         # A second snapshot completes in the time in which the stalled one could have.
-        parts = self.client.stream("Maintenance/Snapshot", iter([b""]), timeout=120)
+        parts = self.client.stream("Maintenance/Snapshot", iter([b""]), timeout=2 * PATIENCE_SECONDS)
         size = sum(len(API.SnapshotResponse.FromString(part).blob) for part in parts)
         self.assertGreater(size, 64 * MIB)
         self.assertLess(self.cluster.metric(sent) - before, size * 1.5)

@@ -8,6 +8,7 @@ from relay_case import TROUPE, RelayCase
 
 # isort: split
 from auth_client import API, CHEAP_HASHES, OK, password_of
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from relay_process import GrpcProxy
 from server_process import founding, free_port, wait_until
 
@@ -39,9 +40,9 @@ class Proxy(RelayCase):
         relay.wait_listening()
         caller = self.connect(relay)
         wait_until(lambda: b"user name is empty" in caller.page("/health")[1], relay.log_tail)
-        done = subprocess.run(["etcdctl", "--endpoints", relay.url, "--dial-timeout=60s", "watch", "a",
+        done = subprocess.run(["etcdctl", "--endpoints", relay.url, *LONG_TIMEOUTS, "watch", "a",
                                f"--user=root:{password_of('root')}"],
-                              capture_output=True, text=True, timeout=90, check=False)
+                              capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS, check=False)
         self.assertIn("start the relay with the --user", done.stderr)
 
     def test_auto_sync_follows_members_to_new_addresses(self):

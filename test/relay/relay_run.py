@@ -11,6 +11,7 @@ import random
 import signal
 
 from cluster import Cluster, Timing
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from journal import Journal
 from network import Network
@@ -22,7 +23,6 @@ from writer import Writer
 MEMBERS = ("m1", "m2", "m3")
 TIMING = Timing(heartbeat_ms=50, election_ms=500)
 RELAY_FLAGS = ["--memory-budget-bytes=16M", "--max-catch-ups=2", "--watch-progress-notify-interval=100ms"]
-PATIENCE_SECONDS = 90.0
 LARGE_VALUE_BYTES = 600_000
 EVERYTHING = (b"\0", b"\0")
 A, B = (b"a/", b"a0"), (b"b/", b"b0")
@@ -80,7 +80,7 @@ class RelayRun(contextlib.ExitStack):
     # Faults
 
     def kill_leader(self):
-        self._kill_member(self._cluster.leader(PATIENCE_SECONDS))
+        self._kill_member(self._cluster.leader(2 * PATIENCE_SECONDS))
         self.seen["leaders killed"] += 1
 
     def kill_upstream_member(self):
@@ -165,7 +165,7 @@ class RelayRun(contextlib.ExitStack):
         relay.kill()
         yield
         relay.start()
-        relay.wait_ready(PATIENCE_SECONDS)
+        relay.wait_ready(2 * PATIENCE_SECONDS)
         self.seen[f"{relay.name} relays killed"] += 1
 
     @contextlib.contextmanager
@@ -247,7 +247,7 @@ class RelayRun(contextlib.ExitStack):
         revision = self._api.RangeResponse.FromString(answer.payload).header.revision
         request = self._api.WatchRequest(create_request=watch_of(EVERYTHING, start_revision=self.journal.revision + 1))
         with contextlib.closing(Client(self._cluster[name].address)) as client:
-            responses = client.stream("Watch/Watch", iter([request.SerializeToString()]), timeout=PATIENCE_SECONDS)
+            responses = client.stream("Watch/Watch", iter([request.SerializeToString()]), timeout=2 * PATIENCE_SECONDS)
             while self.journal.revision < revision:
                 self.journal.wrote(self._api.WatchResponse.FromString(next(responses)).events)
         return revision
@@ -268,7 +268,7 @@ class RelayRun(contextlib.ExitStack):
             logs = [f"--- {relay.name}\n{relay.log_tail(8)}" for relay in (self.inner, self.outer)]
             return "\n".join([what, *map(str, self._subscribers), *logs])
 
-        wait_until(condition, report, PATIENCE_SECONDS)
+        wait_until(condition, report, 2 * PATIENCE_SECONDS)
 
     def settle(self):
         """Ends the load, and waits until every watch is known to be complete."""

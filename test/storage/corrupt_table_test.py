@@ -10,7 +10,7 @@ import subprocess
 import sys
 
 import storage_case
-from storage_case import API, ServerFailed, StorageCase, grpc, key_of, value_of, wait_until
+from storage_case import API, PATIENCE_SECONDS, ServerFailed, StorageCase, grpc, key_of, value_of, wait_until
 
 SPLIT_TABLES = sys.argv[3:]
 # Larger values would be in blob files.
@@ -84,7 +84,7 @@ class CorruptTable(StorageCase):
             requests.put(API.WatchRequest(create_request=create).SerializeToString())
             revisions = []
             try:
-                for payload in client.stream("Watch/Watch", iter(requests.get, None), timeout=20):
+                for payload in client.stream("Watch/Watch", iter(requests.get, None), timeout=PATIENCE_SECONDS):
                     revisions += [event.kv.mod_revision for event in API.WatchResponse.FromString(payload).events]
                     self.assertEqual(revisions, list(range(2, 2 + len(revisions))))
                     if len(revisions) == KEYS:

@@ -5,6 +5,7 @@
 #include "storage/requests/kv_apply.hpp"
 #include "storage/requests/range_query.hpp"
 #include "test/storage/engine_machine.hpp"
+#include "test/support/deadlines.hpp"
 #include "test/support/sweep.hpp"
 #include "test/support/text_message.hpp"
 
@@ -280,7 +281,7 @@ TEST_P(range_cost, flush_leads_to_the_removal_of_many_deleted_keys_of_a_lease) {
   kv->flush();
   commit();
   const auto list_keys = [&] { EXPECT_EQ(kv->walk_leases().keys_of(lease, 10).size(), 1U); };
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes{1};
+  const auto deadline = std::chrono::steady_clock::now() + test::patience();
   while (engine_steps(list_keys) > 10 && std::chrono::steady_clock::now() < deadline)
     std::this_thread::yield();
   EXPECT_LE(engine_steps(list_keys), 10U);

@@ -10,6 +10,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi, grpc  # noqa: F401
 from server_process import Server, ServerFailed, wait_until  # noqa: F401
 
@@ -59,7 +60,7 @@ class StorageCase(unittest.TestCase):
         self.assertEqual(server.wait_end(), 0, server.log_tail())
 
     def call(self, client, method, request, response_type):
-        answer = client.call(method, request.SerializeToString(), timeout=60)
+        answer = client.call(method, request.SerializeToString(), timeout=PATIENCE_SECONDS)
         self.assertTrue(answer.ok, answer)
         return response_type.FromString(answer.payload)
 
@@ -73,7 +74,7 @@ class StorageCase(unittest.TestCase):
 
     def ctl(self, *arguments):
         command = [self.troupectl, *map(str, arguments)]
-        return subprocess.run(command, check=False, capture_output=True, text=True, timeout=120)
+        return subprocess.run(command, check=False, capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS)
 
 
 def main():

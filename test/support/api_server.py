@@ -4,6 +4,7 @@ import http.client
 import json
 import subprocess
 
+from deadlines import PATIENCE_SECONDS
 from pki import CLIENT, SERVER
 from server_process import DIE_WITH_PARENT, free_port
 
@@ -38,7 +39,7 @@ class ApiServer:
         return "\n".join(self._log.read_text().splitlines()[-20:])
 
     def connect(self):
-        return http.client.HTTPSConnection("127.0.0.1", self._port, timeout=120, context=self._context)
+        return http.client.HTTPSConnection("127.0.0.1", self._port, timeout=2 * PATIENCE_SECONDS, context=self._context)
 
     def request(self, method, path, body=None):
         """Returns the HTTP status, 0 without a response, and the body."""

@@ -13,9 +13,11 @@ import copy
 import http.client
 import json
 import re
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
+from deadlines import PATIENCE_SECONDS
 from etcd_api import SOURCE_ROOT, Client, EtcdApi
 from google.protobuf import descriptor_pb2, json_format, symbol_database
 from pki import Identity, openssl
@@ -24,7 +26,7 @@ from server_process import Server, ServerFailed, wait_until
 import grpc  # after etcd_api, which configures it
 
 API = EtcdApi()
-TIMEOUT_SECONDS = 60
+TIMEOUT_SECONDS = PATIENCE_SECONDS
 CHEAP_HASHES = "--bcrypt-cost=4"
 
 OK = "OK"
@@ -89,11 +91,12 @@ class Reply(NamedTuple):
 class Caller:
     """A connection and a token. The callers derived from it share the connection."""
 
-    def __init__(self, server: Server, token: str | None = None, tls: Identity | None = None) -> None:
+    def __init__(self, server: Server, token: str | None = None, tls: Identity | None = None,
+                 options: Sequence[tuple[str, int]] = ()) -> None:
         self.token = token
         self._address = server.address
         self._tls = tls or server.tls
-        self._client = Client(server.address, tls=self._tls)
+        self._client = Client(server.address, options, self._tls)
         self._gateway = False
         self._path: str | None = None
 
@@ -172,7 +175,7 @@ class Caller:
 
     def enable_auth(self) -> Self:
         """Adds the user root, enables auth, and returns root."""
-        # On a slow disk, a new cluster raises its feature level later than a call waits for it.
+        # A server that `Cluster.start` did not start may raise its feature level later than a call waits for it.
         root = {"name": "root", "password": password_of("root")}
         wait_until(lambda: "feature level" not in self.status("Auth/UserAdd", **root), "the feature level for auth")
         self.call("Auth/UserGrantRole", user="root", role="root")

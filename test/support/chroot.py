@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT
 
 SKIPPED = 77  # ctest: SKIP_RETURN_CODE
@@ -151,4 +152,4 @@ def terminate(process):
     for _ in ("unshare", "sh"):
         pid = int(pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()[0])
     os.kill(pid, signal.SIGTERM)
-    return process.wait(timeout=120)
+    return process.wait(timeout=2 * PATIENCE_SECONDS)

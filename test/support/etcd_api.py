@@ -22,6 +22,8 @@ import sys
 import tempfile
 from typing import NamedTuple
 
+from deadlines import PATIENCE_SECONDS
+
 os.environ.setdefault(
     "GRPC_ENABLE_FORK_SUPPORT", "0"
 )  # tests start servers while calls are under way
@@ -30,6 +32,12 @@ import grpc
 SOURCE_ROOT = pathlib.Path(__file__).resolve().parents[2]
 MAX_MESSAGE_BYTES = 64 << 20
 REFLECTION_VERSIONS = ("v1", "v1alpha")
+# Options for a Client of a server that restarts. By default, gRPC waits up to two minutes before it reconnects.
+RECONNECT = (
+    ("grpc.min_reconnect_backoff_ms", 50),
+    ("grpc.initial_reconnect_backoff_ms", 50),
+    ("grpc.max_reconnect_backoff_ms", 200),
+)
 
 
 def supported_feature_level():
@@ -119,7 +127,7 @@ class Client:
             self._channel = grpc.secure_channel(address, grpc.ssl_channel_credentials(*files), options=options)
         self._methods = {}
 
-    def call(self, method, payload, timeout=20.0, metadata=()):
+    def call(self, method, payload, timeout=PATIENCE_SECONDS, metadata=()):
         """Sends `payload` to "Service/Method" of etcdserverpb, or to an absolute "/path", and
         waits.
         """

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "test/support/deadlines.hpp"
+
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
@@ -16,7 +18,7 @@ public:
   }
 
   /// Returns false if the gate is still closed after `timeout`.
-  bool wait(std::chrono::milliseconds timeout = std::chrono::seconds{60}) {
+  bool wait(std::chrono::milliseconds timeout = patience()) {
     std::unique_lock lock{mutex_};
     return opened_.wait_for(lock, timeout, [this] { return is_open_; });
   }

@@ -12,6 +12,8 @@ import signal
 import sys
 import time
 
+from deadlines import PATIENCE_SECONDS
+
 UNIFIED = ""  # The key of the cgroup2 hierarchy. The others have keys such as "cpu,cpuacct" and "name=systemd".
 
 
@@ -42,7 +44,7 @@ def create(cgroups):
 
 def remove(paths):
     """Kills the processes in the cgroups and their descendants, and removes them from the leaves up."""
-    deadline = time.monotonic() + 120
+    deadline = time.monotonic() + 2 * PATIENCE_SECONDS
     while left := [pathlib.Path(cgroup) for path in paths for cgroup, _, _ in os.walk(path, topdown=False)]:
         if time.monotonic() > deadline:
             raise AssertionError(f"failed to remove the cgroups {left}")

@@ -11,6 +11,7 @@ import unittest
 
 import container_image
 import machine_state
+from deadlines import PATIENCE_SECONDS
 from kubernetes_node import KubernetesNode
 from systemd_host import Testbed, wait_until
 
@@ -63,14 +64,14 @@ class ApiClient:
     def wait_for_a_write(self):
         # More than can have been on their way.
         count = len(self.acknowledged()) + 15
-        wait_until(lambda: len(self.acknowledged()) > count, f"writes through {self._node.name}", 600)
+        wait_until(lambda: len(self.acknowledged()) > count, f"writes through {self._node.name}", 10 * PATIENCE_SECONDS)
 
     def longest_pause(self):
         return max(after - before for before, after in itertools.pairwise(sorted(self.acknowledged().values())))
 
     def stop_writing(self):
         self._node.run("touch", "/run/stop-writing")
-        self._writer.wait(timeout=300)
+        self._writer.wait(timeout=5 * PATIENCE_SECONDS)
 
 
 class KubeadmCase(unittest.TestCase):

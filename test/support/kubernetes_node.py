@@ -22,6 +22,7 @@ import host_cgroups
 import program_image
 import systemd_host
 import yaml
+from deadlines import PATIENCE_SECONDS
 from systemd_host import SystemdHost, wait_until
 
 PACKAGES = ("containerd", "runc", "containernetworking-plugins", "iptables", "conntrack")
@@ -245,7 +246,7 @@ class KubernetesNode(SystemdHost):
 
     def _run_kubeadm(self, command):
         try:
-            self.shell(command, timeout=1800)
+            self.shell(command, timeout=30 * PATIENCE_SECONDS)
             self.run("install", "-D", "--mode=600", "/etc/kubernetes/admin.conf", "/root/.kube/config")
             self.kubectl("wait", "--for=condition=Ready", f"node/{self.name}", "--timeout=5m")
         except (AssertionError, subprocess.TimeoutExpired) as error:

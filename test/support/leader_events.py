@@ -22,7 +22,7 @@ def others(members, member):
 
 
 def await_caught_up(member):
-    """Waits until the member serves a linearizable read."""
+    """Waits until the member serves a linearizable read, or refuses its caller: both need a read index."""
 
     def serves():
         with Caller(member) as caller:

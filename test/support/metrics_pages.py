@@ -4,11 +4,13 @@ import contextlib
 import subprocess
 import urllib.request
 
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT, free_port, wait_until
 
 
 def request(server, path, body=None):
-    with urllib.request.urlopen(server.url + path, body, timeout=30, context=server.tls.context()) as response:
+    with urllib.request.urlopen(server.url + path, body, timeout=PATIENCE_SECONDS,
+                                context=server.tls.context()) as response:
         return response.read().decode()
 
 
@@ -16,7 +18,8 @@ def backup_metrics(troupectl, member, directory):
     address = f"127.0.0.1:{free_port()}"
 
     def page():
-        with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{address}/metrics", timeout=30) as response:
+        with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{address}/metrics",
+                                                                  timeout=PATIENCE_SECONDS) as response:
             return response.read().decode()
 
     with subprocess.Popen([*DIE_WITH_PARENT, troupectl, "backup", "run", f"--to={directory}", *member.tls.ctl_flags(),

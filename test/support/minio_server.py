@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import unittest
 
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT, free_port, wait_until
 
 ACCESS_KEY, SECRET_KEY = "test-access-key", "test/secret+key"
@@ -69,7 +70,7 @@ class Minio:
              *(f"-H{each}" for each in headers), f"http://{self.address}{path}"], text=True, errors="replace")
 
     def _is_ready(self):
-        connection = http.client.HTTPConnection(self.address, timeout=30)
+        connection = http.client.HTTPConnection(self.address, timeout=PATIENCE_SECONDS)
         try:
             connection.request("GET", "/minio/health/cluster")
             return connection.getresponse().status == 200

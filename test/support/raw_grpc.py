@@ -6,6 +6,8 @@ import resource
 import socket
 import struct
 
+from deadlines import PATIENCE_SECONDS
+
 DATA, HEADERS, RST_STREAM, SETTINGS, WINDOW_UPDATE = 0, 1, 3, 4, 8
 END_STREAM, END_HEADERS = 1, 4
 INTERNAL_ERROR = 2
@@ -43,7 +45,7 @@ class RawCall:
 
     def __init__(self, address, method, request):
         host, port = address.split(":")
-        self._socket = socket.create_connection((host, int(port)), 60)
+        self._socket = socket.create_connection((host, int(port)), PATIENCE_SECONDS)
         self._input = self._socket.makefile("rb")
         self._data = bytearray()
         self._socket.sendall(PREFACE + frame(SETTINGS, 0, 0) + headers_frame(1, method)

@@ -9,11 +9,14 @@
 import urllib.error
 import urllib.request
 
+from deadlines import PATIENCE_SECONDS
 from server_process import Server, ServerFailed, wait_until
 
 
 class Relay(Server):
     """`troupe relay`. `upstreams` are servers, relays or URLs; `arguments` are added to the usual flags."""
+
+    is_member = False
 
     def __init__(self, binary, directory, upstreams, arguments=(), environment=None):
         super().__init__(binary, directory, arguments, environment)
@@ -37,18 +40,18 @@ class Relay(Server):
         """The HTTP status of /health, or None if the relay does not respond."""
         context = self.tls.context() if self.tls else None
         try:
-            with urllib.request.urlopen(f"{self.url}/health", timeout=30, context=context) as page:
+            with urllib.request.urlopen(f"{self.url}/health", timeout=PATIENCE_SECONDS, context=context) as page:
                 return page.status
         except urllib.error.HTTPError as error:
             return error.code
         except OSError:
             return None
 
-    def wait_listening(self, timeout_seconds=60.0):
+    def wait_listening(self, timeout_seconds=PATIENCE_SECONDS):
         """Waits for the client port, which opens without an upstream too."""
         self._wait_health(lambda status: status is not None, "listens", timeout_seconds)
 
-    def wait_ready(self, timeout_seconds=60.0):
+    def wait_ready(self, timeout_seconds=PATIENCE_SECONDS):
         self._wait_health(lambda status: status == 200, "is healthy", timeout_seconds)
 
     def _wait_health(self, accept, what, timeout_seconds):
@@ -72,10 +75,12 @@ class GrpcProxy(Relay):
 class TcpGateway(Server):
     """`gateway start`. `arguments` must name its endpoints."""
 
+    is_member = False
+
     def _flags(self):
         return ["gateway", "start", "--listen-addr", self.address]
 
-    def wait_ready(self, timeout_seconds=60.0):
+    def wait_ready(self, timeout_seconds=PATIENCE_SECONDS):
         wait_until(lambda: b"ready to proxy client requests" in self._log_of_this_run(), self.log_tail, timeout_seconds)
 
 

@@ -1,4 +1,5 @@
-"""Summarizes ctest runs: measured figures, skipped tests, failure messages, and a last line "N passed, N failed".
+"""Summarizes ctest runs: measured figures, the slowest and the skipped tests, failure messages, and a last line
+"N passed, N failed".
 
 Usage: report.py JUNIT_FILE...
 
@@ -6,6 +7,7 @@ The files come from `ctest --output-junit`. A GoogleTest program counts as its t
 last 60 lines, because CI keeps only the end of the output. Exit status: 0 if tests ran and none failed, else 1.
 """
 
+import contextlib
 import re
 import sys
 from collections import Counter
@@ -16,6 +18,7 @@ from xml.etree import ElementTree
 FAILURE_LINES = 57
 MIN_LINES_PER_FAILURE = 6
 MAX_LINE_LENGTH = 400
+SLOWEST_TESTS = 10
 CASE_START = re.compile(r"\[ RUN      \] (\S+)")
 MESSAGE_START = re.compile(r": Failure$|^(FAIL|ERROR): |(ERROR|WARNING): \w+Sanitizer|runtime error: ")
 UNITTEST_START = re.compile(r"^\w+ \(__main__\.(\S+)\)", re.MULTILINE)
@@ -81,6 +84,16 @@ def results_in(path: str) -> list[Result]:
         return [Result(path, "failed", f"Cannot read ctest's results: {error}\nThe build or ctest did not finish.")]
 
 
+def slowest_in(paths: list[str]) -> list[tuple[float, str]]:
+    """Returns the seconds and the names of the slowest ctest tests."""
+    tests: list[tuple[float, str]] = []
+    for path in paths:
+        with contextlib.suppress(OSError, ElementTree.ParseError):  # results_in reports it
+            for test in ElementTree.parse(path).iter("testcase"):
+                tests.append((float(test.get("time", 0)), test.attrib["name"]))
+    return sorted(tests, reverse=True)[:SLOWEST_TESTS]
+
+
 def excerpt(output: str, limit: int) -> list[str]:
     """Returns at most `limit` lines: the start of the first failure message and the end of the output."""
     lines = [line[:MAX_LINE_LENGTH] for line in output.splitlines() if not DECORATION.fullmatch(line)]
@@ -114,6 +127,7 @@ def main(paths: list[str]) -> int:
     for result in results:
         for figure in re.findall(r"^figure: (.*)", result.output, re.MULTILINE):
             print(figure)
+    print("slowest:", ", ".join(f"{name} {seconds:.0f} s" for seconds, name in slowest_in(paths)))
     for result in results:
         if result.outcome == "skipped":
             reason = re.sub(r"(?i)^skipped: ", "", result.output.strip().rpartition("\n")[2])

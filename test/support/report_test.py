@@ -23,7 +23,14 @@ class Report(unittest.TestCase):
         results = directory / "results.xml"
         subprocess.run(["ctest", "--test-dir", directory, "--output-junit", results], capture_output=True, check=False)
         done = subprocess.run([sys.executable, REPORT, results], capture_output=True, text=True, check=False)
-        return done.returncode, (done.stdout + done.stderr).splitlines()
+        lines = (done.stdout + done.stderr).splitlines()
+        self.slowest = [line for line in lines if line.startswith("slowest: ")]
+        return done.returncode, [line for line in lines if line not in self.slowest]
+
+    def test_names_the_ten_slowest_tests(self):
+        self.report({f"t{number}": "true" for number in range(12)} | {"slow": "sleep 1"})
+        self.assertRegex(self.slowest[0], r"^slowest: (\w+ \d+ s, ){9}\w+ \d+ s$")
+        self.assertRegex(self.slowest[0], r"slow [1-9]")
 
     def test_counts_cases_and_prints_figures(self):
         program = case("s.a", "       OK ", "figure: 7 ms") + case("s.b", "       OK ")

@@ -14,6 +14,7 @@ Usage:
 A server dies with its parent, however that ends. Its log is `directory`/log.
 """
 
+import collections
 import itertools
 import os
 import pathlib
@@ -27,8 +28,11 @@ import sys
 import time
 import urllib.request
 
+from deadlines import PATIENCE_SECONDS
+
 ETCD = str(pathlib.Path(__file__).resolve().with_name("etcd"))  # honors ETCD_BIN
 READY = re.compile(rb"ready to serve (insecure )?client requests")
+LEVEL = "troupe_cluster_feature_level"
 CLOCK_TICKS = os.sysconf("SC_CLK_TCK")
 DIE_WITH_PARENT = [
     "setpriv",
@@ -86,7 +90,7 @@ def free_port():
                 continue
 
 
-def wait_until(condition, what, seconds=60.0):
+def wait_until(condition, what, seconds=PATIENCE_SECONDS):
     """Returns the first true result of condition(), or raises ServerFailed after `seconds`. `what`
     names the condition for that error: a string, or a function that returns one.
     """
@@ -117,7 +121,7 @@ def founding(count, binary, directory, arguments=(), peer_scheme="http", authori
 class Cluster(list):
     """A list of servers that start together. As a context manager it starts and kills them."""
 
-    start_seconds = 60.0
+    start_seconds = PATIENCE_SECONDS
 
     def __enter__(self):
         try:
@@ -131,11 +135,40 @@ class Cluster(list):
         self.kill()
 
     def start(self):
-        """Starts all servers before it waits for any, because a member is ready only with a quorum."""
+        """Starts all servers before it waits for any, because a member is ready only with a quorum. Returns once they
+        have settled, and a new cluster has its feature level.
+        """
         for server in self:
             server.start()
         for server in self:
             server.wait_ready(self.start_seconds)
+        clusters = collections.defaultdict(Cluster)
+        for server in self:
+            # Some members have ports or certificates that only their test knows.
+            if server.is_member and server.polled_metric("etcd_server_proposals_committed_total"):
+                clusters[server.initial_cluster or server].append(server)
+        for members in clusters.values():
+            members._wait_for_first_level()
+            members.settle()
+
+    def _wait_for_first_level(self):
+        """A new cluster goes from level 0 to its highest in one step, which needs all founders. etcd and the first
+        release have no level.
+        """
+        if (self[0].initial_cluster or "").count(",") < len(self) and all(LEVEL in each.metrics() for each in self):
+            wait_until(lambda: self[0].metric(LEVEL), lambda: f"a feature level\n{self.log_tail()}")
+
+    def settle(self):
+        """Waits until all running members have applied what any of them has committed. Call it after a setup or a
+        membership change, before anything that depends on the state of a particular member.
+        """
+        members = [server for server in self if server.is_member]
+        commit = max((each.polled_metric("etcd_server_proposals_committed_total") for each in members), default=0)
+
+        def has_settled(member):
+            return not member.running or member.polled_metric("etcd_server_proposals_applied_total") >= commit
+
+        wait_until(lambda: all(map(has_settled, members)), lambda: f"all at index {commit:.0f}\n{self.log_tail()}")
 
     def kill(self):
         """Signals all servers before it waits for any, so that they crash together."""
@@ -167,6 +200,8 @@ class Cluster(list):
 
 
 class Server:
+    is_member = True  # False for a relay or a gateway
+
     def __init__(self, binary, directory, arguments=(), environment=None):
         """`binary`: path, or a list with leading arguments. `arguments`: added to the usual
         flags.
@@ -273,7 +308,7 @@ class Server:
         )
         log.close()
 
-    def wait_ready(self, timeout_seconds=60.0):
+    def wait_ready(self, timeout_seconds=PATIENCE_SECONDS):
         deadline = time.monotonic() + timeout_seconds
         while not READY.search(self._log_of_this_run()):
             if not self.running:
@@ -285,10 +320,6 @@ class Server:
                     f"{self._command[0]} is not ready after {timeout_seconds} s\n{self.log_tail()}"
                 )
             time.sleep(0.005)
-
-    def wait_for_v2_writes(self):
-        """Waits for the feature level that they need. Only for Troupe."""
-        wait_until(lambda: self.metric("troupe_cluster_feature_level") >= 3, self.log_tail)
 
     def _log_of_this_run(self):
         with open(self.log_path, "rb") as log:
@@ -312,7 +343,7 @@ class Server:
         self.signal(signal.SIGTERM)
         return self.wait_end()
 
-    def wait_end(self, timeout_seconds=60.0):
+    def wait_end(self, timeout_seconds=PATIENCE_SECONDS):
         """Exit status (negative: the signal that ended it)."""
         try:
             return self._process.wait(timeout_seconds)
@@ -334,12 +365,15 @@ class Server:
                 lines.append(f"thread {task.name}: {gone.strerror}")
         return "\n".join(lines)
 
+    def metrics(self):
+        """The text of /metrics. OSError if the server does not answer."""
+        context = self.tls.context() if self.tls else None
+        with urllib.request.urlopen(f"{self.url}/metrics", timeout=PATIENCE_SECONDS, context=context) as page:
+            return page.read().decode()
+
     def metric(self, name):
         """The sum over all labels, 0 if there is none. OSError if the server does not answer."""
-        context = self.tls.context() if self.tls else None
-        with urllib.request.urlopen(f"{self.url}/metrics", timeout=30, context=context) as page:
-            text = page.read().decode()
-        values = re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", text, re.MULTILINE)
+        values = re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", self.metrics(), re.MULTILINE)
         return sum(float(value) for value in values)
 
     def polled_metric(self, name):
@@ -353,10 +387,10 @@ class Server:
         return self.running and self.polled_metric("etcd_server_is_leader") == 1
 
     def wait_for_feature_level(self):
-        """Waits until the cluster has the highest level of this source tree."""
+        """Waits for the highest level of this source tree, as after an upgrade. `Cluster.start` waits by itself."""
         from etcd_api import supported_feature_level  # Other users of this module need no gRPC.
 
-        wait_until(lambda: self.metric("troupe_cluster_feature_level") == supported_feature_level(), "the level")
+        wait_until(lambda: self.metric(LEVEL) == supported_feature_level(), "the level")
 
     def wait_for_snapshot(self):
         """Waits until this run of the server has received a snapshot."""
@@ -402,10 +436,12 @@ class Follower(Server):
         Cluster(self.others).start()
         super().start()
 
-    def wait_ready(self, timeout_seconds=60.0):
+    def wait_ready(self, timeout_seconds=PATIENCE_SECONDS):
         super().wait_ready(timeout_seconds)
         if self.metric("etcd_server_is_leader"):
             raise ServerFailed("the last member leads")
+        if LEVEL in self.metrics():
+            self.wait_for_feature_level()
 
     def kill(self):
         for member in [self, *self.others]:

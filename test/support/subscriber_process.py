@@ -6,6 +6,8 @@ import threading
 from collections.abc import Sequence
 from typing import Self
 
+from deadlines import PATIENCE_SECONDS
+
 # The lines for the values of troupe::loss.
 COMPACTED = "lost 1"
 TOO_MANY = "lost 2"
@@ -33,13 +35,13 @@ class SubscriberProcess:
     def __exit__(self, *_: object) -> None:
         assert self._process.stdin and self._process.stdout
         self._process.stdin.close()
-        self._process.wait(60)
+        self._process.wait(PATIENCE_SECONDS)
         self._reader.join()
         self._process.stdout.close()
 
     def next(self) -> str:
         """Returns the next line, or "exited"."""
-        return self._lines.get(timeout=60)
+        return self._lines.get(timeout=PATIENCE_SECONDS)
 
     def _read(self) -> None:
         assert self._process.stdout

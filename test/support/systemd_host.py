@@ -28,6 +28,7 @@ import uuid
 
 import chroot
 import host_cgroups
+from deadlines import PATIENCE_SECONDS
 
 BOOT = pathlib.Path(__file__).with_name("boot_host")
 PACKAGES = ("systemd-sysv", "dbus", "libnss-systemd", "iproute2", "procps", "curl")
@@ -56,7 +57,7 @@ def require(*programs):
         skip("needs writable cgroups, with a cgroup2 hierarchy")
 
 
-def wait_until(condition, what, timeout=300, interval=0.5):
+def wait_until(condition, what, timeout=5 * PATIENCE_SECONDS, interval=0.5):
     """Returns the first true result of `condition`. An AssertionError from it counts as false."""
     deadline = time.monotonic() + timeout
     while True:
@@ -207,7 +208,7 @@ class SystemdHost:
         self.boot(wait)
 
     def _wait_for_end(self):
-        self._unshare.wait(timeout=300)
+        self._unshare.wait(timeout=5 * PATIENCE_SECONDS)
         self._unshare = self.pid = None
         host_cgroups.remove(self._cgroups.values())
 
@@ -219,7 +220,7 @@ class SystemdHost:
             "nsenter", f"--target={self.pid}", "--mount", "--pid", "--uts", "--ipc", "--net", "--cgroup",
             "env", "-i", *(f"{name}={value}" for name, value in variables.items()), *command]))
 
-    def attempt(self, *command, input="", env=None, timeout=600):
+    def attempt(self, *command, input="", env=None, timeout=10 * PATIENCE_SECONDS):
         """Runs a command to its end, and returns its subprocess.CompletedProcess."""
         return subprocess.run(self.command(*command, env=env), input=input, capture_output=True, text=True,
                               errors="replace", timeout=timeout)

@@ -8,6 +8,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from auth_client import Caller
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from google.protobuf.json_format import MessageToDict
 from server_process import ServerFailed
@@ -61,7 +62,7 @@ class Connection:
         create = self.api.WatchCreateRequest(**ALL_KEYS, start_revision=first, prev_kv=True)
         requests = queue.Queue()
         requests.put(self.api.WatchRequest(create_request=create).SerializeToString())
-        stream = self.client.stream("Watch/Watch", iter(requests.get, None), self.metadata, timeout=20)
+        stream = self.client.stream("Watch/Watch", iter(requests.get, None), self.metadata, timeout=PATIENCE_SECONDS)
         events = []
         try:
             while not events or events[-1].kv.mod_revision < last:

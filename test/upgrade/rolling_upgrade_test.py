@@ -31,6 +31,7 @@ import namespaces
 import previous_release
 from auth_client import Caller
 from cluster import CLIENT_PORT, PEER_PORT, Timing
+from deadlines import PATIENCE_SECONDS
 from etcd_api import EtcdApi, supported_feature_level
 from fault_run import BrokenPromise, FaultRun, Settings
 from network import HOST
@@ -41,7 +42,6 @@ NEW_LEVEL = supported_feature_level()
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth
 STAGE_SECONDS = 4  # of load on each mix of releases; members compare state hashes once a second
-PATIENCE_SECONDS = 60
 REFUSAL = "feature level"
 
 

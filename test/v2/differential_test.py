@@ -19,6 +19,7 @@ import urllib.request
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from call_generator import CallGenerator
+from deadlines import PATIENCE_SECONDS
 from server_process import ETCD, wait_until
 from v2_client import Call, Client, cluster
 
@@ -54,7 +55,7 @@ def normal(call, response):
 
 
 def has_cluster_version(member):
-    with urllib.request.urlopen(f"{member.url}/version", timeout=30) as page:
+    with urllib.request.urlopen(f"{member.url}/version", timeout=PATIENCE_SECONDS) as page:
         versions = json.load(page)
     return versions["etcdcluster"].split(".")[:2] == versions["etcdserver"].split(".")[:2]
 
@@ -66,8 +67,6 @@ class Differential(unittest.TestCase):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.clusters = [self.enterContext(cluster(ETCD, directory / "etcd", MEMBERS, environment=DEBIAN_ETCD)),
                          self.enterContext(cluster(TROUPE, directory / "troupe", MEMBERS))]
-        for member in self.clusters[1]:
-            member.wait_for_v2_writes()
         # Setting the cluster version is etcd's last write of its own.
         wait_until(lambda: all(map(has_cluster_version, self.clusters[0])), "etcd's cluster version")
         self.clients = [self.connect(members.leader_first()[-1].address) for members in self.clusters]

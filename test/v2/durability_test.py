@@ -19,6 +19,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from auth_client import Caller
 from call_generator import CallGenerator
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from server_process import Server, wait_until
 from v2_client import Call, Client, cluster
 
@@ -74,13 +75,11 @@ class Case(unittest.TestCase):
     def start(self, count, arguments=()):
         """Returns the members, the leader first."""
         members = self.enterContext(cluster(TROUPE, self.directory, count, arguments))
-        for member in members:
-            member.wait_for_v2_writes()
         return members.leader_first()
 
     def troupectl(self, *arguments):
         return subprocess.run([TROUPECTL, *map(str, arguments)], check=True, stdout=subprocess.PIPE, text=True,
-                              timeout=120).stdout
+                              timeout=2 * PATIENCE_SECONDS).stdout
 
 
 class Durability(Case):
@@ -144,7 +143,7 @@ class Durability(Case):
             for number in range(100):
                 caller.call("KV/Put", key=f"large{number}".encode(), value=os.urandom(1 << 20))
         for server in (leader, other):
-            self.troupectl("--endpoints", server.address, "--command-timeout=60s", "defrag")
+            self.troupectl("--endpoints", server.address, *LONG_TIMEOUTS, "defrag")
             first = server.data_dir / "log" / "0000000000000001.log"
             wait_until(lambda first=first: not first.exists(), "the release of the log")
         restart(away)

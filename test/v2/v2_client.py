@@ -5,6 +5,7 @@ import json
 import urllib.parse
 from typing import NamedTuple
 
+from deadlines import PATIENCE_SECONDS
 from server_process import founding
 
 
@@ -34,7 +35,7 @@ class Response(NamedTuple):
 class Client:
     def __init__(self, address):
         self.address = address
-        self._connection = http.client.HTTPConnection(address, timeout=60)
+        self._connection = http.client.HTTPConnection(address, timeout=PATIENCE_SECONDS)
 
     def close(self):
         self._connection.close()

@@ -159,7 +159,7 @@ void stage::run_until(sim_time end, const std::function<bool()>& stop) {
   while (now_ < end && !stop()) {
     let_time_pass();
     if (step())
-      now_ += step_span;
+      now_ = std::min(now_ + step_span, end);
     else if (auto next = next_moment(end); next > now_)
       now_ = next;
     else

@@ -3,6 +3,7 @@
 #include "actors/net/port/tcp_socket.hpp"
 #include "actors/node/embedded/channel.hpp"
 #include "actors/node/wiring/node_internals.hpp"
+#include "test/support/deadlines.hpp"
 #include "test/support/fake_transport.hpp"
 #include "test/support/faulty_file_system.hpp"
 
@@ -25,7 +26,7 @@ inline const client_options patient{.timeout = 60s};
 
 /// Returns false if `condition` is still false after a minute.
 inline bool eventually(const std::function<bool()>& condition) {
-  const auto deadline = std::chrono::steady_clock::now() + 60s;
+  const auto deadline = std::chrono::steady_clock::now() + test::patience();
   while (!condition()) {
     if (std::chrono::steady_clock::now() > deadline)
       return false;

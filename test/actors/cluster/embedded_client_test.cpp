@@ -3,6 +3,7 @@
 #include "actors/node/data/quarantine.hpp"
 #include "storage/fs/temporary_directory.hpp"
 #include "test/actors/cluster/cluster_fixture.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <atomic>
 #include <cstdlib>
@@ -29,7 +30,7 @@ struct embedded_client : testing::Test {
 
   void launch() {
     member = node::launch(config);
-    ASSERT_TRUE(member->await_ready(60s));
+    ASSERT_TRUE(member->await_ready(test::patience()));
   }
 
   double started_puts() const {

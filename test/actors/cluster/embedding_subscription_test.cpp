@@ -2,6 +2,7 @@
 
 #include "actors/watch/remote_subscription.hpp"
 #include "test/actors/cluster/embedding_fixture.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -22,7 +23,7 @@ struct embedding_subscription : testing::TestWithParam<std::string> {
   embedding_subscription() {
     if (GetParam() == "relay") {
       front = relay::launch({.endpoints = members->endpoints()});
-      EXPECT_TRUE(front->await_ready(60s));
+      EXPECT_TRUE(front->await_ready(test::patience()));
       store = client::connect({.endpoints = front->endpoints(), .timeout = 60s});
     } else if (GetParam() == "remote") {
       face =

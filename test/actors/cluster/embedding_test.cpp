@@ -4,6 +4,7 @@
 #include "actors/watch/remote_subscription.hpp"
 #include "actors/watch/watcher/subscriber_set.hpp"
 #include "test/actors/cluster/embedding_fixture.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <caf/all.hpp>
 #include <filesystem>
@@ -32,7 +33,7 @@ TEST_F(embedding, lagging_follower_and_its_relay_deliver_the_writes_after_subscr
   const auto leader = members->leader();
   const auto follower = (leader + 1) % 3;
   const auto front = relay::launch({.endpoints = {members->endpoints()[follower]}});
-  ASSERT_TRUE(front->await_ready(60s));
+  ASSERT_TRUE(front->await_ready(test::patience()));
   members->partition({follower});
   const auto store = members->connect(leader, patient);
   put_surely(store, "earlier", "v");
@@ -52,7 +53,7 @@ TEST_F(embedding, relay_subscribes_without_an_upstream) {
   const auto kept = front->subscribe(keys_from_k, 0, counting());
   front->subscribe(keys_from_k, 0, {.on_events = [](auto&) { ADD_FAILURE(); }});
   members->restart(0);
-  ASSERT_TRUE(front->await_ready(60s));
+  ASSERT_TRUE(front->await_ready(test::patience()));
   members->connect(patient).put("k", "v");
   EXPECT_TRUE(eventually([&] { return events == 1; }));
   front->shutdown(0ms);
@@ -195,7 +196,7 @@ TEST_F(embedding, stop_waits_for_a_callback_that_has_unsubscribed_and_calls_the_
                        subscription = {};
                        entered.open();
                        EXPECT_TRUE(eventually([&] { return !members->is_running(0); }));
-                       EXPECT_FALSE(member.await_ready(60s));
+                       EXPECT_FALSE(member.await_ready(test::patience()));
                        member.shutdown(0ms);
                        finished.open();
                      }});
@@ -315,7 +316,7 @@ TEST_F(embedding, no_destructor_waits_for_an_absent_cluster) {
   caf::actor_system_config config;
   caf::actor_system system{config};
   const caf::scoped_actor owner{system};
-  owner->request(spawn_client(system, store), 60s, kv::grant{600s})
+  owner->request(spawn_client(system, store), test::patience(), kv::grant{600s})
     .receive([](const kv::granted&) {}, [](const caf::error&) { ADD_FAILURE(); });
   members->stop(0);
 }

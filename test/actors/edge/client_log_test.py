@@ -10,6 +10,7 @@ import unittest
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from server_process import Server, wait_until
 
@@ -24,7 +25,7 @@ class ClientLog(unittest.TestCase):
 
     def connect(self):
         host, port = self.server.address.split(":")
-        return self.enterContext(socket.create_connection((host, int(port)), 20))
+        return self.enterContext(socket.create_connection((host, int(port)), PATIENCE_SECONDS))
 
     def put(self, value):
         client = Client(self.server.address)

@@ -5,6 +5,7 @@ usage: clients_test.py PATH_OF_EDGE_ECHO_SERVER [unittest arguments]
 """
 
 import concurrent.futures
+import contextlib
 import os
 import pathlib
 import resource
@@ -19,6 +20,9 @@ import time
 import unittest
 
 import grpc
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 
 SERVER = None
 RANGE = "/etcdserverpb.KV/Range"
@@ -56,13 +60,13 @@ class EchoServer:
         return len(os.listdir(f"/proc/{self.process.pid}/fd"))
 
     def connect(self):
-        return socket.create_connection(("127.0.0.1", self.port), timeout=20)
+        return socket.create_connection(("127.0.0.1", self.port), timeout=PATIENCE_SECONDS)
 
     def end(self):
         """Lets it drain. Returns its exit code."""
         self.process.stdin.close()
         try:
-            return self.process.wait(20)
+            return self.process.wait(PATIENCE_SECONDS)
         finally:
             self.process.kill()
             self.process.wait()
@@ -95,16 +99,11 @@ def error_of(call, *args, **kwargs):
     return None
 
 
-def wait_until_closed(connection, seconds):
-    """Reads until the other side closes. Returns how long that took; fails after `seconds`."""
-    begin = time.monotonic()
-    connection.settimeout(seconds)
-    try:
+def wait_until_closed(connection):
+    """Reads until the other side closes. Raises TimeoutError if it does not."""
+    with contextlib.suppress(ConnectionResetError):
         while connection.recv(65536):
             pass
-    except ConnectionResetError:
-        pass
-    return time.monotonic() - begin
 
 
 class WithServer(unittest.TestCase):
@@ -123,28 +122,31 @@ class WithServer(unittest.TestCase):
 class GoodClients(WithServer):
     def test_unary(self):
         call = self.client.unary()
-        self.assertEqual(call(b"abc", timeout=30), b"abc")
-        self.assertEqual(call(b"", timeout=30), b"")
+        self.assertEqual(call(b"abc", timeout=PATIENCE_SECONDS), b"abc")
+        self.assertEqual(call(b"", timeout=PATIENCE_SECONDS), b"")
         largest = b"x" * 2097152
-        self.assertEqual(call(largest, timeout=30), largest)
-        self.assertEqual(call(b"m", timeout=30, metadata=[("token", "t"), ("x-bin", b"\0\1\xff")]), b"m")
+        self.assertEqual(call(largest, timeout=PATIENCE_SECONDS), largest)
+        self.assertEqual(call(b"m", timeout=PATIENCE_SECONDS, metadata=[("token", "t"), ("x-bin", b"\0\1\xff")]), b"m")
 
     def test_errors(self):
-        self.assertEqual(error_of(self.client.unary(), b"x" * 2097153, timeout=30),
+        self.assertEqual(error_of(self.client.unary(), b"x" * 2097153, timeout=PATIENCE_SECONDS),
                          (grpc.StatusCode.RESOURCE_EXHAUSTED,
                           "grpc: received message larger than max (2097153 vs. 2097152)"))
-        self.assertEqual(error_of(self.client.unary("/etcdserverpb.KV/Nope"), b"", timeout=30),
+        self.assertEqual(error_of(self.client.unary("/etcdserverpb.KV/Nope"), b"", timeout=PATIENCE_SECONDS),
                          (grpc.StatusCode.UNIMPLEMENTED, "unknown method Nope for service etcdserverpb.KV"))
-        self.assertEqual(error_of(self.client.unary("/a.B/C"), b"", timeout=30),
+        self.assertEqual(error_of(self.client.unary("/a.B/C"), b"", timeout=PATIENCE_SECONDS),
                          (grpc.StatusCode.UNIMPLEMENTED, "unknown service a.B"))
         # Percent and UTF-8 arrive as they were.
-        self.assertEqual(error_of(self.client.unary("/etcdserverpb.Maintenance/Defragment"), b"", timeout=30),
+        self.assertEqual(error_of(self.client.unary("/etcdserverpb.Maintenance/Defragment"), b"",
+                                  timeout=PATIENCE_SECONDS),
                          (grpc.StatusCode.RESOURCE_EXHAUSTED, "100% of \u00e9 is gone\n"))
 
     def test_compressed_requests(self):
         for text in (b"", b"x" * 1000, bytes(range(256)) * 4000):
-            self.assertEqual(self.client.unary()(text, timeout=30, compression=grpc.Compression.Gzip), text)
-        self.assertEqual(error_of(self.client.unary(), bytes(2097153), timeout=30, compression=grpc.Compression.Gzip),
+            self.assertEqual(self.client.unary()(text, timeout=PATIENCE_SECONDS, compression=grpc.Compression.Gzip),
+                             text)
+        self.assertEqual(error_of(self.client.unary(), bytes(2097153), timeout=PATIENCE_SECONDS,
+                                  compression=grpc.Compression.Gzip),
                          (grpc.StatusCode.RESOURCE_EXHAUSTED,
                           "grpc: received message after decompression larger than max 2097152"))
 
@@ -154,7 +156,7 @@ class GoodClients(WithServer):
         call = never.future(b"")
         time.sleep(0.1)
         call.cancel()
-        self.assertEqual(self.client.unary()(b"after", timeout=30), b"after")
+        self.assertEqual(self.client.unary()(b"after", timeout=PATIENCE_SECONDS), b"after")
 
     def test_download(self):
         begin = time.monotonic()
@@ -170,14 +172,15 @@ class GoodClients(WithServer):
         call = self.client.unary()
         with concurrent.futures.ThreadPoolExecutor(16) as pool:
             bodies = [str(i).encode() * (i % 500) for i in range(5000)]
-            self.assertEqual(list(pool.map(lambda body: call(body, timeout=20), bodies)), bodies)
+            self.assertEqual(list(pool.map(lambda body: call(body, timeout=PATIENCE_SECONDS), bodies)), bodies)
 
     def test_health(self):
         check = self.client.unary("/grpc.health.v1.Health/Check")
         serving = b"\x08\x01"
-        self.assertEqual(check(b"", timeout=30), serving)
-        self.assertEqual(error_of(check, b"\x0a\x01x", timeout=30), (grpc.StatusCode.NOT_FOUND, "unknown service"))
-        self.assertEqual(error_of(check, b"\x0a\x05x", timeout=30)[0], grpc.StatusCode.INTERNAL)
+        self.assertEqual(check(b"", timeout=PATIENCE_SECONDS), serving)
+        self.assertEqual(error_of(check, b"\x0a\x01x", timeout=PATIENCE_SECONDS), (grpc.StatusCode.NOT_FOUND,
+                                                                                   "unknown service"))
+        self.assertEqual(error_of(check, b"\x0a\x05x", timeout=PATIENCE_SECONDS)[0], grpc.StatusCode.INTERNAL)
         watch = self.client.channel.unary_stream("/grpc.health.v1.Health/Watch", request_serializer=bytes,
                                                  response_deserializer=bytes)
         known, unknown = watch(b""), watch(b"\x0a\x01x")
@@ -224,9 +227,7 @@ class GoodClients(WithServer):
         held = threading.Event()
         stream = self.client.talk(iter(held.wait, True))
         time.sleep(0.2)
-        begin = time.monotonic()
         self.assertEqual(self.server.end(), 0)
-        self.assertLess(time.monotonic() - begin, 5)
         held.set()
         self.assertEqual(error_of(lambda: list(stream))[0], grpc.StatusCode.UNAVAILABLE)
         self.server = EchoServer(*self.arguments)
@@ -239,18 +240,16 @@ class BadClients(WithServer):
         for first in (b"", b"P", b"GET / HTTP/1.1\r\nHo", PREFACE, PREFACE + SETTINGS + frame(1, 0, 1, b"\x83")):
             with self.subTest(first=first), self.server.connect() as slow:
                 slow.sendall(first)
-                self.assertLess(wait_until_closed(slow, 10), 8, "the default timeout of 10 s applied")
+                wait_until_closed(slow)
 
     def test_one_byte_at_a_time_is_too_slow(self):
         with self.server.connect() as slow:
-            begin = time.monotonic()
-            slow.sendall(b"GET /health HTTP/1.1\r\n")
-            for byte in b"Host: a-name-that-takes-longer-than-the-timeout\r\n\r\n":
-                if select.select([slow], [], [], 0.1)[0]:
-                    break
-                slow.sendall(bytes([byte]))
+            deadline = time.monotonic() + PATIENCE_SECONDS
+            slow.sendall(b"GET /health HTTP/1.1\r\nHost: ")
+            while not select.select([slow], [], [], 0.1)[0]:
+                self.assertLess(time.monotonic(), deadline, "each byte extends the timeout")
+                slow.sendall(b"x")
             self.assertIn(b" 408 ", slow.recv(1000))
-            self.assertLess(time.monotonic() - begin, 4)
 
     def test_a_crowd_of_half_open_connections_does_not_block_others(self):
         crowd = [self.server.connect() for _ in range(300)]
@@ -258,7 +257,7 @@ class BadClients(WithServer):
             for one in crowd:
                 one.sendall(PREFACE[:10])
             for _ in range(200):
-                self.assertEqual(self.client.unary()(b"x", timeout=30), b"x")
+                self.assertEqual(self.client.unary()(b"x", timeout=PATIENCE_SECONDS), b"x")
         finally:
             for one in crowd:
                 one.close()
@@ -279,10 +278,10 @@ class BadClients(WithServer):
             time.sleep(0.8)
             self.assertLess(self.server.rss_mib() - before, 40, "50 downloads of 100 MiB that nobody reads")
             time.sleep(1.7)
-            self.assertEqual(self.client.unary()(b"x", timeout=30), b"x")
+            self.assertEqual(self.client.unary()(b"x", timeout=PATIENCE_SECONDS), b"x")
             # What the kernel held still arrives, then the end: far less than was asked for.
             received = 0
-            stuck.settimeout(30)
+            stuck.settimeout(PATIENCE_SECONDS)
             try:
                 while part := stuck.recv(1 << 20):
                     received += len(part)
@@ -292,7 +291,7 @@ class BadClients(WithServer):
 
     def test_a_body_of_256_mib_leaves_memory_flat(self):
         before = self.server.rss_mib()
-        error = error_of(self.client.unary(), b"z" * (256 << 20), timeout=30)
+        error = error_of(self.client.unary(), b"z" * (256 << 20), timeout=PATIENCE_SECONDS)
         self.assertEqual(error, (grpc.StatusCode.RESOURCE_EXHAUSTED,
                                  "grpc: received message larger than max (268435456 vs. 2097152)"))
         with self.server.connect() as connection:
@@ -313,7 +312,7 @@ class BadClients(WithServer):
             time.sleep(0.05)
 
     def assert_descriptors_return_to(self, before):
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + PATIENCE_SECONDS
         while self.server.descriptors() > before and time.monotonic() < deadline:
             time.sleep(0.1)
         self.assertLessEqual(self.server.descriptors(), before)
@@ -332,7 +331,7 @@ class BadClients(WithServer):
             with self.subTest(size), self.server.connect() as connection:
                 sender = threading.Thread(target=connection.sendall, args=(request * count,))
                 sender.start()
-                connection.settimeout(30)
+                connection.settimeout(PATIENCE_SECONDS)
                 received = b""
                 while received.count(b"GET /health? 0\n") < count:
                     part = connection.recv(65536)
@@ -352,15 +351,15 @@ class BadClients(WithServer):
                 connection.sendall(PREFACE + SETTINGS + first)
                 with self.assertRaises((BrokenPipeError, ConnectionResetError)):
                     begin = time.monotonic()
-                    while time.monotonic() - begin < 10:
+                    while time.monotonic() - begin < PATIENCE_SECONDS:
                         connection.sendall(attack * 100)
-        self.assertEqual(self.client.unary()(b"x", timeout=30), b"x")
+        self.assertEqual(self.client.unary()(b"x", timeout=PATIENCE_SECONDS), b"x")
 
     def test_garbage_and_tls_are_refused(self):
         for attack in (b"\x16\x03\x01\x02\x00" + b"x" * 512, os.urandom(2000), b"\0" * 100, PREFACE + b"\xff" * 200):
             with self.subTest(attack[:6]), self.server.connect() as connection:
                 connection.sendall(attack)
-                self.assertLess(wait_until_closed(connection, 10), 8)
+                wait_until_closed(connection)
 
 
 class Places(unittest.TestCase):
@@ -369,7 +368,7 @@ class Places(unittest.TestCase):
         try:
             clients = [Client(server.port) for _ in range(16)]
             for i, client in enumerate(clients):
-                self.assertEqual(client.unary()(str(i).encode(), timeout=30), str(i).encode())
+                self.assertEqual(client.unary()(str(i).encode(), timeout=PATIENCE_SECONDS), str(i).encode())
                 client.channel.close()
         finally:
             self.assertEqual(server.end(), 0)
@@ -391,21 +390,21 @@ class Places(unittest.TestCase):
         crowd = []
         try:
             client = Client(server.port)
-            self.assertEqual(client.unary()(b"x", timeout=30), b"x")
+            self.assertEqual(client.unary()(b"x", timeout=PATIENCE_SECONDS), b"x")
             alone = server.descriptors()
             for _ in range(800):
                 crowd.append(server.connect())
                 crowd[-1].sendall(PREFACE + SETTINGS)
             # Clients may have half of so few; they get no more as time passes.
             full = alone + 549
-            deadline = time.monotonic() + 20
+            deadline = time.monotonic() + PATIENCE_SECONDS
             while server.descriptors() < full and time.monotonic() < deadline:
                 time.sleep(0.1)
             before = server.cpu_seconds()
             time.sleep(1)
             self.assertEqual(server.descriptors(), full)
             self.assertLess(server.cpu_seconds() - before, 0.3, "the acceptor must not spin")
-            self.assertEqual(client.unary()(b"x", timeout=30), b"x")
+            self.assertEqual(client.unary()(b"x", timeout=PATIENCE_SECONDS), b"x")
             for one in crowd[:400]:
                 one.close()
             # Those who waited are served now.

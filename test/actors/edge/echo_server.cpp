@@ -218,8 +218,11 @@ server::server(const std::string& host, std::uint16_t wanted, std::size_t edge_c
     edge_config config;
     config.number = static_cast<std::uint32_t>(i);
     config.http.streamed_paths = {streamed_path};
-    if (quick)
+    if (quick) {
       config.limits.header_timeout = config.write_stall_timeout = std::chrono::seconds{1};
+      // No other timeout may close a connection in their place.
+      config.limits.body_timeout = config.limits.idle_timeout = std::chrono::hours{1};
+    }
     edges.push_back(spawn_edge(*systems.back(), config, {echoes, page, clock, counters.back()},
                                std::move(listeners)));
   }

@@ -263,6 +263,17 @@ TEST_F(http1, a_slow_header_is_given_up) {
   EXPECT_TRUE(link.finished());
 }
 
+TEST_F(http1, further_bytes_do_not_extend_the_configured_header_timeout) {
+  limits.header_timeout = 3s;
+  connection slow{limits, shared, {}, "", now};
+  const auto due = now + 3s;
+  for (const std::string_view part : {"GET ", "/ ", "HTTP/1.1\r\n"}) {
+    slow.receive(part, now, out);
+    EXPECT_EQ(slow.next_check(), due);
+    now += 1s;
+  }
+}
+
 // Each byte on time, the whole too late.
 TEST_F(http1, a_body_that_trickles_in_is_given_up) {
   receive("POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\n\r\n");

@@ -12,6 +12,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 import pki
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from server_process import Server, free_port, wait_until
 
@@ -69,7 +70,7 @@ class Plaintext(unittest.TestCase):
         return process
 
     def next_result(self, process):
-        self.assertTrue(select.select([process.stdout], [], [], 60)[0], "no response")
+        self.assertTrue(select.select([process.stdout], [], [], PATIENCE_SECONDS)[0], "no response")
         return json.loads(process.stdout.readline())["result"]
 
     def test_serves_the_pages_on_both_ports(self):
@@ -123,7 +124,7 @@ class Plaintext(unittest.TestCase):
             wait_until(has_response, "a keep-alive response")
             self.assertEqual(self.next_result(keep_alive)["TTL"], "600")
         keep_alive.stdin.close()
-        self.assertEqual(keep_alive.wait(60), 0)
+        self.assertEqual(keep_alive.wait(PATIENCE_SECONDS), 0)
 
     def test_observe_streams_each_leader_value(self):
         lease = self.call("lease/grant", TTL=600)["ID"]
@@ -145,7 +146,7 @@ class Plaintext(unittest.TestCase):
         body.write_text(json.dumps({"key": b64("load")}))
         for path, options in (("/v3/kv/put", ["-d", body]), ("/health", [])):
             report = subprocess.check_output(["h2load", "-n300", "-c1", "-m100", *options, self.server.url + path],
-                                             text=True, timeout=120)
+                                             text=True, timeout=2 * PATIENCE_SECONDS)
             self.assertIn("status codes: 300 2xx", report)
         self.assertEqual(self.call("kv/range", key=b64("load"))["kvs"][0]["version"], "300")
 

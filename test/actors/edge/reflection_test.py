@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from google.protobuf import descriptor_pb2, descriptor_pool, empty_pb2, json_format, message_factory
 from google.protobuf.unknown_fields import UnknownFieldSet
@@ -52,7 +53,7 @@ class Reflection(unittest.TestCase):
     def ask(self, *requests, client=None, version="v1"):
         """Sends all requests on one stream, and reads until the server ends it."""
         path = f"/grpc.reflection.{version}.ServerReflection/ServerReflectionInfo"
-        return list((client or self.member).stream(path, iter(requests), timeout=60))
+        return list((client or self.member).stream(path, iter(requests), timeout=PATIENCE_SECONDS))
 
     def discover(self, **where):
         """Returns the descriptors of all listed services."""

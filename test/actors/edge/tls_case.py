@@ -15,6 +15,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 import pki
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from server_process import Server, free_port, wait_until
 
@@ -53,7 +54,7 @@ class TlsCase(unittest.TestCase):
 
     def connect(self, address: str | None = None) -> socket.socket:
         host, port = (address or self.server.address).split(":")
-        return self.enterContext(socket.create_connection((host, int(port)), 60))
+        return self.enterContext(socket.create_connection((host, int(port)), PATIENCE_SECONDS))
 
     def connect_tls(self, identity: pki.Identity | None = None, address: str | None = None,
                     protocols: tuple[str, ...] = ()) -> ssl.SSLSocket:
@@ -84,7 +85,7 @@ class TlsCase(unittest.TestCase):
     def run_program(self, name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
         if not shutil.which(name):
             self.fail(f"{name} is not installed; run deploy/setup test/packages.txt test/packages-all.txt")
-        return subprocess.run([name, *arguments], capture_output=True, text=True, timeout=60, check=False,
+        return subprocess.run([name, *arguments], capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False,
                               stdin=subprocess.DEVNULL, cwd=self.server.directory)
 
     def curl(self, *arguments: str) -> subprocess.CompletedProcess[str]:

@@ -7,7 +7,7 @@ import ssl
 import unittest
 from datetime import timedelta
 
-from tls_case import API, REJECTED, TlsCase, free_address, pki, read_to_end, wait_until
+from tls_case import API, PATIENCE_SECONDS, REJECTED, TlsCase, free_address, pki, read_to_end, wait_until
 
 
 class StockClients(TlsCase):
@@ -33,7 +33,7 @@ class StockClients(TlsCase):
         self.start(mutual=False)
         client = self.client(identity=self.ca.anonymous())
         create = API.WatchRequest(create_request=API.WatchCreateRequest(key=b"k", range_end=b"l"))
-        watch = client.stream("Watch/Watch", iter([create.SerializeToString()]), timeout=60)
+        watch = client.stream("Watch/Watch", iter([create.SerializeToString()]), timeout=PATIENCE_SECONDS)
         self.assertTrue(API.WatchResponse.FromString(next(watch)).created)
         values = [bytes([n]) * 1_000_000 for n in range(8)]
         for n, value in enumerate(values):

@@ -1,5 +1,6 @@
 #include "actors/edge/sockets/tls_handshakes.hpp"
 #include "test/actors/net/tls_fixture.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <algorithm>
 #include <gmock/gmock.h>
@@ -235,7 +236,7 @@ TEST_F(handshakes, checks_the_address_of_a_client_against_its_certificate) {
     work();
     answer(connection, client);
     work();
-    const auto deadline = std::chrono::steady_clock::now() + 30s;
+    const auto deadline = std::chrono::steady_clock::now() + test::patience();
     while (!ended.contains(connection) && std::chrono::steady_clock::now() < deadline) {
       std::this_thread::yield();
       pass(0s);

@@ -15,6 +15,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from auth_client import Caller
+from deadlines import PATIENCE_SECONDS
 from pki import Authority
 from relay_process import Relay
 from server_process import ETCD, Server, free_port, wait_until
@@ -35,7 +36,7 @@ PUT = post("/v3/kv/put", key="YQ==", value="Yg==")
 
 def connect(address):
     host, port = address.split(":")
-    return socket.create_connection((host, int(port)), 60)
+    return socket.create_connection((host, int(port)), PATIENCE_SECONDS)
 
 
 def read_all(connection):

@@ -48,6 +48,7 @@ class Stall(LeaseFaults):
         lease = holder.call("Lease/LeaseGrant", TTL=60).ID
         holder.call("KV/Put", key=b"key", lease=lease)
         holder.call("KV/Put", key=b"k", value=bytes(4096))  # enables blob files, which needs the disk
+        members.settle()
 
         def renew_everywhere():
             for caller in callers.values():

@@ -13,12 +13,12 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from server_process import served_by
 
 MIN_TTL = 2  # one and a half election timeouts of 1 s, rounded up
 # How late an end may be seen here, on a machine that has other work: not how late it is.
-PATIENCE_SECONDS = 30.0
 
 
 class KeepAlive:

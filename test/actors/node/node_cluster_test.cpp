@@ -3,6 +3,7 @@
 #include "actors/cluster/cluster_member.hpp"
 #include "storage/raft_log/raft_log_segment.hpp"
 #include "test/actors/node/node_fixture.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <mutex>
 #include <set>
@@ -47,7 +48,7 @@ struct three_nodes : node_test {
 TEST_F(three_nodes, replicate_and_go_on_without_one) {
   launch_all();
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    EXPECT_TRUE(nodes[i]->await_ready(60s));
+    EXPECT_TRUE(nodes[i]->await_ready(test::patience()));
     EXPECT_EQ(nodes[i]->cluster(), nodes[0]->cluster());
     put(*nodes[i], "from" + std::to_string(i));
   }
@@ -76,7 +77,7 @@ void defragment(const node& server) {
   etcdserverpb::DefragmentRequest request;
   etcdserverpb::DefragmentResponse response;
   grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + 20s);
+  context.set_deadline(std::chrono::system_clock::now() + test::patience());
   auto status = etcdserverpb::Maintenance::NewStub(channel_to(server))
                   ->Defragment(&context, request, &response);
   EXPECT_TRUE(status.ok()) << status.error_message();

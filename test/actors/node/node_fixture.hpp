@@ -3,6 +3,7 @@
 #include "actors/node/node.hpp"
 #include "messages/proto/rpc.grpc.pb.h"
 #include "storage/fs/temporary_directory.hpp"
+#include "test/support/deadlines.hpp"
 #include "test/support/faulty_file_system.hpp"
 
 #include <chrono>
@@ -45,7 +46,7 @@ struct kv_client {
   explicit kv_client(const node& server) : kv(etcdserverpb::KV::NewStub(channel_to(server))) {}
 
   grpc::Status put(const std::string& key, const std::string& value,
-                   std::chrono::milliseconds patience = 20s) {
+                   std::chrono::milliseconds patience = test::patience()) {
     etcdserverpb::PutRequest request;
     request.set_key(key);
     request.set_value(value);
@@ -59,7 +60,7 @@ struct kv_client {
     etcdserverpb::RangeResponse response;
     request.set_key(key);
     grpc::ClientContext context;
-    context.set_deadline(std::chrono::system_clock::now() + 20s);
+    context.set_deadline(std::chrono::system_clock::now() + test::patience());
     auto status = kv->Range(&context, request, &response);
     if (!status.ok())
       return "error: " + status.error_message();

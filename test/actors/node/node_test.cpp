@@ -1,5 +1,6 @@
 #include "actors/watch/remote_subscription.hpp"
 #include "test/actors/node/node_fixture.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <atomic>
 #include <caf/actor_system.hpp>
@@ -16,7 +17,7 @@ std::int64_t grant_lease(const node& server) {
   etcdserverpb::LeaseGrantResponse response;
   request.set_ttl(60);
   grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + 20s);
+  context.set_deadline(std::chrono::system_clock::now() + test::patience());
   auto status =
     etcdserverpb::Lease::NewStub(channel_to(server))->LeaseGrant(&context, request, &response);
   EXPECT_TRUE(status.ok()) << status.error_message();
@@ -104,7 +105,7 @@ TEST_F(node_test, a_program_watches_its_own_node) {
   ASSERT_TRUE(client.put("a", "2").ok());
   ASSERT_TRUE(client.put("b", "x").ok());
   ASSERT_TRUE(client.put("a", "3").ok());
-  ASSERT_EQ(third->get_future().wait_for(20s), std::future_status::ready);
+  ASSERT_EQ(third->get_future().wait_for(test::patience()), std::future_status::ready);
   EXPECT_EQ(*values, (std::vector<std::string>{"1", "2", "3"}));
   subscription = {};
   running->shutdown(0ms);
@@ -122,7 +123,7 @@ TEST_F(node_test, one_scheduler_worker_serves_puts_and_shuts_down_during_a_large
   for (std::size_t i = 0; i < subscribers; ++i)
     subscriptions.push_back(running->subscribe({mvcc::key_range::of("a", "")}, 0, calls));
   kv_client client{*running};
-  const auto until = std::chrono::steady_clock::now() + 30s;
+  const auto until = std::chrono::steady_clock::now() + test::patience();
   while (callbacks < 2 * subscribers && std::chrono::steady_clock::now() < until)
     ASSERT_TRUE(client.put("a", "1").ok());
   running->shutdown(0ms);
@@ -146,11 +147,11 @@ TEST_F(node_test, a_program_elsewhere_watches_a_node) {
                       .on_lost = [=](const lost_v1& x) { lost->set_value(x); }});
   ASSERT_TRUE(kv_client{*running}.put("a", "1").ok());
   auto changes = heard->get_future();
-  ASSERT_EQ(changes.wait_for(20s), std::future_status::ready);
+  ASSERT_EQ(changes.wait_for(test::patience()), std::future_status::ready);
   EXPECT_EQ(changes.get(), (changes_v1{1, 2, {{.kv = {"a", "1", 2, 2, 1, 0}}}}));
   running.reset();
   auto loss_of_node = lost->get_future();
-  ASSERT_EQ(loss_of_node.wait_for(20s), std::future_status::ready);
+  ASSERT_EQ(loss_of_node.wait_for(test::patience()), std::future_status::ready);
   EXPECT_EQ(loss_of_node.get(), lost_v1{loss::disconnected});
 }
 
@@ -217,7 +218,7 @@ TEST_F(node_test, failed_write_ends_the_node_and_acknowledges_nothing) {
   disk->failing = true;
   EXPECT_FALSE(client.put("a", "2", 2s).ok());
   auto reason = told->get_future();
-  ASSERT_EQ(reason.wait_for(20s), std::future_status::ready);
+  ASSERT_EQ(reason.wait_for(test::patience()), std::future_status::ready);
   EXPECT_NE(reason.get().find("the disk is gone"), std::string::npos);
   running.reset();
 

@@ -2,6 +2,7 @@
 
 #include "actors/peer/peer_network.hpp"
 #include "messages/membership.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -90,10 +91,9 @@ public:
                  const std::set<member_id>& removed = {});
 
   /// Waits until `ready` holds of what was heard. @returns whether it does in time.
-  bool await(const std::function<bool(const heard&)>& ready,
-             patience patience = std::chrono::seconds{60});
+  bool await(const std::function<bool(const heard&)>& ready, patience patience = test::patience());
 
-  bool await_link(member_id peer, patience within = std::chrono::seconds{60}) {
+  bool await_link(member_id peer, patience within = test::patience()) {
     return await([peer](const heard& x) { return x.reaches(peer); }, within);
   }
 

@@ -2,6 +2,7 @@
 
 #include "actors/net/dialer.hpp"
 #include "actors/peer/acceptor.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <chrono>
 #include <condition_variable>
@@ -35,8 +36,7 @@ public:
     door.stop();
   }
 
-  bool await_guests(std::size_t count,
-                    std::chrono::milliseconds patience = std::chrono::seconds{30}) {
+  bool await_guests(std::size_t count, std::chrono::milliseconds patience = test::patience()) {
     std::unique_lock lock{mutex};
     return changed.wait_for(lock, patience, [&] { return guests.size() >= count; });
   }
@@ -66,9 +66,9 @@ inline std::string opening() {
 }
 
 /// @param why what went wrong, if nothing is returned.
-inline std::optional<connection>
-dial(const host_and_port& where, std::shared_ptr<tls::tls_context> tls, std::string& why,
-     dialer::options options = {.patience = std::chrono::seconds{30}}) {
+inline std::optional<connection> dial(const host_and_port& where,
+                                      std::shared_ptr<tls::tls_context> tls, std::string& why,
+                                      dialer::options options = {.patience = test::patience()}) {
   dialer way{{{where, tls != nullptr}}, options, std::make_shared<real_clock>(), tls};
   return way.dial(why);
 }

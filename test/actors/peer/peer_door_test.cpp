@@ -3,6 +3,7 @@
 #include "test/actors/peer/member_stand_in.hpp"
 #include "test/actors/peer/open_door.hpp"
 #include "test/actors/peer/raw_client.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <future>
 #include <gtest/gtest.h>
@@ -56,7 +57,7 @@ TEST(acceptor, an_address_has_no_more_newcomers_than_it_may) {
   std::vector<unique_socket> silent;
   for (int i = 0; i < 4; ++i)
     silent.push_back(connect_to(door.address().port));
-  auto deadline = std::chrono::steady_clock::now() + 30s;
+  auto deadline = std::chrono::steady_clock::now() + test::patience();
   while (door.room->taken() < 4 && std::chrono::steady_clock::now() < deadline)
     std::this_thread::yield();
   ASSERT_EQ(door.room->taken(), 4u);

@@ -2,6 +2,7 @@
 
 #include "actors/net/socket.hpp"
 #include "storage/fs/temporary_directory.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -25,8 +26,7 @@ unique_socket connect_to(std::uint16_t port);
 void say(const unique_socket& to, const std::string& bytes);
 
 /// Waits until the other end has closed. @returns whether it does in time.
-bool is_closed(const unique_socket& socket,
-               std::chrono::milliseconds patience = std::chrono::seconds{30});
+bool is_closed(const unique_socket& socket, std::chrono::milliseconds patience = test::patience());
 
 std::string random_bytes(std::mt19937& random, std::size_t size);
 

@@ -3,6 +3,7 @@
 #include "actors/net/port/tcp_socket.hpp"
 #include "actors/node/node.hpp"
 #include "storage/fs/temporary_directory.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <cstdlib>
 #include <future>
@@ -33,7 +34,7 @@ struct first_event {
 template <class Value>
 Value await_value(std::promise<Value>& promise) {
   auto future = promise.get_future();
-  if (future.wait_for(60s) != std::future_status::ready)
+  if (future.wait_for(test::patience()) != std::future_status::ready)
     throw std::runtime_error{"no value within 60 s"};
   return future.get();
 }
@@ -65,7 +66,7 @@ struct embedded_relay : testing::Test {
         clients::connection_options{});
       etcdserverpb::PutRequest request;
       request.set_key(key);
-      call = client->call(request, {.deadline = loop->now() + 30s},
+      call = client->call(request, {.deadline = loop->now() + test::patience()},
                           [&](const auto& status, const auto&) { result.set_value(status); });
     });
     auto status = result.get_future().get();
@@ -90,7 +91,7 @@ TEST_F(embedded_relay, serves_subscribers_through_two_relays_until_shutdown) {
                                     .listen_subscription = {{"127.0.0.1", 0}}});
   const first_event received;
   const auto subscription = lower->subscribe(below_a, 2, received.callbacks());
-  ASSERT_TRUE(lower->await_ready(60s));
+  ASSERT_TRUE(lower->await_ready(test::patience()));
   EXPECT_NE(lower->subscription_addresses().at(0).port, 0);
   EXPECT_EQ(put(*lower, "a/1").message, "");
   EXPECT_EQ(await_value(*received.key), "a/1");
@@ -98,7 +99,7 @@ TEST_F(embedded_relay, serves_subscribers_through_two_relays_until_shutdown) {
 
   lower->shutdown(0ms);
   lower->shutdown(0ms);
-  EXPECT_FALSE(lower->await_ready(60s));
+  EXPECT_FALSE(lower->await_ready(test::patience()));
 }
 
 TEST_F(embedded_relay, ends_subscriptions_when_the_upstream_is_another_cluster) {
@@ -106,7 +107,7 @@ TEST_F(embedded_relay, ends_subscriptions_when_the_upstream_is_another_cluster) 
   const auto port = member->client_addresses().at(0).port;
   const auto subject =
     relay::launch({.endpoints = {url_of(*member)}, .listen_subscription = {{"127.0.0.1", 0}}});
-  ASSERT_TRUE(subject->await_ready(60s));
+  ASSERT_TRUE(subject->await_ready(test::patience()));
   const first_event before;
   const auto first = subject->subscribe(below_a, 2, before.callbacks());
   EXPECT_EQ(put(*subject, "a/1").message, "");
@@ -117,7 +118,7 @@ TEST_F(embedded_relay, ends_subscriptions_when_the_upstream_is_another_cluster) 
   EXPECT_EQ(await_value(*before.end), errc::unhealthy);
   const first_event after;
   const auto second = subject->subscribe(below_a, 2, after.callbacks());
-  ASSERT_TRUE(subject->await_ready(60s));
+  ASSERT_TRUE(subject->await_ready(test::patience()));
   EXPECT_EQ(put(*subject, "a/2").message, "");
   EXPECT_EQ(await_value(*after.key), "a/2");
 }

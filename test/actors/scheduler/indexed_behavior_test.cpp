@@ -1,4 +1,5 @@
 #include "actors/scheduler/indexed_behavior.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <caf/all.hpp>
 #include <gtest/gtest.h>
@@ -73,7 +74,7 @@ TEST(indexed_behavior, responds_as_caf_does) {
   };
   const auto actor = system.spawn(behavior, 0);
   for (int round = 0; round < 2; ++round) {
-    caller->request(actor, std::chrono::minutes{1}, numbered<1>{})
+    caller->request(actor, test::patience(), numbered<1>{})
       .receive([] {}, [](const caf::error&) { ADD_FAILURE() << "a request got no response"; });
     caller->send(actor, numbered<1>{});
     caller->send(actor, numbered<2>{});

@@ -6,6 +6,7 @@
 #include "actors/watch/remote/remote_port.hpp"
 #include "actors/watch/remote_subscription.hpp"
 #include "storage/engine/memory_engine.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -24,7 +25,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto patience = 30s;
+const auto patience = test::patience();
 
 struct core_config : caf::actor_system_config {
   core_config() {
@@ -95,7 +96,7 @@ public:
 
 private:
   static hub_actor::behavior_type counting_hub(hub_actor::pointer, serving_node* owner) {
-    auto count = [owner](std::size_t serving_node::*what) {
+    auto count = [owner](std::size_t serving_node::* what) {
       std::lock_guard lock{owner->mutex};
       ++(owner->*what);
       owner->changed.notify_all();

@@ -15,6 +15,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from auth_client import API, Caller
+from deadlines import PATIENCE_SECONDS
 from raw_grpc import RawWatch
 from relay_process import GrpcProxy
 from server_process import Server
@@ -39,7 +40,7 @@ class Revisions(unittest.TestCase):
         return grpc_responses(self.enterContext(closing(watch)))
 
     def watch_json(self, server):
-        connection = self.enterContext(closing(http.client.HTTPConnection(server.address, timeout=60)))
+        connection = self.enterContext(closing(http.client.HTTPConnection(server.address, timeout=PATIENCE_SECONDS)))
         keys = {"key": base64.b64encode(b"a").decode(), "range_end": base64.b64encode(b"c").decode()}
         connection.request("POST", "/v3/watch", json.dumps({"create_request": keys}))
         response = connection.getresponse()

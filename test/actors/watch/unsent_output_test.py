@@ -19,6 +19,7 @@ import unittest
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from raw_grpc import INTERNAL_ERROR, RawCall, RawWatch, StreamEnded, raise_descriptor_limit
 from server_process import DIE_WITH_PARENT, Server, wait_until
@@ -102,7 +103,8 @@ class UnsentOutput(unittest.TestCase):
 
     def json_range(self, key):
         body = json.dumps({"key": base64.b64encode(key).decode()}).encode()
-        with urllib.request.urlopen(f"http://{self.server.address}/v3/kv/range", body, timeout=60) as response:
+        with urllib.request.urlopen(f"http://{self.server.address}/v3/kv/range", body,
+                                    timeout=PATIENCE_SECONDS) as response:
             return base64.b64decode(json.load(response)["kvs"][0]["value"])
 
     def put_beside_a_healthy_watcher(self, keys, value=VALUE):

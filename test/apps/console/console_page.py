@@ -13,6 +13,7 @@ from selenium.common.exceptions import ElementClickInterceptedException, StaleEl
 from selenium.webdriver.common.by import By
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from server_process import wait_until  # noqa: E402
 
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -35,7 +36,7 @@ class Gateway:
 
         def attempt():
             try:
-                with OPENER.open(post, timeout=60) as response:
+                with OPENER.open(post, timeout=PATIENCE_SECONDS) as response:
                     replies.append(json.load(response))
             except urllib.error.HTTPError as error:
                 if error.code != 503:

@@ -425,7 +425,6 @@ class Console(unittest.TestCase):
         for user, role in (("root", "root"), (MARKUP, "team")):
             call("auth/user/add", name=user, password="secret")
             call("auth/user/grant", user=user, role=role)
-        self.page.until(lambda: self.members[1].metric("troupe_cluster_feature_level") >= 2, "the feature level")
         call("auth/enable")
         self.client.token = call("auth/authenticate", name="root", password="secret")["token"]
         self.addCleanup(self.browser.get, "about:blank")

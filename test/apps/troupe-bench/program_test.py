@@ -17,6 +17,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from auth_client import Caller  # noqa: E402
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from etcd_api import Client, EtcdApi  # noqa: E402
 from server_process import Server, free_port, wait_until  # noqa: E402
 
@@ -26,7 +27,8 @@ del sys.argv[1:4]
 
 def bench(*arguments):
     # Less than the silence after which a run that waits for nothing would end.
-    return subprocess.run([BENCH, *map(str, arguments)], capture_output=True, text=True, timeout=25, check=False)
+    return subprocess.run([BENCH, *map(str, arguments)], capture_output=True, text=True, timeout=PATIENCE_SECONDS,
+                          check=False)
 
 
 class Load(unittest.TestCase):
@@ -106,7 +108,7 @@ class Load(unittest.TestCase):
         before = revision()
 
         def stop_and_go():
-            deadline = time.monotonic() + 10
+            deadline = time.monotonic() + PATIENCE_SECONDS
             while revision() == before and time.monotonic() < deadline:
                 time.sleep(0.01)  # until the load has begun
             self.server.signal(signal.SIGSTOP)
@@ -258,7 +260,7 @@ class Troupe(WatchAndLease):
         screen, terminal = os.openpty()
         self.addCleanup(os.close, screen)
         subprocess.run([BENCH, "put", "--total", "2000", "--endpoints", self.server.address],
-                       stdout=subprocess.DEVNULL, stderr=terminal, timeout=60, check=True)
+                       stdout=subprocess.DEVNULL, stderr=terminal, timeout=PATIENCE_SECONDS, check=True)
         os.close(terminal)
         self.assertRegex(os.read(screen, 4096), rb"put  \[[# ]{30}\] +\d+ %  \d+ of 2000  \d+/s")
 

@@ -15,6 +15,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 import pki  # noqa: E402
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS  # noqa: E402
 from server_process import Server  # noqa: E402
 
 PASSWORD = "hunter2"
@@ -23,7 +24,7 @@ SMALL = ("--connections", 2, "--streams", 4)
 
 def bench(*arguments):
     return subprocess.run([BENCH, *map(str, arguments), "--output", "json"], capture_output=True, text=True,
-                          timeout=60, check=False)
+                          timeout=PATIENCE_SECONDS, check=False)
 
 
 class Case(unittest.TestCase):
@@ -49,7 +50,7 @@ class Case(unittest.TestCase):
         cls.enterClassContext(server)
         environment = {name: value for name, value in os.environ.items() if not name.startswith("ETCDCTL_")}
         for command in (["user", "add", f"root:{PASSWORD}"], ["auth", "enable"]):
-            subprocess.run(["etcdctl", "--endpoints", server.url, "--command-timeout=60s", *flags, *command],
+            subprocess.run(["etcdctl", "--endpoints", server.url, *LONG_TIMEOUTS, *flags, *command],
                            env=environment, capture_output=True, check=True)
         return server
 

@@ -11,6 +11,7 @@ import unittest
 import urllib.request
 
 from running_cluster import API, Client, Running, attempt, ctl, etcdctl, until
+from deadlines import PATIENCE_SECONDS
 from server_process import Server, founding
 
 PROGRAM, TROUPECTL = (os.path.abspath(path) for path in sys.argv[1:3])
@@ -154,7 +155,7 @@ class Cluster(Running):
         survivor = members[1]
         survivor.start()
         until(lambda: attempt("etcdctl", [survivor], "get", "k", "--consistency=s").stdout == "k\nv\n", "it answers")
-        with urllib.request.urlopen(f"http://{survivor.address}/livez", timeout=30) as page:
+        with urllib.request.urlopen(f"http://{survivor.address}/livez", timeout=PATIENCE_SECONDS) as page:
             self.assertEqual(page.status, 200)
         etcdctl([survivor], "snapshot", "save", str(self.directory / "saved"))
         self.assertNotEqual(attempt("etcdctl", [survivor], "--command-timeout=1s", "get", "k").returncode, 0)

@@ -14,6 +14,7 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from auth_client import OK, Caller
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from etcd_api import Client  # noqa: E402
 from server_process import Server, free_port, wait_until  # noqa: E402
 
@@ -58,15 +59,16 @@ socket-options:
         with server:
             self.assertEqual(self.grpc_status(server.address), "OK")
             self.assertEqual(self.grpc_status(http), "UNAVAILABLE")
-            with urllib.request.urlopen(f"http://{http}/metrics", timeout=20) as page:
+            with urllib.request.urlopen(f"http://{http}/metrics", timeout=PATIENCE_SECONDS) as page:
                 self.assertRegex(page.read().decode(), r"(?m)^etcd_server_quota_backend_bytes 4\.?294967296")
             with self.assertRaises((urllib.error.URLError, ConnectionError)):
-                urllib.request.urlopen(f"{server.url}/health", timeout=20)
+                urllib.request.urlopen(f"{server.url}/health", timeout=PATIENCE_SECONDS)
 
     def test_each_error_of_a_file_is_a_log_line(self):
         self.file.write_text("log-level: loud\n" + "pre-vote: 2\n" * 30)
         result = subprocess.run(
-            [PROGRAM, "--config-file", self.file], capture_output=True, timeout=30, cwd=self.directory, check=False
+            [PROGRAM, "--config-file", self.file], capture_output=True, timeout=PATIENCE_SECONDS, cwd=self.directory,
+            check=False
         )
         self.assertEqual(result.returncode, 1)
         places = [json.loads(line)["error"].split(":")[0] for line in result.stderr.splitlines()]

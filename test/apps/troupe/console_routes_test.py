@@ -13,6 +13,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from auth_client import Caller  # noqa: E402
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from pki import Authority  # noqa: E402
 from relay_process import Relay  # noqa: E402
 from running_cluster import Running, etcdctl  # noqa: E402
@@ -26,13 +27,13 @@ CLUSTER = "/console/api/cluster"
 def fetch(target, path="/console/", method="GET", **headers):
     """Returns the response with its `body`. `target` is a Server, "host:port" or a socket file."""
     if isinstance(target, pathlib.Path):
-        connection = http.client.HTTPConnection("localhost", timeout=30)
+        connection = http.client.HTTPConnection("localhost", timeout=PATIENCE_SECONDS)
         connection.sock = socket.socket(socket.AF_UNIX)
         connection.sock.connect(str(target))
     elif getattr(target, "tls", None):
-        connection = http.client.HTTPSConnection(target.address, timeout=30, context=target.tls.context())
+        connection = http.client.HTTPSConnection(target.address, timeout=PATIENCE_SECONDS, context=target.tls.context())
     else:
-        connection = http.client.HTTPConnection(getattr(target, "address", target), timeout=30)
+        connection = http.client.HTTPConnection(getattr(target, "address", target), timeout=PATIENCE_SECONDS)
     try:
         connection.request(method, path, headers={name.replace("_", "-"): value for name, value in headers.items()})
         response = connection.getresponse()
@@ -161,7 +162,7 @@ class Console(Running):
         over_http2 = subprocess.run(
             ["curl", "-sf", "--http2", "--noproxy", "*", "--cacert", server.tls.ca, "--cert", server.tls.certificate,
              "--key", server.tls.key, "-w", "%{http_version}", f"{server.url}/console/"],
-            capture_output=True, check=True, timeout=30)
+            capture_output=True, check=True, timeout=PATIENCE_SECONDS)
         self.assertEqual(over_http2.stdout, fetch(server).body + b"2")
         with Caller(server, tls=server.tls) as client:
             root = client.enable_auth()

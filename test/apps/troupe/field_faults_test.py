@@ -11,6 +11,7 @@ import unittest
 from running_cluster import API, Running, etcdctl, until
 
 from auth_client import Caller  # isort: skip
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, supported_feature_level  # isort: skip
 from server_process import founding  # isort: skip
 
@@ -49,7 +50,8 @@ class Faults(Running):
         self.start(members)
         callers = [self.enterContext(Caller(member)) for member in members]
         # Hash covers the state hash that members compare.
-        until(lambda: len({each.call("Maintenance/Hash").hash for each in callers}) == 1, "equal hashes", 30)
+        until(lambda: len({each.call("Maintenance/Hash").hash for each in callers}) == 1, "equal hashes",
+              PATIENCE_SECONDS)
         etcdctl(members, "put", "k", "v")
         for member in members:
             names = [line.split(", ")[2] for line in etcdctl([member], "member", "list").splitlines()]

@@ -7,6 +7,7 @@ import unittest
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from pki import CLIENT, Authority
 from running_cluster import API, Running, ctl, until
@@ -50,7 +51,7 @@ class Kubeadm(Running):
 
         def probe(path):
             try:
-                with urllib.request.urlopen(f"http://127.0.0.1:{metrics_port}{path}", timeout=30) as page:
+                with urllib.request.urlopen(f"http://127.0.0.1:{metrics_port}{path}", timeout=PATIENCE_SECONDS) as page:
                     return page.status == 200
             except OSError:
                 return False

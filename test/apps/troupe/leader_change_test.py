@@ -16,7 +16,8 @@ from running_cluster import Running, until
 # isort: split
 import leader_events
 from auth_client import CHEAP_HASHES, OK, Caller, new_request
-from etcd_api import Client, supported_feature_level
+from deadlines import PATIENCE_SECONDS
+from etcd_api import Client
 from leader_events import Repeater, others
 from relay_process import Relay
 from server_process import Server, ServerFailed, wait_until
@@ -51,9 +52,6 @@ class Case(Running):
 
     def cluster(self, count, *flags):
         members = self.found(count, flags)
-        for member in members:
-            until(lambda member=member: member.metric("troupe_cluster_feature_level") == supported_feature_level(),
-                  member.log_tail)
         return members.leader_first()
 
     def caller(self, member, token=None):
@@ -109,7 +107,7 @@ class Survivors(Case):
 
         def v2(query, body=None):
             request = urllib.request.Request(f"{followers[0].url}/v2/keys/queue{query}", body)
-            with urllib.request.urlopen(request, timeout=60) as response:
+            with urllib.request.urlopen(request, timeout=PATIENCE_SECONDS) as response:
                 return response.read()
 
         v2("", b"value=first")

@@ -25,6 +25,7 @@ import auth_client
 import etcd_api
 import raw_grpc
 from auth_client import API, OK, new_request
+from deadlines import PATIENCE_SECONDS
 from relay_process import Relay
 from server_process import DIE_WITH_PARENT, Cluster, wait_until
 
@@ -33,7 +34,7 @@ MIB = 1 << 20
 PATIENT = "--election-timeout=50000"
 IMPATIENT = "--election-timeout=3000"
 etcd_api.MAX_MESSAGE_BYTES = -1
-auth_client.TIMEOUT_SECONDS = 600
+auth_client.TIMEOUT_SECONDS = 10 * PATIENCE_SECONDS
 
 
 class Streams:
@@ -41,7 +42,7 @@ class Streams:
 
     def __init__(self, address):
         host, port = address.split(":")
-        self._socket = socket.create_connection((host, int(port)), 600)
+        self._socket = socket.create_connection((host, int(port)), 10 * PATIENCE_SECONDS)
         self._input = self._socket.makefile("rb")
         self._windows = collections.defaultdict(lambda: 65_535)
         self._data = collections.defaultdict(bytes)
@@ -209,7 +210,7 @@ class Requests(LimitCase):
             self.addCleanup(process.kill)
             count = self.caller(mirror).call
             wait_until(lambda: process.poll() is not None or count("KV/Range", key=b"key", count_only=True).count,
-                       "the mirrored key", 300)
+                       "the mirrored key", 5 * PATIENCE_SECONDS)
             process.kill()
         self.assert_same(self.value(mirror), self.large)
 
@@ -221,7 +222,7 @@ class LargestRequests(Requests):
         def put(server):
             caller = self.caller(server)
             status = wait_until(lambda: "too many" not in (got := caller.status("KV/Put", key=b"key", value=self.large))
-                                and got, "room for the request", 300)
+                                and got, "room for the request", 5 * PATIENCE_SECONDS)
             self.assertEqual(status, OK)
 
         with ThreadPoolExecutor() as pool:
@@ -272,10 +273,9 @@ class SmallLimits(LimitCase):
             self.assertEqual(self.post(server, {"x-large": "1" * 65_000}), 200)
             self.assertEqual(self.post(server, {"x-large": "1" * 65_536}), 431)
 
-        self.follower.wait_for_v2_writes()
         path = ("/" + "p" * 63) * 64
         request = urllib.request.Request(f"{self.follower.url}/v2/keys{path}", b"value=1", method="PUT")
-        with urllib.request.urlopen(request, timeout=60) as response:
+        with urllib.request.urlopen(request, timeout=PATIENCE_SECONDS) as response:
             self.assertEqual(response.status, 201)
 
         root = self.caller(deepest).enable_auth()
@@ -288,7 +288,7 @@ class SmallLimits(LimitCase):
     @staticmethod
     def post(server, headers):
         """Returns the status of a range as JSON. http.client adds three fields to `headers`."""
-        with contextlib.closing(http.client.HTTPConnection(server.address, timeout=60)) as connection:
+        with contextlib.closing(http.client.HTTPConnection(server.address, timeout=PATIENCE_SECONDS)) as connection:
             connection.request("POST", "/v3/kv/range", b'{"key":"YQ=="}', headers)
             return connection.getresponse().status
 
@@ -361,7 +361,7 @@ class LargeLimits(LimitCase):
         for member in self.members:
             send = self.caller(member).send
             wait_until(lambda send=send: (got := send("KV/Range", **too_many, count_only=True).response)
-                       and got.count == 1, self.members.log_tail, 900)
+                       and got.count == 1, self.members.log_tail, 15 * PATIENCE_SECONDS)
 
     def test_bytes_that_one_request_reads_and_returns(self):
         self.serve_large(128 * MIB)

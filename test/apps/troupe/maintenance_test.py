@@ -15,6 +15,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from etcd_api import Client, EtcdApi  # noqa: E402
 from server_process import Server, wait_until  # noqa: E402
 
@@ -73,7 +74,7 @@ class Running(unittest.TestCase):
 
     def page(self, path):
         host, port = self.server.address.split(":")
-        connection = http.client.HTTPConnection(host, int(port), timeout=10)
+        connection = http.client.HTTPConnection(host, int(port), timeout=PATIENCE_SECONDS)
         self.addCleanup(connection.close)
         connection.request("GET", path)
         response = connection.getresponse()
@@ -114,7 +115,7 @@ class FullQuota(Running):
         revision = self.done("KV/Range", API.RangeRequest(key=b"x")).header.revision
         self.done("KV/Compact", API.CompactionRequest(revision=revision))
         # Nobody disarms, nobody defragments.
-        wait_until(lambda: self.put(b"again").ok, "room", seconds=30.0)
+        wait_until(lambda: self.put(b"again").ok, "room", seconds=PATIENCE_SECONDS)
         keys[b"again"] = b"v"
         self.assertEqual(self.alarms(), [])
         self.assertEqual(self.page("/health")[0], 200)

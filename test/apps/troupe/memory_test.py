@@ -18,6 +18,7 @@ import urllib.request
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "test/support"))
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from raw_grpc import RawCall, RawWatch, raise_descriptor_limit
 from server_process import Server
@@ -116,7 +117,7 @@ class Sample(LoadCase):
             "KV/Put", API.PutRequest(key=b"k", value=value).SerializeToString())
         self.assertTrue(answer.ok, answer)
         body = json.dumps({"key": "aw==", "value": base64.b64encode(value).decode()}).encode()
-        with urllib.request.urlopen(f"{self.server.url}/v3/kv/put", body, timeout=60) as response:
+        with urllib.request.urlopen(f"{self.server.url}/v3/kv/put", body, timeout=PATIENCE_SECONDS) as response:
             self.assertEqual(json.load(response)["header"]["revision"], "3")
 
     def test_smallest_budget(self):

@@ -21,6 +21,7 @@ from witness_test import TIMING, TROUPE, TROUPECTL, Case, await_log, flag_for, r
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "upgrade"))
 import previous_release
 from auth_client import CHEAP_HASHES, Caller, password_of
+from deadlines import PATIENCE_SECONDS
 from pki import Authority
 from server_process import ETCD, Cluster, Server, ServerFailed, founding
 from tcp_forwarder import forwarder
@@ -317,7 +318,7 @@ class Witness(Steps):
         def endpoint(number):
             def hang(_):
                 requests.append(number)
-                until(lambda: number not in hanging, "the end of the test", 600)
+                until(lambda: number not in hanging, "the end of the test", 10 * PATIENCE_SECONDS)
 
             return f"http://{self.enterContext(forwarder(witness.address, loses_response=hang))}{WITNESS_KEY}"
 

@@ -17,6 +17,7 @@ from running_cluster import Running, until
 
 # isort: split
 from auth_client import Caller
+from deadlines import PATIENCE_SECONDS
 from pki import Authority, Identity
 from server_process import ETCD, Server, founding, free_port
 
@@ -26,13 +27,14 @@ HTTP_ERROR = "the peer answered with HTTP"
 
 def connect(address):
     host, port = address.split(":")
-    return socket.create_connection((host, int(port)), 30)
+    return socket.create_connection((host, int(port)), PATIENCE_SECONDS)
 
 
 def fetch(member, path, method="GET", tls=None, body=None):
     """Returns the response of the peer port, and its body."""
-    connection = (http.client.HTTPSConnection(member.peer_address, timeout=30, context=tls.context()) if tls
-                  else http.client.HTTPConnection(member.peer_address, timeout=30))
+    connection = (http.client.HTTPSConnection(member.peer_address, timeout=PATIENCE_SECONDS,
+                                              context=tls.context()) if tls
+                  else http.client.HTTPConnection(member.peer_address, timeout=PATIENCE_SECONDS))
     with contextlib.closing(connection):
         connection.request(method, path, body)
         response = connection.getresponse()

@@ -12,6 +12,7 @@ import urllib.request
 from datetime import timedelta
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from etcd_api import Client, EtcdApi  # noqa: E402
 from pki import Authority, Identity  # noqa: E402
 from running_cluster import Running, until  # noqa: E402
@@ -42,7 +43,7 @@ class Peers(Running):
 
         until(answers, f"{member.name} listens")
 
-    def put(self, member, timeout=30.0):
+    def put(self, member, timeout=PATIENCE_SECONDS):
         """Whether this member took a write."""
         client = Client(member.address)
         request = API.PutRequest(key=b"k", value=member.name.encode())
@@ -51,7 +52,7 @@ class Peers(Running):
         return answer.ok
 
     def metrics(self, member):
-        with urllib.request.urlopen(f"http://{member.address}/metrics", timeout=30) as page:
+        with urllib.request.urlopen(f"http://{member.address}/metrics", timeout=PATIENCE_SECONDS) as page:
             return page.read().decode()
 
     def log_of(self, member):

@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 from pki import Authority
 from server_process import ETCD, Server
 
@@ -20,7 +21,7 @@ class Preflight(unittest.TestCase):
 
     def check(self, *flags, **variables):
         """Returns the findings by label, and asserts that the exit status agrees with them."""
-        result = subprocess.run([PROGRAM, *flags, "--check"], capture_output=True, text=True, timeout=60,
+        result = subprocess.run([PROGRAM, *flags, "--check"], capture_output=True, text=True, timeout=PATIENCE_SECONDS,
                                 cwd=self.directory, env=os.environ | variables, check=False)
         found = {"error": [], "warning": [], "migrate": [], "errors": []}
         for line in result.stdout.splitlines():

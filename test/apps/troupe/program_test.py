@@ -18,6 +18,7 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from auth_client import Caller  # noqa: E402
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS  # noqa: E402
 from etcd_api import Client  # noqa: E402
 from server_process import DIE_WITH_PARENT, Server, free_port, wait_until  # noqa: E402
 
@@ -27,7 +28,8 @@ PROGRAM = os.path.abspath(sys.argv.pop(1))
 def run(*arguments, **variables):
     environment = {k: v for k, v in os.environ.items() if not k.startswith(("ETCD_", "TROUPE_"))}
     with tempfile.TemporaryDirectory() as directory:
-        return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=30, cwd=directory,
+        return subprocess.run([PROGRAM, *arguments], capture_output=True, text=True, timeout=PATIENCE_SECONDS,
+                              cwd=directory,
                               env={**environment, **variables}, check=False)
 
 
@@ -177,10 +179,10 @@ class Running(unittest.TestCase):
         server = self.start("--listen-metrics-urls", f"http://{address}", "--host-whitelist", "127.0.0.1")
         for path in ("/metrics", "/health", "/readyz"):
             request = urllib.request.Request(f"http://{address}{path}", headers={"Host": "whoever.asks"})
-            with urllib.request.urlopen(request, timeout=20) as page:
+            with urllib.request.urlopen(request, timeout=PATIENCE_SECONDS) as page:
                 self.assertEqual(page.status, 200, path)
         with self.assertRaises(urllib.error.HTTPError) as refused:
-            urllib.request.urlopen(f"http://{address}/v3/kv/range", b"{}", timeout=20)
+            urllib.request.urlopen(f"http://{address}/v3/kv/range", b"{}", timeout=PATIENCE_SECONDS)
         self.assertEqual(refused.exception.code, 404)
         client = Client(address)
         self.addCleanup(client.close)
@@ -210,7 +212,6 @@ class Running(unittest.TestCase):
         server = Server(["sh", "-c", 'exec "$@" >pipe 2>&1', "sh", PROGRAM], self.directory,
                         ["--log-outputs=stderr,stdout,pipe,log"])
         caller = self.enterContext(Caller(self.enterContext(server)))
-        wait_until(lambda: server.metric("troupe_cluster_feature_level") >= 2, "the level for roles")
         fill()
         for letter in "abcdef":
             caller.call("Auth/RoleAdd", name=letter * 1_000_000)  # an audit record
@@ -266,7 +267,8 @@ class Running(unittest.TestCase):
             address = f"127.0.0.1:{free_port()}"
 
             def version(address=address):
-                with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{address}/version", timeout=30) as page:
+                with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{address}/version",
+                                                                          timeout=PATIENCE_SECONDS) as page:
                     return page.read()
 
             with subprocess.Popen([*DIE_WITH_PARENT, PROGRAM, command, f"--endpoints={server.address}", "--listen-addr",
@@ -290,7 +292,8 @@ class Running(unittest.TestCase):
             result = subprocess.run(
                 [*as_user, *DIE_WITH_PARENT, "prlimit", f"--nproc={limit}", f"/proc/self/fd/{program}", f"--name={limit}",
                  f"--listen-client-urls={client}", f"--advertise-client-urls={client}", f"--listen-peer-urls={peer}"],
-                pass_fds=[program], cwd=self.directory, capture_output=True, text=True, timeout=60, check=False)
+                pass_fds=[program], cwd=self.directory, capture_output=True, text=True, timeout=PATIENCE_SECONDS,
+                check=False)
             self.assertEqual(result.returncode, 1, result.stderr)
             self.assertRegex(result.stderr.splitlines()[-1], f"failed to start.*RLIMIT_NPROC.* allows {limit} threads")
 
@@ -311,14 +314,14 @@ class Running(unittest.TestCase):
     def test_a_snapshot_in_the_format_of_etcd_has_the_storage_version(self):
         server = self.start("--snapshot-format=etcd")
         path = self.directory / "b.db"
-        subprocess.run(["etcdctl", f"--endpoints={server.url}", "--dial-timeout=30s", "snapshot", "save", path],
-                       env={"PATH": os.environ["PATH"]}, capture_output=True, timeout=60, check=True)
+        subprocess.run(["etcdctl", f"--endpoints={server.url}", *LONG_TIMEOUTS, "snapshot", "save", path],
+                       env={"PATH": os.environ["PATH"]}, capture_output=True, timeout=PATIENCE_SECONDS, check=True)
         # bbolt stores a value right behind its key.
         self.assertTrue(b"storageVersion3.6.0" in path.read_bytes())
 
     def test_systemd_is_told(self):
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-            manager.settimeout(10)
+            manager.settimeout(PATIENCE_SECONDS)
             manager.bind(str(self.directory / "notify"))
             server = self.start(NOTIFY_SOCKET=str(self.directory / "notify"))
             self.assertEqual(manager.recv(4096), b"READY=1")

@@ -9,6 +9,7 @@ import urllib.error
 import urllib.request
 
 from running_cluster import Running, attempt, etcdctl
+from deadlines import PATIENCE_SECONDS
 from server_process import wait_until
 
 PROGRAM, SPOIL_STATE, TROUPECTL = (os.path.abspath(path) for path in sys.argv[1:4])
@@ -18,7 +19,7 @@ REPLACED = "applying snapshot from another member"  # in its log
 
 def page(member, path):
     try:
-        with urllib.request.urlopen(f"http://{member.address}{path}", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://{member.address}{path}", timeout=PATIENCE_SECONDS) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as refused:
         return refused.code, refused.read().decode()
@@ -144,7 +145,8 @@ class Quarantine(Running):
         self.assertIn("troupe_state_quarantined 1", page(members[2], "/metrics")[1])
         self.assertEqual(page(members[2], "/livez")[0], 200, "to restart it would not help")
         over_http2 = ["curl", "-sS", "--noproxy", "*", "--http2-prior-knowledge", f"{members[2].url}/metrics"]
-        self.assertIn("troupe_state_quarantined 1", subprocess.check_output(over_http2, text=True, timeout=60))
+        self.assertIn("troupe_state_quarantined 1", subprocess.check_output(over_http2, text=True,
+                                                                            timeout=PATIENCE_SECONDS))
         # etcdctl is clientv3: it sends a write to any endpoint that accepts gRPC, and does not retry.
         for number in range(30):
             etcdctl(members[number % 3:] + members[:number % 3], "put", "later", "v")

@@ -12,19 +12,19 @@ import threading
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS  # noqa: E402
 from etcd_api import Client, EtcdApi  # noqa: E402
 from server_process import Cluster, Server, founding, wait_until  # noqa: E402
 
 API = EtcdApi()
 ENVIRONMENT = {"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}
-# For commands that must succeed: the defaults of 2 s and 5 s are too short on a loaded machine.
-LONG_TIMEOUTS = ("--dial-timeout=30s", "--command-timeout=30s")
 until = wait_until
 
 
 def attempt(tool, members, *arguments):
     endpoints = ",".join(member.address for member in members)
-    return subprocess.run([tool, "--endpoints", endpoints, *arguments], capture_output=True, text=True, timeout=90,
+    return subprocess.run([tool, "--endpoints", endpoints, *arguments], capture_output=True, text=True,
+                          timeout=2 * PATIENCE_SECONDS,
                           env=ENVIRONMENT, check=False)
 
 
@@ -33,6 +33,8 @@ def ctl(tool, members, *arguments):
     done = attempt(tool, members, *LONG_TIMEOUTS, *arguments)
     if done.returncode != 0:
         raise AssertionError(f"{tool} {' '.join(arguments)}: {done.stdout}{done.stderr}")
+    if arguments[0] == "member" and arguments[1] != "list":
+        Cluster(members).settle()
     return done.stdout
 
 

@@ -16,6 +16,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT, Server, founding, free_port, wait_until
 
 TROUPE, TROUPECTL = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
@@ -33,7 +34,7 @@ class Case(unittest.TestCase):
         self.notify = {"NOTIFY_SOCKET": self.manager.getsockname()}
 
     def ctl(self, *arguments):
-        command = [TROUPECTL, "--dial-timeout=60s", "--command-timeout=60s", *arguments]
+        command = [TROUPECTL, *LONG_TIMEOUTS, *arguments]
         return subprocess.check_output(command, text=True)
 
     def assert_fails(self, server, status, text):
@@ -79,7 +80,7 @@ class Manager(Case):
                                         (relay, PERMANENT, "--user requires"),
                                         (["gateway", "start", "--listen-addr=x"], PERMANENT, "host:port")]:
             done = subprocess.run([TROUPE, *arguments], cwd=self.directory, env=self.notify, capture_output=True,
-                                  text=True, timeout=60)
+                                  text=True, timeout=PATIENCE_SECONDS)
             self.assertEqual((done.returncode, text in done.stderr), (status, True), done.stderr)
 
     def test_removed_member_is_not_restarted_with_auto_rejoin(self):
@@ -107,7 +108,7 @@ class Watchdog(Case):
         super().setUp()
         self.notify["WATCHDOG_USEC"] = "400000"
 
-    def is_pinging(self, pings=3, seconds=60):
+    def is_pinging(self, pings=3, seconds=PATIENCE_SECONDS):
         """Discards the queued messages, and waits for new pings."""
         self.manager.setblocking(False)
         with contextlib.suppress(BlockingIOError):

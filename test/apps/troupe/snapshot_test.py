@@ -10,6 +10,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 from auth_client import OK, Caller
+from deadlines import PATIENCE_SECONDS
 from server_process import founding, wait_until
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
@@ -64,7 +65,7 @@ class CatchingUp(unittest.TestCase):
 
     def wait_for_line(self, text, since):
         log = self.away.log_path
-        deadline = time.monotonic() + 60
+        deadline = time.monotonic() + PATIENCE_SECONDS
         while text.encode() not in log.read_bytes()[since:]:
             self.assertLess(time.monotonic(), deadline, f"no line says: {text}")
             time.sleep(0.002)

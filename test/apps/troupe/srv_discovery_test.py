@@ -11,6 +11,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "faults"))
 import namespaces  # noqa: E402
 from discovering_member import Discovering, Member, member_id  # noqa: E402
 from dns_server import SRV, DnsServer  # noqa: E402
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from pki import Authority  # noqa: E402
 from relay_process import TcpGateway  # noqa: E402
 from running_cluster import ENVIRONMENT, LONG_TIMEOUTS, etcdctl, until  # noqa: E402
@@ -29,7 +30,7 @@ def port_of(address):
 
 
 def troupectl(*arguments, variables=None):
-    return subprocess.run([TROUPECTL, *arguments], capture_output=True, text=True, timeout=90,
+    return subprocess.run([TROUPECTL, *arguments], capture_output=True, text=True, timeout=2 * PATIENCE_SECONDS,
                           env=ENVIRONMENT | (variables or {}), check=False)
 
 

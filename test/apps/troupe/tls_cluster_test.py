@@ -11,6 +11,7 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from pki import CLIENT, SERVER, Authority, Identity, install, openssl
 from running_cluster import API, Running, until
@@ -30,7 +31,7 @@ def call(member, method, request):
 def handshake(address, context):
     """Returns the TLS version and the cipher suite."""
     host, port = address.split(":")
-    with socket.create_connection((host, int(port)), 30) as plain, \
+    with socket.create_connection((host, int(port)), PATIENCE_SECONDS) as plain, \
             context.wrap_socket(plain, server_hostname=host) as secured:
         return secured.version(), secured.cipher()[0]
 

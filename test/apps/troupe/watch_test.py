@@ -11,13 +11,13 @@ import unittest
 import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from server_process import served_by, wait_until
 
 import grpc
 
 BINARY = sys.argv.pop(1)
-WAIT = 20.0
 api = EtcdApi()
 
 
@@ -31,7 +31,7 @@ class Stream:
         self._channel = grpc.insecure_channel(address, options=options)
         self._requests = queue.Queue()
         self._call = self._channel.stream_stream("/etcdserverpb.Watch/Watch")(
-            iter(self._requests.get, None), timeout=120
+            iter(self._requests.get, None), timeout=2 * PATIENCE_SECONDS
         )
 
     def send(self, **request):
@@ -104,7 +104,7 @@ class Watch(unittest.TestCase):
         return self.call("KV/DeleteRange", request, api.DeleteRangeResponse).header.revision
 
     def metric(self, name):
-        page = urllib.request.urlopen(f"http://{self.server.address}/metrics", timeout=WAIT)
+        page = urllib.request.urlopen(f"http://{self.server.address}/metrics", timeout=PATIENCE_SECONDS)
         for line in page.read().decode().splitlines():
             if line.startswith(name + " "):
                 return float(line.split()[1])

@@ -17,6 +17,7 @@ from running_cluster import Running, attempt, ctl, until
 
 # isort: split
 from auth_client import CHEAP_HASHES, Caller, password_of
+from deadlines import PATIENCE_SECONDS
 from pki import Authority
 from server_process import ETCD, Server, founding, free_port
 from tcp_forwarder import forwarder
@@ -162,7 +163,7 @@ class Basic(Case):
         ]:
             for mode in (["--check"], listeners):
                 done = subprocess.run([TROUPE, *flags, *mode], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                      text=True, cwd=self.directory, timeout=60, check=False)
+                                      text=True, cwd=self.directory, timeout=PATIENCE_SECONDS, check=False)
                 self.assertIn(done.returncode, (1, 2), flags)
                 self.assertIn(text, done.stdout)
                 self.assertNotIn("secret", done.stdout)

@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from running_cluster import API, Running, etcdctl, until
 
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client  # isort: skip
 from server_process import founding  # isort: skip
 
@@ -19,7 +20,6 @@ VALUE_BYTES = 512 << 10
 # Several times what the memtables of the smallest memory budget hold.
 MAX_PUTS = 400
 # Far above the server's request timeout.
-CLIENT_TIMEOUT = 30.0
 REFUSED = "there is no connection available"
 
 
@@ -32,7 +32,7 @@ def probes(member):
     statuses = []
     for path in ("livez", "readyz", "health"):
         try:
-            with urllib.request.urlopen(f"{member.url}/{path}", timeout=CLIENT_TIMEOUT) as page:
+            with urllib.request.urlopen(f"{member.url}/{path}", timeout=PATIENCE_SECONDS) as page:
                 statuses.append(page.status)
         except urllib.error.HTTPError as error:
             statuses.append(error.code)
@@ -43,7 +43,7 @@ class WriteStall(Running):
     preload = None
 
     def put(self, client, key, value=b"v"):
-        return client.call("KV/Put", API.PutRequest(key=key, value=value).SerializeToString(), CLIENT_TIMEOUT)
+        return client.call("KV/Put", API.PutRequest(key=key, value=value).SerializeToString(), PATIENCE_SECONDS)
 
     def connect(self, member):
         client = Client(member.address)
@@ -78,7 +78,7 @@ class WriteStall(Running):
             self.assertEqual(etcdctl([member], "get", blocked_in, "--print-value-only"), "99\n")
             self.assertFalse(defragmentation.done(), blocked_in)
             hold.unlink()
-            self.assertTrue(defragmentation.result(60).ok)
+            self.assertTrue(defragmentation.result(PATIENCE_SECONDS).ok)
             etcdctl([member], "defrag")  # leaves nothing to flush for the next round
 
     def test_a_hung_fsync_is_logged_once_and_fails_the_probes_until_it_returns(self):
@@ -139,7 +139,7 @@ class WriteStall(Running):
         self.assertGreater(leader.metric("troupe_rocksdb_memory_bytes"), idle_memory + 8 * VALUE_BYTES)
 
         hold.unlink()
-        until(lambda: self.put(client, b"after").ok, leader.log_tail, seconds=60.0)
+        until(lambda: self.put(client, b"after").ok, leader.log_tail, seconds=PATIENCE_SECONDS)
         self.assertEqual(etcdctl([leader], "get", key, "--keys-only").strip(), key, "it timed out but was applied")
         self.assertEqual(etcdctl([leader], "get", "during"), "during\nv\n")
         until(lambda: len(self.hashes(members)) == 1, "equal hashes")

@@ -17,9 +17,9 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from server_process import Server  # noqa: E402
 
-PATIENCE_SECONDS = 30
 
 
 def read_all(descriptor, process):

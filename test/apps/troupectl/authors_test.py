@@ -26,7 +26,6 @@ class Authors(CommandCase):
     def start(self, *flags, authority=None):
         self.server = Server(sys.argv[2], self.home / self.id() / "".join(flags), [CHEAP_HASHES, *flags])
         self.enterContext(self.server.secure(authority) if authority else self.server)
-        self.server.wait_for_feature_level()
         return self.enterContext(Caller(self.server))
 
     def start_with_users(self):

@@ -9,9 +9,10 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from server_process import Server  # noqa: E402
 
-TIMEOUT_SECONDS = 60
+TIMEOUT_SECONDS = PATIENCE_SECONDS
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCDCTL_")}
 
 

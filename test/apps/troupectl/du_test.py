@@ -28,7 +28,6 @@ class Commands(CommandCase):
 
     def test_counts_history_in_memtables_and_blob_files_until_it_is_compacted(self):
         server, caller = self.start()
-        wait_until(lambda: server.metric("troupe_cluster_feature_level") >= 4, "blob files")
         for key, size in (b"a/1", 10), (b"a/1", 5000), (b"a/1", 6000), (b"b/1", 100):
             caller.call("KV/Put", key=key, value=random.randbytes(size))
         deleted_at = caller.call("KV/DeleteRange", key=b"b/1").header.revision

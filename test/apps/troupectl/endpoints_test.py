@@ -13,9 +13,9 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from server_process import Follower, Server  # noqa: E402
 
-PATIENCE_SECONDS = 30
 
 
 def environment(*members):

@@ -19,6 +19,7 @@ import namespaces
 from auth_client import API
 from cluster import Cluster, Timing
 from network import Network
+from deadlines import PATIENCE_SECONDS
 from server_process import wait_until
 from write_load import Load, writing
 
@@ -52,7 +53,7 @@ class PriorityCase(unittest.TestCase):
         self.ctl("member", "update", name, f"--leader-priority={priority}")
 
     def wait_for_leader(self, *names):
-        wait_until(lambda: self.cluster.leader_now() in names, self.cluster.log_tails, 120)
+        wait_until(lambda: self.cluster.leader_now() in names, self.cluster.log_tails, 2 * PATIENCE_SECONDS)
 
     def restart(self, name):
         self.cluster.kill([name])

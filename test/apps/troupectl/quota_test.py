@@ -17,7 +17,6 @@ class Quotas(CommandCase):
     def setUp(self):
         self.server = self.enterContext(Server(sys.argv[2], self.home / self.id(), [CHEAP_HASHES]))
         self.caller = self.enterContext(Caller(self.server))
-        self.server.wait_for_feature_level()
 
     def see(self, text, *arguments):
         command = [self.troupectl, f"--endpoints={self.server.address}", *arguments]
@@ -52,7 +51,6 @@ class Quotas(CommandCase):
     def test_a_new_leader_keeps_a_prefix_full_and_reopens_it(self):
         members = self.enterContext(founding(3, sys.argv[2], self.home / "three"))
         leader, *others = members.leader_first()
-        leader.wait_for_feature_level()
         self.ctl("quota", "set", "a/", "--keys=1", endpoints=leader.address)
         callers = [self.enterContext(Caller(member)) for member in others]
         callers[0].call("KV/Put", key=b"a/1")

@@ -9,10 +9,10 @@ import unittest
 from collections.abc import Mapping
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
+from deadlines import PATIENCE_SECONDS
 from server_process import wait_until
 
 TROUPECTL, SERVER = (os.path.abspath(path) for path in sys.argv[1:3])
-PATIENCE_SECONDS = 60
 PASSWORD = "hunter2"
 ROOT = f"--user=root:{PASSWORD}"
 CLEAN_ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCDCTL_")}

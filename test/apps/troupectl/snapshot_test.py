@@ -21,10 +21,10 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from server_process import Server, ServerFailed  # noqa: E402
 
 ETCDCTL = "/usr/bin/etcdctl"
-PATIENCE_SECONDS = 60
 
 
 class Writer:

@@ -18,6 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "troupe"))
 from running_cluster import Running, attempt, ctl, until
 
 import pki  # isort: skip
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT, Cluster, Server, founding, free_port  # isort: skip
 
 NAMESPACE = "/api/v1/namespaces/ns"
@@ -123,7 +124,7 @@ class Case(Running):
         self.assertIsNone(process.poll(), process.log())
 
     def assert_ends(self, process, text, status=0):
-        self.assertEqual(process.wait(60), status, process.log())
+        self.assertEqual(process.wait(PATIENCE_SECONDS), status, process.log())
         self.assertIn(text, process.log())
 
 
@@ -319,7 +320,7 @@ class Scaling(Controlled):
         self.grow(controller, 4)
         self.assertTrue((self.pods[3].data_dir / "set-aside-1").exists())
         controller.terminate()
-        self.assertEqual(controller.wait(60), 0)
+        self.assertEqual(controller.wait(PATIENCE_SECONDS), 0)
 
 
 class Pair(Case):

@@ -12,10 +12,10 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from server_process import Server, wait_until  # noqa: E402
 
 ETCDCTL = "/usr/bin/etcdctl"
-PATIENCE_SECONDS = 60
 
 
 class Client:

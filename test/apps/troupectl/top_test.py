@@ -106,7 +106,6 @@ class Top(CommandCase):
         request = new_request("KV/RangeStream", key=b"/l", range_end=b"/m").SerializeToString()
         self.assertGreater(len(list(caller.begin("KV/RangeStream", request))), 1)
         caller.over_gateway().call("KV/Range", key=b"/la", range_end=b"/large/1")
-        server.wait_for_v2_writes()
         url = f"{server.url}/v2/keys/old"
         with urllib.request.urlopen(f"{url}?wait=true", timeout=TIMEOUT_SECONDS) as wait:
             urllib.request.urlopen(urllib.request.Request(url, b"value=1", method="PUT"), None, TIMEOUT_SECONDS).close()

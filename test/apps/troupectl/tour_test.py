@@ -20,12 +20,12 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
+from deadlines import PATIENCE_SECONDS  # noqa: E402
 from server_process import Server  # noqa: E402
 from tour_classes import CLASSES, Result, command, settle  # noqa: E402
 from tour_steps import tour  # noqa: E402
 
 ETCDCTL = "/usr/bin/etcdctl"
-PATIENCE_SECONDS = 15
 UNIMPLEMENTED = b"code = Unimplemented"
 
 

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
+from deadlines import PATIENCE_SECONDS
 from server_process import ETCD, Server
 
 BINARY = os.path.abspath(sys.argv.pop(1))
@@ -16,7 +17,7 @@ BINARY = os.path.abspath(sys.argv.pop(1))
 
 def post(server, route, request, headers):
     """Returns the status and the JSON of the response."""
-    connection = http.client.HTTPConnection(server.address, timeout=60)
+    connection = http.client.HTTPConnection(server.address, timeout=PATIENCE_SECONDS)
     try:
         connection.request("POST", f"/v3/{route}", json.dumps(request), headers)
         response = connection.getresponse()

@@ -16,6 +16,7 @@ import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
+from deadlines import PATIENCE_SECONDS
 from server_process import ETCD, Server, served_by
 
 MASKED = {"cluster_id", "member_id", "raft_term", "ID", "name", "peerURLs", "clientURLs"}
@@ -46,7 +47,7 @@ class Answer:
 
 
 def ask(server, path, body="{}", method="POST", headers=None):
-    connection = http.client.HTTPConnection(server.address, timeout=10)
+    connection = http.client.HTTPConnection(server.address, timeout=PATIENCE_SECONDS)
     connection.request(method, path, body=body, headers=headers or {})
     response = connection.getresponse()
     answer = Answer(response.status, response.getheaders(), response.read())
@@ -138,7 +139,7 @@ class GatewayTest(unittest.TestCase):
         everything = {"key": b64("large/"), "range_end": b64("large0")}
         listed = self.equal("/v3/kv/range", everything)
         self.equal("/v3/kv/txn", {"success": [{"request_range": everything}]})
-        connection = http.client.HTTPConnection(self.troupe.address, timeout=60)
+        connection = http.client.HTTPConnection(self.troupe.address, timeout=PATIENCE_SECONDS)
         self.addCleanup(connection.close)
         for _ in range(2):
             connection.request("POST", "/v3/kv/range", json.dumps(everything))
@@ -255,7 +256,7 @@ class GatewayTest(unittest.TestCase):
 
     def watch(self, server, body, lines, headers=None):
         """The first lines of a watch, and the header of its answer."""
-        connection = http.client.HTTPConnection(server.address, timeout=10)
+        connection = http.client.HTTPConnection(server.address, timeout=PATIENCE_SECONDS)
         self.addCleanup(connection.close)
         connection.request("POST", "/v3/watch", body=body, headers=headers or {})
         response = connection.getresponse()
@@ -281,7 +282,7 @@ class GatewayTest(unittest.TestCase):
         """A chunked request that does not end: etcd would wait for its end before it answers."""
         first = json.dumps({"create_request": {"key": b64("late"), "watch_id": "5"}}).encode()
         second = json.dumps({"cancel_request": {"watch_id": "5"}}).encode()
-        connection = http.client.HTTPConnection(self.troupe.address, timeout=10)
+        connection = http.client.HTTPConnection(self.troupe.address, timeout=PATIENCE_SECONDS)
         self.addCleanup(connection.close)
         connection.putrequest("POST", "/v3/watch")
         connection.putheader("Transfer-Encoding", "chunked")
@@ -307,7 +308,7 @@ class GatewayTest(unittest.TestCase):
             response, _ = self.watch(self.troupe, body, 1)
         self.assertEqual(gauge(), before + 3)
         self.doCleanups()
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + PATIENCE_SECONDS
         while gauge() > before and time.monotonic() < deadline:
             time.sleep(0.02)
         self.assertEqual(gauge(), before)

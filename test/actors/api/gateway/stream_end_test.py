@@ -13,6 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "support"))
 from auth_client import Caller
+from deadlines import PATIENCE_SECONDS
 from server_process import Server, wait_until
 
 WATCH = '{"create_request":{"key":"aw=="}}'
@@ -53,7 +54,8 @@ class StreamEnd(unittest.TestCase):
         self.assertEqual(self.server.wait_end(), 0)
 
     def test_a_watch_whose_client_closes_its_sending_side_is_canceled(self):
-        connection = self.enterContext(closing(http.client.HTTPConnection(self.server.address, timeout=60)))
+        connection = self.enterContext(closing(http.client.HTTPConnection(self.server.address,
+                                                                          timeout=PATIENCE_SECONDS)))
         connection.request("POST", "/v3/watch", WATCH)
         response = connection.getresponse()
         response.readline()

@@ -16,6 +16,7 @@ import websocket
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "support"))
 import pki
 from auth_client import CHEAP_HASHES, Caller, prefix
+from deadlines import PATIENCE_SECONDS
 from relay_process import Relay
 from server_process import ETCD, Server, wait_until
 
@@ -45,10 +46,10 @@ class WebSockets(unittest.TestCase):
 
     def open(self, server, path="/v3/watch", **options):
         host, port = server.address.split(":")
-        connection = self.enterContext(socket.create_connection((host, int(port)), 60))
+        connection = self.enterContext(socket.create_connection((host, int(port)), PATIENCE_SECONDS))
         if server.tls:
             connection = self.enterContext(server.tls.context().wrap_socket(connection, server_hostname=host))
-        return websocket.create_connection(f"ws://{server.address}{path}", 60, socket=connection,
+        return websocket.create_connection(f"ws://{server.address}{path}", PATIENCE_SECONDS, socket=connection,
                                            skip_utf8_validation=True, suppress_origin="origin" not in options,
                                            **options)
 
@@ -141,7 +142,7 @@ class WebSockets(unittest.TestCase):
         self.assertEqual(self.status(server, origin=server.url), 101)
         self.assertEqual(self.status(server, host="other.example"), 421)
         for fields in ({"Sec-WebSocket-Version": "8", "Sec-WebSocket-Key": "a2V5"}, {"Sec-WebSocket-Version": "13"}):
-            with closing(http.client.HTTPConnection(server.address, timeout=60)) as connection:
+            with closing(http.client.HTTPConnection(server.address, timeout=PATIENCE_SECONDS)) as connection:
                 connection.request("GET", "/v3/watch", None, {"Connection": "Upgrade", "Upgrade": "websocket"} | fields)
                 self.assertEqual(connection.getresponse().status, 400)
 

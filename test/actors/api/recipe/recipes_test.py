@@ -12,12 +12,12 @@ import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
+from deadlines import PATIENCE_SECONDS
 from etcd_api import EtcdApi, Client  # sets up the environment of grpc
 import grpc
 from server_process import served_by, wait_until
 
 API = EtcdApi()
-PATIENCE_SECONDS = 20.0
 LOCK = "/v3lockpb.Lock/"
 ELECTION = "/v3electionpb.Election/"
 
@@ -118,11 +118,11 @@ class Side:
         created, changed = kv.create_revision - self._base, kv.mod_revision - self._base
         return f"{kv.key}={kv.value} {created} {changed} {kv.version} {kv.lease}"
 
-    def start(self, path, request, response_type, timeout=60.0):
+    def start(self, path, request, response_type, timeout=PATIENCE_SECONDS):
         call = self._channel.unary_unary(path)
         return Call(call.future(request.SerializeToString(), timeout=timeout), response_type)
 
-    def lock(self, name, lease, timeout=60.0):
+    def lock(self, name, lease, timeout=PATIENCE_SECONDS):
         request = API.v3lockpb.LockRequest(name=name, lease=lease)
         return self.start(LOCK + "Lock", request, API.v3lockpb.LockResponse, timeout)
 
@@ -149,7 +149,7 @@ class Side:
     def observe(self, name):
         request = API.v3electionpb.LeaderRequest(name=name)
         call = self._channel.unary_stream(ELECTION + "Observe")
-        return Observer(call(request.SerializeToString(), timeout=60.0), self.said)
+        return Observer(call(request.SerializeToString(), timeout=PATIENCE_SECONDS), self.said)
 
     def plain(self, method, request, response_type):
         answer = self.kv.call(method, request.SerializeToString())

@@ -15,11 +15,11 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
 
+from deadlines import PATIENCE_SECONDS
 from etcd_api import EtcdApi, grpc
 from server_process import founding, wait_until
 
 METADATA = (("hasleader", "true"),)
-TIMEOUT_SECONDS = 40
 QUICK = ["--heartbeat-interval=20", "--election-timeout=200"]
 NO_LEADER = "etcdserver: no leader"
 STREAMS = ("watch", "keepalive", "observe")
@@ -50,7 +50,7 @@ class RequireLeader(unittest.TestCase):
         """The status text of the call's first response; empty if it succeeded."""
         # On the wire every kind of call is a stream.
         call = self.channel.stream_stream(path)(
-            iter([request.SerializeToString()]), metadata=METADATA, timeout=TIMEOUT_SECONDS
+            iter([request.SerializeToString()]), metadata=METADATA, timeout=PATIENCE_SECONDS
         )
         try:
             next(call)
@@ -65,7 +65,7 @@ class RequireLeader(unittest.TestCase):
             f"http://{self.member.address}{path}", json.dumps(body).encode(), {"Grpc-Metadata-hasleader": "true"}
         )
         try:
-            with urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS) as response:
+            with urllib.request.urlopen(request, timeout=PATIENCE_SECONDS) as response:
                 first = json.loads(response.readline())
         except urllib.error.HTTPError as error:
             first = json.loads(error.read())

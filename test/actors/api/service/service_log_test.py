@@ -13,6 +13,7 @@ import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
 
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from server_process import Server, founding, wait_until
 
@@ -43,7 +44,7 @@ class ServiceLog(unittest.TestCase):
 
     def assert_unhealthy(self, server):
         with self.assertRaises(urllib.error.HTTPError) as failure:
-            urllib.request.urlopen(f"http://{server.address}/health", timeout=20)
+            urllib.request.urlopen(f"http://{server.address}/health", timeout=PATIENCE_SECONDS)
         failure.exception.close()
 
     def test_logs_failed_revocations_lease_takeover_and_bulk_expiry(self):

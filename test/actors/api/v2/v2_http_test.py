@@ -20,6 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
 from auth_client import CHEAP_HASHES, Caller, password_of
+from deadlines import PATIENCE_SECONDS
 from pki import Authority
 from relay_process import Relay
 from server_process import Server, founding, free_port, wait_until
@@ -42,13 +43,10 @@ class V2Case(unittest.TestCase):
 
     def start(self, *flags):
         self.server = self.enterContext(self.new_server(*flags))
-        self.server.wait_for_v2_writes()
 
     def start_cluster(self, *flags):
         """Returns three members, the leader first."""
         members = self.enterContext(founding(3, TROUPE, self.directory, ["--enable-v2", *flags]))
-        for member in members:
-            member.wait_for_v2_writes()
         members = members.leader_first()
         self.server = members[0]
         return members
@@ -57,9 +55,10 @@ class V2Case(unittest.TestCase):
         """Returns the response, of which only the header is read."""
         server = server or self.server
         if server.tls:
-            connection = http.client.HTTPSConnection(server.address, timeout=60, context=server.tls.context())
+            connection = http.client.HTTPSConnection(server.address, timeout=PATIENCE_SECONDS,
+                                                     context=server.tls.context())
         else:
-            connection = http.client.HTTPConnection(server.address, timeout=60)
+            connection = http.client.HTTPConnection(server.address, timeout=PATIENCE_SECONDS)
         self.addCleanup(connection.close)
         headers = {"Connection": "close", **dict(headers)}
         if form is not None:
@@ -94,7 +93,7 @@ class V2Case(unittest.TestCase):
         return self.spawn("etcdctl", "--endpoints", self.server.url, "--timeout=30s", "--total-timeout=60s", *arguments)
 
     def etcdctl(self, *arguments):
-        return self.spawn_etcdctl(*arguments).communicate(timeout=90)[0]
+        return self.spawn_etcdctl(*arguments).communicate(timeout=2 * PATIENCE_SECONDS)[0]
 
 
 class Routes(V2Case):
@@ -115,7 +114,7 @@ class Routes(V2Case):
         script = self.spawn_etcdctl("exec-watch", "--recursive", "dir", "--", "printenv", "ETCD_WATCH_VALUE")
         self.await_watchers(2)
         self.put("/dir/w", "seen")
-        self.assertEqual(watch.communicate(timeout=60)[0], "seen\n")
+        self.assertEqual(watch.communicate(timeout=PATIENCE_SECONDS)[0], "seen\n")
         self.assertEqual(script.stdout.readline(), "seen\n")
 
     def test_headers_redirects_and_limits(self):
@@ -156,7 +155,8 @@ class Routes(V2Case):
         curl = ["curl", "--silent", "--no-buffer", "--http2", "--include", *tls.ctl_flags()]
         stream = self.spawn(*curl, self.server.url + "/v2/keys/k?wait=true&stream=true&waitIndex=1")
         self.assertEqual(stream.stdout.readline().strip(), "HTTP/2 200")
-        written = self.spawn(*curl, "-XPUT", "-d", "value=2", self.server.url + "/v2/keys/k").communicate(timeout=60)[0]
+        written = self.spawn(*curl, "-XPUT", "-d", "value=2",
+                             self.server.url + "/v2/keys/k").communicate(timeout=PATIENCE_SECONDS)[0]
         self.assertIn('"prevNode":{"key":"/k","value":"1"', written)
         events = (json.loads(line) for line in stream.stdout if line.startswith("{"))
         self.assertEqual([next(events)["node"]["value"] for _ in range(2)], ["1", "2"])

@@ -18,6 +18,7 @@ sys.path[:0] = [str(TESTS / each) for each in ("support", "faults", "apps/troupe
 import namespaces  # noqa: E402
 import pki  # noqa: E402
 from dns_server import DnsServer  # noqa: E402
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS  # noqa: E402
 from relay_process import Relay  # noqa: E402
 from server_process import Server  # noqa: E402
 from tcp_forwarder import forwarder  # noqa: E402
@@ -41,12 +42,13 @@ class AllClients(unittest.TestCase):
         return self.enterContext(server)
 
     def succeed(self, *command, **variables):
-        done = subprocess.run(command, env=ENVIRONMENT | variables, capture_output=True, text=True, timeout=90)
+        done = subprocess.run(command, env=ENVIRONMENT | variables, capture_output=True, text=True,
+                              timeout=2 * PATIENCE_SECONDS)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
     def put(self, *flags, **variables):
-        self.succeed(TROUPECTL, *flags, "--command-timeout=30s", "put", "a", "1", **variables)
+        self.succeed(TROUPECTL, *LONG_TIMEOUTS, *flags, "put", "a", "1", **variables)
 
     def assert_all_connect(self, endpoint, ca="", with_bench=True, **variables):
         trust = [f"--cacert={ca}"] if ca else []

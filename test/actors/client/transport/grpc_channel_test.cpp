@@ -1,4 +1,5 @@
 #include "actors/client/transport/grpc_channel.hpp"
+#include "test/support/deadlines.hpp"
 
 #include <deque>
 #include <future>
@@ -67,7 +68,8 @@ public:
   }
 
   /// Returns false if the write is still blocked after `patience`. `wait` then completes it.
-  bool write(call& to, const std::string& bytes, std::chrono::milliseconds patience = 1min) {
+  bool write(call& to, const std::string& bytes,
+             std::chrono::milliseconds patience = test::patience()) {
     const grpc::Slice slice{bytes};
     to.stream.Write(grpc::ByteBuffer{&slice, 1}, this);
     writing_ = true;

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import Self
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
+from deadlines import PATIENCE_SECONDS
 from server_process import DIE_WITH_PARENT, ServerFailed, wait_until
 
 
@@ -47,4 +48,4 @@ class LabProcess:
         """Returns the exit status."""
         if with_signal is not None:
             self.process.send_signal(with_signal)
-        return self.process.wait(60)
+        return self.process.wait(PATIENCE_SECONDS)

@@ -20,6 +20,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3] / "support"))
 
 import subscriber_process
 from auth_client import API, CHEAP_HASHES, OK, Caller, jwt_flag, password_of, prefix
+from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from etcd_api import Client
 from pki import Authority
 from relay_process import Relay
@@ -97,7 +98,7 @@ class AccessCase(unittest.TestCase):
 
     def start_etcdctl_watch(self, user, key):
         """Returns a queue of the lines that it prints. It starts at revision 1, so it misses no event."""
-        command = [*DIE_WITH_PARENT, "etcdctl", f"--endpoints={self.relay.address}", "--dial-timeout=60s",
+        command = [*DIE_WITH_PARENT, "etcdctl", f"--endpoints={self.relay.address}", *LONG_TIMEOUTS,
                    f"--user={user}:{password_of(user)}", "watch", "--rev=1", key]
         process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={**os.environ, "ETCDCTL_API": "3"})
         self.enterContext(process)
@@ -107,7 +108,7 @@ class AccessCase(unittest.TestCase):
         return lines
 
     def expect_put(self, lines, value):
-        self.assertEqual([lines.get(timeout=90) for _ in range(3)][::2], ["PUT", value])
+        self.assertEqual([lines.get(timeout=2 * PATIENCE_SECONDS) for _ in range(3)][::2], ["PUT", value])
 
     def check_watches_outlive_their_tokens(self, anonymous, refusal, rounds=0):
         """Changes roles after `rounds` of rechecks, behind two relays."""
