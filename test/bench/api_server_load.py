@@ -32,7 +32,7 @@ def version() -> str | None:
 
 
 def request(connection: http.client.HTTPConnection, method: str, path: str, body: Object | None = None) -> Object:
-    connection.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
+    connection.request(method, path, json.dumps(body) if body else None, {"Content-Type": "application/json"})
     response = connection.getresponse()
     text = response.read().decode()
     if response.status not in (200, 201):
@@ -58,6 +58,7 @@ def run(members: Cluster, ca: Authority, rate: int, seconds: float, at_boundary:
 
     Returns the latency of each pair in microseconds, from the time it was due.
     """
+    assert PROGRAM
     with contextlib.ExitStack() as stack:
         server = ApiServer(os.path.abspath(PROGRAM), members[0].directory.parent, ca, members)
         stack.callback(server.kill)

@@ -12,7 +12,8 @@ Report = dict[str, dict[str, Any]]  # troupe-bench's JSON output
 WARM_UP = "put --prefix warm-up/ --total 500 --connections 1 --streams 16"
 
 
-class Calls(NamedTuple):
+@dataclasses.dataclass(frozen=True)
+class Calls:
     """The calls of a measured phase. A figure is None where it has no meaning."""
 
     count: float

@@ -54,9 +54,10 @@ def bench(
     with subprocess.Popen(
         [*DIE_WITH_PARENT, *line], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     ) as process:
+        assert process.stdout
         output = ""
         for text in process.stdout:
-            if text in ("begin\n", "end\n"):
+            if at_boundary and text in ("begin\n", "end\n"):
                 at_boundary()
                 print(file=process.stdin, flush=True)
             else:
@@ -81,10 +82,10 @@ def kubeadm_flags(server: str) -> tuple[str, ...]:
     return (f"--{name}=5s" if f"--{name}".encode() in usage else f"--experimental-{name}=5s",)
 
 
-def percentiles(latencies: list[float]) -> tuple[int, ...]:
-    """Returns p50 and p99, or nothing if there are too few latencies."""
+def percentiles(latencies: list[float]) -> tuple[int | None, int | None]:
+    """Returns p50 and p99, or None for both if there are too few latencies."""
     if len(latencies) < 2:
-        return ()
+        return None, None
     cuts = statistics.quantiles(latencies, n=100, method="inclusive")
     return round(cuts[49]), round(cuts[98])
 
@@ -100,7 +101,8 @@ def run_floor(program: str, members: int, parent: str | None, seconds: float) ->
 def run_row(row: Row, server: str, load: str, directory: str | None, seconds: float) -> Sample:
     """Measures the row on a new cluster. Costs are sums over the members."""
     with contextlib.ExitStack() as stack:
-        flags, ca = (), None
+        flags: tuple[str, ...] = ()
+        ca = None
         if row.api_server:
             flags, ca = kubeadm_flags(server), Authority(stack.enter_context(measure.work_directory(directory)) / "pki")
         members = stack.enter_context(cluster(server, row.members, directory, flags, ca, row.round_trip_ms))
@@ -116,8 +118,10 @@ def run_row(row: Row, server: str, load: str, directory: str | None, seconds: fl
 
         run_steps(load, row.prepare, target)
         if row.command:
+            assert row.read
             calls = row.read(bench(load, row.command, target, snapshot))
         elif row.api_server:
+            assert ca
             latencies = api_server_load.run(members, ca, *row.api_server, snapshot)
             calls = Calls(row.api_server.seconds, None, *percentiles(latencies))
         else:

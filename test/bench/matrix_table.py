@@ -33,10 +33,10 @@ HEADLINES = (
 )
 
 
-def medians(row: dict[str, Any], figure: str) -> list[float] | None:
-    """Returns the median over the rounds for each of the two servers, or None if the row lacks the figure."""
+def medians(row: dict[str, Any], figure: str) -> list[float]:
+    """Returns the median over the rounds for each of the two servers, or [] if the row lacks the figure."""
     sides = [[sample.get(figure) for sample in samples] for samples in row["samples"]]
-    return None if None in sides[0] + sides[1] else [statistics.median(side) for side in sides]
+    return [] if None in sides[0] + sides[1] else [statistics.median(side) for side in sides]
 
 
 def ratio(row: dict[str, Any], figure: str) -> float | None:
@@ -172,4 +172,5 @@ def replace_marked(page: str, text: str, script: str = "compare_etcd") -> str:
 
 def over_cpu_limit(results: Results, percent: float) -> list[str]:
     """Returns the rows in which the first server's CPU per call is more than `percent` above the second's."""
-    return [name for name, row in results["rows"].items() if ratio(row, "cpu_us") > 1 + percent / 100]
+    cpu_us = {name: medians(row, "cpu_us") for name, row in results["rows"].items()}
+    return [name for name, (ours, theirs) in cpu_us.items() if ours > theirs * (1 + percent / 100)]

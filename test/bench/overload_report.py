@@ -44,7 +44,7 @@ def percent(share: float) -> str:
 
 def markdown(results: Results, chart: str | None = None) -> str:
     """Returns the description of the runs and the table. `chart` is the path of an image to show between them."""
-    setups = {}
+    setups: dict[str, None] = {}
     lines = [["scenario", "server", "each write", "capacity, writes/s", "offered", "successful writes/s", "p99, ms",
               "refused", "unknown", "leader changes", "failed probes", "majority answered", "ended watches",
               "lost leases"]]

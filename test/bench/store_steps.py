@@ -15,7 +15,7 @@ def key_range(prefix: bytes) -> dict[str, bytes]:
     return {"key": prefix, "range_end": prefix[:-1] + bytes([prefix[-1] + 1])}
 
 
-def delete(prefix: bytes) -> Step:
+def delete(prefix: bytes) -> Callable[[Server], None]:
     def step(server: Server) -> None:
         with Caller(server) as caller:
             caller.call("KV/DeleteRange", **key_range(prefix))
