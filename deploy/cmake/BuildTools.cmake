@@ -180,13 +180,13 @@ function(troupe_test_program name)
   target_link_libraries(${name} PRIVATE ${ARG_LINKS})
 endfunction()
 
-# troupe_test(NAME [ISOLATED [LONG_CASES filter]] [SWEEPS] [options of troupe_test_properties]
+# troupe_test(NAME [ISOLATED [LONG_CASES filter]] [RELEASE_CASES filter] [SWEEPS] [options of troupe_test_properties]
 #   arguments of troupe_test_program)
 # A GoogleTest program, run as one ctest test with the label `unit`. ISOLATED: each case is a ctest test; those that
-# match LONG_CASES have the label `long` and four hours. SWEEPS: the long test NAME_sweeps runs the program again with
-# all seeds (test/support/sweep.hpp).
+# match LONG_CASES have the label `long` and four hours. Without ISOLATED, the RELEASE_CASES are the test NAME_release.
+# SWEEPS: the long test NAME_sweeps runs the program again with all seeds (test/support/sweep.hpp).
 function(troupe_test name)
-  cmake_parse_arguments(ARG "ISOLATED;SWEEPS;WAITS;SERIAL" "LONG_CASES;LABELS;TIMEOUT;COST" "" ${ARGN})
+  cmake_parse_arguments(ARG "ISOLATED;SWEEPS;WAITS;SERIAL" "LONG_CASES;RELEASE_CASES;LABELS;TIMEOUT;COST" "" ${ARGN})
   troupe_test_program(${name} ${ARG_UNPARSED_ARGUMENTS})
   target_link_libraries(${name} PRIVATE GTest::gmock GTest::gtest_main)
   # Before CMake 3.29, only this property puts a command before the tests that are discovered.
@@ -203,13 +203,18 @@ function(troupe_test name)
   elseif(ARG_ISOLATED)
     gtest_discover_tests(${discovery} PROPERTIES ${properties})
   else()
-    add_test(NAME ${name} COMMAND ${name})
+    add_test(NAME ${name} COMMAND ${name} --gtest_filter=-${ARG_RELEASE_CASES})
     set_tests_properties(${name} PROPERTIES ${properties})
     if(name IN_LIST TROUPE_SMOKE_TESTS)
       set_property(TEST ${name} APPEND PROPERTY LABELS smoke)
       set_property(GLOBAL APPEND PROPERTY TROUPE_REGISTERED_SMOKE_TESTS ${name})
       add_dependencies(smoke_tests ${name})
     endif()
+  endif()
+  if(ARG_RELEASE_CASES)
+    add_test(NAME ${name}_release COMMAND ${name} --gtest_filter=${ARG_RELEASE_CASES})
+    troupe_test_properties(properties release TIMEOUT 1800)
+    set_tests_properties(${name}_release PROPERTIES ${properties})
   endif()
   if(ARG_SWEEPS)
     add_test(NAME ${name}_sweeps COMMAND ${name})

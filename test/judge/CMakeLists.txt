@@ -1,7 +1,7 @@
 troupe_python_test(judge_self_test SCRIPT judge_test.py LABELS release)
-troupe_python_test(judge SCRIPT judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seeds 15 --steps 400 COST 20)
+troupe_python_test(judge SCRIPT judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seeds 3 --steps 400 COST 10)
 troupe_python_test(judge_more_seeds SCRIPT judge.py
-  ARGUMENTS --right $<TARGET_FILE:troupe> --seed 16 --seeds 35 --steps 400 LABELS long)
+  ARGUMENTS --right $<TARGET_FILE:troupe> --seed 4 --seeds 47 --steps 400 LABELS release)
 troupe_python_test(judge_long SCRIPT judge.py ARGUMENTS --right $<TARGET_FILE:troupe> --seed 1000 --seeds 500
   LABELS long TIMEOUT 1800)
 

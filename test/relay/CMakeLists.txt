@@ -21,7 +21,7 @@ troupe_python_test(relay_memory_long SCRIPT memory_test.py ARGUMENTS ${troupe} R
 
 set(faults SCRIPT faults_test.py ARGUMENTS ${troupe} $<TARGET_FILE:check_watches>)
 troupe_python_test(relay_faults ${faults} --prefixes COST 25)
-troupe_python_test(relay_faults_all_keys ${faults} COST 20)
+troupe_python_test(relay_faults_all_keys ${faults} LABELS release)
 troupe_python_test(relay_faults_long ${faults} --prefixes --rounds 5 --seed 2 LABELS long TIMEOUT 1800)
 troupe_python_test(relay_faults_all_keys_long ${faults} --rounds 5 --seed 3 LABELS long TIMEOUT 1800)
 

@@ -35,7 +35,9 @@ troupe_python_test(troupe_v3_discovery SCRIPT v3_discovery_test.py ARGUMENTS $<T
 troupe_python_test(troupe_srv_discovery SCRIPT srv_discovery_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 20)
 troupe_python_test(troupe_limits SCRIPT limits_test.py
-  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Requests SmallLimits COST 30)
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> SmallLimits COST 15)
+troupe_python_test(troupe_limits_requests SCRIPT limits_test.py
+  ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> Requests LABELS release)
 troupe_python_test(troupe_limits_long SCRIPT limits_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> LargestRequests LargeLimits LABELS long SERIAL TIMEOUT 3600)
 troupe_python_test(troupe_kubeadm SCRIPT kubeadm_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

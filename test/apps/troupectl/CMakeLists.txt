@@ -2,7 +2,7 @@ troupe_test(troupectl_test SOURCES *_test.cpp ALONE auth_test.cpp dispatch_test.
 
 troupe_python_test(troupectl_tour SCRIPT tour_test.py ARGUMENTS $<TARGET_FILE:troupectl> ${ETCD_PROGRAM} LABELS long)
 troupe_python_test(troupectl_tour_of_node SCRIPT tour_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>
-  COST 25)
+  LABELS release)
 troupe_python_test(troupectl_together SCRIPT together_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>
   WAITS COST 35)
 troupe_python_test(troupectl_together_beside_etcd SCRIPT together_test.py
