@@ -181,6 +181,7 @@ class SlowSnapshot(CatchUpCase):
         with concurrent.futures.ThreadPoolExecutor(len(calls)) as pool:
             statuses = set(pool.map(lambda call: caller.status(call[0], **call[1]), calls))
         self.assertLessEqual(statuses, SENT_ELSEWHERE)
+        self.assertEqual(caller.page("/livez")[0], 200, "a restart would not help")
 
 
 if __name__ == "__main__":

@@ -162,13 +162,15 @@ class Cluster(list):
         """Waits until all running members have applied what any of them has committed. Call it after a setup or a
         membership change, before anything that depends on the state of a particular member.
         """
-        members = [server for server in self if server.is_member]
-        commit = max((each.polled_metric("etcd_server_proposals_committed_total") for each in members), default=0)
 
-        def has_settled(member):
-            return not member.running or member.polled_metric("etcd_server_proposals_applied_total") >= commit
+        def indexes(kind):
+            name = f"etcd_server_proposals_{kind}_total"
+            return [each.polled_metric(name) for each in self if each.is_member and each.running]
 
-        wait_until(lambda: all(map(has_settled, members)), lambda: f"all at index {commit:.0f}\n{self.log_tail()}")
+        [commit] = wait_until(lambda: all(found := indexes("committed")) and [max(found, default=0)],
+                              lambda: f"the commit index of all members\n{self.log_tail()}")
+        wait_until(lambda: all(index >= commit for index in indexes("applied")),
+                   lambda: f"all members at index {commit:.0f}\n{self.log_tail()}")
 
     def kill(self):
         """Signals all servers before it waits for any, so that they crash together."""
@@ -305,6 +307,9 @@ class Server:
             stdout=log,
             stderr=log,
             cwd=self.directory,
+            # If the test's own group is orphaned, as when the shell that started it exits, the kernel sends SIGCONT to
+            # all of it. That would resume a server that the test has stopped.
+            process_group=0,
         )
         log.close()
 

@@ -72,7 +72,7 @@ bool member_view::needs_current_state(const call_event& call) const {
   if (stage() == catch_up_stage::joining)
     return rule.path != rpc_path::local_read;
   if (rule.path == rpc_path::defragment)
-    return !is_readable();
+    return stage() == catch_up_stage::replaying;
   if (rule.path == rpc_path::lease || call.method == rpc_method::lease_grant)
     return true;
   return !is_read_path(rule.path)

@@ -49,11 +49,6 @@ struct member_view {
     return own.is_announced() ? catch_up_stage::caught_up : catch_up_stage::replayed;
   }
 
-  /// Whether clients may see this member's state.
-  bool is_readable() const {
-    return stage() >= catch_up_stage::replayed;
-  }
-
   time_point read_deadline(const call_event& call, time_point start) const {
     return std::min(call.deadline, start + limits.request_timeout);
   }

@@ -67,7 +67,7 @@ std::string explain_missing_level(const feature_status& features) {
 
 service_core::service_core(service_limits limits, catch_up replay)
     : member_(std::make_unique<member_view>(std::move(limits), replay)),
-      reads_(replay.applied(), member_->is_readable()), writes_(*member_), auth_calls_(*member_),
+      reads_(replay.applied(), replay.done()), writes_(*member_), auth_calls_(*member_),
       requests_(member_->limits.max_txn_ops, member_->limits.min_lease_seconds,
                 member_->limits.seed) {}
 
@@ -89,7 +89,9 @@ void service_core::route(const call_event& event, bool confirmed, service_output
   if (rule_of(event.method).path == rpc_path::health)
     return grpc_health_.on(event, out.answers);
   if (!begins) {
-    if (const auto reason = waiting_.reason_of(event.call); !reason)
+    // Flow control must go on for the watches that a waiting stream has already.
+    if (const auto reason = waiting_.reason_of(event.call);
+        !reason || event.kind == call_event::what::writable)
       dispatch(event, confirmed, out);
     else if (event.kind == call_event::what::cancel)
       drop_waiting(event.call, out);
@@ -139,7 +141,7 @@ void service_core::dispatch(const call_event& event, bool confirmed, service_out
 // Events of a call that was refused here reach a service that does not know the call, which ignores
 // them.
 void service_core::delegate(const call_event& event, bool confirmed, service_output& out) {
-  if (!member_->is_readable()) {
+  if (!member_->replay.done()) {
     if (begins_call(event))
       hold(event, wait_reason::replay, out);
     return;
@@ -183,10 +185,10 @@ time_point service_core::deadline_of(const call_event& call, wait_reason reason)
            : member_->now + member_->limits.request_timeout;
 }
 
-void service_core::resume(const std::vector<call_event>& events, bool confirmed,
+void service_core::resume(const std::vector<call_event>& events, std::size_t confirmed,
                           service_output& out) {
-  for (const auto& event : events)
-    route(event, confirmed, out);
+  for (std::size_t i = 0; i < events.size(); ++i)
+    route(events[i], i < confirmed, out);
 }
 
 call_event service_core::drop_waiting(call_id call, service_output& out) {
@@ -196,9 +198,10 @@ call_event service_core::drop_waiting(call_id call, service_output& out) {
   return first;
 }
 
-// "No leader" ends clientv3's watches and keep-alives for good. A member that has had no leader
-// since its start may be the first of a restarting cluster, so its streams get a status that is
-// retried.
+// A call that has only waited was not executed, and clientv3 repeats even a write elsewhere after
+// errc::not_serving. "No leader" ends clientv3's watches and keep-alives for good. A member that
+// has had no leader since its start may be the first of a restarting cluster, so its streams get a
+// status that is retried.
 void service_core::give_up(call_id call, errc cause, service_output& out) {
   if (const auto reason = waiting_.reason_of(call)) {
     const auto first = drop_waiting(call, out);
@@ -209,11 +212,8 @@ void service_core::give_up(call_id call, errc cause, service_output& out) {
     else if (has_room && reason == wait_reason::feature_level)
       return out.answers.push_back(
         refuse_with(call, errc::unhealthy, explain_missing_level(member_->features)));
-    else if (!member_->health.serving || member_->raft.is_cut_off
-             || (has_room && is_patient(first)))
+    else if (has_room)
       cause = errc::not_serving;
-    else if (has_room && !member_->has_leader())
-      cause = errc::no_leader;
   }
   out.answers.push_back(refuse_with(call, cause));
 }
@@ -249,6 +249,9 @@ void service_core::on(const applied& done, service_output& out) {
   member_->alarms = done.alarms;
   member_->has_space_reserve = done.has_space_reserve;
   writes_.on(done, out);
+  if (member_->replay.done())
+    resume(waiting_.take(wait_reason::replay), 0, out);
+  reads_.on_applied(member_->replay.applied(), member_->replay.done());
   release(out);
 }
 
@@ -271,14 +274,14 @@ void service_core::on(const raft_status& status, time_point now, service_output&
   if (!has_new_leader)
     return;
   writes_.on_new_leader(out);
-  resume(waiting_.take(wait_reason::leader), false, out);
+  resume(waiting_.take(wait_reason::leader), 0, out);
   release(out);
 }
 
 void service_core::on(const feature_status& status, service_output& out) {
   if (std::exchange(member_->features, status).level == status.level)
     return;
-  resume(waiting_.take(wait_reason::feature_level), true, out);
+  resume(waiting_.take(wait_reason::feature_level), SIZE_MAX, out);
   release(out);
 }
 
@@ -316,16 +319,16 @@ void service_core::on(const members_applied& news) {
 }
 
 void service_core::release(service_output& out) {
-  reads_.on_applied(member_->replay.applied(), member_->is_readable());
-  if (member_->is_readable())
-    resume(waiting_.take(wait_reason::replay), false, out);
   bool resumed = false;
   for (auto& read : reads_.take_ready()) {
-    resumed |= read.is_barrier;
-    if (read.is_barrier)
-      resume(waiting_.take(read.call.call), true, out);
-    else if (!member_->auth_state->enabled || admit_released(read.call, out))
+    if (read.is_barrier) {
+      resumed = true;
+      // The read index may be older than the later messages of a stream.
+      const auto confirmed = waiting_.first_events_of(read.call.call);
+      resume(waiting_.take(read.call.call), confirmed, out);
+    } else if (!member_->auth_state->enabled || admit_released(read.call, out)) {
       (read.point ? out.points : out.lists).push_back(std::move(read.call));
+    }
   }
   // The resumed calls may be serializable reads, which are ready at once.
   if (resumed)
@@ -495,7 +498,7 @@ void service_core::start_judged(const admission& attempt, time_point now, servic
 errc service_core::start_read(const admission& attempt, const judged_request& request,
                               time_point now) {
   const auto& call = attempt.call;
-  if (!member_->health.serving && !(request.serializable && member_->is_readable()))
+  if (!member_->health.serving && !(request.serializable && member_->replay.done()))
     return errc::not_serving;
   // Lists leave room for gets, which include health checks.
   const auto usable = [&](std::size_t limit) {
@@ -530,7 +533,8 @@ void service_core::start_diagnostics(const admission& attempt, service_output& o
   if (auto [error, detail] = parse(empty, call.body.view()); error != errc::none)
     return out.answers.push_back(refuse_with(call.call, error, std::move(detail)));
   const auto verdict = member_->check_guard(rule_of(call.method).guard, caller_of(attempt.sender));
-  const bool is_stale = !member_->is_readable() || !member_->limits.out_of_service.empty();
+  const bool is_stale =
+    member_->stage() < catch_up_stage::replayed || !member_->limits.out_of_service.empty();
   const bool can_log_in = member_->has_leader() && member_->health.writable;
   const bool is_status = call.method == rpc_method::diagnostics_status;
   if (is_status && (is_stale || (verdict != errc::none && !can_log_in)))

@@ -122,8 +122,8 @@ private:
   /// Adds an event to `waiting_`, or gives its call up if it cannot wait.
   void hold(const call_event& event, wait_reason reason, service_output& out);
   time_point deadline_of(const call_event& call, wait_reason reason) const;
-  /// Routes events that have left `waiting_`.
-  void resume(const std::vector<call_event>& events, bool confirmed, service_output& out);
+  /// Routes events that have left `waiting_`. The first `confirmed` have waited for a read index.
+  void resume(const std::vector<call_event>& events, std::size_t confirmed, service_output& out);
   /// Removes a call from `waiting_`, and cancels it in its service if it has started there.
   /// @returns its first event that waited.
   call_event drop_waiting(call_id call, service_output& out);

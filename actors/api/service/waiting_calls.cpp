@@ -8,6 +8,7 @@ void waiting_calls::add(const call_event& event, wait_reason reason, time_point 
   auto& call = calls_.try_emplace(event.call, entry{reason, deadline, {}}).first->second;
   auto& list = list_of(call.reason);
   call.events.push_back(list.insert(list.end(), event));
+  call.first_events += deadline == call.deadline ? 1 : 0;
   ++size_;
   bytes_ += event.body.size();
 }
@@ -15,6 +16,11 @@ void waiting_calls::add(const call_event& event, wait_reason reason, time_point 
 std::optional<wait_reason> waiting_calls::reason_of(const call_id& call) const {
   const auto found = calls_.find(call);
   return found == calls_.end() ? std::nullopt : std::optional{found->second.reason};
+}
+
+std::size_t waiting_calls::first_events_of(const call_id& call) const {
+  const auto found = calls_.find(call);
+  return found == calls_.end() ? 0 : found->second.first_events;
 }
 
 std::vector<call_event> waiting_calls::take(const call_id& call) {

@@ -36,6 +36,10 @@ public:
   /// Returns nothing if the call does not wait.
   std::optional<wait_reason> reason_of(const call_id& call) const;
 
+  /// Returns how many events were added with the call's first deadline, so in the step that began
+  /// its wait.
+  std::size_t first_events_of(const call_id& call) const;
+
   /// Removes and returns the events of one call.
   std::vector<call_event> take(const call_id& call);
 
@@ -62,6 +66,7 @@ private:
     wait_reason reason;
     time_point deadline;
     std::vector<event_list::iterator> events;
+    std::size_t first_events = 0;
   };
 
   event_list& list_of(wait_reason reason) {

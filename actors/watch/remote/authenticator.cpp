@@ -2,7 +2,6 @@
 
 #include "actors/runtime/failure/failure.hpp"
 #include "messages/proto/rpc.pb.h"
-#include "storage/auth/auth_state.hpp"
 
 #include <caf/send.hpp>
 #include <caf/stateful_actor.hpp>
@@ -23,8 +22,8 @@ struct authenticator_state {
 
   authenticator_config config;
   identity_listener listener;
-  /// Tokens that wait for the member to catch up, by subscription.
-  std::map<std::uint64_t, std::string> unknown_tokens;
+  /// Tokens that wait for a read index, by subscription.
+  std::map<std::uint64_t, std::string> waiting_tokens;
   /// From the last `auth_update`.
   std::shared_ptr<const auth::auth_state> latest;
 };
@@ -45,23 +44,13 @@ void call_service(authenticator_pointer self, std::uint64_t number, rpc_method m
   caf::anon_send(self->state.config.service, call_batch{{std::move(call)}});
 }
 
-enum class token_source : std::uint8_t { subscriber, subscriber_again, login };
+enum class token_source : std::uint8_t { subscriber, login };
 
 void identify(authenticator_pointer self, std::uint64_t number, const std::string& token,
               token_source source) {
   self->request(self->state.config.service, caf::infinite, identify_token{token})
     .then(
       [=](caller sender) {
-        const auto& known = self->state.latest;
-        if (source == token_source::subscriber
-            && (sender.proven_by == caller::proof::invalid_token
-                || (known && sender.token_revision > known->revision))) {
-          // Another member may have issued it just now. The service answers a call with such a
-          // token only after a read barrier.
-          self->state.unknown_tokens[number] = token;
-          call_service(self, number, rpc_method::maintenance_status, {}, token);
-          return;
-        }
         // Any auth change outdates a JWT, and this subscriber has no token to renew.
         if (source == token_source::login && sender.proven_by == caller::proof::jwt)
           sender.proven_by = caller::proof::simple_token;
@@ -81,9 +70,12 @@ void log_in(authenticator_pointer self, const identify_subscriber& wanted) {
 void on_response(authenticator_pointer self, const rpc_answer& answer) {
   const auto number = answer.call.connection;
   etcdserverpb::AuthenticateResponse response;
-  if (const auto waited = self->state.unknown_tokens.extract(number);
-      waited && (answer.error == errc::none || answer.error == errc::invalid_auth_token))
-    identify(self, number, waited.mapped(), token_source::subscriber_again);
+  // The service gives these two refusals only after the read index.
+  if (const auto waited = self->state.waiting_tokens.extract(number);
+      waited
+      && (answer.error == errc::none || answer.error == errc::invalid_auth_token
+          || answer.error == errc::not_supported_for_learner))
+    identify(self, number, waited.mapped(), token_source::subscriber);
   else if (answer.error != errc::none)
     report_failure(self, number, answer.error);
   else if (!response.ParseFromString(std::string{answer.message.view()}.append(answer.tail.view())))
@@ -102,10 +94,15 @@ authenticator_actor::behavior_type authenticator_behavior(authenticator_pointer 
   self->set_down_handler([self](const caf::down_msg&) { self->quit(); });
   return {
     [=](const identify_subscriber& wanted) {
-      if (wanted.credentials.token.empty())
+      const auto& token = wanted.credentials.token;
+      if (wanted.needs_current_state) {
+        self->state.waiting_tokens[wanted.number] = token;
+        call_service(self, wanted.number, rpc_method::auth_auth_status, {}, token);
+      } else if (token.empty()) {
         log_in(self, wanted);
-      else
-        identify(self, wanted.number, wanted.credentials.token, token_source::subscriber);
+      } else {
+        identify(self, wanted.number, token, token_source::subscriber);
+      }
     },
     [=](const rpc_answers& batch) {
       for (const auto& answer : batch.answers)

@@ -15,9 +15,11 @@ namespace troupe::watch {
 
 /// Asks which caller the credentials of a subscription stand for.
 struct identify_subscriber {
-  /// The subscription. Each number is used once.
+  /// The subscription. It has one question at a time.
   std::uint64_t number = 0;
   credentials_v1 credentials;
+  /// Waits for a read index first. Not for a password, whose login always does.
+  bool needs_current_state = false;
 };
 
 /// The response to `identify_subscriber`.

@@ -112,15 +112,21 @@ void start_watcher(face_pointer self, std::uint64_t number) {
   state.numbers[entry.watcher.address()] = number;
 }
 
-/// Starts a subscription if `sender` may read its range.
+/// Starts a subscription if `sender` may read its range. This member may not have applied a login
+/// or a grant yet, so it checks again after a read index before it refuses.
 void begin(face_pointer self, std::uint64_t number, caller sender) {
   auto& state = self->state;
   auto& entry = state.subscriptions.at(number);
-  entry.sender = std::move(sender);
+  const auto current = state.config.context->auth->get();
+  const bool is_unknown = sender.proven_by == caller::proof::invalid_token;
+  // While auth is off, credentials are not checked and so prove nothing.
+  entry.sender = current->enabled ? std::move(sender) : caller{};
   entry.sender.remote = "subscription port";
-  const auto error = state.config.context->auth->get()->check_range(
-    entry.sender, auth::access::read, entry.interest.keys);
-  if (error == errc::none)
+  const auto error = current->check_range(entry.sender, auth::access::read, entry.interest.keys);
+  if (const auto token = std::exchange(entry.unconfirmed_token, {});
+      token && (is_unknown || error != errc::none))
+    caf::anon_send(state.authenticator, identify_subscriber{number, {.token = *token}, true});
+  else if (error == errc::none)
     start_watcher(self, number);
   else
     deny(self, number, error);
@@ -167,6 +173,8 @@ void on_subscribe(face_pointer self, const subscribe_v1& wanted, const credentia
     return;
   auto& entry = self->state.subscriptions.at(*number);
   entry.progress_interval = progress_interval;
+  if (!credentials.token.empty() || credentials == credentials_v1{})
+    entry.unconfirmed_token = credentials.token;
   if (const auto& authority = self->state.config.context->authority) {
     entry.access = authority->open(
       credentials, [face = face_actor{self}, number = *number](access_update update) {
@@ -203,10 +211,9 @@ loss loss_of_login(errc error) {
 void on_identified(face_pointer self, const subscriber_identified& result) {
   if (!self->state.subscriptions.contains(result.number))
     return;
-  // While auth is off, credentials are not checked and so prove nothing.
-  if (!self->state.config.context->auth->get()->enabled)
-    begin(self, result.number, {});
-  else if (result.error == errc::none)
+  // A member that cannot serve may not know yet that auth is on.
+  if (result.error == errc::none
+      || (result.error != errc::not_serving && !self->state.config.context->auth->get()->enabled))
     begin(self, result.number, result.sender);
   else
     end_with(self, result.number, loss_of_login(result.error));

@@ -60,6 +60,8 @@ struct face_state {
     /// Null while the credentials are being checked.
     remote_watcher_actor watcher = {};
     caller sender = {};
+    /// The subscriber's token, or empty for none, while a refusal would need a read index first.
+    std::optional<std::string> unconfirmed_token = {};
     /// Null without an authority.
     std::unique_ptr<access_holder> access = {};
     /// The id of the awaited response to a progress message.

@@ -96,8 +96,10 @@ protected:
 
 TEST_F(remote_auth_test, refuses_missing_and_invalid_credentials) {
   say(subscribe_v1{.key = "k"});
+  answer_login(errc::none);
   EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated});
   subscribe_as({.token = "old jwt"});
+  answer_login(errc::none);
   EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated});
   subscribe_as({.token = "unknown"});
   answer_login(errc::invalid_auth_token);
@@ -114,8 +116,16 @@ TEST_F(remote_auth_test, accepts_a_token_that_the_member_learns_by_catching_up) 
   EXPECT_TRUE(confirm());
 }
 
+TEST_F(remote_auth_test, a_member_that_cannot_catch_up_does_not_call_a_token_invalid) {
+  subscribe_as({.token = "new"});
+  answer_login(errc::not_serving);
+  EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::disconnected});
+}
+
 TEST_F(remote_auth_test, refuses_a_range_outside_the_roles) {
   subscribe_as({.token = "simple"}, "z");
+  EXPECT_FALSE(program.take<lost_v1>()) << "a grant may be on its way";
+  answer_login(errc::none);
   EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::permission_denied});
   EXPECT_FALSE(confirm());
 }

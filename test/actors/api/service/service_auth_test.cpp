@@ -111,7 +111,7 @@ TEST_F(service_auth_test, a_refusal_is_not_final_without_a_read_index) {
   core.on_tick(start + 7s, out);
   EXPECT_THAT(out.answers,
               testing::AllOf(testing::SizeIs(2),
-                             testing::Each(testing::Field(&rpc_answer::error, errc::no_leader))));
+                             testing::Each(testing::Field(&rpc_answer::error, errc::not_serving))));
 }
 
 TEST_F(service_auth_test, a_serializable_read_sees_a_grant_that_this_member_applies_late) {
@@ -142,13 +142,15 @@ struct watch_permission_test : service_auth_test {
                .method = rpc_method::watch_watch,
                .body = blob{test::parse<etcdserverpb::WatchRequest>(request).SerializeAsString()},
                .metadata = std::make_shared<call_metadata>(alice)}}},
-            start, out);
+            now += 1ms, out);
     return out;
   }
 
   service_output create(const std::string& key) {
     return send(call_event::what::message, "create_request { key: '" + key + "' }");
   }
+
+  time_point now = start;
 };
 
 TEST_F(watch_permission_test, a_forbidden_watch_and_later_requests_wait_for_a_read_index) {
@@ -158,6 +160,15 @@ TEST_F(watch_permission_test, a_forbidden_watch_and_later_requests_wait_for_a_re
   const auto released = confirm(held).watches;
   ASSERT_EQ(released.size(), 2U);
   EXPECT_THAT(std::string{released[0].body.view()}, HasSubstr("z"));
+}
+
+TEST_F(watch_permission_test, a_later_forbidden_watch_needs_a_read_index_of_its_own) {
+  const auto held = create("y");
+  create("z");
+  EXPECT_EQ(send(call_event::what::writable).watches.size(), 1U);
+  const auto first = confirm(held);
+  EXPECT_EQ(first.watches.size(), 1U);
+  EXPECT_EQ(confirm(first).watches.size(), 1U);
 }
 
 TEST_F(watch_permission_test, a_stream_that_cannot_wait_ends_in_the_watch_service_too) {
@@ -187,7 +198,7 @@ TEST_F(service_auth_test, a_token_from_ahead_of_the_log_waits_for_a_leader_and_t
   core.on_tick(start + 2s, out);
   EXPECT_TRUE(out.answers.empty());
   core.on_tick(start + 7s, out);
-  EXPECT_EQ(out.answers.at(0).error, errc::no_leader);
+  EXPECT_EQ(out.answers.at(0).error, errc::not_serving);
 }
 
 TEST_F(service_auth_test, a_simple_token_expires_only_when_it_is_idle) {
@@ -285,7 +296,7 @@ TEST_F(stale_auth_test, a_membership_change_fails_if_the_state_cannot_be_confirm
   service_output out;
   core.on_tick(start + 7s, out);
   EXPECT_TRUE(out.to_await.empty());
-  EXPECT_EQ(out.answers.at(0).error, errc::timeout);
+  EXPECT_EQ(out.answers.at(0).error, errc::not_serving);
 }
 
 TEST_F(stale_auth_test, lease_calls_are_checked_against_the_current_state) {

@@ -143,7 +143,7 @@ TEST_F(learner_call_test, is_refused_if_the_member_is_still_a_learner) {
 
 TEST_F(learner_call_test, is_unavailable_if_no_read_index_arrives) {
   core.on_tick(start + 7s, out);
-  EXPECT_EQ(out.answers.at(0).error, errc::timeout);
+  EXPECT_EQ(out.answers.at(0).error, errc::not_serving);
 }
 
 TEST_F(learner_call_test, a_local_v2_get_is_served) {

@@ -77,8 +77,8 @@ TEST_F(replay_test, only_a_watch_waits_for_ever) {
   EXPECT_TRUE(out.answers.empty());
   core.on_tick(start + 7s, out);
   ASSERT_EQ(out.answers.size(), 2u);
-  EXPECT_EQ(out.answers[0].error, errc::no_leader);
-  EXPECT_EQ(out.answers[1].error, errc::no_leader);
+  EXPECT_EQ(out.answers[0].error, errc::not_serving);
+  EXPECT_EQ(out.answers[1].error, errc::not_serving);
   out = replayed();
   EXPECT_EQ(streams(out.watches), list{1});
   EXPECT_TRUE(out.leases.empty() && out.recipes.empty());
