@@ -31,7 +31,7 @@ foreach(example case IN ZIP_LISTS examples cases)
   set_tests_properties(mesh_${example}_sweeps PROPERTIES ENVIRONMENT TROUPE_FULL_SWEEPS=1)
 endforeach()
 target_compile_options(chat PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
-troupe_python_test(mesh_chat_processes SCRIPT chat_example_test.py COST 30
+troupe_python_test(mesh_chat_processes SCRIPT chat_example_test.py LABELS release
   ARGUMENTS $<TARGET_FILE:chat> $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 add_executable(mesh_peer EXCLUDE_FROM_ALL mesh_peer/mesh_peer.cpp)
 target_link_libraries(mesh_peer PRIVATE troupe::mesh)

@@ -1,5 +1,5 @@
 set(troupe $<TARGET_FILE:troupe>)
-troupe_python_test(v2_differential_sample SCRIPT differential_test.py ARGUMENTS ${troupe} 1 2000 WAITS COST 15)
+troupe_python_test(v2_differential_sample SCRIPT differential_test.py ARGUMENTS ${troupe} 1 4000 WAITS COST 25)
 troupe_python_test(v2_differential SCRIPT differential_test.py ARGUMENTS ${troupe} 1 WAITS LABELS release)
 troupe_python_test(v2_differential_cluster SCRIPT differential_test.py ARGUMENTS ${troupe} 3 10000 2 WAITS LABELS release)
 troupe_python_test(v2_durability SCRIPT durability_test.py ARGUMENTS ${troupe} $<TARGET_FILE:troupectl> WAITS COST 20)
