@@ -380,15 +380,14 @@ caller service_core::identify(const std::string& token, time_point now) {
     std::make_shared<const call_metadata>(call_metadata{.token = token}), now));
 }
 
-bool service_core::admit(const admission& attempt, errc verdict, service_output& out,
-                         bool serializable) {
+bool service_core::admit(const admission& attempt, errc verdict, service_output& out) {
   const auto& [call, sender, confirmed] = attempt;
   const bool may_lack_login = member_->may_lack_login(caller_of(sender));
-  // A call for this member's own state can go nowhere else, and is needed most without a leader.
-  const bool is_local = serializable || rule_of(call.method).leader == rpc_leader::leaderless;
-  const bool is_final = confirmed
-                        || (is_local && !may_lack_login && !member_->has_leader()
-                            && member_->stage() == catch_up_stage::caught_up);
+  // A call about this member can go nowhere else, and an operator needs it most without a leader.
+  const bool is_final =
+    confirmed
+    || (rule_of(call.method).leader == rpc_leader::leaderless && !may_lack_login
+        && !member_->has_leader() && member_->stage() == catch_up_stage::caught_up);
   if (member_->auth_state->enabled && call.metadata && call.metadata->from_gateway
       && !call.metadata->common_name.empty())
     verdict = errc::gateway_common_name;
@@ -481,10 +480,10 @@ void service_core::start_judged(const admission& attempt, time_point now, servic
     const auto guard = guard_of(call.method, request.reads);
     auto verdict = member_->check_guard(guard, sender);
     // The reader checks a linearizable read, after its read index.
-    const bool serializable = request.reads && request.serializable;
-    if (verdict == errc::none && member_->auth_state->enabled && (!request.reads || serializable))
+    if (verdict == errc::none && member_->auth_state->enabled
+        && (!request.reads || request.serializable))
       verdict = requests_.check_keys(call.method, *member_->auth_state, sender);
-    if (!admit(attempt, verdict, out, serializable))
+    if (!admit(attempt, verdict, out))
       return;
     request.error = request.reads ? start_read(attempt, request, now)
                                   : writes_.propose(call, attempt.sender, guard, request, now, out);

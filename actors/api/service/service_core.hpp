@@ -142,9 +142,7 @@ private:
   /// @returns errc::none, or why there is no room for it.
   errc start_read(const admission& attempt, const judged_request& request, time_point now);
   /// Returns true if the call may start. Otherwise it is held to be checked again, or refused.
-  /// @param serializable the call accepts this member's state, however old.
-  bool admit(const admission& attempt, errc verdict, service_output& out,
-             bool serializable = false);
+  bool admit(const admission& attempt, errc verdict, service_output& out);
   /// Checks a read again as it leaves the gate. Returns false if it is refused.
   bool admit_released(const read_call& read, service_output& out) const;
   void start_diagnostics(const admission& attempt, service_output& out);

@@ -122,10 +122,9 @@ TEST_F(service_auth_test, a_serializable_read_sees_a_grant_that_this_member_appl
   EXPECT_EQ(confirm(held).points.size(), 1U);
 }
 
-TEST_F(service_auth_test, judges_a_local_call_without_a_leader_unless_its_token_may_be_new) {
+TEST_F(service_auth_test, judges_only_a_call_about_this_member_without_a_leader) {
   hear({});
-  EXPECT_EQ(call(rpc_method::kv_range, serializable_range("z"), alice).answers.at(0).error,
-            errc::permission_denied);
+  EXPECT_TRUE(call(rpc_method::kv_range, serializable_range("z"), alice).answers.empty());
   EXPECT_EQ(call(rpc_method::maintenance_status, "").answers.at(0).error, errc::user_empty);
   EXPECT_TRUE(call(rpc_method::maintenance_status, "", {.token = "new.5"}).answers.empty());
 }
@@ -316,10 +315,10 @@ TEST_F(stale_auth_test, keeps_a_login_that_it_applies_before_its_announcement) {
   EXPECT_EQ(core.identify("new", start).user, "alice");
 }
 
-TEST_F(stale_auth_test, does_not_judge_even_a_local_call_without_a_leader) {
+TEST_F(stale_auth_test, serves_but_does_not_refuse_without_a_leader) {
   catch_up();
   hear({});
-  EXPECT_TRUE(call(rpc_method::kv_range, serializable_range("z"), alice).answers.empty());
+  EXPECT_TRUE(call(rpc_method::maintenance_status, "").answers.empty());
   EXPECT_EQ(call(rpc_method::kv_range, serializable_range("b"), alice).points.size(), 1U);
 }
 
