@@ -61,6 +61,10 @@ EXAMPLES = {
         Bug("--commit-old-term", "committed entries never change", "", "append", most_faults=8),
         Bug("--forget-vote", "one leader per term", "crash|torn_write", "vote", most_faults=8),
     ], is_slow=True),
+    "torn_tail": Example("", [
+        Bug("--trust-torn-tail", "one damaged tail loses no acknowledged write", "crash", "request_vote"),
+        Bug("--never-drop", "a leader is elected", "crash", "torn"),
+    ]),
     "two_phase_commit": Example("", [
         Bug("--faults crash_stop", "no participant is in doubt", "crash_stop nodes=coordinator", "inquire"),
     ]),
@@ -75,6 +79,7 @@ EXHAUSTIVE = {
     "paxos": ("--bounds timers=1", 3, "no violation in 79805 states"),
     "quorum_register": ("--bounds timers=1,crashes=0,depth=13 --safety-only", 0, "PASSED"),
     "raft": ("--forget-vote", 1, '"one leader per term" after 11 steps'),
+    "torn_tail": ("--bounds timers=2,depth=8 --safety-only", 0, "PASSED"),
     "two_phase_commit": ("--bounds timers=1,crashes=0,depth=8 --safety-only", 0, "PASSED"),
     "witness": ("--bounds timers=2,losses=1 --safety-only", 0, "PASSED"),
 }
