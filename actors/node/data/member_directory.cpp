@@ -24,7 +24,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::string_view stamp_format = "troupe-member-stamp-1";
+constexpr std::string_view stamp_format = "troupe-member-stamp-2";
 
 struct member_stamp {
   /// Random, so that two restores of one backup differ.
@@ -33,7 +33,7 @@ struct member_stamp {
   std::uint64_t count = 0;
 };
 
-/// Returns nothing if the file is missing or has no stamp.
+/// Returns nothing if the file is missing or has no intact stamp.
 std::optional<member_stamp> read_stamp(const fs::path& path) {
   if (!fs::is_regular_file(path))
     return std::nullopt;
@@ -43,14 +43,18 @@ std::optional<member_stamp> read_stamp(const fs::path& path) {
   std::istringstream words{text};
   words.imbue(std::locale::classic());
   member_stamp stamp;
-  if (words >> text >> stamp.id >> stamp.count && text == stamp_format)
-    return stamp;
-  return std::nullopt;
+  std::uint64_t check = 0;
+  if (!(words >> text >> stamp.id >> stamp.count))
+    return std::nullopt;
+  const bool is_intact = text == stamp_format ? words >> check && check == (stamp.id ^ stamp.count)
+                                              : text == "troupe-member-stamp-1";
+  return is_intact ? std::optional{stamp} : std::nullopt;
 }
 
 void write_stamp(storage::file_system& files, const fs::path& path, const member_stamp& stamp,
                  std::string_view note) {
-  const auto text = fmt::format("{} {} {}\n{}", stamp_format, stamp.id, stamp.count, note);
+  const auto text = fmt::format("{} {} {} {}\n{}", stamp_format, stamp.id, stamp.count,
+                                stamp.id ^ stamp.count, note);
   storage::write_whole_file(files, path.parent_path().string(), path.filename().string(),
                             std::as_bytes(std::span{text}));
 }
@@ -75,6 +79,13 @@ void stamp_member_directory(storage::file_system& files, const fs::path& data_di
   write_stamp(files, data_dir / member_stamp_name, stamp, "");
 }
 
+void try_to_stamp(storage::file_system& files, const fs::path& data_dir) try {
+  stamp_member_directory(files, data_dir);
+} catch (const std::runtime_error& failure) {
+  log::warn("failed to create the file that keeps etcd from starting on this data directory",
+            {{"path", data_dir / etcd_guard_path}, {"error", failure.what()}});
+}
+
 void check_member_directory(const fs::path& data_dir) {
   // `data_directory::identity` refuses these with a better reason.
   if (fs::exists(data_dir / data_directory::restoring_name)
@@ -86,9 +97,11 @@ void check_member_directory(const fs::path& data_dir) {
   const auto expected = read_stamp(copy);
   if (has_member ? !expected : !fs::is_regular_file(guard))
     return;
-  // The guard is ahead after a crash between the two writes.
+  // The guard is ahead after a crash between the two writes. A damaged one is written again.
   if (const auto found = read_stamp(guard);
-      expected && found && found->id == expected->id && found->count >= expected->count)
+      expected
+      && (found ? found->id == expected->id && found->count >= expected->count
+                : fs::is_regular_file(guard)))
     return;
 
   const auto refusal = [&](errc code, std::string_view event, std::string_view advice) {

@@ -19,6 +19,9 @@ inline constexpr const char* member_stamp_name = "member-stamp";
 /// new log in `member/` needs that empty. @throws storage_error, std::filesystem::filesystem_error
 void stamp_member_directory(storage::file_system& files, const std::filesystem::path& data_dir);
 
+/// Calls `stamp_member_directory`, and only logs a failure.
+void try_to_stamp(storage::file_system& files, const std::filesystem::path& data_dir);
+
 /// Writes nothing. @throws storage_error `data_damaged` if `member/` was removed or emptied;
 /// `data_foreign` if it was replaced, or moved here without the rest of its data directory.
 void check_member_directory(const std::filesystem::path& data_dir);

@@ -167,7 +167,24 @@ TEST_F(member_directory_test, reads_stamps_of_format_1) {
   std::ofstream{root / "member-stamp"} << "troupe-member-stamp-1 18446744073709551615 10\n";
   EXPECT_NO_THROW(check("troupe-member-stamp-1 18446744073709551615 10\nnote"));
   for (const auto* other :
-       {"troupe-member-stamp-1 18446744073709551615 9\n", "troupe-member-stamp-1 1 10\n", ""})
+       {"troupe-member-stamp-1 18446744073709551615 9\n", "troupe-member-stamp-1 1 10\n"})
+    EXPECT_THROW(check(other), storage::storage_error) << other;
+}
+
+TEST_F(member_directory_test, tells_a_damaged_stamp_of_format_2_from_another_one) {
+  fill();
+  create_directory(root / "member");
+  const auto check = [&](const char* guard) {
+    std::ofstream{root / "member/snap"} << guard;
+    check_member_directory(root);
+  };
+  std::ofstream{root / "member-stamp"} << "troupe-member-stamp-2 96 10 106\n";
+  for (const auto* same_or_damaged :
+       {"troupe-member-stamp-2 96 10 106\nnote", "troupe-member-stamp-2 97 10 106\n",
+        "troupe-member-stamp-2 96 1", ""})
+    EXPECT_NO_THROW(check(same_or_damaged)) << same_or_damaged;
+  for (const auto* other :
+       {"troupe-member-stamp-2 96 9 105\n", "troupe-member-stamp-2 97 10 107\n"})
     EXPECT_THROW(check(other), storage::storage_error) << other;
 }
 
