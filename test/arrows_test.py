@@ -18,8 +18,8 @@ import unittest
 LAYERS = ["messages", "storage", "actors", "apps"]
 # Lowest first: a folder may include only those before it. Files directly in storage/ are below all of its folders.
 FOLDERS = {
-    "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "changes", "auth", "v2", "requests",
-                "quota", "etcd"],
+    "storage": ["fs", "raft_log", "checkpoint", "engine", "mvcc", "backup", "repair", "changes", "auth", "v2",
+                "requests", "quota", "etcd"],
     "actors": ["runtime", "scheduler", "admission", "net", "grpc", "auth", "raft", "peer", "snapshot", "storage",
                "lease", "watch", "read", "apply", "edge", "api", "diagnostics", "client", "mesh", "node", "relay",
                "cluster", "include", "cli", "sim", "lab"],

@@ -222,7 +222,7 @@ struct node_config {
   /// Read all keys at the start, before anybody is served, and compare them with what was written;
   /// not right after they came from another member.
   bool check_state = false;
-  /// The same from time to time beside all other work, in whole seconds; 0: not at all.
+  /// The period of the scrub, which then also makes that comparison. 0: a day, without it.
   std::chrono::seconds check_state_interval{0};
 
   /// Metrics tell how long calls take, per method.

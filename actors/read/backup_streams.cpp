@@ -3,6 +3,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "messages/proto/changes.pb.h"
 #include "messages/version.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/requests/request_parser.hpp"
 
 #include <utility>
@@ -22,10 +23,15 @@ bool wants_troupe_format(const read_call& call) {
   return service::parse_accepted(request, call.body.view()) && request.troupe_format();
 }
 
+rpc_answer refuse_unreadable_backup(call_id call, const storage::storage_error& failure) {
+  log::error("failed to send database snapshot to client", {{"error", failure.what()}});
+  return refuse_with(call, errc::corrupt);
+}
+
 } // namespace
 
 std::optional<rpc_answer> backup_streams::start(const read_context& context, const read_call& call,
-                                                const clock& time) {
+                                                const clock& time) try {
   if (backups_.size() >= max_backups)
     return refuse_with(call.call, errc::too_many_requests);
   auto sizes = context.engine.sizes();
@@ -51,6 +57,8 @@ std::optional<rpc_answer> backup_streams::start(const read_context& context, con
   if (!first.ends)
     backups_.emplace(call.call, std::move(backup));
   return first;
+} catch (const storage::read_error& failure) {
+  return refuse_unreadable_backup(call.call, failure);
 }
 
 std::vector<rpc_answer> backup_streams::on_converted(const read_context& context, call_id call,
@@ -65,6 +73,8 @@ std::vector<rpc_answer> backup_streams::on_converted(const read_context& context
     return on(context, {.call = call}, now);
   }
   backups_.erase(backup);
+  if (result.store_is_unreadable)
+    return {refuse_unreadable_backup(call, *result.failure)};
   if (result.store_is_damaged)
     return {refuse_damaged(context, call, *result.failure)};
   return {refuse_conversion(call, *result.failure)};
@@ -84,6 +94,8 @@ rpc_answer backup_streams::next_part(const read_context& context, call_id call,
   etcdserverpb::SnapshotResponse response;
   try {
     backup.stream->next(response);
+  } catch (const storage::read_error& failure) {
+    return refuse_unreadable_backup(call, failure);
   } catch (const storage::storage_error& failure) {
     if (backup.converting)
       return refuse_conversion(call, failure);

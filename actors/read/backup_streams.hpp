@@ -29,6 +29,8 @@ struct converted_snapshot {
   std::optional<storage::storage_error> failure = {};
   /// The failure is corruption in the member's store.
   bool store_is_damaged = false;
+  /// The failure is a `storage::read_error`.
+  bool store_is_unreadable = false;
 };
 
 /// Streams the backups of Maintenance.Snapshot.

@@ -2,6 +2,7 @@
 
 #include "actors/runtime/log/log.hpp"
 #include "messages/ensure.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/requests/request_parser.hpp"
 
 #include <algorithm>
@@ -46,10 +47,13 @@ std::vector<rpc_answer> hash_queue::step(time_point now, const header_filler& fi
   };
   if (call.deadline <= now)
     return end_with(refuse_with(call.call, errc::deadline_exceeded));
-  if (!running_)
-    if (auto error = begin(); error != errc::none)
+  try {
+    if (const auto error = running_ ? errc::none : begin(); error != errc::none)
       return end_with(refuse_with(call.call, error));
-  running_->walk.step(slice_records);
+    running_->walk.step(slice_records);
+  } catch (const storage::read_error&) {
+    return end_with(refuse_with(call.call, errc::corrupt));
+  }
   if (!running_->walk.done())
     return {};
   return end_with(finish(fill));

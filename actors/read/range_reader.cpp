@@ -2,6 +2,7 @@
 
 #include "actors/runtime/log/slow_request_log.hpp"
 #include "storage/auth/request_access.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/requests/cached_source.hpp"
 #include "storage/requests/kv_apply.hpp"
 #include "storage/requests/op_counts.hpp"
@@ -225,7 +226,11 @@ void range_reader::continue_stream(const read_context& context, call_id call,
   if (found == streams_.end())
     return;
   const auto before = context.scanned->keys;
-  answers.push_back(next_part(context, call, found->second.stream));
+  try {
+    answers.push_back(next_part(context, call, found->second.stream));
+  } catch (const storage::read_error&) {
+    answers.push_back(refuse_unreadable(found->second.request));
+  }
   context.count_scanned(found->second.request, before);
   if (answers.back().ends)
     streams_.erase(found);

@@ -42,4 +42,13 @@ rpc_answer deny_read(const read_call& call, errc reason) {
   return refuse_with(call.call, reason);
 }
 
+// clientv3 retries a transaction only after the exact text of `not_serving`.
+rpc_answer refuse_unreadable(const read_call& call) {
+  return call.method == rpc_method::kv_txn
+           ? refuse_with(call.call, errc::not_serving)
+           : refuse_with(call.call, errc::unhealthy,
+                         "etcdserver: this member cannot read the requested data from its disk; "
+                         "use another member, and see this one's log");
+}
+
 } // namespace troupe::read

@@ -69,4 +69,7 @@ void parse_body(google::protobuf::MessageLite& message, const blob& body);
 /// Refuses a call for `reason`, and writes the audit record.
 rpc_answer deny_read(const read_call& call, errc reason);
 
+/// Refuses a read that has met a `storage::read_error`, so that the client tries another member.
+rpc_answer refuse_unreadable(const read_call& call);
+
 } // namespace troupe::read

@@ -3,6 +3,7 @@
 #include "actors/read/queries.hpp"
 #include "messages/ensure.hpp"
 #include "messages/rpc_table.hpp"
+#include "storage/engine/read_error.hpp"
 
 #include <utility>
 
@@ -127,8 +128,8 @@ read_core::answer_or_leave(const read_call& call,
   return result;
 }
 
-std::optional<rpc_answer> read_core::answer(const read_call& call,
-                                            const std::shared_ptr<const mvcc::snapshot>& source) {
+std::optional<rpc_answer>
+read_core::answer(const read_call& call, const std::shared_ptr<const mvcc::snapshot>& source) try {
   switch (call.method) {
   case rpc_method::kv_range:
     return ranges_.range(context_, call, *source, cold_until_.has_value());
@@ -175,6 +176,9 @@ std::optional<rpc_answer> read_core::answer(const read_call& call,
   default:
     fail_invariant("only reads reach a reader", std::source_location::current());
   }
+} catch (const storage::read_error&) {
+  ranges_.close_stream(call.call);
+  return refuse_unreadable(call);
 }
 
 std::vector<rpc_answer> read_core::hash_on(time_point now) {

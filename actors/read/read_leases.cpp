@@ -4,6 +4,7 @@
 
 #include "actors/read/queries.hpp"
 #include "storage/auth/lease_access.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/requests/answer_room.hpp"
 
@@ -26,9 +27,14 @@ lease::renewal_check_reply check_renewals(const read_context& context,
   const auto state = context.shared_auth->get();
   lease::renewal_check_reply result;
   result.verdicts.reserve(request.renewals.size());
-  for (const auto& renewal : request.renewals)
-    result.verdicts.push_back(auth::check_lease(*state, caller_of(renewal.sender),
-                                                auth::access::write, *view, renewal.lease));
+  for (const auto& renewal : request.renewals) {
+    try {
+      result.verdicts.push_back(auth::check_lease(*state, caller_of(renewal.sender),
+                                                  auth::access::write, *view, renewal.lease));
+    } catch (const storage::read_error&) {
+      result.verdicts.push_back(errc::not_serving);
+    }
+  }
   return result;
 }
 

@@ -4,6 +4,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 #include "messages/version.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/etcd/export_snapshot.hpp"
 
 #include <algorithm>
@@ -40,6 +41,8 @@ public:
       log::warn("a snapshot in etcd's format omits the data of the v2 API",
                 {{"v2-nodes", report.content.v2_nodes}});
     return {.file = std::make_shared<etcd::input_file>(output.staging_path())};
+  } catch (const storage::read_error& failure) {
+    return {.failure = failure, .store_is_unreadable = true};
   } catch (const storage::storage_error& failure) {
     return {.failure = failure,
             .store_is_damaged = reading_store_ && failure.code() == errc::data_damaged};

@@ -5,6 +5,7 @@
 #include "messages/peer.hpp"
 #include "storage/storage_error.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::snapshot {
@@ -30,6 +31,7 @@ void note_ended(receiver_pointer self, errc result) {
   figures->snapshot_receives.set(0);
   if (result != errc::none) {
     figures->snapshot_receive_failures.add();
+    state.picker.on_failure(result);
     return log::warn("failed to receive database snapshot",
                      {{"remote-peer-id", hex(from)}, {"error", to_string(result)}});
   }
@@ -40,18 +42,46 @@ void note_ended(receiver_pointer self, errc result) {
             {{"remote-peer-id", hex(from)}, {"took", took}});
 }
 
+std::uint64_t bytes_of(const snapshot_offer& offer) {
+  std::uint64_t bytes = 0;
+  for (const auto& file : offer.files)
+    bytes += file.bytes;
+  return bytes;
+}
+
 void note_begun(receiver_pointer self, const snapshot_offer& offer) {
   note_ended(self, errc::canceled);
   auto& state = self->state;
   state.from = offer.from;
+  state.offer = offer;
+  state.is_repair = state.needed_behind.has_value();
   state.begun = state.host->time->now();
   state.host->counters->of(offer.from)->snapshot_receives.set(1);
-  std::uint64_t bytes = 0;
-  for (const auto& file : offer.files)
-    bytes += file.bytes;
   log::info("receiving database snapshot", {{"incoming-snapshot-index", offer.at.index.value},
                                             {"remote-peer-id", hex(offer.from)},
-                                            {"bytes", bytes}});
+                                            {"bytes", bytes_of(offer)}});
+}
+
+/// Returns the last entry of the state to install. @throws storage_error if there is no intact one.
+entry_id verify_or_merge(receiver_pointer self, bool has_damage) {
+  const auto& state = self->state;
+  const auto& host = *state.host;
+  try {
+    if (!has_damage && host.verify)
+      host.verify(state.offer);
+    if (!has_damage)
+      return state.offer.at;
+  } catch (const storage::storage_error& failure) {
+    if (failure.code() != errc::data_damaged)
+      throw;
+    log::error("the received snapshot is damaged", {{"error", failure.what()}});
+  }
+  send_to(self, state.from,
+          snapshot_end{host.core.self(), state.offer.transfer, errc::data_damaged});
+  if (!host.merge || !state.needed_behind)
+    throw storage::storage_error{errc::data_damaged,
+                                 "member " + hex(state.from) + " has sent a damaged snapshot"};
+  return host.merge();
 }
 
 /// Writes, and looks at what was written, until nothing of that is left to do.
@@ -59,6 +89,8 @@ void write(receiver_pointer self, receiver_output& out) {
   auto& host = *self->state.host;
   if (out.begin)
     host.incoming.begin(out.begin->what.files, out.begin->kept);
+  if (out.begin && self->state.is_repair && host.check_room)
+    host.check_room(bytes_of(out.begin->what));
   for (const auto& piece : out.to_write)
     host.incoming.write(piece.file, piece.offset, piece.content.view());
   // What a check leads to adds to the same step.
@@ -68,7 +100,7 @@ void write(receiver_pointer self, receiver_output& out) {
   }
   if (out.complete) {
     host.incoming.seal();
-    host.install(*out.complete);
+    host.install(verify_or_merge(self, out.has_damage));
     self->state.received = true;
   }
 }
@@ -79,6 +111,7 @@ void give_up(receiver_pointer self, const storage::storage_error& failure, recei
   log::error("failed to save incoming database snapshot", {{"error", failure.what()}});
   out = {};
   host.core.on_failure(failure.code(), out);
+  note_ended(self, failure.code());
   try {
     host.incoming.begin({}, {});
   } catch (const storage::storage_error& again) {
@@ -134,7 +167,9 @@ receiver_actor::behavior_type receiver_behavior(receiver_pointer self,
         return;
       receiver_output out;
       update_clock(*self->state.host);
-      self->state.host->core.on(offered.what, offered.applied, out);
+      const auto applied =
+        std::min(offered.applied, self->state.needed_behind.value_or(offered.applied));
+      self->state.host->core.on(offered.what, applied, out);
       carry_out(self, std::move(out));
     },
     [=](const snapshot_chunk& chunk) {
@@ -144,6 +179,20 @@ receiver_actor::behavior_type receiver_behavior(receiver_pointer self,
       update_clock(*self->state.host);
       self->state.host->core.on(chunk, out);
       carry_out(self, std::move(out));
+    },
+    [=](const state_needed& needed) {
+      auto& state = self->state;
+      auto& core = state.host->core;
+      state.needed_behind = needed.behind;
+      core.accept_damage(needed.behind && state.host->merge);
+      if (!needed.behind && state.is_repair && core.busy()) {
+        receiver_output out;
+        give_up(self, {errc::canceled, "the member's own files are readable again"}, out);
+        carry_out(self, std::move(out));
+      }
+      if (needed.behind && !state.received && !core.busy())
+        if (const auto source = state.picker.next(needed.sources))
+          send_to(self, *source, state_wanted_v1{core.self(), *needed.behind});
     },
     [=](const raft::peer_table& peers) { self->state.peers = peers; },
     [=](const tick&) {

@@ -74,8 +74,10 @@ void receiver_core::on_checked(std::uint32_t file, bool right, receiver_output& 
     held_.push_back(offer_->files[file]);
     return complete_if_all(out);
   }
-  if (++state.attempts >= limits_.attempts)
-    return finish(errc::data_damaged, out);
+  if (++state.attempts >= limits_.attempts) {
+    state.done = accepts_damage_;
+    return accepts_damage_ ? complete_if_all(out) : finish(errc::data_damaged, out);
+  }
   state.asked = 0;
   state.written = 0;
   ask(out);
@@ -185,6 +187,7 @@ void receiver_core::complete_if_all(receiver_output& out) {
   if (!std::ranges::all_of(files_, &file_state::done))
     return;
   out.complete = offer_->at;
+  out.has_damage = held_.size() < files_.size();
   held_.clear();
   finish(errc::none, out);
 }

@@ -57,6 +57,8 @@ struct receiver_output {
   /// Every file is there, synced and checked: make that durable as a whole; then `end` leaves and
   /// the state may be installed.
   std::optional<entry_id> complete;
+  /// With `complete`: a file has a wrong checksum; see `accept_damage`.
+  bool has_damage = false;
   /// To the sender.
   std::optional<std::pair<member_id, snapshot_end>> end;
 };
@@ -75,6 +77,11 @@ public:
     clock_ticks_ = clock_ticks;
   }
 
+  /// While set, a file that keeps arriving with a wrong checksum does not fail the transfer.
+  void accept_damage(bool accepts) {
+    accepts_damage_ = accepts;
+  }
+
   /// @param applied what the own state holds: of an offer that is not ahead of it everything is
   /// there already.
   void on(const snapshot_offer& offer, log_index applied, receiver_output& out);
@@ -88,6 +95,10 @@ public:
   void on_failure(errc reason, receiver_output& out);
 
   void on_tick(receiver_output& out);
+
+  member_id self() const {
+    return self_;
+  }
 
   /// Whether a transfer is under way.
   bool busy() const {
@@ -132,6 +143,7 @@ private:
 
   const member_id self_;
   const receiver_limits limits_;
+  bool accepts_damage_ = false;
   std::optional<snapshot_offer> offer_;
   std::vector<file_state> files_;
   /// What is on disk, checked, of the present transfer or else of the last one that failed; all of

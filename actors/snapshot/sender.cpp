@@ -7,7 +7,6 @@
 #include "storage/storage_error.hpp"
 
 #include <optional>
-#include <set>
 #include <span>
 #include <utility>
 
@@ -31,6 +30,11 @@ void remove_checkpoint(const sender_host& host) {
     log::warn("failed to remove database snapshot files",
               {{"path", host.directory}, {"error", failure.what()}});
   }
+}
+
+void suspect(const sender_host& host, const storage::storage_error& sign) {
+  if (host.suspect && sign.code() != errc::disk_full)
+    host.suspect({errc::data_damaged, sign.what()});
 }
 
 void carry_out(sender_pointer self, const sender_output& out);
@@ -59,6 +63,7 @@ void go_on_preparing(sender_pointer self) {
   } catch (const storage::storage_error& failure) {
     log::warn("failed to create database snapshot",
               {{"path", self->state.host->directory}, {"error", failure.what()}});
+    suspect(*state.host, failure);
     tell_prepared(self, std::nullopt);
   }
 }
@@ -68,46 +73,37 @@ void prepare(sender_pointer self) {
   try {
     host.files->remove(host.directory);
     const auto at = host.store.checkpoint(host.directory);
+    const auto recorded =
+      host.stored_files ? host.stored_files() : std::vector<storage::stored_file>{};
     self->state.preparing.emplace(
-      sender_state::preparation{at, storage::state_listing{*host.files, host.directory}});
+      sender_state::preparation{at, storage::state_listing{*host.files, host.directory, recorded}});
   } catch (const storage::storage_error& failure) {
     log::warn("failed to create database snapshot",
               {{"path", self->state.host->directory}, {"error", failure.what()}});
+    suspect(host, failure);
     return tell_prepared(self, std::nullopt);
   }
   go_on_preparing(self);
 }
 
-/// @returns whether it could be read.
-bool send_piece(sender_pointer self, const sender_output::piece& piece,
-                const std::vector<snapshot_file>& files, member_id from) {
+/// An unreadable piece is sent as zeros. The receiver then rejects the file by its checksum, but
+/// can use the rest of it to repair a state of its own.
+void send_piece(sender_pointer self, const sender_output::piece& piece, const checkpoint& source) {
   auto& host = *self->state.host;
+  std::string bytes;
   try {
-    blob content{
-      host.files->read(host.directory, files[piece.file].name, piece.offset, piece.bytes)};
-    const auto checksum = storage::crc32c(std::as_bytes(std::span{content.view()}));
-    send_to(
-      self, piece.to,
-      snapshot_chunk{from, piece.transfer, piece.file, piece.offset, checksum, std::move(content)});
-    return true;
+    bytes =
+      host.files->read(host.directory, source.files[piece.file].name, piece.offset, piece.bytes);
   } catch (const storage::storage_error& failure) {
     log::warn("failed to read database snapshot",
               {{"remote-peer-id", hex(piece.to)}, {"error", failure.what()}});
-    return false;
+    suspect(host, failure);
+    bytes.resize(piece.bytes);
   }
-}
-
-/// @returns whose pieces could not be read. Until that is dealt with the checkpoint stays as it is.
-std::set<member_id> send_pieces(sender_pointer self,
-                                const std::vector<sender_output::piece>& which) {
-  std::set<member_id> failed;
-  auto& core = self->state.host->core;
-  for (const auto& piece : which)
-    if (const auto* source = core.offered();
-        source != nullptr && !failed.contains(piece.to)
-        && !send_piece(self, piece, source->files, core.self()))
-      failed.insert(piece.to);
-  return failed;
+  const auto checksum = storage::crc32c(std::as_bytes(std::span{bytes}));
+  send_to(self, piece.to,
+          snapshot_chunk{host.core.self(), piece.transfer, piece.file, piece.offset, checksum,
+                         blob{std::move(bytes)}});
 }
 
 void note_begun(sender_pointer self, const snapshot_offer& offer, member_id to) {
@@ -153,7 +149,9 @@ void keep_time(sender_pointer self) {
 
 void carry_out(sender_pointer self, const sender_output& out) {
   auto& host = *self->state.host;
-  const auto failed = send_pieces(self, out.to_read);
+  if (const auto* source = host.core.offered())
+    for (const auto& piece : out.to_read)
+      send_piece(self, piece, *source);
   for (const auto& [to, offer] : out.offers) {
     note_begun(self, offer, to);
     send_to(self, to, offer);
@@ -166,11 +164,6 @@ void carry_out(sender_pointer self, const sender_output& out) {
     remove_checkpoint(host);
   if (out.prepare)
     prepare(self);
-  for (auto to : failed) {
-    sender_output next;
-    host.core.on_unreadable(to, next);
-    carry_out(self, next);
-  }
   keep_time(self);
 }
 
@@ -198,6 +191,9 @@ sender_actor::behavior_type sender_behavior(sender_pointer self,
       if (end.result != errc::none)
         log::warn("remote peer rejected database snapshot",
                   {{"remote-peer-id", hex(end.from)}, {"error", to_string(end.result)}});
+      if (end.result == errc::data_damaged)
+        suspect(*self->state.host,
+                {end.result, "member " + hex(end.from) + " found the snapshot damaged"});
       sender_output out;
       self->state.host->core.on(end, out);
       carry_out(self, out);

@@ -11,6 +11,7 @@
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -39,6 +40,10 @@ struct sender_host {
   std::chrono::milliseconds tick;
   std::shared_ptr<const clock> time;
   std::shared_ptr<peer::peer_counters> counters;
+  /// Returns the checksums for `state_listing`. Null for a store without files.
+  std::function<std::vector<storage::stored_file>()> stored_files = nullptr;
+  /// Reports a sign that the store is damaged. May be null.
+  std::function<void(const storage::storage_error&)> suspect = nullptr;
 };
 
 struct sender_state {

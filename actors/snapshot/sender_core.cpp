@@ -77,13 +77,6 @@ void sender_core::on_tick(sender_output& out) {
   discard_if_unused(out);
 }
 
-void sender_core::on_unreadable(member_id to, sender_output& out) {
-  if (!receivers_.contains(to))
-    return;
-  end(to, false, out);
-  discard_if_unused(out);
-}
-
 void sender_core::stop(sender_output& out) {
   wanting_.clear();
   receivers_.clear();

@@ -80,9 +80,6 @@ public:
   void on(const snapshot_end& end, sender_output& out);
   void on_tick(sender_output& out);
 
-  /// The checkpoint cannot be read for this receiver.
-  void on_unreadable(member_id to, sender_output& out);
-
   /// This member does not lead any more: whatever is under way is over.
   void stop(sender_output& out);
 

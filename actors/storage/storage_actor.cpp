@@ -8,6 +8,7 @@
 #include "messages/peer.hpp"
 #include "storage/storage_error.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -96,7 +97,8 @@ void release(storage_pointer self, const release_log& needless) {
 void release_one(storage_pointer self) {
   auto& state = self->state;
   const auto& [upto, kept_behind] = state.needless;
-  state.releasing = state.config.log->release_oldest(upto, kept_behind, state.config.kept);
+  state.releasing = state.config.log->release_oldest(upto, std::min(kept_behind, state.held.after),
+                                                     state.config.kept);
   if (state.releasing) {
     log::info("compacted Raft logs",
               {{"compact-index", state.config.log->before_first().index.value}});
@@ -130,6 +132,7 @@ storage_actor::behavior_type storage(storage_pointer self, const storage_config&
     // By mutable reference: the entries move, the message is ours alone.
     [=](persist& batch) { collect(self, batch); },
     [=](const release_log& needless) { release(self, needless); },
+    [=](const hold_log& held) { self->state.held = held; },
     [=](const read_log& wanted) {
       const auto& config = self->state.config;
       self->send(config.member, read(*config.log, wanted));

@@ -42,6 +42,12 @@ log_keeper_actor spawn_log_keeper(caf::actor_system& system, bool detached);
 /// log.
 struct release_next {};
 
+/// From a member that keeps applying while it fetches a state, which may be older than its own:
+/// the entries after this index stay, within `log_retention`.
+struct hold_log {
+  log_index after{~std::uint64_t{0}};
+};
+
 /// Hosts the raft log of one member.
 using storage_actor = caf::typed_actor<
   // Collected; everything that waits at the same time shares one write and one sync. Then one
@@ -51,7 +57,7 @@ using storage_actor = caf::typed_actor<
   caf::reacts_to<release_log>,
   // Answered to member with one `log_read`.
   caf::reacts_to<read_log>, caf::reacts_to<write_collected>, caf::reacts_to<close_if_idle>,
-  caf::reacts_to<release_next>, caf::reacts_to<chore_done>>;
+  caf::reacts_to<release_next>, caf::reacts_to<chore_done>, caf::reacts_to<hold_log>>;
 
 /// Hears what is on disk; in a node this is member.
 using log_reader_handle = caf::typed_actor<caf::reacts_to<persisted>, caf::reacts_to<log_read>>;
@@ -83,6 +89,7 @@ struct storage_state {
   bool written_since_timer = false;
   /// What may go, as member said last.
   release_log needless;
+  hold_log held;
   bool releasing = false;
 };
 
@@ -95,5 +102,6 @@ storage_actor spawn_storage(caf::actor_system& system, storage_config config);
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::write_collected)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::close_if_idle)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::release_next)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::hold_log)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::run_chore)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::chore_done)

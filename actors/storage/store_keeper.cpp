@@ -3,6 +3,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/requests/alarms.hpp"
 #include "storage/storage_error.hpp"
 
@@ -18,6 +19,9 @@ namespace {
 constexpr std::size_t keys_per_slice = 256;
 /// A slice can seem to take an hour: to a process that was stopped.
 constexpr std::chrono::nanoseconds longest_rest = std::chrono::seconds{1};
+
+/// Work that has met a damaged file is tried again after this.
+constexpr std::chrono::seconds pause_after_damage{60};
 
 /// How many bytes a compaction may rewrite per byte that it reclaims. A client that asks for a
 /// physical compaction expects the database to shrink, so it gets the higher limit.
@@ -59,12 +63,14 @@ void continue_after_pause(keeper_pointer self, time_point begin, Message next) {
     self->send(self, next);
 }
 
-void count_on(keeper_pointer self) {
+void count_on(keeper_pointer self) try {
   auto& host = *self->state.host;
   const auto begin = host.time->now();
   host.counting = host.store.refine_counts(keys_per_slice);
   if (host.counting)
     continue_after_pause(self, begin, refine_counts{});
+} catch (const storage::read_error&) {
+  self->delayed_send(self, pause_after_damage, refine_counts{});
 }
 
 void scan_slice(keeper_pointer self) {
@@ -104,24 +110,29 @@ void store_keeper_host::flush() {
   last_flush = time->now();
 }
 
-bool store_keeper_host::compact(const std::function<void()>& work) {
+errc store_keeper_host::compact(const std::function<void()>& work) {
   try {
     work();
-    return true;
+    return errc::none;
   } catch (const storage::storage_error& failure) {
+    if (failure.code() == errc::data_damaged) {
+      log::error("failed to compact the database", {{"error", failure.what()}});
+      no_removal_until = time->now() + pause_after_damage;
+      return errc::corrupt;
+    }
     if (failure.code() != errc::disk_full)
       throw;
     log::warn("failed to compact the database: no space left on device; free some disk space",
               {{"error", failure.what()}});
-    return false;
+    return errc::disk_full;
   }
 }
 
 void store_keeper_host::remove(const floor_raised& raised) {
-  // The alarm also covers a rewrite that a restart interrupted or a backup held up.
-  const bool all = raised.make_room || has_no_space_alarm(engine);
   const auto ratio = raised.when_removed.empty() ? usual_rewrite_ratio : physical_rewrite_ratio;
   compact([&] {
+    // The alarm also covers a rewrite that a restart interrupted or a backup held up.
+    const bool all = raised.make_room || has_no_space_alarm(engine);
     const auto start = meter.now();
     if (const auto done = store.remove_history(all, ratio); done.floor > 0)
       report_compaction(*this, done, meter.since(start));
@@ -144,17 +155,18 @@ void store_keeper_host::defragment_now() {
   log::info("starting defragment", {{"current-db-size", size_before}});
   auto start = time->now();
   meter->maintenance.defragmenting.set(1);
-  const bool done =
+  const auto error =
     compact([&] { meter->maintenance.compacted_versions.add(store.defragment().released.count); });
   meter->maintenance.defragmenting.set(0);
   meter->maintenance.defragment_duration.observe(time->now() - start);
+  const bool done = error == errc::none;
   if (done)
     log::info("finished defragment", {{"took", time->now() - start},
                                       {"previous-db-size", size_before},
                                       {"current-db-size", engine.sizes().total()}});
   std::vector<rpc_answer> answers;
   for (const auto& call : std::exchange(waiting, {}))
-    answers.push_back(done ? reply_with(call, {}) : refuse_with(call, errc::disk_full));
+    answers.push_back(done ? reply_with(call, {}) : refuse_with(call, error));
   edges.send(std::move(answers));
 }
 
@@ -187,7 +199,7 @@ store_keeper_behavior(store_keeper_actor::stateful_pointer<store_keeper_state> s
       auto& state = *self->state.host;
       state.flush_if_due();
       // What a backup held on to, and let go of since.
-      if (state.store.history_to_remove())
+      if (state.store.history_to_remove() && state.time->now() >= state.no_removal_until)
         state.remove({});
       begin_counting(self);
     },

@@ -77,9 +77,9 @@ struct store_keeper_host {
   void wait(const defragment& wanted);
   /// Answers everybody who waits for it.
   void defragment_now();
-  /// Does what may need room to make some. @returns false if there is too little: the store is as
-  /// it was, and goes on.
-  static bool compact(const std::function<void()>& work);
+  /// Runs a compaction. Returns `disk_full` or `corrupt` if it fails for lack of room or at a
+  /// damaged file; the store is then unchanged and usable.
+  errc compact(const std::function<void()>& work);
 
   mvcc::store& store;
   storage::engine& engine;
@@ -88,6 +88,7 @@ struct store_keeper_host {
   /// Its own or the engine's, and how far that went.
   time_point last_flush;
   entry_id flushed;
+  time_point no_removal_until = time_point::min();
   /// A slice of counting is on its way.
   bool counting = false;
   measure_quotas measuring;

@@ -14,13 +14,21 @@ constexpr std::uint64_t piece_bytes = std::uint64_t{1} << 20;
 
 } // namespace
 
-state_listing::state_listing(state_files& from, std::string checkpoint)
-    : from_(from), checkpoint_(std::move(checkpoint)), files_(from.list(checkpoint_)) {}
+state_listing::state_listing(state_files& from, std::string checkpoint,
+                             const std::vector<stored_file>& recorded)
+    : from_(from), checkpoint_(std::move(checkpoint)), files_(from.list(checkpoint_)) {
+  for (const auto& file : recorded)
+    if (file.checksum)
+      recorded_[file.path.substr(file.path.rfind('/') + 1)] = *file.checksum;
+}
 
 bool state_listing::advance(std::uint64_t bytes) {
   while (file_ < files_.size()) {
     auto& file = files_[file_];
-    if (offset_ == file.bytes) {
+    const auto known = recorded_.find(file.name);
+    if (known != recorded_.end())
+      file.checksum = known->second;
+    if (offset_ == file.bytes || known != recorded_.end()) {
       ++file_;
       offset_ = 0;
       continue;

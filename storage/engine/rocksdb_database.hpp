@@ -3,6 +3,7 @@
 #include "storage/engine/engine.hpp"
 #include "storage/engine/rocksdb_cache_cleaner.hpp"
 #include "storage/engine/rocksdb_durable_memo.hpp"
+#include "storage/engine/rocksdb_failure_note.hpp"
 #include "storage/engine/rocksdb_flush_gate.hpp"
 #include "storage/engine/rocksdb_guarded_env.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
@@ -63,7 +64,8 @@ inline void count_nothing() {
 
 struct rocksdb_database {
   std::filesystem::path directory;
-  std::unique_ptr<rocksdb::Env> env = make_guarded_env();
+  std::unique_ptr<rocksdb::Env> env;
+  std::shared_ptr<rocksdb_failure_note> failures = std::make_shared<rocksdb_failure_note>();
   std::shared_ptr<rocksdb::Cache> cache;
   std::shared_ptr<rocksdb_cache_cleaner> cache_cleaner = std::make_shared<rocksdb_cache_cleaner>();
   std::shared_ptr<const rocksdb::WriteBufferManager> write_buffers;
@@ -99,7 +101,8 @@ struct rocksdb_database {
 
   ~rocksdb_database() {
     for (auto* family : families)
-      db->DestroyColumnFamilyHandle(family);
+      if (family != unused_default)
+        db->DestroyColumnFamilyHandle(family);
     if (unused_default)
       db->DestroyColumnFamilyHandle(unused_default);
     if (db)

@@ -1,6 +1,7 @@
 #include "storage/engine/rocksdb_engine.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
@@ -8,6 +9,7 @@
 #include "storage/engine/rocksdb_view.hpp"
 
 #include <algorithm>
+#include <boost/endian/conversion.hpp>
 #include <cstdint>
 #include <limits>
 #include <map>
@@ -88,13 +90,16 @@ private:
 
 namespace {
 
-/// Refuses a RocksDB database that is not ours before anything in it is touched.
-void check_families(const std::filesystem::path& directory) {
+/// Returns the column families in the manifest. Refuses a RocksDB database that is not ours, or
+/// whose table files RocksDB would delete as unknown, before anything in it is touched.
+std::vector<std::string> check_families(const std::filesystem::path& directory) {
   std::vector<std::string> present;
-  if (!std::filesystem::exists(directory / "CURRENT"))
-    return;
-  check(rocksdb::DB::ListColumnFamilies({}, directory.string(), &present),
-        "open the database in " + directory.string());
+  const auto current = directory / "CURRENT";
+  if (std::filesystem::exists(current))
+    check(rocksdb::DB::ListColumnFamilies({}, directory.string(), &present),
+          "read " + current.string() + " or the MANIFEST that it names");
+  else if (has_table_files(directory))
+    throw storage_error{errc::data_damaged, current.string() + " is missing"};
   std::set<std::string_view> known{rocksdb::kDefaultColumnFamilyName};
   for (std::size_t i = 0; i < family_count; ++i)
     known.insert(name(static_cast<family>(i)));
@@ -104,6 +109,33 @@ void check_families(const std::filesystem::path& directory) {
         errc::data_foreign,
         directory.string() + " is a RocksDB database with the unknown column family " + family
           + "; use another --data-dir, or the newer release of Troupe that wrote it"};
+  return present;
+}
+
+/// Opens the families that exist; an older store lacks some. Those get the empty default family.
+rocksdb::Status open_read_only(const rocksdb::DBOptions& options, const std::string& directory,
+                               const std::vector<rocksdb::ColumnFamilyDescriptor>& all,
+                               const std::vector<std::string>& present,
+                               std::vector<rocksdb::ColumnFamilyHandle*>& handles,
+                               rocksdb::DB*& db) {
+  const auto is_absent = [&](const auto& one) {
+    return std::ranges::count(present, one.name) == 0;
+  };
+  if (is_absent(all[1 + index(family::data)]))
+    return rocksdb::Status::Corruption("the MANIFEST is truncated");
+  auto wanted = all;
+  std::erase_if(wanted, is_absent);
+  auto status = rocksdb::DB::OpenForReadOnly(options, directory, wanted, &handles, &db);
+  for (auto one = all.begin(); status.ok() && one != all.end(); ++one)
+    if (is_absent(*one))
+      handles.insert(handles.begin() + (one - all.begin()), handles.front());
+  return status;
+}
+
+std::optional<std::uint32_t> crc_of(const std::string& method, const std::string& value) {
+  if (method != "FileChecksumCrc32c" || value.size() != sizeof(std::uint32_t))
+    return std::nullopt;
+  return boost::endian::load_big_u32(reinterpret_cast<const unsigned char*>(value.data()));
 }
 
 std::int64_t read_floor(const rocksdb_database& database) {
@@ -138,11 +170,22 @@ std::set<std::uint64_t> files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* fami
 
 } // namespace
 
+bool has_table_files(const std::filesystem::path& directory) {
+  std::error_code missing;
+  return std::ranges::any_of(
+    std::filesystem::directory_iterator{directory, missing}, [](const auto& file) {
+      return file.path().extension() == ".sst" || file.path().extension() == ".blob";
+    });
+}
+
 rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_options options)
     : db_(std::make_unique<rocksdb_database>()) {
-  prepare_directory(directory);
-  check_families(directory);
+  const bool writes = options.access == store_access::write;
+  if (writes)
+    prepare_directory(directory);
+  const auto present = check_families(directory);
   db_->directory = directory;
+  db_->env = make_guarded_env(options.retries_reads);
   // Some of RocksDB's errors name no file.
   if (auto& report = options.listener.on_background_error)
     report = [report, directory](const storage_error& failure) {
@@ -154,7 +197,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   auto descriptors = family_descriptors(options, db_->cache);
   db_->blobs_enabled = has_blob_files(directory);
   descriptors[1 + index(family::data)].options.enable_blob_files = db_->blobs_enabled;
-  auto database = database_options(options, db_->cache);
+  auto database = database_options(options, db_->cache, db_->failures);
   database.env = db_->env.get();
   db_->write_buffers = database.write_buffer_manager;
   db_->pace = std::make_shared<rocksdb_pace>();
@@ -165,15 +208,27 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   database.listeners.push_back(db_->pace);
   database.rate_limiter = db_->pace;
   database.writable_file_max_buffer_size = rocksdb_pace::piece_bytes;
-  check(rocksdb::DB::Open(database, directory.string(), descriptors, &handles, &db),
+  check(writes ? rocksdb::DB::Open(database, directory.string(), descriptors, &handles, &db)
+               : open_read_only(database, directory.string(), descriptors, present, handles, db),
         "open the database in " + directory.string());
   db_->db.reset(db);
   db_->unused_default = handles.front();
   db_->families.assign(handles.begin() + 1, handles.end());
-  check_blob_files(*db_);
   latest_ = std::make_unique<rocksdb_view>(*db_, nullptr);
-  if (has_one_timestamp_per_revision(*latest_))
-    db_->per_revision = 1;
+  try {
+    if (has_one_timestamp_per_revision(*latest_))
+      db_->per_revision = 1;
+  } catch (const read_error&) {
+    if (options.access != store_access::salvage)
+      throw;
+  }
+  if (options.access != store_access::salvage)
+    check_blob_files(*db_);
+  // This stamps only a store of the first formats, which have one timestamp per revision.
+  if (options.access == store_access::read && db_->per_revision != 1)
+    check_format(*this);
+  if (!writes)
+    return;
   db_->floor = read_floor(*db_);
   db_->cache_cleaner->add_files(sizes().on_disk);
   check_format(*this);
@@ -250,7 +305,8 @@ void rocksdb_engine::flush() {
     if (const auto blobs = blob_listing::of(*db_); blobs.is_fragmented())
       collect_blobs(blobs.files.back().blob_file_number);
   } catch (const storage_error& failure) {
-    if (failure.code() != errc::disk_full) // else the next flush tries again
+    // The next flush tries again.
+    if (failure.code() != errc::disk_full && failure.code() != errc::data_damaged)
       throw;
   }
   clean_cache();
@@ -528,6 +584,36 @@ rocksdb_statistics rocksdb_engine::statistics() const {
   // The write buffer manager charges the memtables to the cache.
   result.memory_bytes = db_->cache->GetUsage();
   return result;
+}
+
+std::vector<stored_file> rocksdb_engine::stored_files() const {
+  const auto path_of = [&](const std::filesystem::path& name) {
+    return (db_->directory / name.filename()).string();
+  };
+  std::vector<stored_file> result;
+  std::vector<std::string> names;
+  std::uint64_t manifest_bytes = 0;
+  check(db_->db->GetLiveFiles(names, &manifest_bytes, false), "list the database's files");
+  for (const auto& name : names)
+    if (name.starts_with("/MANIFEST-"))
+      result.push_back({path_of(name), manifest_bytes});
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  db_->db->GetLiveFilesMetaData(&tables);
+  for (const auto& table : tables)
+    result.push_back({path_of(table.name), table.size,
+                      crc_of(table.file_checksum_func_name, table.file_checksum)});
+  for (const auto& blobs : blob_listing::of(*db_).files)
+    result.push_back({path_of(blobs.blob_file_name), blobs.blob_file_size,
+                      crc_of(blobs.checksum_method, blobs.checksum_value)});
+  return result;
+}
+
+std::optional<std::string> rocksdb_engine::take_damage() {
+  return db_->failures->take();
+}
+
+void rocksdb_engine::note_damage(const storage_error& failure) {
+  db_->failures->add(failure);
 }
 
 version_totals rocksdb_engine::stored_versions() const {

@@ -1,12 +1,16 @@
 #pragma once
 
 #include "storage/engine/engine.hpp"
+#include "storage/fs/stored_file.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
+#include <optional>
+#include <string>
+#include <vector>
 
 namespace rocksdb {
 
@@ -19,6 +23,14 @@ namespace troupe::storage {
 struct rocksdb_database;
 class rocksdb_view;
 
+enum class store_access : std::uint8_t {
+  write,
+  /// Changes no file and takes no lock. Only reads may be called.
+  read,
+  /// As `read`, and the store opens although table or blob files are missing or damaged.
+  salvage,
+};
+
 struct rocksdb_options {
   /// For block cache and write buffers together; index and filter blocks are in the cache.
   std::size_t memory_bytes = std::size_t{256} << 20;
@@ -30,7 +42,13 @@ struct rocksdb_options {
   engine_listener listener;
   /// Uses RocksDB's own memtable instead of the one in rocksdb_memtable.hpp.
   bool skiplist_memtable = false;
+  store_access access = store_access::write;
+  /// A read that the disk fails is repeated for 1.5 s.
+  bool retries_reads = false;
 };
+
+/// Returns whether RocksDB has ever flushed to this directory: it has a table or a blob file.
+bool has_table_files(const std::filesystem::path& directory);
 
 /// RocksDB's write throttling and memory use at one moment.
 struct rocksdb_statistics {
@@ -74,6 +92,14 @@ public:
 
   /// Thread-safe, and does not wait for a stalled write.
   rocksdb_statistics statistics() const;
+
+  /// The manifest, and the table and blob files that it lists now. Thread-safe.
+  std::vector<stored_file> stored_files() const;
+
+  /// Returns the latest sign of damage since the last call: the error of a read or a compaction,
+  /// or one from `note_damage`. Both are thread-safe.
+  std::optional<std::string> take_damage();
+  void note_damage(const storage_error& failure);
 
 private:
   class batch;

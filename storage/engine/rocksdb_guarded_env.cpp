@@ -3,7 +3,11 @@
 #include "storage/fs/pinned_paths.hpp"
 #include "storage/storage_error.hpp"
 
+#include <atomic>
+#include <chrono>
 #include <rocksdb/file_system.h>
+#include <thread>
+#include <utility>
 
 namespace troupe::storage {
 
@@ -14,9 +18,35 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
+/// Repeats a failed read, so that a short outage of the disk does not count as damage. Once that
+/// has not helped, reads of the file fail at once for a while.
+class retrying_file final : public rocksdb::FSRandomAccessFileOwnerWrapper {
+public:
+  using FSRandomAccessFileOwnerWrapper::FSRandomAccessFileOwnerWrapper;
+
+  IOStatus Read(std::uint64_t offset, std::size_t bytes, const IOOptions& options,
+                rocksdb::Slice* result, char* scratch, IODebugContext* debug) const override {
+    using std::chrono::milliseconds, std::chrono::steady_clock;
+    for (milliseconds pause{50};; pause *= 2) {
+      auto status = target()->Read(offset, bytes, options, result, scratch, debug);
+      if (status.ok() || steady_clock::now() < no_retry_until_.load())
+        return status;
+      if (pause > milliseconds{800}) {
+        no_retry_until_ = steady_clock::now() + std::chrono::seconds{10};
+        return status;
+      }
+      std::this_thread::sleep_for(pause);
+    }
+  }
+
+private:
+  mutable std::atomic<std::chrono::steady_clock::time_point> no_retry_until_;
+};
+
 class guarded_rocksdb_files final : public rocksdb::FileSystemWrapper {
 public:
-  guarded_rocksdb_files() : FileSystemWrapper(Default()) {}
+  explicit guarded_rocksdb_files(bool retries_reads)
+      : FileSystemWrapper(Default()), retries_reads_(retries_reads) {}
 
   const char* Name() const override {
     return "TroupeGuardedFileSystem";
@@ -32,7 +62,11 @@ public:
   IOStatus NewRandomAccessFile(const std::string& path, const FileOptions& options,
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                IODebugContext* debug) override {
-    return guarded([&] { return target()->NewRandomAccessFile(path, options, file, debug); });
+    auto status =
+      guarded([&] { return target()->NewRandomAccessFile(path, options, file, debug); });
+    if (status.ok() && retries_reads_)
+      *file = std::make_unique<retrying_file>(std::move(*file));
+    return status;
   }
 
   IOStatus NewWritableFile(const std::string& path, const FileOptions& options,
@@ -75,13 +109,14 @@ private:
     return IOStatus::IOError(failure.what());
   }
 
+  const bool retries_reads_;
   pinned_paths pins_;
 };
 
 } // namespace
 
-std::unique_ptr<rocksdb::Env> make_guarded_env() {
-  return rocksdb::NewCompositeEnv(std::make_shared<guarded_rocksdb_files>());
+std::unique_ptr<rocksdb::Env> make_guarded_env(bool retries_reads) {
+  return rocksdb::NewCompositeEnv(std::make_shared<guarded_rocksdb_files>(retries_reads));
 }
 
 } // namespace troupe::storage

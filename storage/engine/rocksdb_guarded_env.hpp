@@ -7,6 +7,7 @@ namespace troupe::storage {
 
 /// Returns an environment for one database. It opens and changes no file once the database's lock
 /// file was moved, deleted or replaced; see `pinned_paths`.
-std::unique_ptr<rocksdb::Env> make_guarded_env();
+/// @param retries_reads a read that fails is repeated for 1.5 s.
+std::unique_ptr<rocksdb::Env> make_guarded_env(bool retries_reads);
 
 } // namespace troupe::storage

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <mutex>
 #include <rocksdb/cache.h>
+#include <rocksdb/file_checksum.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
@@ -39,19 +40,24 @@ namespace {
 /// database must not go on as if the lost flush had been one.
 class forwarding_listener final : public rocksdb::EventListener {
 public:
-  forwarding_listener(engine_listener to, std::shared_ptr<const rocksdb_logger> log)
-      : to_(std::move(to)), log_(std::move(log)) {}
+  forwarding_listener(engine_listener to, std::shared_ptr<const rocksdb_logger> log,
+                      std::shared_ptr<rocksdb_failure_note> failures)
+      : to_(std::move(to)), log_(std::move(log)), failures_(std::move(failures)) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* status) override {
     const bool compaction = reason == rocksdb::BackgroundErrorReason::kCompaction;
+    if (status->ok() || status->IsShutdownInProgress())
+      return;
+    const auto failure =
+      to_error(*status, compaction ? "compact the database" : "flush the database");
+    failures_->add(failure);
     // Nothing is lost: its inputs are still there, and RocksDB tries again. But writes that wait
     // for it would wait for ever.
-    if (compaction && status->IsNoSpace() && !waits_for_room(true))
+    if (compaction && (status->IsNoSpace() || failure.code() == errc::data_damaged)
+        && !stops_writes(failure))
       *status = rocksdb::Status::OK();
-    if (!to_.on_background_error || status->ok() || status->IsShutdownInProgress())
-      return;
-    to_.on_background_error(
-      to_error(*status, compaction ? "compact the database" : "flush the database"));
+    else if (to_.on_background_error)
+      to_.on_background_error(failure);
   }
 
   void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
@@ -66,14 +72,13 @@ public:
 
   void OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) override {
     if (info.status.ok())
-      waits_for_room(false);
+      stops_writes(std::nullopt);
   }
 
   void OnStallConditionsChanged(const rocksdb::WriteStallInfo& info) override {
-    if (is_stuck(info) && to_.on_background_error)
-      to_.on_background_error({errc::disk_full,
-                               "cannot compact the database: No space left on device; writes are "
-                               "stopped until it is compacted"});
+    if (const auto cause = stuck_by(info); cause && to_.on_background_error)
+      to_.on_background_error(
+        {cause->code(), cause->what() + std::string{"; writes are stopped until it is compacted"}});
     if (!to_.on_write_stall)
       return;
     switch (info.condition.cur) {
@@ -87,26 +92,27 @@ public:
   }
 
 private:
-  /// @param lacks_room whether the last compaction did. @returns whether writes stand still for it.
-  bool waits_for_room(bool lacks_room) {
+  /// @param failure of the last compaction. @returns whether writes are stopped because of it.
+  bool stops_writes(std::optional<storage_error> failure) {
     const std::lock_guard lock{mutex_};
-    lacks_room_ = lacks_room;
-    return lacks_room_ && !stopped_.empty();
+    compaction_failure_ = std::move(failure);
+    return compaction_failure_ && !stopped_.empty();
   }
 
-  bool is_stuck(const rocksdb::WriteStallInfo& info) {
+  std::optional<storage_error> stuck_by(const rocksdb::WriteStallInfo& info) {
     const std::lock_guard lock{mutex_};
     if (info.condition.cur == rocksdb::WriteStallCondition::kStopped)
       stopped_.insert(info.cf_name);
     else
       stopped_.erase(info.cf_name);
-    return lacks_room_ && !stopped_.empty();
+    return stopped_.empty() ? std::nullopt : compaction_failure_;
   }
 
   const engine_listener to_;
   const std::shared_ptr<const rocksdb_logger> log_;
+  const std::shared_ptr<rocksdb_failure_note> failures_;
   std::mutex mutex_;
-  bool lacks_room_ = false;
+  std::optional<storage_error> compaction_failure_;
   /// Families whose writes wait for compactions or flushes.
   std::set<std::string> stopped_;
 };
@@ -167,7 +173,7 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
     // The index takes about 1 % of the data. Once it outgrows the cache, a miss reads one 4 KiB
     // partition instead of a file's whole index.
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
-    family.comparator = rocksdb::BytewiseComparatorWithU64Ts();
+    family.comparator = versioned_comparator();
     // A put of a new key asks whether it is there: the filter spares the search of the write
     // buffer.
     family.memtable_prefix_bloom_size_ratio = 0.02;
@@ -196,16 +202,27 @@ bool made_by_rocksdb(const std::string& file) {
 bool is_unreadable(const rocksdb::Status& status) {
   const auto text = status.ToString();
   const auto says = [&](const std::string& part) { return text.find(part) != std::string::npos; };
-  return status.IsIOError() && (says("While pread") || says("While reading"))
-         && says(std::generic_category().message(EIO));
+  const auto has_errno = [&](int code) { return says(std::generic_category().message(code)); };
+  const bool opens = says("for random read") || says("for sequentially reading");
+  return status.IsIOError()
+         && (opens ? has_errno(EIO) || has_errno(ENOENT)
+                   : has_errno(EIO) && (says("While pread") || says("While reading")));
 }
 
 } // namespace
 
+const rocksdb::Comparator* versioned_comparator() {
+  return rocksdb::BytewiseComparatorWithU64Ts();
+}
+
 rocksdb::DBOptions database_options(const rocksdb_options& options,
-                                    const std::shared_ptr<rocksdb::Cache>& cache) {
+                                    const std::shared_ptr<rocksdb::Cache>& cache,
+                                    std::shared_ptr<rocksdb_failure_note> failures) {
   rocksdb::DBOptions db;
-  db.create_if_missing = true;
+  db.create_if_missing = options.access == store_access::write;
+  db.paranoid_checks = options.access != store_access::salvage;
+  db.skip_stats_update_on_db_open = options.access != store_access::write;
+  db.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory();
   db.create_missing_column_families = true;
   db.atomic_flush = true;
   // Nothing is ingested. This keeps compactions from zeroing timestamps, which would make blobs
@@ -238,7 +255,8 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
   db.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
   const auto log = std::make_shared<rocksdb_logger>(options.listener.on_warning);
   db.info_log = log;
-  db.listeners.push_back(std::make_shared<forwarding_listener>(options.listener, log));
+  db.listeners.push_back(
+    std::make_shared<forwarding_listener>(options.listener, log, std::move(failures)));
   return db;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "storage/engine/rocksdb_engine.hpp"
+#include "storage/engine/rocksdb_failure_note.hpp"
 
 #include <filesystem>
 #include <memory>
@@ -10,13 +11,17 @@
 
 namespace troupe::storage {
 
+/// Returns the comparator of the column family `data`.
+const rocksdb::Comparator* versioned_comparator();
+
 /// The number of L0 files at which RocksDB compacts them into the next level: its default of four,
 /// and room for the small files that wait for their merge.
 inline constexpr int l0_compaction_files = 7;
 
 /// Settings of the whole database; `cache` and the write buffers share the memory of `options`.
-rocksdb::DBOptions database_options(const rocksdb_options& options,
-                                    const std::shared_ptr<rocksdb::Cache>& cache);
+rocksdb::DBOptions database_options(
+  const rocksdb_options& options, const std::shared_ptr<rocksdb::Cache>& cache,
+  std::shared_ptr<rocksdb_failure_note> failures = std::make_shared<rocksdb_failure_note>());
 
 /// `default`, which RocksDB insists on and we leave empty, then the families in the order of their
 /// numbers.

@@ -1,6 +1,7 @@
 #include "storage/engine/rocksdb_view.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 
@@ -13,9 +14,13 @@ namespace {
 /// Builds the error text only on failure: reads are a hot path.
 void check(const rocksdb::Status& status, const rocksdb_database& db, const char* action,
            family where) {
-  if (!status.ok())
-    throw to_error(status, std::string{action} + " column family " + std::string{name(where)}
-                             + " in " + db.directory.string());
+  if (status.ok())
+    return;
+  const auto failure =
+    to_error(status, std::string{action} + " column family " + std::string{name(where)} + " in "
+                       + db.directory.string());
+  db.failures->add(failure);
+  throw read_error{failure};
 }
 
 } // namespace

@@ -1,5 +1,7 @@
 #include "storage/quota/quota_scan.hpp"
 
+#include "storage/engine/read_error.hpp"
+
 #include <utility>
 
 namespace troupe::quota {
@@ -20,8 +22,13 @@ std::optional<scan_result> quota_scan::step(std::size_t max_versions) {
         add(key, versions_.add(key, at, record));
       return !rest_;
     };
-    state_->view().visit_all_versions(std::exchange(rest_, std::nullopt).value_or(range.begin),
-                                      range.end, /*fill_cache=*/false, visit);
+    try {
+      state_->view().visit_all_versions(std::exchange(rest_, std::nullopt).value_or(range.begin),
+                                        range.end, /*fill_cache=*/false, visit);
+    } catch (const storage::read_error&) {
+      // The rest of the prefix is not counted: waiting for a repair would hold back compaction.
+      rest_.reset();
+    }
     if (!rest_)
       prefixes_.pop_back();
   }

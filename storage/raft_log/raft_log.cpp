@@ -82,16 +82,18 @@ recovered_log raft_log::open(file_system& files, const std::string& directory,
   log->highest_ = found.highest;
   log->position_ = found.position;
   log->closed_ = found.closed;
-  if (log->segments_.empty())
-    log->start_segment();
-  else
+  log->options_.accept = nullptr;
+  if (!log->segments_.empty())
     log->options_.salt = found.salt;
+  // The batches behind the damage stay as they are, for salvage.
+  if (log->segments_.empty() || found.lost.was_synced)
+    log->start_segment();
   auto before = log->before_first();
   return {.log = std::move(log),
           .state = found.state,
           .before_first = before,
           .entries = std::move(found.entries),
-          .torn_tail = found.torn_tail,
+          .torn_tail = !found.lost.place.empty(),
           .damage = std::move(found.damage)};
 }
 

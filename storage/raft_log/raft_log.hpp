@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -16,6 +17,18 @@
 #include <vector>
 
 namespace troupe::storage {
+
+/// What the unreadable parts of a log may have held beyond the readable ones.
+struct lost_tail {
+  /// The highest entry that they name.
+  entry_id last;
+  /// A later batch proves that they were on disk. Otherwise they may be a torn write.
+  bool was_synced = false;
+  /// A term, vote and boot count that are safe to continue with.
+  hard_state state;
+  /// The file and the position. Empty if the whole tail is readable.
+  std::string place;
+};
 
 struct raft_log_options {
   /// Stamped into every record; a log of another cluster or member is refused.
@@ -32,7 +45,10 @@ struct raft_log_options {
   bool return_entries = true;
   /// The state machine has everything up to this entry on disk. Damage that costs nothing else does
   /// not keep a log from being opened: it begins behind it.
-  log_index held;
+  entry_id held;
+  /// Called with what is readable, before any file changes; throws to refuse the log. If it is
+  /// null, a log whose lost tail `was_synced` is refused.
+  std::function<void(const raft_log_index&, const lost_tail&)> accept;
 };
 
 /// How much of a log stays for members that lag behind. What a restart needs stays in any case, and
@@ -211,9 +227,9 @@ struct recovered_log {
   entry_id before_first;
   /// Everything behind it, if that was asked for.
   std::vector<entry> entries;
-  /// A batch that was never acknowledged stood at the end, incomplete, and was dropped.
+  /// The last batch is incomplete, and was dropped.
   bool torn_tail = false;
-  /// Of older files, which are left out because the state machine holds all of theirs; else empty.
+  /// Damage that was skipped because it cost no entry that the state machine lacks; else empty.
   std::string damage;
 };
 

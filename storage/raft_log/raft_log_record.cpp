@@ -119,6 +119,26 @@ std::optional<record_view> decode_record(std::span<const std::byte> bytes, std::
   return result;
 }
 
+std::optional<std::uint64_t> claimed_record_bytes(std::span<const std::byte> header,
+                                                  const record_stamp& stamp, batch_number after) {
+  if (header.size() < record_header_bytes || get64(header, at_cluster) != stamp.cluster.value
+      || get64(header, at_member) != stamp.member.value || get64(header, at_batch) <= after.value)
+    return std::nullopt;
+  return record_header_bytes + get<std::uint32_t>(header, at_body_bytes);
+}
+
+// Runs the CRC backwards, from the stored checksum to its initial value.
+record_stamp infer_stamp(std::span<const std::byte, batch_record_bytes> bytes) {
+  constexpr std::uint32_t polynomial = 0x82f63b78;
+  auto crc = ~get<std::uint32_t>(bytes, at_checksum);
+  for (auto at = bytes.size(); at-- > at_body_bytes;) {
+    for (int bit = 0; bit < 8; ++bit)
+      crc = (crc >> 31) != 0 ? ((crc ^ polynomial) << 1) | 1 : crc << 1;
+    crc ^= std::to_integer<std::uint32_t>(bytes[at]);
+  }
+  return {{get64(bytes, at_cluster)}, {get64(bytes, at_member)}, ~crc};
+}
+
 std::optional<hard_state> hard_state_of(const record_view& record) {
   if (record.type != record_type::hard_state || record.bytes() != hard_state_record_bytes)
     return std::nullopt;
@@ -150,7 +170,8 @@ std::optional<batch_frame> decode_batch_frame(std::span<const std::byte> bytes,
                      .previous = {get64(record->body, 0)},
                      .bytes = get64(record->body, 8),
                      .records = get<std::uint32_t>(record->body, 16),
-                     .digest = get<std::uint32_t>(record->body, 20)};
+                     .digest = get<std::uint32_t>(record->body, 20),
+                     .last = record->id};
 }
 
 std::optional<std::vector<record_view>> decode_batch(std::span<const std::byte> bytes,
@@ -169,8 +190,7 @@ std::optional<std::vector<record_view>> decode_batch(std::span<const std::byte> 
     rest = rest.subspan(record->bytes());
     records.push_back(*record);
   }
-  if (records.size() != frame.records || digest != frame.digest
-      || !all_zero(bytes.subspan(frame.bytes)))
+  if (records.size() != frame.records || digest != frame.digest)
     return std::nullopt;
   return records;
 }

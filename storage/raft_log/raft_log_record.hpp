@@ -79,6 +79,15 @@ struct record_view {
 /// nothing, whatever length the bytes claim.
 std::optional<record_view> decode_record(std::span<const std::byte> bytes, std::uint32_t seed);
 
+/// Returns the size of the record that `header` starts, if it names this log and a batch above
+/// `after`. No checksum is verified.
+std::optional<std::uint64_t> claimed_record_bytes(std::span<const std::byte> header,
+                                                  const record_stamp& stamp, batch_number after);
+
+/// Returns the stamp with which the batch record at the start of `bytes` passes its checksum. Only
+/// for salvage: any bytes have one.
+record_stamp infer_stamp(std::span<const std::byte, batch_record_bytes> bytes);
+
 /// Empty if the record has another type or its body not the right size.
 std::optional<hard_state> hard_state_of(const record_view& record);
 std::optional<entry> entry_of(const record_view& record);
@@ -94,6 +103,8 @@ struct batch_frame {
   std::uint32_t records = 0;
   /// CRC-32C over the checksums of those after the first.
   std::uint32_t digest = 0;
+  /// The log's last entry after the batch.
+  entry_id last;
 };
 
 /// `bytes` starts at a block; only the first record is looked at.
@@ -101,7 +112,7 @@ std::optional<batch_frame> decode_batch_frame(std::span<const std::byte> bytes,
                                               const record_stamp& stamp);
 
 /// The records after the first of the batch that fills `bytes`, padding included. Empty if one is
-/// bad, from elsewhere or missing, or if the padding is not zero: a batch counts whole or not.
+/// bad, from elsewhere or missing: a batch counts whole or not. The padding is ignored.
 std::optional<std::vector<record_view>>
 decode_batch(std::span<const std::byte> bytes, const batch_frame& frame, const record_stamp& stamp);
 

@@ -1,10 +1,10 @@
 #include "storage/raft_log/raft_log_recovery.hpp"
 
 #include "messages/peer.hpp"
+#include "storage/raft_log/batch_search.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -15,47 +15,23 @@ namespace {
 constexpr std::uint64_t scan_bytes = std::uint64_t{256} << 10;
 
 [[noreturn]] void fail_damaged(const std::string& path, const std::string& what) {
-  throw storage_error{errc::data_damaged,
-                      path + ": the Raft log is corrupt: " + what
-                        + ". Entries that this member has acknowledged are lost; remove the member "
-                          "and add it again with an empty data directory, or restore a backup"};
+  throw storage_error{errc::data_damaged, path + ": the Raft log is corrupt: " + what};
 }
 
 std::string to_text(entry_id id) {
   return std::to_string(id.index.value) + " of term " + std::to_string(id.term.value);
 }
 
-/// Calls `visit(offset, block)` for each block from `begin` to the end of the file; a last piece
-/// may be shorter. Stops when `visit` returns true. @returns whether it did.
-template <class Visit>
-bool any_block(const file& from, std::uint64_t begin, Visit visit) {
-  auto size = from.size();
-  std::vector<std::byte> piece(size > begin ? std::min(scan_bytes, size - begin) : 0);
-  for (auto offset = begin; offset < size; offset += piece.size()) {
-    auto have = from.read(offset, piece);
-    for (std::size_t at = 0; at < have; at += block_bytes) {
-      auto block = std::span{std::as_const(piece)}.subspan(at, std::min(block_bytes, have - at));
-      if (visit(offset + at, block))
-        return true;
-    }
-  }
-  return false;
-}
-
 bool is_zero_from(const file& from, std::uint64_t begin) {
-  return !any_block(from, begin, [](std::uint64_t, std::span<const std::byte> block) {
-    return std::any_of(block.begin(), block.end(), [](std::byte b) { return b != std::byte{}; });
-  });
+  std::vector<std::byte> piece(scan_bytes);
+  for (auto offset = begin; offset < from.size(); offset += piece.size())
+    if (!all_zero(std::span{piece}.first(from.read(offset, piece))))
+      return false;
+  return true;
 }
 
-/// Whether batches behind `end` show that more than `newest` was once on disk. A batch that starts
-/// at `end` itself shows it only of those before it: it may be the torn one.
-bool later_batch_exists(const file& from, std::uint64_t end, const record_stamp& stamp,
-                        batch_number newest) {
-  return any_block(from, end, [&](std::uint64_t offset, std::span<const std::byte> block) {
-    auto frame = decode_batch_frame(block, stamp);
-    return frame && frame->number > newest && (offset > end || frame->previous > newest);
-  });
+std::string invalid_batch_at(const log_segment& segment) {
+  return "invalid batch at byte " + std::to_string(segment.end());
 }
 
 /// A file that carries the name of a segment.
@@ -82,6 +58,11 @@ public:
       read_segment(candidates_[i], i + 1 < candidates_.size() ? &candidates_[i + 1] : nullptr);
     if (!result_.segments.empty())
       settle_tail();
+    if (options_.accept)
+      options_.accept(result_.index, result_.lost);
+    else if (result_.lost.was_synced)
+      fail_damaged(result_.segments.back().path(),
+                   invalid_batch_at(result_.segments.back()) + ", but a valid batch follows");
     // Oldest first: no gap would be left.
     for (const auto& x : candidates_)
       if (x.number < result_.segments.front().number())
@@ -91,7 +72,7 @@ public:
     if (unborn)
       files_.remove(unborn->path);
     if (!result_.segments.empty())
-      result_.segments.back().rewrite(newest_begin_);
+      result_.segments.back().rewrite(newest_begin_, newest_bytes_);
     files_.sync_directory(directory_);
     return std::move(result_);
   }
@@ -162,7 +143,7 @@ private:
 
   /// Whether the state machine has all that lies in the files before this one.
   bool is_held_before(const candidate& x) const {
-    return x.header && x.header->before.index <= options_.held;
+    return x.header && x.header->before.index <= options_.held.index;
   }
 
   void leave_out_before(const candidate& x, const std::string& path, const std::string& what) {
@@ -189,7 +170,7 @@ private:
 
   static bool holds_batch(const candidate& x, const segment_description& before) {
     record_stamp stamp{before.cluster, before.member, record_seed(x.number, before.salt)};
-    return later_batch_exists(*x.storage, 0, stamp, before.number);
+    return find_batch(*x.storage, stamp, before.number, first_batch_offset).has_value();
   }
 
   void read_segment(candidate& x, const candidate* next) {
@@ -204,7 +185,11 @@ private:
     result_.position += first_batch_offset;
     newest_begin_ = 0;
     try {
-      while (read_next_batch(segment)) {
+      const auto may_skip = [&] {
+        return next == nullptr
+               || (next->header->previous != result_.newest && !is_held_before(*next));
+      };
+      while (read_next_batch(segment) || (may_skip() && skip_damage(segment))) {
       }
     } catch (const storage_error&) {
       // What the next file begins with shows that something is missing here.
@@ -215,7 +200,7 @@ private:
 
   void begin_log(const candidate& x) {
     result_.index = raft_log_index{x.header->before};
-    result_.state = x.header->state;
+    take_state(x.header->state);
     result_.salt = x.header->salt;
   }
 
@@ -225,15 +210,23 @@ private:
     const auto& before = result_.segments.back();
     if (x.header->previous != result_.newest)
       return begin_anew(x, before.path(),
-                        "invalid batch at byte " + std::to_string(before.end())
-                          + ", and a later segment exists");
+                        invalid_batch_at(before) + ", and a later segment exists");
     const auto begin = x.header->before;
     const bool skips = result_.index.term_of(begin.index) != begin.term;
-    if ((begin != result_.index.last() && !skips) || x.header->state != result_.state
-        || x.header->salt != result_.salt)
+    if ((begin != result_.index.last() && !skips) || x.header->salt != result_.salt
+        || (x.header->state != result_.state && !lacks_state_))
       return begin_anew(x, x.path, "the segment does not continue the previous one");
-    if (!skips)
-      return;
+    take_state(x.header->state);
+    if (skips)
+      restart_after(begin);
+  }
+
+  void take_state(const hard_state& state) {
+    result_.state = state;
+    lacks_state_ = false;
+  }
+
+  void restart_after(entry_id begin) {
     result_.index = raft_log_index{begin};
     result_.entries.clear();
     for (auto& segment : result_.segments)
@@ -251,22 +244,60 @@ private:
     auto batch = read_batch(segment.storage(), segment.end(), segment.stamp());
     if (!batch || batch->frame.previous != result_.newest || batch->frame.number <= result_.newest)
       return false;
-    auto offset = segment.end() + batch_record_bytes;
-    for (const auto& record : batch->records) {
-      take(segment, record, {segment.number(), offset, record.bytes(), result_.position});
-      offset += record.bytes();
-    }
-    result_.newest = batch->frame.number;
-    result_.closed = batch->records.empty();
-    result_.position += batch->bytes.size();
-    newest_begin_ = segment.end();
-    segment.set_end(newest_begin_ + batch->bytes.size());
+    take_batch(segment, *batch, batch->records.begin());
     return true;
+  }
+
+  /// Continues with the next intact batch, if no entry that the state machine lacks is lost.
+  bool skip_damage(log_segment& segment) {
+    std::optional<batch_remains> found;
+    std::optional<stored_batch> batch;
+    for (auto from = segment.end(); !batch; from = found->end) {
+      found = find_batch(segment.storage(), segment.stamp(), result_.newest, from);
+      if (!found)
+        return false;
+      batch = read_batch(segment.storage(), found->offset, segment.stamp());
+    }
+    const auto last = result_.index.last();
+    const auto held = options_.held;
+    const auto& records = batch->records;
+    auto first = records.begin();
+    if (found->entries.empty() ? found->last() != last
+                               : found->entries.front().id != entry_id{last.term, last.index + 1}) {
+      first = std::ranges::find_if(records, [&](const record_view& record) {
+        return record.type == record_type::entry && record.id.index == held.index + 1;
+      });
+      if (first == records.end() && found->last().index > held.index)
+        return false;
+      restart_after(first == records.end() ? found->last() : held);
+    }
+    result_.damage = segment.path() + ": " + invalid_batch_at(segment);
+    lacks_state_ = true;
+    segment.set_end(found->offset);
+    take_batch(segment, *batch, first);
+    return true;
+  }
+
+  /// Takes the batch at the segment's end. Of the records before `first`, only a hard state counts.
+  void take_batch(log_segment& segment, const stored_batch& batch,
+                  std::vector<record_view>::const_iterator first) {
+    auto offset = segment.end() + batch_record_bytes;
+    for (auto record = batch.records.begin(); record != batch.records.end(); ++record) {
+      if (record >= first || record->type == record_type::hard_state)
+        take(segment, *record, {segment.number(), offset, record->bytes(), result_.position});
+      offset += record->bytes();
+    }
+    result_.newest = batch.frame.number;
+    result_.closed = batch.records.empty();
+    result_.position += batch.bytes.size();
+    newest_begin_ = segment.end();
+    newest_bytes_ = batch.frame.bytes;
+    segment.set_end(newest_begin_ + batch.bytes.size());
   }
 
   void take(const log_segment& segment, const record_view& record, const record_place& place) {
     if (auto state = hard_state_of(record))
-      result_.state = *state;
+      take_state(*state);
     else if (auto x = entry_of(record))
       take_entry(segment, std::move(*x), place);
     else if (record.type == record_type::cut)
@@ -305,17 +336,34 @@ private:
         x.set_base(last);
   }
 
+  /// Finds out what the bytes behind the last readable batch may have held.
   void settle_tail() {
     const auto& segment = result_.segments.back();
-    auto end = segment.end();
-    if (later_batch_exists(segment.storage(), end, segment.stamp(), result_.newest))
-      fail_damaged(segment.path(),
-                   "invalid batch at byte " + std::to_string(end) + ", but a valid batch follows");
-    std::array<std::byte, block_bytes> block{};
-    auto have = segment.storage().read(end, block);
-    auto torn = decode_batch_frame(std::span{std::as_const(block)}.first(have), segment.stamp());
-    result_.torn_tail = torn && torn->number > result_.newest;
-    result_.highest = result_.torn_tail ? torn->number : result_.newest;
+    auto& lost = result_.lost;
+    result_.highest = result_.newest;
+    std::optional<hard_state> state;
+    bool has_records = false;
+    auto from = segment.end();
+    while (const auto found =
+             find_batch(segment.storage(), segment.stamp(), result_.highest, from)) {
+      from = found->end;
+      lost.place = segment.path() + ": " + invalid_batch_at(segment);
+      lost.last = std::max(lost.last, found->last());
+      // A batch is written only after its predecessor is on disk.
+      lost.was_synced |=
+        found->frame && (found->offset > segment.end() || found->frame->previous > result_.newest);
+      has_records |= !found->frame || found->frame->records > 0;
+      state = found->state ? found->state : state;
+      result_.highest = found->number;
+    }
+    lost.state = state.value_or(result_.state);
+    // A batch without entries was written for its hard state: a vote or a start.
+    lacks_state_ |= (has_records || lost.was_synced) && lost.last <= result_.index.last();
+    const auto term = std::max(lost.last, result_.index.last()).term;
+    if (!state && (lacks_state_ || term > lost.state.term))
+      lost.state = {.term = std::max(lost.state.term, term) + (lacks_state_ ? 1 : 0),
+                    .voted_for = options_.member,
+                    .boot = lost.state.boot + 1};
   }
 
   file_system& files_;
@@ -325,6 +373,9 @@ private:
   std::vector<std::string> strange_;
   /// Where the newest batch starts in the last segment.
   std::uint64_t newest_begin_ = 0;
+  std::uint64_t newest_bytes_ = 0;
+  /// A batch was skipped, and no hard state was read since.
+  bool lacks_state_ = false;
   recovery_result result_;
 };
 

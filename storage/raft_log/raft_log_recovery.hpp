@@ -19,7 +19,7 @@ struct recovery_result {
   std::deque<log_segment> segments;
   /// Files that may be used again, in the order of their numbers.
   std::vector<std::string> spare_paths;
-  /// Of files that were needless: they and all before them are removed.
+  /// See `recovered_log::damage`. Files before the first segment are removed.
   std::string damage;
   raft_log_index index{entry_id{}};
   hard_state state;
@@ -34,13 +34,12 @@ struct recovery_result {
   std::uint64_t position = 0;
   /// Whether `newest` has no records, so that nothing is left to certify.
   bool closed = true;
-  /// A batch that was never acknowledged stood at the end, incomplete; it does not count.
-  bool torn_tail = false;
+  lost_tail lost;
 };
 
 /// Reads the log in `directory`. What counts is on disk when it returns: all up to the first bad
-/// batch, if nothing shows that this batch was once complete. Else acknowledged data is gone and
-/// the log is refused, unless the state machine holds it and a later file begins behind it.
+/// batch. Damage in entries that the state machine holds is skipped. Other damage is refused,
+/// except in the last segment: see `raft_log_options::accept`.
 /// @throws storage_error `data_damaged`, `data_newer`, `data_foreign` (another member's log, or no
 /// log at all), or what the file system throws. Changes nothing in the first three cases.
 recovery_result recover_raft_log(file_system& files, const std::string& directory,

@@ -112,10 +112,7 @@ std::optional<segment_description> read_segment_header(const file& from, const s
                                             + ", but this release supports formats up to "
                                             + std::to_string(raft_log_format)
                                             + "; use that release of Troupe or a newer one"};
-  std::span<const std::byte> rest = std::span{block}.subspan(preamble_bytes);
-  if (!all_zero(rest.subspan(segment_description_bytes)))
-    return std::nullopt;
-  return decode_segment_description(rest, number);
+  return decode_segment_description(std::span{block}.subspan(preamble_bytes), number);
 }
 
 std::optional<stored_batch> read_batch(const file& from, std::uint64_t offset,
@@ -153,10 +150,13 @@ void log_segment::write_batch(std::span<const std::byte> blocks) {
   filled_ = std::max(filled_, end_);
 }
 
-void log_segment::rewrite(std::uint64_t begin) {
+void log_segment::rewrite(std::uint64_t begin, std::uint64_t used_bytes) {
   block_buffer buffer;
   auto bytes = buffer.obtain(end_ - begin);
   auto have = storage_->read(begin, bytes);
+  std::ranges::fill(
+    bytes.subspan(begin == 0 ? preamble_bytes + segment_description_bytes : used_bytes),
+    std::byte{});
   storage_->write_durable(begin, bytes.first(have));
 }
 

@@ -100,7 +100,9 @@ public:
   }
 
   /// Writes once more what stands from `begin` to end(), see `file::write_durable`.
-  void rewrite(std::uint64_t begin);
+  /// The padding after `used_bytes` is zeroed, as releases up to 0.5 require. It is ignored for the
+  /// header.
+  void rewrite(std::uint64_t begin, std::uint64_t used_bytes);
 
 private:
   std::string path_;

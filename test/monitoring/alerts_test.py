@@ -79,6 +79,16 @@ CASES = {
         {"troupe_member_refusing": 0},
         {"troupe_member_refusing": JUST_NOW},
     ],
+    "TroupeDamagedFiles": [
+        Firing({'troupe_damaged_files{kind="store"}': 1}),
+        Firing({"troupe_store_damage_found_total": "0x5 1x14"}),
+        {'troupe_damaged_files{kind="store"}': 0, "troupe_store_damage_found_total": 1},
+    ],
+    "TroupeScrubOverdue": [
+        Firing({"troupe_scrub_last_pass_timestamp_seconds": -4 * DAY, "process_start_time_seconds": -4 * DAY}),
+        {"troupe_scrub_last_pass_timestamp_seconds": -DAY, "process_start_time_seconds": -4 * DAY},
+        {"troupe_scrub_last_pass_timestamp_seconds": -4 * DAY, "process_start_time_seconds": 0},
+    ],
     "TroupeCorruptionDetected": [
         Firing({"troupe_state_quarantines_total": "0x5 1x14"}),
         {"troupe_state_quarantines_total": 1},

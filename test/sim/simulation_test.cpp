@@ -199,10 +199,11 @@ TEST_F(members, several_change_at_once_while_leaders_fail) {
   EXPECT_GE(joint, 10u);
 }
 
-TEST_F(members, one_whose_log_has_rotted_refuses_to_start_and_is_replaced) {
+TEST_F(members, one_whose_log_has_rotted_fetches_the_entries_or_is_replaced) {
   change("1500 bit_rot node=1 lasts=100 amount=7\n2500 bit_rot node=2 amount=4711\n");
-  EXPECT_GE(refused_logs, 15u);
-  EXPECT_GE(departures + configurations, 15u * 3) << "removed, and added anew";
+  EXPECT_GT(refused_logs, 0u);
+  EXPECT_LT(refused_logs, 15u) << "only damage before the newest segment keeps it from starting";
+  EXPECT_GE(departures + configurations, refused_logs * 3) << "removed, and added anew";
   EXPECT_EQ(beyond_help, 0u);
 }
 

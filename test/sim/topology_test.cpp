@@ -109,12 +109,12 @@ TEST(witness_pair, a_member_with_a_hung_store_does_not_keep_the_lead_after_a_sec
                        .script = parse_faults(std::string{"1000 transfer node=1;"} + script)});
 }
 
-TEST(witness_pair, replaces_a_member_that_lost_its_log) {
-  for (const auto* fault : {"lost_volume", "bit_rot"}) {
+TEST(witness_pair, replaces_a_member_that_lost_its_log_but_not_one_that_can_fetch_it) {
+  for (const auto& [fault, replacements] : {std::pair{"lost_volume", 1U}, {"bit_rot", 0U}}) {
     const auto report =
       run_pair(fmt::format("2500 {} node=1 lasts=100; 7000 kill node=2 lasts=3000", fault));
     EXPECT_EQ(report.failure, "") << fault;
-    EXPECT_EQ(report.joint, 1U) << fault;
+    EXPECT_EQ(report.joint, replacements) << fault;
     EXPECT_TRUE(writes_at_the_end(report)) << fault;
   }
 }

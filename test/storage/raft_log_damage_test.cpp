@@ -95,6 +95,12 @@ protected:
     }
   }
 
+  /// Whether the damage is refused, or is skipped with no loss: some batches only have entries that
+  /// their neighbors repeat.
+  bool loses_nothing(const std::string& name, const std::string& bytes) const {
+    return try_open(name, bytes).value_or(history_.back()) == history_.back();
+  }
+
   /// Where the blocks of the newest batch begin and end in the newest file.
   std::pair<std::size_t, std::size_t> newest_batch() const {
     const auto& bytes = image_.at(newest());
@@ -108,6 +114,21 @@ protected:
       result = {at, at + round_up_to_block(frame->bytes)};
     }
     return result;
+  }
+
+  /// Whether this byte only fills the last block of a header or a batch.
+  bool is_padding(const std::string& name, std::size_t offset) const {
+    const auto bytes = std::as_bytes(std::span{image_.at(name)});
+    const auto number = parse_segment_file_name(name).value();
+    const record_stamp stamp{options.cluster, options.member, record_seed(number, options.salt)};
+    std::size_t end = 32 + segment_description_bytes;
+    while (round_up_to_block(end) <= offset) {
+      const auto frame = decode_batch_frame(bytes.subspan(round_up_to_block(end)), stamp);
+      if (!frame)
+        return true;
+      end = round_up_to_block(end) + frame->bytes;
+    }
+    return offset >= end;
   }
 
   /// What is left without this file and those before it.
@@ -142,7 +163,7 @@ TEST_F(DamagedRaftLog, TheImageIsWorthIt) {
   EXPECT_THAT(image_.at(newest()).substr(4 * block_bytes), HasSubstr("entry 4 of term 1"));
 }
 
-TEST_F(DamagedRaftLog, AFlipInTheNewestBatchTrimsItAndAnywhereElseIsRefused) {
+TEST_F(DamagedRaftLog, AFlipInTheNewestBatchTrimsItAndAnywhereElseLosesNothing) {
   auto [begin, end] = newest_batch();
   for (const auto& [name, bytes] : image_) {
     // Of a spare file one byte per block stands for all: nobody reads it.
@@ -151,11 +172,12 @@ TEST_F(DamagedRaftLog, AFlipInTheNewestBatchTrimsItAndAnywhereElseIsRefused) {
       auto damaged = bytes;
       damaged[at] ^= static_cast<char>(1 << at % 8);
       std::optional<content> expected;
-      if (name.ends_with(".spare") || (name == newest() && at >= end))
+      if (name.ends_with(".spare") || is_padding(name, at))
         expected = history_.back();
       else if (name == newest() && at >= begin)
         expected = history_.end()[-2];
-      ASSERT_EQ(try_open(name, damaged), expected) << name << " byte " << at;
+      ASSERT_TRUE(expected ? try_open(name, damaged) == expected : loses_nothing(name, damaged))
+        << name << " byte " << at;
     }
   }
 }
@@ -171,7 +193,7 @@ TEST_F(DamagedRaftLog, AClosingRecordCertifiesTheNewestBatch) {
     damaged[at] ^= static_cast<char>(0x80U >> at % 8);
     auto found = try_open(newest(), damaged);
     std::optional<content> expected;
-    if (at >= closing.first)
+    if (at >= closing.first || is_padding(newest(), at))
       expected = history_.back();
     ASSERT_EQ(found, expected) << "byte " << at;
   }
@@ -210,7 +232,7 @@ TEST_F(DamagedRaftLog, ABlockFromElsewhereIsNeverTaken) {
             continue;
           auto found = try_open(name, damaged);
           if (name != newest() || to < begin) {
-            ASSERT_EQ(found, std::nullopt) << name << " block at " << to;
+            ASSERT_TRUE(loses_nothing(name, damaged)) << name << " block at " << to;
           } else if (found) {
             ASSERT_EQ(*found, to < end ? history_.end()[-2] : history_.back());
           }
@@ -227,19 +249,75 @@ TEST_F(DamagedRaftLog, DamageThatCostsOnlyWhatTheStateMachineHoldsIsLeftOut) {
     const auto begin = begin_behind(name);
     const auto rest = content_behind(name);
     for (std::size_t at = 0; at < bytes.size(); at += 61) {
+      if (is_padding(name, at))
+        continue;
       bytes[at] ^= 4;
-      options.held = begin;
+      options.held = {{2}, begin};
       ASSERT_EQ(try_open(name, bytes), rest) << name << " byte " << at;
-      options.held = begin - 1;
-      ASSERT_EQ(try_open(name, bytes), std::nullopt) << name << " byte " << at;
+      options.held = {};
+      ASSERT_TRUE(loses_nothing(name, bytes)) << name << " byte " << at;
       bytes[at] ^= 4;
     }
   }
 }
 
+TEST_F(RaftLog, SkipsDamageInTheNewestSegmentIfTheStateHoldsItsEntries) {
+  options.segment_bytes = 64 * block_bytes;
+  auto log = open().log;
+  for (std::uint64_t i = 1; i <= 4; ++i)
+    log->append(make_state(1), make_entries((2 * i) - 1, 2));
+  log.reset();
+  disk.corrupt(path_of(1), (2 * block_bytes) + 100, 1); // entries 3 and 4
+  options.held = id(1, 3);
+  EXPECT_EQ(code_of([&] { open(); }), errc::data_damaged);
+  for (std::uint64_t held = 4; held <= 6; ++held) {
+    options.held = id(1, held);
+    const auto found = open();
+    EXPECT_EQ(found.entries, make_entries(held + 1, 8 - held));
+    EXPECT_THAT(found.damage, HasSubstr("byte 8192"));
+  }
+}
+
+TEST_F(RaftLog, ReportsWhatAnUnreadableTailMayHaveHeld) {
+  options.segment_bytes = 64 * block_bytes;
+  auto log = open().log;
+  log->append(make_state(1), make_entries(1, 2));
+  log->append(make_state(2, 5), make_entries(3, 2, 2));
+  lost_tail lost;
+  options.accept = [&](const raft_log_index&, const lost_tail& found) { lost = found; };
+  // In the frame, and in the first entry.
+  for (const auto offset : {std::size_t{10}, batch_record_bytes + hard_state_record_bytes}) {
+    disk.corrupt(path_of(1), (2 * block_bytes) + offset, 1);
+    EXPECT_EQ(reopen(log).entries, make_entries(1, 2));
+    EXPECT_EQ(lost.last, id(2, 4));
+    EXPECT_EQ(lost.state, make_state(2, 5));
+    EXPECT_FALSE(lost.was_synced);
+    disk.corrupt(path_of(1), (2 * block_bytes) + offset, 1);
+  }
+
+  open().log->close_batch();
+  disk.corrupt(path_of(1), (2 * block_bytes) + 100, 1);
+  const auto damaged = disk.contents(path_of(1));
+  open().log->append(make_state(3), make_entries(3, 1, 3));
+  EXPECT_TRUE(lost.was_synced);
+  EXPECT_TRUE(disk.contents(path_of(1)) == damaged);
+  EXPECT_EQ(open().log->last(), id(3, 3));
+}
+
+TEST_F(RaftLog, ALostVoteMovesTheMemberToTheNextTerm) {
+  auto log = open().log;
+  log->append(make_state(1), make_entries(1, 2));
+  log->append(make_state(2, 5), {});
+  disk.corrupt(path_of(1), (2 * block_bytes) + 100, 1);
+  options.accept = [&](const raft_log_index&, const lost_tail& lost) {
+    EXPECT_EQ(lost.state, make_state(2, options.member.value, 2));
+  };
+  EXPECT_TRUE(reopen(log).torn_tail);
+}
+
 TEST_F(DamagedRaftLog, WhatIsLeftOutSaysWhyAndIsRemoved) {
   const auto middle = segment_file_name(parse_segment_file_name(oldest()).value() + 1);
-  options.held = begin_behind(middle);
+  options.held = {{2}, begin_behind(middle)};
   disk.remove(log_directory + "/" + middle);
   auto found = open();
   EXPECT_THAT(found.damage, HasSubstr(newest() + ": the previous segment file is missing"));
@@ -276,7 +354,7 @@ TEST_F(DamagedRaftLog, ANewLogWhoseHeaderWasLostIsMadeAnew) {
   EXPECT_EQ(try_open("", ""), std::nullopt);
 }
 
-TEST_F(DamagedRaftLog, TheTextSaysWhereAndWhatToDo) {
+TEST_F(DamagedRaftLog, TheTextSaysWhere) {
   auto damaged = image_.at(oldest());
   damaged[block_bytes + 100] ^= 1;
   try {
@@ -286,7 +364,6 @@ TEST_F(DamagedRaftLog, TheTextSaysWhereAndWhatToDo) {
     EXPECT_THAT(error.what(),
                 HasSubstr(log_directory + "/" + oldest() + ": the Raft log is corrupt: "));
     EXPECT_THAT(error.what(), HasSubstr("byte 4096"));
-    EXPECT_THAT(error.what(), HasSubstr("restore a backup"));
   }
 }
 

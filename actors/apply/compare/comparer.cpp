@@ -7,6 +7,7 @@
 #include "messages/proto/rpc.pb.h"
 #include "storage/storage_error.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::compare {
@@ -52,28 +53,26 @@ void carry_out(comparer_pointer self, comparison_output out) {
   if (out.trusted)
     host.trust();
   if (out.quarantine)
-    host.quarantine(*out.quarantine, state.applied, state.members);
+    host.quarantine(*out.quarantine, host.applied, host.members, out.may_reopen);
+  if (out.reopen)
+    host.reopen();
   if (out.give_up)
     host.give_up(*out.give_up);
 }
 
-/// Lets the core take something in, unless there is no state to compare.
 template <class... Input>
 void step(comparer_pointer self, const Input&... input) {
   auto& host = *self->state.host;
-  if (host.wants_state)
-    return;
   comparison_output out;
   host.core.on(input..., out);
   carry_out(self, std::move(out));
 }
 
 void note_members(comparer_pointer self, const members_applied& news) {
-  auto& state = self->state;
-  auto& host = *state.host;
-  if (host.wants_state || news == state.members)
+  auto& host = *self->state.host;
+  if (host.wants_state || news.now.members.empty())
     return;
-  state.members = news;
+  host.members = news;
   host.core.on(news.now);
   try {
     host.note(news);
@@ -83,11 +82,25 @@ void note_members(comparer_pointer self, const members_applied& news) {
   }
 }
 
-void ask_for_state(comparer_pointer self, log_index behind) {
-  const auto& state = self->state;
-  const auto leader = state.peers.peers.find(state.leader);
-  if (leader != state.peers.peers.end() && leader->second)
-    self->send(leader->second, state_wanted_v1{state.host->self, behind});
+/// A member with damaged files keeps serving what it can read until a verified state has arrived.
+void scrub(comparer_pointer self) {
+  auto& state = self->state;
+  const auto& host = *state.host;
+  const auto found = host.scrub();
+  if (found.checks_keys)
+    self->send(host.reader, read::check_store{});
+  if (!found.store_is_damaged) {
+    if (std::exchange(state.repair_behind, std::nullopt))
+      host.need_state(std::nullopt, {});
+    return;
+  }
+  auto sources = host.core.sources();
+  // Only once, because the others may be damaged too.
+  if (state.leader == host.self && !sources.empty() && !std::exchange(state.has_handed_over, true))
+    host.hand_over();
+  if (!state.repair_behind && !sources.empty())
+    state.repair_behind = log_index{std::max<std::uint64_t>(host.applied.index.value, 1) - 1};
+  host.need_state(state.repair_behind, std::move(sources));
 }
 
 } // namespace
@@ -105,7 +118,7 @@ comparer_actor::behavior_type comparer_behavior(comparer_pointer self,
       self->state.host->core.on(status);
     },
     [=](const applied& done) {
-      self->state.applied = done.upto;
+      self->state.host->applied = done.upto;
       self->state.host->core.on(done);
     },
     [=](const members_applied& news) { note_members(self, news); },
@@ -113,11 +126,9 @@ comparer_actor::behavior_type comparer_behavior(comparer_pointer self,
     [=](const tick&) {
       const auto& host = *self->state.host;
       if (host.wants_state)
-        return ask_for_state(self, *host.wants_state);
-      if (host.scan_ticks > 0 && ++self->state.ticks_since_scan >= host.scan_ticks) {
-        self->state.ticks_since_scan = 0;
-        self->send(host.reader, read::check_store{});
-      }
+        host.need_state(host.wants_state, host.core.sources());
+      else if (host.scrub)
+        scrub(self);
       comparison_output out;
       self->state.host->core.on_tick(out);
       carry_out(self, std::move(out));

@@ -13,12 +13,13 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace troupe::compare {
 
 /// Compares the state of this member with that of the others, about once a second and without
-/// reading any of it; see `comparison_core`. A member that waits for a state asks the leader for
-/// one instead. Gets a tick per second.
+/// reading any of it; see `comparison_core`. It also runs the scrub, and asks for another member's
+/// state while this one's is damaged or quarantined. Gets a tick per second.
 using comparer_actor = raft::comparer_handle::extend<
   // From the applier.
   caf::reacts_to<state_mark>, caf::reacts_to<raft_status>, caf::reacts_to<applied>,
@@ -29,6 +30,13 @@ using comparer_actor = raft::comparer_handle::extend<
 /// Whom it asks for marks.
 using mark_source = caf::typed_actor<caf::reacts_to<mark_wanted>>;
 
+/// The outcome of a second of scrubbing.
+struct scrub_step {
+  bool store_is_damaged = false;
+  /// All keys are to be compared with the state hash now.
+  bool checks_keys = false;
+};
+
 struct comparer_host {
   comparison_core core;
   member_id self;
@@ -38,8 +46,11 @@ struct comparer_host {
   /// The state is of no use from here on: the node stops to serve from it, and gets another one.
   /// @param upto the last entry that this member has applied. @param members the configuration
   /// then. @throws storage_error if that cannot be noted.
-  std::function<void(const std::string& why, entry_id upto, const members_applied& members)>
+  std::function<void(const std::string& why, entry_id upto, const members_applied& members,
+                     bool may_reopen)>
     quarantine;
+  /// Ends a quarantine, and restarts the node on its own state. @throws storage_error.
+  std::function<void()> reopen;
   /// There are other members than before, or one has started again: a member that cannot read its
   /// state has to know. @throws storage_error.
   std::function<void(const members_applied& members)> note;
@@ -49,8 +60,15 @@ struct comparer_host {
   std::function<void(const std::string& why)> give_up;
   /// Set if this member waits for a state, which must be newer than this.
   std::optional<log_index> wants_state;
-  /// After so many ticks it has all keys read and compared with what was written; 0: never.
-  unsigned scan_ticks = 0;
+  /// See `snapshot::state_needed`.
+  std::function<void(std::optional<log_index> behind, std::vector<member_id> sources)> need_state;
+  /// Transfers the leadership to another member.
+  std::function<void()> hand_over;
+  /// Null for a store without files.
+  std::function<scrub_step()> scrub;
+  /// The last applied entry, and the configuration at that entry.
+  entry_id applied;
+  members_applied members;
   caf::typed_actor<caf::reacts_to<read::check_store>> reader;
   metrics::meter meter;
 };
@@ -63,9 +81,9 @@ struct comparer_state {
   std::shared_ptr<comparer_host> host;
   raft::peer_table peers;
   member_id leader;
-  entry_id applied;
-  members_applied members;
-  unsigned ticks_since_scan = 0;
+  /// While the store is damaged and still in use: the state to fetch must be newer than this.
+  std::optional<log_index> repair_behind;
+  bool has_handed_over = false;
 };
 
 comparer_actor::behavior_type

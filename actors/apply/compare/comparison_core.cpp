@@ -7,6 +7,22 @@
 
 namespace troupe::compare {
 
+void comparison_core::wait_for_state(bool may_reopen) {
+  done_ = true;
+  if (may_reopen)
+    ticks_without_source_ = 0;
+}
+
+std::vector<member_id> comparison_core::sources() const {
+  std::vector<member_id> result;
+  if (leader_ != member_id{} && leader_ != self_)
+    result.push_back(leader_);
+  for (const auto& [member, ticks] : silence_)
+    if (member != leader_ && ticks <= limits_.company_ticks && !differing_.contains(member))
+      result.push_back(member);
+  return result;
+}
+
 void comparison_core::on(const configuration& members) {
   voters_ = raft::electorate_of(members);
   std::erase_if(silence_, [&](const auto& each) { return !members.contains(each.first); });
@@ -34,9 +50,9 @@ void comparison_core::on(const state_mark& own, comparison_output& out) {
 }
 
 void comparison_core::on(const state_mark_v1& theirs, comparison_output& out) {
+  silence_[theirs.from] = 0;
   if (done_)
     return;
-  silence_[theirs.from] = 0;
   note(theirs.from, theirs.mark);
   if (theirs.from == leader_)
     out.to_ask.push_back({theirs.mark.at});
@@ -45,25 +61,35 @@ void comparison_core::on(const state_mark_v1& theirs, comparison_output& out) {
 }
 
 void comparison_core::on(const state_damaged& found, comparison_output& out) {
-  if (done_ || (damage_ && (damage_->ended || !found.ended)))
+  if (done_)
     return;
-  damage_ = found;
-  damage_ticks_ = 0;
-  judge_damage(out);
+  if (found.ended && is_alone()) {
+    done_ = true;
+    out.give_up = found.how;
+  } else if (found.ended) {
+    quarantine(found.how, true, out);
+  } else if (!damage_) {
+    damage_ = found.how;
+    judge_wrong_keys(out);
+  }
 }
 
 void comparison_core::on_tick(comparison_output& out) {
-  if (done_)
-    return;
   for (auto& [member, ticks] : silence_)
     ++ticks;
+  if (ticks_without_source_) {
+    ticks_without_source_ = has_company() ? 0 : *ticks_without_source_ + 1;
+    out.reopen = ticks_without_source_ == limits_.company_ticks;
+  }
+  if (done_)
+    return;
   if (std::exchange(agrees_, false))
     out.trusted = ++agreed_ticks_ == limits_.trust_ticks;
   if (undecided_ && ++*undecided_ > limits_.patience_ticks)
     raise_alarm({}, out);
   if (damage_) {
     ++damage_ticks_;
-    judge_damage(out);
+    judge_wrong_keys(out);
   }
   if (leader_ == self_ && !done_)
     out.to_ask.push_back({});
@@ -97,8 +123,9 @@ void comparison_core::judge(point marks, entry_id at, comparison_output& out) {
   if (const auto right = majority_of(marks)) {
     undecided_.reset();
     if (own->second != *right)
-      return quarantine(
-        "state hash mismatch with the majority at index " + std::to_string(at.index.value), out);
+      return quarantine("state hash mismatch with the majority at index "
+                          + std::to_string(at.index.value),
+                        false, out);
     agrees_ = true;
     for (const auto& [member, hash] : marks)
       if (hash == *right)
@@ -124,24 +151,21 @@ bool comparison_core::has_company() const {
   });
 }
 
-/// Another member must be able to give this one a state: of the last good one nothing may be thrown
-/// away.
-void comparison_core::judge_damage(comparison_output& out) {
-  if (has_company())
-    return quarantine(damage_->how, out);
-  const bool alone = std::ranges::all_of(voters_.incoming, [this](auto id) { return id == self_; });
-  if (!alone && damage_ticks_ < limits_.company_ticks)
-    return;
-  if (damage_->ended) {
-    done_ = true;
-    out.give_up = damage_->how;
-  } else {
-    raise_alarm(self_, out);
-  }
+bool comparison_core::is_alone() const {
+  return !expects_peers_
+         && std::ranges::all_of(voters_.incoming, [this](auto id) { return id == self_; });
 }
 
-void comparison_core::quarantine(std::string why, comparison_output& out) {
+void comparison_core::judge_wrong_keys(comparison_output& out) {
+  if (has_company())
+    quarantine(damage_.value_or(""), false, out);
+  else if (is_alone() || damage_ticks_ >= limits_.company_ticks)
+    raise_alarm(self_, out);
+}
+
+void comparison_core::quarantine(std::string why, bool may_reopen, comparison_output& out) {
   done_ = true;
+  out.may_reopen = may_reopen;
   out.quarantine = std::move(why);
 }
 

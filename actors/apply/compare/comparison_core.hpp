@@ -35,6 +35,11 @@ struct comparison_output {
   /// The state of this member is not to be used any more: why. It takes another member's. At most
   /// once.
   std::optional<std::string> quarantine;
+  /// With `quarantine`: the state is not known to be wrong, so it may be tried
+  /// again.
+  bool may_reopen = false;
+  /// No other member has a state to give: this one tries its own again. At most once.
+  bool reopen = false;
   /// This member cannot go on, and nobody is there to get a state from: why.
   std::optional<std::string> give_up;
   /// Propose the CORRUPT alarm for this member; 0: nobody can tell which one it is.
@@ -62,6 +67,17 @@ public:
   explicit comparison_core(member_id self, comparison_limits limits = {})
       : self_(self), limits_(limits) {}
 
+  /// Makes this the core of a quarantined member, which only tracks the members that have a state.
+  void wait_for_state(bool may_reopen);
+
+  /// The log has other voters, although the applied entries may not show them yet.
+  void expect_peers() {
+    expects_peers_ = true;
+  }
+
+  /// Returns the members to ask for a state: the leader, and those that have recently shown one.
+  std::vector<member_id> sources() const;
+
   /// As of the applied entries.
   void on(const configuration& members);
   void on(const raft_status& status);
@@ -83,9 +99,10 @@ private:
   void judge(point marks, entry_id at, comparison_output& out);
   std::optional<hash> majority_of(const point& marks) const;
   bool has_company() const;
-  void quarantine(std::string why, comparison_output& out);
+  bool is_alone() const;
+  void quarantine(std::string why, bool may_reopen, comparison_output& out);
   void raise_alarm(member_id whose, comparison_output& out) const;
-  void judge_damage(comparison_output& out);
+  void judge_wrong_keys(comparison_output& out);
 
   const member_id self_;
   const comparison_limits limits_;
@@ -101,9 +118,12 @@ private:
   std::set<member_id> differing_;
   /// Ticks since members were found to differ without a majority that could decide.
   std::optional<unsigned> undecided_;
-  /// Found by this member itself, and for how long.
-  std::optional<state_damaged> damage_;
+  /// Why this member knows that its keys are wrong, and for how long it has.
+  std::optional<std::string> damage_;
   unsigned damage_ticks_ = 0;
+  bool expects_peers_ = false;
+  /// In a quarantine that may end by reopening: the ticks without company.
+  std::optional<unsigned> ticks_without_source_;
   /// It had what the majority has, since the last tick and in how many ticks before.
   bool agrees_ = false;
   unsigned agreed_ticks_ = 0;

@@ -56,6 +56,11 @@ troupepb::MemberDetails member_reporter::details(bool with_load) const {
   status.set_time(local_.time->unix_seconds());
   status.set_start_time(status.time() - uptime.count());
   status.set_compaction_time(counters.maintenance.last_compaction.value());
+  status.set_scrub_time(counters.maintenance.last_scrub.value());
+  status.set_damaged_store_files(
+    static_cast<std::uint32_t>(counters.maintenance.damaged_store_files.value()));
+  status.set_damaged_log_files(
+    static_cast<std::uint32_t>(counters.maintenance.damaged_log_files.value()));
   status.set_backup_time(counters.maintenance.backup_stored_until.value());
   status.set_backup_base_failing(counters.maintenance.backup_base_failing.value() != 0);
   status.set_backup_expiry_failing(counters.maintenance.backup_expiry_failing.value() != 0);

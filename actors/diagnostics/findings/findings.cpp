@@ -243,11 +243,29 @@ void check_contact(ClusterStatus& cluster, const MemberStatus& member) {
         {"Check its --advertise-client-urls, and whether this host may reach them."});
 }
 
+void check_files(ClusterStatus& cluster, const MemberStatus& member) {
+  if (member.damaged_store_files() > 0)
+    add(
+      cluster, "store_damaged", Finding::DEGRADED, member, "has a damaged store",
+      {cluster.members_size() > 1
+         ? "It serves what it can read, and repairs itself from another member. Its log names the "
+           "file. Check its disk. If this lasts, see `troupectl salvage --help`."
+         : "Reads of the damaged part fail. Its log names the file. Check its disk, and restore a "
+           "backup or see `troupectl salvage --help`."});
+  if (member.damaged_log_files() > 0)
+    add(
+      cluster, "log_damaged", Finding::WARNING, member, "has a damaged Raft log segment",
+      {"It keeps running, and releases the segment as the log grows. Its log names the file. Check "
+       "its disk."});
+}
+
 void check_progress(ClusterStatus& cluster, const MemberStatus& member) {
   if (member.quarantined())
     add(cluster, "member_quarantined", Finding::DEGRADED, member,
         "found its data corrupt and is quarantined",
-        or_change(cluster, "It fetches the leader's state by itself. Check its disk.",
+        or_change(cluster,
+                  "It fetches another member's state by itself. Check its disk. If all members "
+                  "stay quarantined, see `troupectl salvage --help`.",
                   "If this lasts, stop it, run this and start it with an empty directory:",
                   "replace", member));
   // `locked_out` explains why such a member refuses calls.
@@ -470,6 +488,7 @@ void assess(ClusterStatus& cluster) {
       check_progress(cluster, member);
     else
       check_contact(cluster, member);
+    check_files(cluster, member);
     for (const auto& expiry : member.certificates())
       check_certificate(cluster, member, expiry);
   }

@@ -275,9 +275,18 @@ void write_maintenance(const maintenance_counters& from, family_writer& to) {
   to.histogram_of("etcd_mvcc_hash_rev_duration_seconds",
                   "The latency distribution of storage hash by revision operation.",
                   from.hash_kv_duration, seconds);
-  to.counter("troupe_store_damage_found_total",
-             "The number of scans that found keys on disk which do not match the state hash.",
-             from.damage_found.value());
+  to.counter(
+    "troupe_store_damage_found_total",
+    "The number of damaged files found, and of scans whose keys did not match the state hash.",
+    from.damage_found.value());
+  to.gauge(
+    "troupe_scrub_last_pass_timestamp_seconds",
+    "Unix time at which the scrub last finished verifying all files; 0 before the first pass.",
+    number(from.last_scrub));
+  to.begin("troupe_damaged_files", "The number of files that failed their last check.",
+           prometheus::MetricType::Gauge);
+  to.sample({{"kind", "store"}}, number(from.damaged_store_files));
+  to.sample({{"kind", "log"}}, number(from.damaged_log_files));
   to.counter("troupe_member_differences_found_total",
              "The number of times that a peer's state hash differed from the majority's.",
              from.peers_differing.value());

@@ -1,8 +1,10 @@
 #include "actors/node/data/data_directory.hpp"
 
+#include "actors/node/data/known_members.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/record.pb.h"
 #include "storage/fs/whole_file.hpp"
+#include "storage/raft_log/raft_log_segment.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
@@ -58,15 +60,54 @@ void check_empty(const storage::file_system& files, const std::string& directory
   }
   throw storage_error{errc::data_foreign, directory + " holds data (" + found
                                             + ") but no file `identity`: restore the whole "
-                                              "directory, or use an empty one"};
+                                              "directory, or use an empty one. `troupectl "
+                                              "salvage` saves what is readable in this one"};
+}
+
+/// Returns whether `members` and the log, which have checksums, agree on another identity.
+bool is_contradicted(storage::file_system& files, const data_directory& directory,
+                     const std::string& path, const data_identity& claimed) {
+  const auto noted = noted_members(files, path);
+  const auto knows = [&](const data_identity& one) {
+    return noted->now.cluster == one.cluster
+           && (noted->now.contains(one.member) || noted->now.removed.contains(one.member));
+  };
+  if (!noted || knows(claimed))
+    return false;
+  const auto owner = log_owner(files, directory.log_path());
+  return owner && knows(*owner)
+         && (owner->cluster != claimed.cluster || owner->member != claimed.member);
 }
 
 } // namespace
 
+std::optional<data_identity> log_owner(storage::file_system& files, const std::string& log_path) {
+  if (!std::filesystem::exists(log_path))
+    return std::nullopt;
+  for (const auto& name : files.list(log_path)) {
+    const auto number = storage::parse_segment_file_name(name);
+    if (!number)
+      continue;
+    const auto path = (std::filesystem::path{log_path} / name).string();
+    const auto segment = files.open(path, storage::open_mode::existing);
+    if (const auto header = storage::read_segment_header(*segment, path, *number))
+      return data_identity{header->cluster, header->member};
+  }
+  return std::nullopt;
+}
+
+storage_error damage_error(const std::string& what, const std::string& data_dir) {
+  return {errc::data_damaged,
+          what
+            + ". If the other members have a quorum, run `troupectl member replace` and start this "
+              "one with an empty data directory. Otherwise run `troupectl salvage` on "
+            + data_dir + " to save what is readable"};
+}
+
 bool is_member_file(std::string_view name) {
   return name == data_directory::identity_name || name == "bootstrap-id" || name == "forced"
          || name == "installation" || name == "members" || name == "quarantine"
-         || name == "witness";
+         || name == "lost-tail" || name == "scrub" || name == "witness";
 }
 
 bool is_data_name(const std::string& name) {
@@ -102,12 +143,11 @@ std::optional<data_identity> data_directory::identity() const {
   }
   record::Identity stored;
   bool whole = stored.ParseFromString(read_identity(files_, identity_path()).record);
-  if (!whole || stored.cluster_id() == 0 || stored.member_id() == 0)
-    throw storage_error{errc::data_damaged,
-                        identity_path()
-                          + " is corrupt: remove the member and add it again with an empty data "
-                            "directory, or restore a backup"};
-  return data_identity{{stored.cluster_id()}, {stored.member_id()}, stored.joined()};
+  const data_identity result{{stored.cluster_id()}, {stored.member_id()}, stored.joined()};
+  if (!whole || stored.cluster_id() == 0 || stored.member_id() == 0
+      || is_contradicted(files_, *this, path_, result))
+    throw damage_error(identity_path() + " is corrupt", path_);
+  return result;
 }
 
 void data_directory::found(const data_identity& identity) {

@@ -2,6 +2,7 @@
 
 #include "messages/ids.hpp"
 #include "storage/fs/file_system.hpp"
+#include "storage/storage_error.hpp"
 
 #include <optional>
 #include <string>
@@ -23,6 +24,12 @@ struct data_identity {
 /// Returns false for the names that a directory without data may hold: lost+found and a lock file.
 bool is_data_name(const std::string& name);
 
+/// Returns the owner that the first readable segment header in a log's directory names.
+std::optional<data_identity> log_owner(storage::file_system& files, const std::string& log_path);
+
+/// Returns the error for damage that keeps a member from starting, with the ways out.
+storage::storage_error damage_error(const std::string& what, const std::string& data_dir);
+
 /// Whether a file of this name in a data directory describes its member, and so has to move with
 /// it.
 bool is_member_file(std::string_view name);
@@ -36,6 +43,8 @@ bool is_member_file(std::string_view name);
 ///   installation   which entry it ends with; it is whole and takes the place of `state/`
 ///   members    who the others are, for a member that cannot read its state; known_members.hpp
 ///   quarantine the state is wrong, or was; see quarantine.hpp
+///   lost-tail  what an unreadable end of the log may have held; see log_recovery.hpp
+///   scrub      the progress of the scrub; see member_scrub.hpp
 ///   outgoing/  a checkpoint of the state, while another member gets it
 ///   replaced-state/  the last corrupt state that was replaced, kept for inspection
 ///   fixtures/  self-signed certificates; see self_signed.hpp

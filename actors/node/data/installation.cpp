@@ -1,6 +1,8 @@
 #include "actors/node/data/installation.hpp"
 
 #include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/log_recovery.hpp"
+#include "actors/node/data/member_scrub.hpp"
 #include "actors/node/data/opened_data.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "messages/ensure.hpp"
@@ -72,10 +74,7 @@ std::optional<entry_id> installation::decided() const {
   const auto read = content->read(0, std::as_writable_bytes(std::span{marker}));
   if (read < marker.size()
       || boost::endian::load_little_u32(marker.data() + 16) != checksum_of(marker))
-    throw storage::storage_error{
-      errc::data_damaged, marker_path()
-                            + " is corrupt: remove the member and add it again with an empty data "
-                              "directory, or restore a backup"};
+    throw damage_error(marker_path() + " is corrupt", directory_);
   return entry_id{{boost::endian::load_little_u64(marker.data())},
                   {boost::endian::load_little_u64(marker.data() + 8)}};
 }
@@ -87,7 +86,9 @@ bool installation::complete(const node_config& config, storage::state_files& sta
   const data_directory directory{files_, directory_};
   const auto identity = directory.identity();
   ensure(identity.has_value(), "the identity file exists before a snapshot");
-  auto found = recover_log(files_, directory.log_path(), config, *identity, at->index);
+  auto options = log_options(config, *identity);
+  options.held = *at;
+  auto found = recover_log(files_, directory_, options).found;
   // The state may be of a term that this member had heard of, and not yet written down.
   if (found.state.term < at->term) {
     found.state.term = at->term;
@@ -100,6 +101,7 @@ bool installation::complete(const node_config& config, storage::state_files& sta
     log::info("applying snapshot from another member", {{"applied-index", at->index.value}});
     states.install(incoming_path(), directory.state_path());
     found.log->skip_to(*at);
+    forget_scrub(files_, directory_);
     log::info("applied snapshot", {{"applied-index", at->index.value}});
   }
   files_.remove(marker_path());

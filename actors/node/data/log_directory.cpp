@@ -36,12 +36,13 @@ bool is_same(const fs::path& a, const fs::path& b) {
 }
 
 [[noreturn]] void refuse_missing_log(const fs::path& place, const fs::path& recorded) {
-  throw storage_error{errc::data_damaged,
-                      "the Raft log (WAL) of this member is missing from " + place.string()
-                        + (place == recorded ? "" : " (it was last in " + recorded.string() + ")")
-                        + ": mount its volume or set --wal-dir to its place. If the log is lost, "
-                          "remove the member and add it again with an empty data directory, or "
-                          "restore a backup"};
+  throw storage_error{
+    errc::data_damaged,
+    "the Raft log (WAL) of this member is missing from " + place.string()
+      + (place == recorded ? "" : " (it was last in " + recorded.string() + ")")
+      + ": mount its volume or set --wal-dir to its place. If the log is lost, "
+        "remove the member and add it again with an empty data directory. Without "
+        "other members, `troupectl salvage` saves its state"};
 }
 
 } // namespace
@@ -102,15 +103,17 @@ void place_log(storage::file_system& files, const fs::path& data_dir, const fs::
   if (is_new || place != recorded) {
     fs::create_directories(place.parent_path());
     // Creates the log, or verifies that it is this member's, before its place is recorded.
-    storage::raft_log::open(files, place.string(), options);
+    try {
+      storage::raft_log::open(files, place.string(), options);
+    } catch (const storage_error& failure) {
+      // The start judges damage later, when it knows what the state holds.
+      if (failure.code() != errc::data_damaged)
+        throw;
+    }
   }
   const auto lock = files.lock_directory(place.string());
-  try {
-    stamp_member_directory(files, data_dir);
-  } catch (const std::runtime_error& failure) {
-    log::warn("failed to create the file that keeps etcd from starting on this data directory",
-              {{"path", data_dir / etcd_guard_path}, {"error", failure.what()}});
-  }
+  if (is_new)
+    try_to_stamp(files, data_dir);
   if (place == recorded)
     return;
   directory.record_log_path(place.string());

@@ -35,16 +35,7 @@ std::optional<data_identity> old_files::owner() const {
     if (failure.code() == errc::io_error)
       throw;
   }
-  for (const auto& name : log_names()) {
-    const auto number = storage::parse_segment_file_name(name);
-    if (!number)
-      continue;
-    const auto path = (log_ / name).string();
-    const auto segment = files_.open(path, storage::open_mode::existing);
-    if (const auto header = storage::read_segment_header(*segment, path, *number))
-      return data_identity{header->cluster, header->member};
-  }
-  return std::nullopt;
+  return log_owner(files_, log_.string());
 }
 
 bool old_files::can_set_aside() const {

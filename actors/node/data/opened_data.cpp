@@ -7,6 +7,8 @@
 #include "actors/node/data/initial_cluster_check.hpp"
 #include "actors/node/data/installation.hpp"
 #include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/log_recovery.hpp"
+#include "actors/node/data/member_scrub.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
@@ -15,17 +17,20 @@
 #include "messages/membership.hpp"
 #include "messages/peer.hpp"
 #include "messages/proto/record.pb.h"
+#include "storage/auth/auth_store.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/fs/whole_file.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/mvcc/lease_key.hpp"
+#include "storage/quota/quota_store.hpp"
 #include "storage/requests/membership.hpp"
 #include "storage/storage_error.hpp"
 #include "storage/v2/tree.hpp"
 
 #include <algorithm>
 #include <filesystem>
+#include <fmt/format.h>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -97,6 +102,8 @@ void start_boot(opened_data& data, const node_config& config) {
   data.hard.boot = data.hard.boot + 1;
   std::vector<entry> added;
   if (data.log->last() == entry_id{} && !data.identity.joined) {
+    if (data.lost.was_synced && founding_identity(config) != data.identity)
+      throw damage_error("the first entry of the Raft log is unreadable", data.directory);
     // A first start may have come no further than the identity.
     if (founding_identity(config) != data.identity)
       throw storage::storage_error{errc::data_foreign,
@@ -104,7 +111,7 @@ void start_boot(opened_data& data, const node_config& config) {
                                      + " was initialized with another --initial-cluster or "
                                        "--initial-cluster-token and holds no data yet: use the "
                                        "same flags again, or delete the directory"};
-    data.hard.term = {1};
+    data.hard.term = std::max(data.hard.term, term_t{1});
     data.hard.commit = {1};
     added.push_back(founding_entry(config, data.identity));
   } else if (config.force_new_cluster) {
@@ -132,18 +139,6 @@ listener_of(std::function<void(const storage::storage_error&)> on_failure) {
     .on_warning = [](std::string_view line) { log::warn("RocksDB warning", {{"detail", line}}); }};
 }
 
-/// The log is the only write-ahead log: a state it does not lead to comes from elsewhere.
-void check_state_against_log(const opened_data& data, const std::string& path) {
-  auto applied = data.store->applied();
-  if (data.log->term_of(applied.index) != applied.term)
-    throw storage::storage_error{
-      errc::data_damaged, path + ": the state holds entry " + std::to_string(applied.index.value)
-                            + ", which is not in the Raft log: log and state do not belong "
-                              "together. Check that both volumes are mounted; otherwise remove the "
-                              "member and add it again with an empty data directory, or restore a "
-                              "backup"};
-}
-
 /// What the state holds is only on disk, for members that lag behind.
 void read_entries(opened_data& data) {
   data.before_first = data.applied();
@@ -164,16 +159,12 @@ void open_state(opened_data& data, std::unique_ptr<storage::engine> engine,
 
 /// In place of the state that is not to be used.
 void open_nothing(opened_data& data, quarantine_record why, const node_config& config) {
-  if (config.force_new_cluster)
-    throw storage::storage_error{errc::data_damaged,
-                                 data.directory + ": the state is corrupt (" + why.reason
-                                   + "): use --force-new-cluster on another member, or restore a "
-                                     "backup"};
   log::error(
     why.is_for_good()
       ? "member is permanently quarantined after repeated state corruption; check its disk and "
         "memory, then remove the member and add it again"
-      : "member is quarantined: its state is corrupt; waiting for a snapshot from the leader",
+      : "member is quarantined: its state is corrupt; waiting for a snapshot from another member. "
+        "If all members log this again and again, see `troupectl salvage --help`",
     {{"reason", why.reason}, {"rebuilds", std::uint64_t{why.rebuilds}}});
   // Behind what the log has let go of there is no state to go back to.
   why.applied = std::max(why.applied, data.log->before_first());
@@ -198,34 +189,78 @@ void read_records(mvcc::store& store) {
   store.visit(storage::family::lease, leases.begin, *leases.end, pass_over);
   for (const auto where : {storage::family::member, storage::family::meta})
     store.visit(where, "", std::nullopt, pass_over);
-  // Its constructor reads the v2 history and the first expiration.
+  // Their constructors read their records.
+  const auth::auth_store users{store};
+  const quota::quota_store quotas{store};
   const v2::tree v2_keys{store};
 }
 
-/// Opens what is on the disk. @param check reads all of it. @returns why it is not to be used;
-/// empty if it is.
+/// Opens the state on the disk. @param check reads all keys. @returns why the state is not to be
+/// used; empty if it is.
 std::string open_own_state(opened_data& data,
                            const std::function<std::unique_ptr<storage::engine>()>& open,
                            const node_config& config, bool check) {
-  data.store.reset();
-  data.engine.reset();
-  try {
-    open_state(data, open(), config);
-    read_records(*data.store);
-    return check && !is_as_written(data) ? "the keys on disk do not match the state hash" : "";
-  } catch (const storage::storage_error& failure) {
-    if (failure.code() != errc::data_damaged)
-      throw;
+  std::string why;
+  // A disk may fail for a moment.
+  for (int attempt = 0; attempt < 2; ++attempt) {
     data.store.reset();
-    return failure.what();
+    data.engine.reset();
+    try {
+      open_state(data, open(), config);
+      read_records(*data.store);
+      return check && !is_as_written(data)
+               ? "the keys in " + data.directory + "/state do not match the state hash"
+               : "";
+    } catch (const storage::storage_error& failure) {
+      if (failure.code() != errc::data_damaged)
+        throw;
+      why = failure.what();
+    }
   }
+  data.store.reset();
+  return why;
 }
 
-void open_log(opened_data& data, storage::file_system& files, const std::string& path,
-              const node_config& config, log_index held) {
-  auto found = recover_log(files, path, config, data.identity, held);
-  data.log = std::move(found.log);
-  data.hard = found.state;
+/// Refuses the start, unless there are other members to take a state from.
+void require_peers(const opened_data& data, const std::optional<known_members>& known,
+                   const node_config& config, const std::string& why) {
+  if (!known || known->now.voters().size() < 2 || config.force_new_cluster)
+    throw damage_error(why, data.directory);
+}
+
+/// Opens the log, which must reach the state: it is the only write-ahead log.
+/// @param held the last entry of a state that the member may use.
+/// @param on_gap called before any file changes, if the log begins after `held`.
+void open_log(opened_data& data, storage::file_system& files, const node_config& config,
+              std::optional<entry_id> held, const std::function<void(const std::string&)>& on_gap) {
+  auto options = log_options(config, data.identity);
+  options.held = held.value_or(entry_id{});
+  const auto check = [&](const storage::raft_log_index& index, const storage::lost_tail& lost) {
+    if (config.force_new_cluster && lost.was_synced
+        && lost.last > std::max(index.last(), options.held))
+      throw storage::storage_error{errc::data_damaged,
+                                   "--force-new-cluster would lose the damaged entries up to "
+                                     + std::to_string(lost.last.index.value) + " of the Raft log"};
+    if (!held || index.term_of(held->index) == held->term
+        || (index.last() < *held && *held <= lost.last))
+      return;
+    const auto text = fmt::format(
+      "{}/state ends with entry {}, but the Raft log in {} has entries {} "
+      "to {}: log and state do not belong together. A file is missing, "
+      "truncated or an old copy, or a volume is not mounted",
+      data.directory, held->index.value, data_directory::existing(files, data.directory).log_path(),
+      index.before_first().index.value + 1, index.last().index.value);
+    if (held->index >= index.before_first().index)
+      throw storage::storage_error{errc::data_damaged, text};
+    on_gap(text);
+  };
+  auto opened = recover_log(files, data.directory, options, check);
+  data.log = std::move(opened.found.log);
+  data.hard = opened.found.state;
+  data.lost = opened.lost;
+  if (held && held->index >= data.log->before_first().index
+      && data.log->term_of(held->index) != held->term)
+    data.log->skip_to(*held);
 }
 
 /// The last entry that this member knows to be committed.
@@ -235,19 +270,35 @@ entry_id last_committed(const opened_data& data) {
   return {data.log->term_of(index).value(), index};
 }
 
-/// Leaves a state that is wrong to others, if there are any.
-void give_state_up(opened_data& data, quarantine& custody, const node_config& config,
-                   const std::string& why, std::optional<known_members> noted) {
-  // A state that can be opened tells more.
-  const bool open = data.store != nullptr;
-  if (open)
-    noted = known_members{data.members(), apply::known_runs(*data.store)};
-  if (!noted || noted->now.voters().size() < 2)
-    throw storage::storage_error{
-      errc::data_damaged, why
-                            + ": restore a backup, or, if there are other members, remove this one "
-                              "and add it again with an empty data directory"};
-  custody.begin(why, open ? data.applied() : last_committed(data), *noted);
+/// Opens the state and the log. Quarantines a state that is damaged, if there are other members.
+/// @param inspect null, or opens the state without changing it.
+void open_state_and_log(opened_data& data, storage::file_system& files, const node_config& config,
+                        const std::function<std::unique_ptr<storage::engine>()>& open,
+                        const std::function<std::unique_ptr<storage::engine>()>& inspect,
+                        bool check_keys) {
+  auto why = open_own_state(data, inspect ? inspect : open, config, check_keys);
+  auto known = noted_members(files, data.directory);
+  const bool is_open = data.store != nullptr;
+  const auto applied = is_open ? data.applied() : entry_id{};
+  // The state has newer members than the file.
+  if (is_open && !why.empty())
+    known = known_members{data.members(), apply::known_runs(*data.store)};
+  if (!why.empty())
+    require_peers(data, known, config, why);
+  open_log(data, files, config, why.empty() ? std::optional{applied} : std::nullopt,
+           [&](const std::string& gap) {
+             if (!known || known->now.voters().size() < 2 || config.force_new_cluster)
+               throw storage::storage_error{errc::data_damaged, gap};
+             why = gap;
+           });
+  if (why.empty() && inspect)
+    why = open_own_state(data, open, config, false);
+  quarantine custody{files, data.directory};
+  if (why.empty())
+    return custody.cancel();
+  require_peers(data, known, config, why);
+  const bool is_in_log = is_open && data.log->term_of(applied.index) == applied.term;
+  custody.begin(why, is_in_log ? applied : last_committed(data), known.value(), true);
   open_nothing(data, custody.read().value(), config);
 }
 
@@ -309,7 +360,7 @@ entry_id opened_data::applied() const {
 }
 
 entry_id opened_data::last_applied_before() const {
-  return hard.settled ? last_committed(*this) : log->last();
+  return hard.settled ? last_committed(*this) : std::max(log->last(), lost.last);
 }
 
 configuration opened_data::members() const {
@@ -338,23 +389,10 @@ storage::raft_log_options log_options(const node_config& config, const data_iden
           .return_entries = false};
 }
 
-storage::recovered_log recover_log(storage::file_system& files, const std::string& path,
-                                   const node_config& config, const data_identity& identity,
-                                   log_index held) {
-  auto options = log_options(config, identity);
-  options.held = held;
-  auto found = storage::raft_log::open(files, path, options);
-  if (found.torn_tail)
-    log::info("dropped a torn write at the end of the Raft log; it was never acknowledged");
-  if (!found.damage.empty())
-    log::error("found corruption in a Raft log segment that is no longer needed; check the disk",
-               {{"damage", found.damage}});
-  return found;
-}
-
 engine_opener rocksdb_opener(const node_config& config) {
   storage::rocksdb_options preset;
   preset.memory_bytes = memory_plan::engine.of_member(config.memory_budget_bytes);
+  preset.retries_reads = true;
   preset.skiplist_memtable = config.skiplist_memtable;
   preset.background_jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);
   return [preset](const std::string& directory, storage::engine_listener listener) {
@@ -364,9 +402,22 @@ engine_opener rocksdb_opener(const node_config& config) {
   };
 }
 
+engine_opener rocksdb_inspector() {
+  return [](const std::string& directory,
+            const storage::engine_listener&) -> std::unique_ptr<storage::engine> {
+    if (!storage::has_table_files(directory))
+      return std::make_unique<storage::memory_engine>();
+    return std::make_unique<storage::rocksdb_engine>(
+      directory, storage::rocksdb_options{.memory_bytes = std::size_t{8} << 20,
+                                          .access = storage::store_access::read,
+                                          .retries_reads = true});
+  };
+}
+
 opened_data open_data(const node_config& config, storage::file_system& files,
                       const engine_opener& open_engine, storage::state_files& states,
-                      std::function<void(const storage::storage_error&)> on_store_failure) {
+                      std::function<void(const storage::storage_error&)> on_store_failure,
+                      const engine_opener& inspect) {
   auto root = absolute_path(config.data_dir);
   data_directory directory{files, root.string()};
   if (!config.force_new_cluster)
@@ -384,14 +435,22 @@ opened_data open_data(const node_config& config, storage::file_system& files,
   // First: whoever is interrupted between the two completes the other by itself.
   if (incoming.decided()) {
     // The old state is intact until the quarantine ends.
-    if (const auto known = custody.read(); known && known->active)
+    if (const auto known = custody.read();
+        (known && known->active) || !read_scrub(files, data.directory).damaged.empty())
       keep_replaced_state(states, directory.state_path());
     custody.end();
   }
   const bool has_just_come = incoming.complete(config, states);
-  if (auto known = custody.read(); known && known->active) {
-    // Its log may have what no other member has.
-    open_log(data, files, directory.log_path(), config, {});
+  if (auto known = custody.read();
+      known && known->active && !(known->may_reopen && config.force_new_cluster)) {
+    if (config.force_new_cluster)
+      throw storage::storage_error{
+        errc::data_damaged, data.directory + ": the state is corrupt (" + known->reason
+                              + "): use --force-new-cluster on another member, or `troupectl "
+                                "salvage` on all directories"};
+    // If its state has diverged, its log may have what no other member has.
+    open_log(data, files, config, known->may_reopen ? std::optional{known->applied} : std::nullopt,
+             [](const std::string&) {});
     open_nothing(data, std::move(*known), config);
   } else {
     auto listener = listener_of(on_store_failure);
@@ -406,16 +465,10 @@ opened_data open_data(const node_config& config, storage::file_system& files,
     files.lock_directory(directory.log_path());
     // What has just come was checked on the way, and the leader does not wait for ever.
     const bool check = config.check_state && !has_just_come;
-    auto why = open_own_state(data, open, config, check);
-    // A disk may fail for a moment; a state that is given up does not come back.
-    if (!why.empty())
-      why = open_own_state(data, open, config, check);
-    open_log(data, files, directory.log_path(), config,
-             why.empty() ? data.store->applied().index : log_index{});
-    if (data.store)
-      check_state_against_log(data, directory.state_path());
-    if (!why.empty())
-      give_state_up(data, custody, config, why, noted_members(files, root.string()));
+    std::function<std::unique_ptr<storage::engine>()> read_only;
+    if (inspect)
+      read_only = [&] { return inspect(directory.state_path(), listener); };
+    open_state_and_log(data, files, config, open, read_only, check);
   }
   data.features = {.level = data.store->feature_level(),
                    .bootstrap = bootstrap_id_of(data.members())};

@@ -41,6 +41,7 @@ struct opened_data {
   std::map<member_id, member_run> runs;
   entry_id before_first;
   std::vector<entry> entries;
+  storage::lost_tail lost;
   /// Set if the state on the disk is not to be used: then the store is an empty one in memory,
   /// which nobody reads or writes, and this record tells what the state would.
   std::optional<quarantine_record> quarantine;
@@ -65,14 +66,11 @@ using engine_opener = std::function<std::unique_ptr<storage::engine>(
 /// Of this member's Raft log.
 storage::raft_log_options log_options(const node_config& config, const data_identity& identity);
 
-/// Opens this member's Raft log and tells what was found amiss.
-/// @param held what a good state holds: that may be missing in the log.
-storage::recovered_log recover_log(storage::file_system& files, const std::string& path,
-                                   const node_config& config, const data_identity& identity,
-                                   log_index held);
-
 /// RocksDB, within the share of the memory budget that is the store's.
 engine_opener rocksdb_opener(const node_config& config);
+
+/// Opens RocksDB read-only. A directory without a store gives an empty engine in memory.
+engine_opener rocksdb_inspector();
 
 /// Who this member is in the cluster that `config` founds. @throws storage_error `data_foreign` if
 /// it is not among those that found it.
@@ -95,9 +93,12 @@ configuration in_force(const opened_data& data);
 /// take one from.
 /// @param on_store_failure called at most a few times, on any thread: the state machine's store
 /// cannot write any more.
+/// @param inspect if set, the state is checked through it first, so that a start that is refused
+/// for damage changes no file.
 opened_data open_data(const node_config& config, storage::file_system& files,
                       const engine_opener& open_engine, storage::state_files& states,
-                      std::function<void(const storage::storage_error&)> on_store_failure);
+                      std::function<void(const storage::storage_error&)> on_store_failure,
+                      const engine_opener& inspect = nullptr);
 
 /// Records a launch without --force-new-cluster, after which the flag is accepted again.
 void allow_force(storage::file_system& files, const opened_data& data);

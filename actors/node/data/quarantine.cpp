@@ -23,7 +23,8 @@ std::optional<quarantine_record> parse(const std::string& bytes) {
                            .reason = stored.reason(),
                            .rebuilds = stored.rebuilds(),
                            .applied = {{stored.applied_term()}, {stored.applied_index()}},
-                           .members = std::move(*members)};
+                           .members = std::move(*members),
+                           .may_reopen = stored.may_reopen()};
 }
 
 } // namespace
@@ -31,34 +32,46 @@ std::optional<quarantine_record> parse(const std::string& bytes) {
 quarantine::quarantine(storage::file_system& files, std::string directory)
     : files_(files), directory_(std::move(directory)) {}
 
-std::optional<quarantine_record> quarantine::read() const {
+std::optional<quarantine_record> quarantine::read() const try {
   const auto bytes = storage::read_checked_file(files_, directory_, file_name);
   if (!bytes)
     return std::nullopt;
   auto result = parse(*bytes);
   if (!result)
-    throw storage::storage_error{
-      errc::data_damaged, directory_ + "/" + file_name
-                            + " is corrupt: remove the member and add it again with an empty "
-                              "data directory"};
+    throw storage::storage_error{errc::data_damaged, directory_ + "/" + file_name + " is damaged"};
   return result;
+} catch (const storage::storage_error& failure) {
+  if (failure.code() != errc::data_damaged)
+    throw;
+  throw storage::storage_error{failure.code(),
+                               failure.what() + std::string{": delete it and start again"}};
 }
 
-void quarantine::begin(const std::string& reason, entry_id applied, const known_members& members) {
+void quarantine::begin(const std::string& reason, entry_id applied, const known_members& members,
+                       bool may_reopen) {
   const auto before = read();
   write({.active = true,
          .reason = reason,
          .rebuilds = before ? before->rebuilds : 0,
          .applied = applied,
-         .members = members});
+         .members = members,
+         .may_reopen = may_reopen});
+}
+
+void quarantine::cancel() {
+  deactivate(0);
 }
 
 void quarantine::end() {
+  deactivate(1);
+}
+
+void quarantine::deactivate(std::uint32_t rebuilds) {
   auto now = read();
   if (!now || !now->active)
     return;
   now->active = false;
-  ++now->rebuilds;
+  now->rebuilds += rebuilds;
   write(*now);
 }
 
@@ -76,6 +89,7 @@ void quarantine::write(const quarantine_record& what) {
   stored.set_rebuilds(what.rebuilds);
   stored.set_applied_term(what.applied.term.value);
   stored.set_applied_index(what.applied.index.value);
+  stored.set_may_reopen(what.may_reopen);
   encode(what.members, *stored.mutable_members());
   storage::write_checked_file(files_, directory_, file_name, stored.SerializeAsString());
 }

@@ -22,12 +22,15 @@ struct quarantine_record {
   entry_id applied;
   /// As of that entry.
   known_members members;
+  /// The state is not known to be wrong, so the member tries it again if no
+  /// other has one.
+  bool may_reopen = false;
 
   /// A machine that spoils one state after the other is not given another.
   static constexpr std::uint32_t most_rebuilds = 3;
 
   bool is_for_good() const {
-    return active && rebuilds >= most_rebuilds;
+    return active && !may_reopen && rebuilds >= most_rebuilds;
   }
 
   friend bool operator==(const quarantine_record&, const quarantine_record&) = default;
@@ -50,7 +53,11 @@ public:
 
   /// From now on the state is not used. Durable when it returns; so are the others.
   /// @throws storage_error.
-  void begin(const std::string& reason, entry_id applied, const known_members& members);
+  void begin(const std::string& reason, entry_id applied, const known_members& members,
+             bool may_reopen = false);
+
+  /// The member uses its own state again. Nothing happens if there is no quarantine.
+  void cancel();
 
   /// Another state takes its place. Nothing happens if there is no quarantine.
   void end();
@@ -59,6 +66,7 @@ public:
   void forget();
 
 private:
+  void deactivate(std::uint32_t rebuilds);
   void write(const quarantine_record& what);
 
   storage::file_system& files_;

@@ -5,6 +5,7 @@
 #include "actors/node/data/bootstrap_id_file.hpp"
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/installation.hpp"
+#include "actors/node/data/member_scrub.hpp"
 #include "actors/node/data/quarantine.hpp"
 #include "actors/node/data/witness_file.hpp"
 #include "actors/node/wiring/core_settings.hpp"
@@ -17,6 +18,7 @@
 #include "actors/watch/hub/watch_hub.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/version.hpp"
+#include "storage/engine/rocksdb_engine.hpp"
 
 #include <algorithm>
 #include <caf/scheduler/abstract_coordinator.hpp>
@@ -178,15 +180,20 @@ snapshot::sender_actor spawn_sender(blocking_pool& pool, const node_config& conf
                                     const opened_data& data, const raft::member_actor& member,
                                     const state_transfer& transfer,
                                     std::shared_ptr<const clock> time) {
+  snapshot::sender_host host{.core = sender_core_of(config, data),
+                             .store = *data.store,
+                             .files = transfer.files,
+                             .directory = data.staging + "/" + storage::outgoing_name,
+                             .member = member,
+                             .tick = sender_tick(config),
+                             .time = std::move(time),
+                             .counters = transfer.counters};
+  if (auto* engine = dynamic_cast<storage::rocksdb_engine*>(data.engine.get())) {
+    host.stored_files = [engine] { return engine->stored_files(); };
+    host.suspect = [engine](const auto& sign) { engine->note_damage(sign); };
+  }
   return spawn_host(pool, config.threads.detach_snapshots, snapshot::sender_behavior,
-                    snapshot::sender_host{.core = sender_core_of(config, data),
-                                          .store = *data.store,
-                                          .files = transfer.files,
-                                          .directory = data.staging + "/" + storage::outgoing_name,
-                                          .member = member,
-                                          .tick = sender_tick(config),
-                                          .time = std::move(time),
-                                          .counters = transfer.counters});
+                    std::move(host));
 }
 
 snapshot::receiver_actor spawn_receiver(blocking_pool& pool, const node_config& config,
@@ -208,44 +215,89 @@ snapshot::receiver_actor spawn_receiver(blocking_pool& pool, const node_config& 
       .install = std::move(install),
       .tick = raft_tick(config),
       .time = std::move(time),
-      .counters = transfer.counters});
+      .counters = transfer.counters,
+      .verify = transfer.verify,
+      .merge = transfer.merge,
+      .check_room = transfer.check_room});
+}
+
+/// Returns null for a store without files.
+std::function<compare::scrub_step()> scrub_of(const node_config& config, const opened_data& data,
+                                              storage::file_system& disk,
+                                              const metrics::meter& meter,
+                                              std::shared_ptr<const clock> time) {
+  auto* engine = dynamic_cast<storage::rocksdb_engine*>(data.engine.get());
+  if (engine == nullptr)
+    return nullptr;
+  const auto period = config.check_state_interval;
+  return [scrub = std::make_shared<member_scrub>(disk, data.directory, *engine, period,
+                                                 meter->maintenance),
+          period, time = std::move(time)] {
+    const bool has_passed = scrub->step(time->unix_seconds());
+    return compare::scrub_step{scrub->is_store_damaged(), has_passed && period.count() > 0};
+  };
 }
 
 compare::comparer_actor spawn_comparer(blocking_pool& pool, const node_config& config,
                                        const opened_data& data, const core_actors& core,
-                                       const state_transfer& transfer, metrics::meter meter) {
+                                       const state_transfer& transfer, metrics::meter meter,
+                                       std::shared_ptr<const clock> time, bool has_peers) {
   quarantine custody{transfer.disk, data.directory};
   auto begin = [custody, restart = transfer.restart](const std::string& why, entry_id upto,
-                                                     const members_applied& members) mutable {
+                                                     const members_applied& members,
+                                                     bool may_reopen) mutable {
     log::error("detected state corruption; quarantining this member", {{"reason", why}});
-    custody.begin(why, upto, known_from(members));
+    custody.begin(why, upto, known_from(members), may_reopen);
+    restart();
+  };
+  auto reopen = [custody, restart = transfer.restart]() mutable {
+    log::warn("no other member has a state to give; trying this member's own again");
+    custody.cancel();
     restart();
   };
   auto note = [&disk = transfer.disk, directory = data.directory](const members_applied& members) {
-    if (!members.now.members.empty())
-      note_members(disk, directory, known_from(members));
+    note_members(disk, directory, known_from(members));
   };
-  auto give_up = [supervisor = core.supervisor](const std::string& why) {
-    caf::anon_send(supervisor, node_failed{why});
+  auto give_up = [supervisor = core.supervisor,
+                  directory = data.directory](const std::string& why) {
+    caf::anon_send(supervisor, node_failed{damage_error(why, directory).what()});
   };
+  auto need_state = [receiver = core.incoming_snapshots, log = core.storage](
+                      std::optional<log_index> behind, std::vector<member_id> sources) {
+    caf::anon_send(log, behind ? storage::hold_log{*behind} : storage::hold_log{});
+    caf::anon_send(receiver, snapshot::state_needed{behind, std::move(sources)});
+  };
+  const members_applied members{.now = data.members()};
+  compare::comparison_core judge{data.identity.member};
+  judge.on(members.now);
+  if (has_peers)
+    judge.expect_peers();
+  if (data.quarantine)
+    judge.wait_for_state(data.quarantine->may_reopen);
   // A state that is newer than this goes on where the log does.
   std::optional<log_index> behind;
   if (data.quarantine)
     behind = log_index{std::max<std::uint64_t>(data.applied().index.value, 1) - 1};
-  return spawn_host(pool, config.threads.detach_snapshots, compare::comparer_behavior,
-                    compare::comparer_host{
-                      .core = compare::comparison_core{data.identity.member},
-                      .self = data.identity.member,
-                      .applier = core.applier,
-                      .member = core.member,
-                      .quarantine = std::move(begin),
-                      .note = std::move(note),
-                      .trust = [custody]() mutable { custody.forget(); },
-                      .give_up = std::move(give_up),
-                      .wants_state = behind,
-                      .scan_ticks = static_cast<unsigned>(config.check_state_interval / slow_tick),
-                      .reader = core.readers.lists,
-                      .meter = std::move(meter)});
+  return spawn_host(
+    pool, config.threads.detach_snapshots, compare::comparer_behavior,
+    compare::comparer_host{
+      .core = std::move(judge),
+      .self = data.identity.member,
+      .applier = core.applier,
+      .member = core.member,
+      .quarantine = std::move(begin),
+      .reopen = std::move(reopen),
+      .note = std::move(note),
+      .trust = [custody]() mutable { custody.forget(); },
+      .give_up = std::move(give_up),
+      .wants_state = behind,
+      .need_state = std::move(need_state),
+      .hand_over = [member = core.member] { caf::anon_send(member, transfer_leadership{}); },
+      .scrub = scrub_of(config, data, transfer.disk, meter, std::move(time)),
+      .applied = data.applied(),
+      .members = members,
+      .reader = core.readers.lists,
+      .meter = std::move(meter)});
 }
 
 struct witness_file_host {
@@ -348,6 +400,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   const auto pool = std::make_shared<blocking_pool>(system);
   spawn_readers(*pool, config, data, meter, time, core);
 
+  const bool has_peers = in_force(data).voters().size() > 1;
   auto member = member_config_of(config, data);
   member.core.unapplied_bytes = seams.unapplied_bytes.value_or(member.core.unapplied_bytes);
   member.core.transfer_wait_ticks =
@@ -434,7 +487,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                               transfer ? disowner(transfer->disk, data.directory) : nullptr);
 
   if (transfer) {
-    core.comparer = spawn_comparer(*pool, config, data, core, *transfer, meter);
+    core.comparer = spawn_comparer(*pool, config, data, core, *transfer, meter, time, has_peers);
     caf::anon_send(core.supervisor, vital("comparer", core.comparer));
     caf::anon_send(core.supervisor, damage_judge{core.comparer});
   }

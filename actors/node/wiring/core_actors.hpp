@@ -121,6 +121,10 @@ struct state_transfer {
   /// and another one to start, which begins with that. Called on any thread, perhaps while the core
   /// ends; must not wait for that.
   std::function<void()> restart;
+  /// See `snapshot::receiver_host`.
+  std::function<void(const snapshot_offer&)> verify = nullptr;
+  std::function<entry_id()> merge = nullptr;
+  std::function<void(std::uint64_t)> check_room = nullptr;
 };
 
 /// What a core is given beside its configuration and its data.

@@ -109,7 +109,8 @@ raft::member_config member_config_of(const node_config& config, opened_data& dat
                   .before_first = data.before_first,
                   .entries = std::move(data.entries),
                   .applied = data.applied(),
-                  .membership = data.members()};
+                  .membership = data.members(),
+                  .tail = {data.lost.last, data.lost.was_synced}};
   result.core.lacks_state = data.quarantine.has_value();
   // The incarnation is random, so it differs between two bootstraps.
   result.core.drawn_bootstrap_id = make_bootstrap_id(data.incarnation);
@@ -231,8 +232,11 @@ service::service_core service_core_of(const node_config& config, const opened_da
   limits.seed = seed_of(config, data);
   if (data.quarantine)
     limits.out_of_service = "member is quarantined: its state is corrupt and is being replaced "
-                            "from the leader; use another endpoint";
+                            "from another member; use another endpoint";
   service::service_core core{limits, {data.applied(), data.last_applied_before()}};
+  // A write may arrive before the applier reports the level.
+  service::service_output no_calls_yet;
+  core.on(feature_status{data.features.level, data.features.bootstrap}, no_calls_yet);
   if (!data.quarantine)
     core.announce(announcement_of(config, data));
   return core;

@@ -7,6 +7,8 @@
 #include "actors/net/tls/tls_context.hpp"
 #include "actors/node/data/identity.hpp"
 #include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/member_directory.hpp"
+#include "actors/node/data/received_state.hpp"
 #include "actors/node/joining/joining.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/wiring/core_settings.hpp"
@@ -199,10 +201,14 @@ void node::parts::start() {
     prepare_directory();
   if (config.force_new_cluster)
     check_force();
-  data = open_data(config, *files, rocksdb_opener(config), *states,
-                   [relay = failures](const storage::storage_error& failure) {
-                     relay->report(failure.what(), failure.code());
-                   });
+  data = open_data(
+    config, *files, rocksdb_opener(config), *states,
+    [relay = failures](const storage::storage_error& failure) {
+      relay->report(failure.what(), failure.code());
+    },
+    rocksdb_inspector());
+  if (is_launch)
+    try_to_stamp(*files, data.directory);
   pins->pin(data.directory);
   pins->pin(data_directory::existing(*files, data.directory).log_path() + "/LOCK");
   if (is_launch && !config.force_new_cluster)
@@ -239,11 +245,7 @@ void node::parts::start() {
     network = open_peer_network(config, data, peer_certificates, time, peer_counters, introduced,
                                 failures, attachments.link_filter, founded_with);
   core_surroundings around{
-    .time = time,
-    .metrics = metrics,
-    .join = {},
-    .seams = {},
-    .transfer = state_transfer{*files, states, peer_counters, [this] { restarts.request(); }}};
+    .time = time, .metrics = metrics, .join = {}, .seams = {}, .transfer = make_state_transfer()};
   if (network) {
     keep_ports(*network, config);
     // The pages, which ask for these, end before the network.
@@ -335,6 +337,21 @@ data_identity node::parts::new_identity() {
   invited.identity.joined = true;
   introduced = std::move(invited.others);
   return invited.identity;
+}
+
+state_transfer node::parts::make_state_transfer() {
+  ending_core = false;
+  const auto poll = [this] {
+    if (ending_core)
+      throw storage::storage_error{errc::canceled, "the member is stopping"};
+  };
+  state_transfer result{*files, states, peer_counters, [this] { restarts.request(); }};
+  result.verify = [this, poll](const auto& offered) { verify_received(data, offered, poll); };
+  if (!data.quarantine || data.quarantine->may_reopen)
+    result.merge = [this, poll] { return merge_received(*files, data, poll); };
+  if (!data.quarantine)
+    result.check_room = [this](std::uint64_t bytes) { check_room_for_repair(data, bytes); };
+  return result;
 }
 
 std::int64_t node::parts::subscription_revision() const {
@@ -470,6 +487,7 @@ void node::parts::close(std::chrono::milliseconds drain) {
 }
 
 void node::parts::end_core(std::chrono::milliseconds drain) {
+  ending_core = true;
   if (actors.supervisor)
     caf::anon_send(actors.supervisor, stand_down{});
   subscriptions.reset();

@@ -90,6 +90,8 @@ struct node::parts {
   /// Checks with the other members, and returns the identity for a new data directory.
   data_identity new_identity();
 
+  state_transfer make_state_transfer();
+
   /// See `subscriber_source::revision`.
   std::int64_t subscription_revision() const;
 
@@ -142,6 +144,8 @@ struct node::parts {
   /// The directory turned out to be outdated while the member ran: `restart` rejoins.
   std::atomic<bool> rejoining = false;
   std::atomic<bool> stopping = false;
+  /// The actors are being ended, so long work of theirs is canceled.
+  std::atomic<bool> ending_core = false;
   std::once_flag ended;
   /// The node was launched with log entries to replay, and has not been reported as ready yet.
   std::atomic<bool> may_replay = false;

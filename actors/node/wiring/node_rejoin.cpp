@@ -94,7 +94,8 @@ void node::parts::check_with_peers() {
   peer_survey survey{config, peer_certificates, time};
   survey.add(others);
   const directory_summary own{data.identity, data.features.bootstrap, data.hard.boot,
-                              data.log->last().index, data.hard.term};
+                              std::max(data.log->last().index, data.lost.last.index),
+                              data.hard.term};
   const auto failure = survey.find_objection(
     [&](const auto& replies) { return check_directory(config, own, replies); });
   if (!failure)

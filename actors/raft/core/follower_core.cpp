@@ -14,6 +14,8 @@ output follower_core::on(const tick&) {
     return finish(std::move(step));
   const auto reason = timeout_reason();
   lose_leader(step);
+  if (state_.log().last() < state_.required_of_candidate())
+    return finish(std::move(step));
   const bool asks_first = state_.config().pre_vote && !state_.is_only_voter();
   step = finish(std::move(step));
   return end(std::move(step), {.role = asks_first ? raft_role::pre_candidate : raft_role::candidate,

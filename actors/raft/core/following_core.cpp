@@ -37,6 +37,7 @@ output following_core::start() {
 
 output following_core::on(const request_vote& rpc) {
   output step;
+  state_.tail().on(rpc);
   // The leader's own request shows that it does not lead any more.
   const bool disturbs =
     (hears_leader() || state_.bound_ticks() > 0) && rpc.candidate != state_.leader();
@@ -87,6 +88,12 @@ output following_core::on(const append& rpc) {
       || std::ranges::any_of(
         rpc.entries, [&](const entry& each) { return conflicts_with_committed(state_, each.id); }))
     throw diverged_error{};
+  if (log.last().index < rpc.confirmed && rpc.confirmed <= state_.tail().last().index) {
+    // A leader never lowers a follower's match index, so it takes a new term to resend the entries.
+    adopt_if_newer(rpc.term + 1, step);
+    step.to_send_durable.push_back(refuse_append(state_, rpc));
+    return finish(std::move(step));
+  }
   if (log.last().index < rpc.confirmed)
     throw outdated_error{
       "the Raft log lacks entries that this member has acknowledged to the leader"};

@@ -20,7 +20,7 @@ constexpr unsigned settling_timeouts = 3;
 } // namespace
 
 replica::replica(core_config config, recovered_state found, std::uint64_t seed)
-    : config_(std::move(config)), hard_(found.hard),
+    : config_(std::move(config)), tail_(std::move(found.tail)), hard_(found.hard),
       log_(found.before_first, std::move(found.entries)), chance_(seed) {
   ensure(config_.id != member_id{}, "a member has an id");
   ensure(config_.heartbeat_ticks >= 1, "the heartbeat interval is at least one tick");

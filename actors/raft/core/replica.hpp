@@ -3,6 +3,7 @@
 #include "actors/raft/core/health_monitor.hpp"
 #include "actors/raft/core/log_view.hpp"
 #include "actors/raft/core/quorum.hpp"
+#include "actors/raft/core/tail_guard.hpp"
 #include "actors/raft/core/transfer_backoff.hpp"
 #include "actors/raft/core/witness_lock.hpp"
 #include "messages/features.hpp"
@@ -96,6 +97,7 @@ struct recovered_state {
   /// holds is asked for one.
   configuration membership;
   std::optional<witness_memory> witness = {};
+  tail_guard tail = {};
 };
 
 enum class stop_phase : std::uint8_t {
@@ -241,6 +243,15 @@ public:
     return witness_;
   }
 
+  tail_guard& tail() {
+    return tail_;
+  }
+
+  /// The entry that a candidate's log must reach for this member's vote; see `tail_guard`.
+  entry_id required_of_candidate() const {
+    return tail_.required(log_.last());
+  }
+
   bool is_stopping() const {
     return stop_ != stop_phase::running;
   }
@@ -365,6 +376,7 @@ private:
   health_monitor health_{config_.id, config_.tick_length, config_.election_timeout_ticks,
                          config_.time_unit()};
   witness_lock witness_;
+  tail_guard tail_;
   transfer_backoff backoff_{config_.transfer_wait_ticks};
   unsigned unannounced_ticks_ = 0;
   stop_phase stop_ = stop_phase::running;

@@ -2,6 +2,8 @@
 
 #include "actors/raft/core/term_rules.hpp"
 
+#include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace troupe::raft {
@@ -135,6 +137,11 @@ output role_core::on(const store_sample& store) {
   for (const auto voter : state_.membership().voters.incoming)
     if (report && voter != state_.id())
       step.to_send_now.push_back({voter, *report});
+  if (state_.log().last() < state_.tail().last() && state_.leader() == member_id{}
+      && state_.tail().on_leaderless_tick(state_.id(), state_.membership().voters,
+                                          witness.is_holder(),
+                                          state_.config().election_timeout_ticks))
+    std::ranges::move(ask_for_votes(state_, true, true), std::back_inserter(step.to_send_now));
   if (health.verdict() != before)
     step.health = health.verdict();
   return finish(std::move(step));

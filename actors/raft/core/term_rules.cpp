@@ -24,13 +24,14 @@ role_change step_down(replica state, bool repeat, std::string_view reason) {
 
 bool may_vote_for(const replica& state, const request_vote& rpc) {
   const auto vote = state.hard().voted_for;
-  return (vote == member_id{} || vote == rpc.candidate) && rpc.last >= state.log().last();
+  return (vote == member_id{} || vote == rpc.candidate)
+         && rpc.last >= state.required_of_candidate();
 }
 
 envelope answer_pre_vote(const replica& state, const request_vote& rpc, bool knows_better) {
   const auto order = compare(rpc.term, state.term());
   const bool free = order == term_order::newer
-                      ? rpc.last >= state.log().last()
+                      ? rpc.last >= state.required_of_candidate()
                       : order == term_order::current && may_vote_for(state, rpc);
   const bool granted = free && !knows_better;
   // A denial tells who is behind our term.

@@ -320,8 +320,12 @@ struct maintenance_counters {
   /// Each answer to Hash and to HashKV.
   hash_histogram hash_duration;
   hash_histogram hash_kv_duration;
-  /// Times when reading all keys found others than were written.
+  /// Damaged files, and scans whose keys did not match the state hash.
   counter damage_found;
+  /// Unix time at which the last pass of the scrub finished; 0 before the first.
+  gauge last_scrub;
+  gauge damaged_store_files;
+  gauge damaged_log_files;
   /// Times when another member's state was found to differ from that of the majority.
   counter peers_differing;
   /// 1 while this member waits for a state in place of its own.

@@ -105,7 +105,7 @@ void cluster::compare_states(sim_node& node, entry_id applied) {
 
 bool cluster::is_healthy(node_number number) {
   const auto& node = this->node(number);
-  return node.is_up() && !stage_.is_paused(number) && !node.data().quarantine
+  return node.is_up() && !stage_.is_paused(number) && !node.data().quarantine && !node.lacks_tail()
          && node.cpu.per_put <= config_.cpu_per_put
          && now() >= std::max({node.disk_ready, node.applier_ready, node.store_ready,
                                node.slow_log.until, node.slow_store.until});
@@ -142,7 +142,7 @@ bool cluster::has_corrupt_alarm() const {
 bool cluster::can_decide(member_id lost) {
   std::set<member_id> gone{lost};
   for (const auto& node : nodes_)
-    if (node->rotten)
+    if (node->rotten || (node->lacks_tail() && node->found().tail.was_synced()))
       gone.insert(node->id());
   // A removal may be committed after the log of the remaining voter was damaged.
   if (const auto voters = oracle_.members().voters();

@@ -106,15 +106,21 @@ void cluster::strand(const fault& what) {
   stage_.after(what.lasts, [this, leader] { resume(leader); });
 }
 
+// With a peer it may strike a majority. The cluster then need not recover, but must lose nothing.
 void cluster::rot(const fault& what) {
-  auto& node = this->node(what.node);
-  if (!node.is_up() || !can_decide(node.id()) || !node.rot(static_cast<std::uint64_t>(what.amount)))
-    return;
-  node.rotten = node.may_fail = true;
-  if (what.lasts.count() == 0)
-    return;
-  power_cut(what);
-  restart_after(what.node, what.lasts);
+  for (const auto number : {what.node, what.peer}) {
+    if (number == 0 || !node(number).is_up() || node(number).rotten
+        || (what.peer == 0 && !can_decide(node(number).id()))
+        || !node(number).rot(static_cast<std::uint64_t>(what.amount) + number - what.node))
+      continue;
+    node(number).rotten = node(number).may_fail = true;
+    if (what.lasts.count() == 0)
+      continue;
+    auto cut = what;
+    cut.node = number;
+    power_cut(cut);
+    restart_after(number, what.lasts);
+  }
 }
 
 void cluster::force(const fault& what) {

@@ -304,6 +304,7 @@ private:
     case fault_kind::bit_rot:
       f.amount = between(0, 1 << 16);
       f.lasts = below(2) == 0 ? f.lasts : std::chrono::milliseconds{0};
+      f.peer = f.amount % 3 == 0 && plan_.nodes > 1 ? (f.node % plan_.nodes) + 1 : 0;
       break;
     case fault_kind::add_learner:
     case fault_kind::add_voter:

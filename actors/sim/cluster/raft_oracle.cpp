@@ -57,7 +57,8 @@ void raft_oracle::started(member_id id, const raft::recovered_state& found) {
     demand(found.hard.voted_for == promised.vote,
            [&] { return show(id) + " forgot its vote over a restart"; });
   // A newer leader may have replaced what an older one was told of.
-  if (found.hard.term == promised.acked_in && promised.acked.index > log.before_first().index)
+  if (found.hard.term == promised.acked_in && promised.acked.index > log.before_first().index
+      && !(found.tail.was_synced() && promised.acked <= found.tail.last()))
     demand(log.holds(promised.acked),
            [&] { return show(id) + " forgot entry " + show(promised.acked) + " over a restart"; });
   check_log(member, log);

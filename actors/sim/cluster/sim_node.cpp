@@ -92,6 +92,7 @@ void sim_node::empty_disks() {
   disk = simulated_disk{seed_ + members_ * 0x9e3779b97f4a7c15};
   plant(bug_, disk);
   store_disk_.directories.clear();
+  found_.tail = {};
 }
 
 std::unique_ptr<storage::engine> sim_node::open_engine(const std::string& directory) {
@@ -124,11 +125,14 @@ void sim_node::start(const doors& open) {
     close_data();
     throw;
   }
+  if (data_.quarantine)
+    engine_ = nullptr;
   plant(bug_, data_);
   found_ = {.hard = data_.hard,
             .before_first = data_.log->before_first(),
             .entries = all_of(*data_.log),
-            .applied = data_.applied()};
+            .applied = data_.applied(),
+            .tail = {data_.lost.last, data_.lost.was_synced}};
   try {
     stage_.spawn_for(number_, [&] {
       spawn(open, std::move(introduced));
@@ -190,6 +194,8 @@ void sim_node::greeted_by(const hello_v1& said, const features_v1& features) {
 }
 
 void sim_node::close_data() {
+  if (data_.log)
+    last_at_stop_ = data_.log->last();
   engine_ = nullptr;
   data_.store.reset();
   data_ = {};

@@ -153,6 +153,11 @@ public:
   /// was one.
   bool rot(std::uint64_t which);
 
+  /// Whether its log has lost a tail, and has not got it back yet.
+  bool lacks_tail() const {
+    return (is_up() ? data_.log->last() : last_at_stop_) < found_.tail.last();
+  }
+
   /// Whether the member is sure to notice if the witness returns to `record`, after a crash too.
   bool detects_rollback_to(const witness_record& record);
 
@@ -213,6 +218,7 @@ private:
   storage::memory_disk store_disk_;
   std::shared_ptr<const troupe::clock> shared_clock_;
   opened_data data_;
+  entry_id last_at_stop_;
   raft::recovered_state found_;
   crashable_engine* engine_ = nullptr;
   std::optional<core_actors> core_;

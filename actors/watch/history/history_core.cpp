@@ -1,6 +1,7 @@
 #include "actors/watch/history/history_core.hpp"
 
 #include "actors/watch/events/event_encoding.hpp"
+#include "storage/engine/read_error.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -73,7 +74,7 @@ batch_event copy_for(const history_query& query, const batch_event& event) {
 history_core::history_core(const mvcc::store& store, history_limits limits)
     : store_(store), limits_(limits) {}
 
-history_core::part history_core::read(const history_query& query) {
+history_core::part history_core::read(const history_query& query) try {
   const auto snapshot = store_.snapshot();
   auto& range = range_of(query, *snapshot);
   const auto shared = range.shared_part.lock();
@@ -94,10 +95,14 @@ history_core::part history_core::read(const history_query& query) {
   if (!batch || query.window.first < floor)
     return {.error = errc::compacted, .floor = floor};
   return {.events = {.batch = batch}, .last = batch->last, .floor = floor};
+} catch (const storage::read_error&) {
+  return {.error = errc::not_serving};
 }
 
-bool history_core::needs_scan(const history_query& query) {
+bool history_core::needs_scan(const history_query& query) try {
   return !range_of(query, *store_.snapshot()).changes.is_complete;
+} catch (const storage::read_error&) {
+  return false;
 }
 
 // A search of the versions may cost as much as the scan that it saves.
@@ -233,8 +238,8 @@ const batch_event* history_core::event_at(key_block& block, std::uint32_t positi
   return &stored;
 }
 
-void history_core::fill_previous(event_batch& batch,
-                                 const std::vector<std::uint32_t>& which) const {
+void history_core::fill_previous(event_batch& batch, const std::vector<std::uint32_t>& which) const
+  try {
   const auto snapshot = store_.snapshot();
   std::unordered_map<std::string_view, const mvcc::event*> latest;
   auto room = limits_.max_previous_bytes;
@@ -250,6 +255,8 @@ void history_core::fill_previous(event_batch& batch,
     }
     before = &event.change;
   }
+} catch (const storage::read_error&) { // NOLINT(bugprone-empty-catch)
+  // The watchers of the remaining events go to `read`, which fails only them.
 }
 
 void history_core::erase(std::list<cached_block>::iterator block) {

@@ -328,6 +328,10 @@ void session_core::on_notice(const watch_notice& notice, session_output& out) {
   case watch_notice::what::ended:
     if (notice.error == errc::compacted) {
       end_compacted(notice.watch, notice.revision, out);
+    } else if (notice.error == errc::not_serving) {
+      // Clients resume the watches of a stream that ends, on another member.
+      out.answers.add(refuse_with(call_, notice.error));
+      return end(out);
     } else {
       auto message = response(notice.watch, 0);
       message.set_canceled(true);

@@ -262,7 +262,8 @@ constexpr server_flag features[] = {
   {"watch-progress-notify-interval", duration, field<&node_config::watch_progress_notify_interval>,
    "Time between progress notifications to idle watches that request them. At least 100ms."},
   {"corrupt-check-time", duration, field<&node_config::check_state_interval>,
-   "Time between background checks of all stored keys for corruption. 0 disables these checks."},
+   "Time between the scrub's passes over all files. If set, each pass also compares all keys with "
+   "the state hash. 0 means a day, without that comparison."},
   {"compact-hash-check-time", duration, "1m", no_effect,
    "Time between comparisons of the members' hashes. Troupe compares them continuously."},
   {"compaction-batch-limit", integer, "1000", no_effect,

@@ -1,5 +1,6 @@
 #include "actors/snapshot/receiver_core.hpp"
 #include "actors/snapshot/sender_core.hpp"
+#include "actors/snapshot/source_picker.hpp"
 #include "storage/fs/crc32c.hpp"
 
 #include <gtest/gtest.h>
@@ -296,16 +297,31 @@ TEST(snapshot_core, after_a_failure_to_write_everything_is_sent_again) {
   EXPECT_EQ(pair.sent_bytes, 1300u);
 }
 
-TEST(snapshot_core, a_checkpoint_that_cannot_be_read_ends_the_transfer) {
-  transfer_pair pair{two_files, small_sender, small_receiver};
-  pair.want();
-  EXPECT_TRUE(pair.sender.busy());
-  sender_output out;
-  pair.sender.on_unreadable(follower, out);
-  ASSERT_EQ(out.results.size(), 1u);
-  EXPECT_FALSE(out.results[0].installed);
-  EXPECT_TRUE(out.discard);
-  EXPECT_FALSE(pair.sender.busy());
+TEST(snapshot_core, a_damaged_file_fails_the_transfer_unless_the_receiver_can_merge_it) {
+  for (const bool can_merge : {false, true}) {
+    transfer_pair pair{two_files, small_sender, small_receiver};
+    pair.receiver.accept_damage(can_merge);
+    pair.want();
+    pair.source.begin()->second[0] ^= 1;
+    pair.deliver_all();
+    EXPECT_EQ(pair.completed == at, can_merge);
+    ASSERT_EQ(pair.results.size(), 1u);
+    EXPECT_EQ(pair.results[0].installed, can_merge);
+  }
+}
+
+TEST(source_picker, moves_on_after_a_failure_or_silence_and_backs_off_after_damage) {
+  const std::vector<member_id> sources{leader, {3}};
+  source_picker picker;
+  for (int second = 0; second < 10; ++second)
+    EXPECT_EQ(picker.next(sources), leader);
+  EXPECT_EQ(picker.next(sources), member_id{3});
+  picker.on_failure(errc::data_damaged);
+  EXPECT_EQ(picker.next(sources), leader);
+  picker.on_failure(errc::data_damaged);
+  EXPECT_EQ(picker.next(sources), std::nullopt);
+  EXPECT_EQ(picker.next(sources), member_id{3});
+  EXPECT_EQ(picker.next({}), std::nullopt);
 }
 
 TEST(snapshot_core, an_older_state_does_not_end_the_transfer_of_a_newer_one) {

@@ -24,10 +24,10 @@ def wipe(member):
 
 
 def corrupt_log(member):
-    """Returns the segment's name and its new content."""
+    """Destroys a segment's header, which no peer can replace. Returns the segment's name and its new content."""
     member.kill()
     segment = min((member.data_dir / "log").glob("*.log"))
-    segment.write_bytes(segment.read_bytes().replace(b"precious", b"PRECIOUS"))
+    segment.write_bytes(bytes(512) + segment.read_bytes()[512:])
     return segment.name, segment.read_bytes()
 
 

@@ -23,8 +23,29 @@ groups:
         annotations:
           summary: A Troupe member found its state corrupt.
           description: >-
-            {{ $labels.instance }} quarantined its state within the last hour, to replace it with the leader's.
+            {{ $labels.instance }} quarantined its state within the last hour, to replace it with another member's.
           action: Find the cause in its log under "detected state corruption", and check its disk and memory.
+
+      - alert: TroupeDamagedFiles
+        expr: >-
+          sum without (kind) (troupe_damaged_files) > 0 or increase(troupe_store_damage_found_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A Troupe member has found damage on its disk.
+          description: "{{ $labels.instance }} has a damaged file, or had one within the last hour."
+          action: Check its disk. Its log names the file under "found a damaged file". A lone member cannot repair itself.
+
+      - alert: TroupeScrubOverdue
+        expr: >-
+          time() - troupe_scrub_last_pass_timestamp_seconds > 3 * 86400
+          and time() - process_start_time_seconds > 3 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: A Troupe member has not verified its files for three days.
+          description: Damage on the disk of {{ $labels.instance }} may go unnoticed.
+          action: Check its log for "failed to continue the scrub", and its --corrupt-check-time.
 
       # Every member exports all alarms. The `and` leaves out etcd clusters, whose alarms need other actions.
       - alert: TroupeCorruptAlarm

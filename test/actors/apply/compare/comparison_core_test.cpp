@@ -191,26 +191,51 @@ TEST_F(comparison, members_that_say_nothing_change_nothing) {
   }
 }
 
-TEST_F(comparison, a_damaged_state_is_given_up_only_if_another_member_has_one) {
+TEST_F(comparison, wrong_keys_are_given_up_only_if_another_member_has_a_state) {
   join({us, second, third});
   led_by(second);
-  EXPECT_FALSE(damage(true).quarantine) << "nobody has said anything yet";
+  EXPECT_FALSE(damage(false).quarantine) << "no other member has shown a state yet";
   EXPECT_FALSE(tick().give_up);
   hear(second, mark(9, right));
-  EXPECT_EQ(tick().quarantine, "a bad block");
+  const auto out = tick();
+  EXPECT_EQ(out.quarantine, "a bad block");
+  EXPECT_FALSE(out.may_reopen) << "it would serve the wrong keys";
 }
 
-TEST_F(comparison, a_member_without_others_ends_by_what_it_cannot_read) {
+TEST_F(comparison, a_member_that_cannot_apply_stays_up_in_a_quarantine_that_may_end) {
+  join({us});
+  core.expect_peers();
+  const auto out = damage(true);
+  EXPECT_EQ(out.quarantine, "a bad block");
+  EXPECT_TRUE(out.may_reopen);
+}
+
+TEST_F(comparison, a_quarantined_member_reopens_its_state_only_without_company) {
   join({us, second, third});
-  led_by(second);
-  hear(second, mark(9, right));
-  for (int i = 0; i < 4; ++i)
-    tick();
-  EXPECT_FALSE(damage(true).quarantine) << "it was heard too long ago";
-  tick();
-  tick();
-  EXPECT_EQ(tick().give_up, "a bad block");
-  EXPECT_FALSE(tick().give_up) << "once";
+  led_by(third);
+  core.wait_for_state(true);
+  for (int i = 0; i < 10; ++i) {
+    hear(second, mark(9, right));
+    EXPECT_FALSE(tick().reopen);
+  }
+  EXPECT_EQ(core.sources(), (std::vector{third, second}));
+  int reopened = 0;
+  for (int i = 0; i < 10; ++i)
+    reopened += tick().reopen ? 1 : 0;
+  EXPECT_EQ(reopened, 1);
+}
+
+TEST_F(comparison, a_state_that_has_diverged_is_never_reopened) {
+  join({us, second, third});
+  core.wait_for_state(false);
+  for (int i = 0; i < 10; ++i)
+    EXPECT_FALSE(tick().reopen);
+}
+
+TEST_F(comparison, a_lone_member_ends_by_an_entry_that_it_cannot_apply) {
+  join({us});
+  EXPECT_EQ(damage(true).give_up, "a bad block");
+  EXPECT_FALSE(damage(true).give_up) << "once";
 }
 
 TEST_F(comparison, and_raises_the_alarm_for_itself_if_it_can_go_on) {

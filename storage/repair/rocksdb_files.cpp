@@ -1,0 +1,202 @@
+#include "storage/repair/rocksdb_files.hpp"
+
+#include "storage/engine/engine.hpp"
+#include "storage/engine/rocksdb_options.hpp"
+#include "storage/fs/crc32c.hpp"
+#include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/whole_file.hpp"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <boost/endian/conversion.hpp>
+#include <google/protobuf/io/coded_stream.h>
+#include <map>
+#include <optional>
+#include <rocksdb/db.h>
+#include <rocksdb/sst_file_reader.h>
+#include <span>
+#include <string_view>
+#include <vector>
+
+// The layouts are those of RocksDB's blob_log_format.h, log_format.h and version_edit.h.
+
+namespace troupe::storage {
+
+namespace {
+
+constexpr std::size_t blob_header_bytes = 30;
+constexpr std::size_t blob_record_bytes = 32;
+constexpr std::size_t blob_footer_bytes = 32;
+
+std::uint32_t masked_crc(std::span<const std::byte> bytes) {
+  return std::rotr(crc32c(bytes), 15) + 0xa282ead8U;
+}
+
+template <class Number>
+Number number_at(std::span<const std::byte> bytes, std::size_t at) {
+  return boost::endian::endian_load<Number, sizeof(Number), boost::endian::order::little>(
+    reinterpret_cast<const unsigned char*>(bytes.subspan(at).data()));
+}
+
+/// Opens a table file with the comparator that it was written with.
+rocksdb::Status open_table(const std::string& path, std::optional<rocksdb::SstFileReader>& reader) {
+  rocksdb::Options options;
+  if (auto status = reader.emplace(options).Open(path); !status.ok())
+    return status;
+  if (reader->GetTableProperties()->column_family_name != name(family::data))
+    return rocksdb::Status::OK();
+  options.comparator = versioned_comparator();
+  return reader.emplace(options).Open(path);
+}
+
+std::string problem_of(const rocksdb::Status& status, const std::string& path) {
+  if (status.IsIOError() && to_error(status, "").code() != errc::data_damaged)
+    check(status, "verify " + path);
+  return status.ok() ? "" : status.ToString();
+}
+
+/// One record of a manifest. Numbers are varints, and texts have their length in front.
+class version_edit {
+public:
+  template <class... Field>
+  explicit version_edit(const Field&... fields) {
+    (add(fields), ...);
+  }
+
+  const std::string& bytes() const {
+    return bytes_;
+  }
+
+  /// Each record gets a block of its own, so none has to be split.
+  void append_to(std::string& manifest) const {
+    constexpr std::size_t log_block_bytes = 32768;
+    manifest.resize((manifest.size() + log_block_bytes - 1) / log_block_bytes * log_block_bytes);
+    const auto typed = '\1' + bytes_;
+    std::array<unsigned char, 6> header{};
+    boost::endian::store_little_u32(header.data(), masked_crc(std::as_bytes(std::span{typed})));
+    boost::endian::store_little_u16(&header[4], static_cast<std::uint16_t>(bytes_.size()));
+    manifest.append(header.begin(), header.end()).append(typed);
+  }
+
+private:
+  void add(std::uint64_t number) {
+    std::array<std::uint8_t, 10> varint{};
+    bytes_.append(varint.data(), google::protobuf::io::CodedOutputStream::WriteVarint64ToArray(
+                                   number, varint.data()));
+  }
+
+  void add(std::string_view text) {
+    add(text.size());
+    bytes_ += text;
+  }
+
+  std::string bytes_;
+};
+
+enum edit_tag : std::uint16_t {
+  end_of_fields = 1,
+  log_number = 2,
+  next_file_number = 3,
+  last_sequence = 4,
+  oldest_blob_file = 4,
+  new_table_file = 103,
+  column_family = 200,
+  new_column_family = 201,
+  new_blob_file = 400,
+};
+
+} // namespace
+
+std::string table_file_problem(const std::string& path) {
+  std::optional<rocksdb::SstFileReader> reader;
+  auto status = open_table(path, reader);
+  if (status.ok() && reader)
+    status = reader->VerifyChecksum();
+  return problem_of(status, path);
+}
+
+std::string blob_file_problem(const file& content) {
+  // Magic number, version 1, column family 1, no TTL, LZ4.
+  constexpr std::string_view header{"\x37\x8f\x24\0\1\0\0\0\1\0\0\0\0\4", 14};
+  const auto end = content.size() - std::min<std::uint64_t>(content.size(), blob_footer_bytes);
+  std::vector<std::byte> bytes(blob_header_bytes);
+  content.read(0, bytes);
+  if (!std::ranges::equal(std::as_bytes(std::span{header}), std::span{bytes}.first(header.size()))
+      || !std::ranges::all_of(std::span{bytes}.subspan(header.size()),
+                              [](std::byte one) { return one == std::byte{}; }))
+    return "invalid header";
+  std::array<std::byte, blob_record_bytes> head{};
+  for (std::uint64_t at = blob_header_bytes; at < end; at += head.size() + bytes.size()) {
+    content.read(at, head);
+    const auto size = number_at<std::uint64_t>(head, 0) + number_at<std::uint64_t>(head, 8);
+    const bool has_head =
+      number_at<std::uint32_t>(head, 24) == masked_crc(std::span{head}.first(24));
+    bytes.resize(has_head && size < end - at ? size : 0);
+    content.read(at + head.size(), bytes);
+    if (bytes.empty() || number_at<std::uint32_t>(head, 28) != masked_crc(bytes))
+      return "invalid blob at byte " + std::to_string(at);
+  }
+  content.read(end, head);
+  return number_at<std::uint32_t>(head, 28) == masked_crc(std::span{head}.first(28))
+           ? ""
+           : "invalid footer";
+}
+
+std::string manifest_problem(const std::filesystem::path& path) {
+  std::vector<std::string> families;
+  const auto status = rocksdb::DB::ListColumnFamilies({}, path.parent_path().string(), &families);
+  return status.ok() ? "" : "it or CURRENT is unreadable: " + problem_of(status, path.string());
+}
+
+// All tables go to level 0, where iterators merge them by the sequence numbers in their keys, and
+// ignore the bounds and the order that the manifest claims.
+bool rebuild_manifest(const std::filesystem::path& from, const std::filesystem::path& to) {
+  posix_file_system files;
+  std::string manifest;
+  std::map<std::string, std::uint64_t> ids;
+  for (std::size_t i = 0; i < family_count; ++i) {
+    const auto which = name(static_cast<family>(i));
+    ids.emplace(which, i + 1);
+    version_edit{column_family, i + 1, new_column_family, which}.append_to(manifest);
+  }
+  const auto data_id = ids.at(std::string{name(family::data)});
+  const std::string bound(16, '\0');
+  std::uint64_t oldest_blob = 0;
+  bool has_all = true;
+  for (const auto* kind : {".blob", ".sst"})
+    for (const auto& file : files.list(from.string())) {
+      const auto number = std::strtoull(file.c_str(), nullptr, 10);
+      if (number == 0 || !file.ends_with(kind))
+        continue;
+      const auto path = std::filesystem::absolute(from / file);
+      const auto size = std::filesystem::file_size(path);
+      std::filesystem::create_symlink(path, to / file);
+      std::optional<rocksdb::SstFileReader> table;
+      if (file.ends_with(".blob")) {
+        oldest_blob = oldest_blob == 0 ? number : std::min<std::uint64_t>(oldest_blob, number);
+        const auto overhead = std::min<std::uint64_t>(size, blob_header_bytes + blob_footer_bytes);
+        version_edit{column_family, data_id, new_blob_file, number, 1U, size - overhead, "", "", 0U}
+          .append_to(manifest);
+      } else if (open_table(path.string(), table).ok() && table
+                 && ids.contains(table->GetTableProperties()->column_family_name)) {
+        const auto id = ids.at(table->GetTableProperties()->column_family_name);
+        const auto blobs = version_edit{id == data_id ? oldest_blob : 0}.bytes();
+        version_edit{column_family, id,    new_table_file, 0U,     number,           size,
+                     bound,         bound, number,         number, oldest_blob_file, blobs,
+                     end_of_fields}
+          .append_to(manifest);
+      } else {
+        has_all = false;
+      }
+    }
+  constexpr std::uint64_t beyond_all = std::uint64_t{1} << 55;
+  version_edit{log_number, 0U, next_file_number, beyond_all, last_sequence, beyond_all}.append_to(
+    manifest);
+  write_whole_file(files, to.string(), "MANIFEST-000001", std::as_bytes(std::span{manifest}));
+  write_whole_file(files, to.string(), "CURRENT",
+                   std::as_bytes(std::span{std::string_view{"MANIFEST-000001\n"}}));
+  return has_all;
+}
+
+} // namespace troupe::storage

@@ -1,0 +1,114 @@
+#include "actors/raft/core/follower_core.hpp"
+#include "messages/outdated.hpp"
+#include "test/actors/raft/core_builder.hpp"
+#include "test/actors/raft/following.hpp"
+
+#include <gtest/gtest.h>
+
+namespace troupe::raft {
+namespace {
+
+constexpr unsigned long_wait_ticks = 90;
+
+/// A follower whose log ends with entry 2, and that has lost entry 3.
+follower_core with_lost_tail(bool was_synced = false,
+                             std::set<member_id> voters = {us, second, third}) {
+  auto state = make_replica({.term = 1, .log = {1, 1}, .voters = std::move(voters)});
+  state.tail() = {at(1, 3), was_synced};
+  return follower_core{std::move(state)};
+}
+
+request_vote pre_vote_of(member_id candidate, bool is_torn) {
+  return {.term = {2}, .candidate = candidate, .last = at(1, 2), .pre = true, .transfer = is_torn};
+}
+
+/// Returns the number of ticks until it campaigns, or nothing.
+std::optional<unsigned> ticks_to_campaign(follower_core& core) {
+  for (unsigned ticks = 0; ticks < long_wait_ticks; ++ticks) {
+    core.on(store_sample{});
+    if (core.on(tick{}).next_role)
+      return ticks;
+  }
+  return std::nullopt;
+}
+
+TEST(tail_guard, votes_only_for_a_candidate_that_has_the_lost_entry) {
+  auto core = with_lost_tail();
+  EXPECT_FALSE(answer<request_vote_reply>(core.on(pre_vote_of(second, false))).value().granted);
+  EXPECT_FALSE(answer<request_vote_reply>(core.on(vote_request(2, at(1, 2)))).value().granted);
+  EXPECT_TRUE(answer<request_vote_reply>(core.on(vote_request(3, at(1, 3)))).value().granted);
+}
+
+TEST(tail_guard, waits_while_an_absent_member_may_have_the_entry) {
+  auto core = with_lost_tail();
+  core.on(pre_vote_of(second, false));
+  EXPECT_EQ(ticks_to_campaign(core), std::nullopt);
+}
+
+TEST(tail_guard, campaigns_once_no_quorum_can_have_had_the_entry) {
+  auto pair = with_lost_tail(false, {us, second});
+  pair.on(pre_vote_of(second, false));
+  EXPECT_LT(ticks_to_campaign(pair).value(), 20U);
+  auto alone = with_lost_tail(false, {us});
+  EXPECT_EQ(ticks_to_campaign(alone), 0U);
+}
+
+TEST(tail_guard, still_requires_the_lost_entries_that_a_quorum_may_have_had) {
+  auto state = make_replica({.term = 1, .log = {1}, .voters = {us, second, third}});
+  state.tail() = {at(1, 3), false};
+  follower_core core{std::move(state)};
+  auto behind = pre_vote_of(third, false);
+  behind.last = at(1, 1);
+  core.on(behind);
+  core.on(pre_vote_of(second, false));
+  EXPECT_EQ(ticks_to_campaign(core), std::nullopt);
+  EXPECT_FALSE(answer<request_vote_reply>(core.on(behind), third).value().granted);
+  EXPECT_TRUE(answer<request_vote_reply>(core.on(pre_vote_of(second, false))).value().granted);
+}
+
+// The lost entries may have added voters, or have been committed under a witness's lock.
+TEST(tail_guard, synced_entries_are_required_whoever_the_voters_seem_to_be) {
+  auto alone = with_lost_tail(true, {us});
+  EXPECT_EQ(ticks_to_campaign(alone), std::nullopt);
+  auto pair = with_lost_tail(true, {us, second});
+  pair.on(pre_vote_of(second, false));
+  EXPECT_EQ(ticks_to_campaign(pair), std::nullopt);
+}
+
+TEST(tail_guard, two_torn_members_of_three_elect_after_a_grace_period) {
+  auto core = with_lost_tail();
+  const auto announced = sent<request_vote>(core.on(store_sample{}), second, false);
+  ASSERT_EQ(announced.size(), 1U);
+  EXPECT_TRUE(announced[0].pre && announced[0].transfer);
+  core.on(pre_vote_of(second, true));
+  EXPECT_EQ(ticks_to_campaign(core), 49U);
+}
+
+TEST(tail_guard, damage_that_was_synced_is_never_taken_for_a_power_cut) {
+  auto core = with_lost_tail(true);
+  EXPECT_TRUE(sent<request_vote>(core.on(store_sample{}), second, false).empty());
+  core.on(pre_vote_of(second, true));
+  EXPECT_EQ(ticks_to_campaign(core), std::nullopt);
+}
+
+TEST(tail_guard, ends_when_the_log_has_the_entry_again) {
+  auto core = with_lost_tail();
+  core.on(append_of(1, at(1, 2), {entry_at(1, 3)}));
+  EXPECT_NE(ticks_to_campaign(core), std::nullopt);
+}
+
+TEST(tail_guard, ends_the_term_of_a_leader_that_counts_on_the_lost_entry) {
+  auto core = with_lost_tail();
+  auto heartbeat = append_of(1, at(1, 3), {});
+  heartbeat.confirmed = {3};
+  const auto reply = answer<append_reply>(core.on(heartbeat)).value();
+  EXPECT_FALSE(reply.success);
+  EXPECT_EQ(reply.term, term_t{2});
+
+  auto other = with_lost_tail();
+  heartbeat.confirmed = {4};
+  EXPECT_THROW(other.on(heartbeat), outdated_error) << "the damage does not explain entry 4";
+}
+
+} // namespace
+} // namespace troupe::raft
