@@ -31,7 +31,7 @@ endif()
 
 # Mirrors the source tree. Each folder registers its own tests; docs/internals/testing.md explains the labels.
 foreach(folder support messages storage actors apps preload fuzz sim
-    auth backup certificates judge v2 crash faults relay upgrade bench clients deploy migration monitoring docs package
+    auth backup certificates judge v2 crash damage faults relay upgrade bench clients deploy migration monitoring docs package
     platforms)
   add_subdirectory(${folder})
 endforeach()

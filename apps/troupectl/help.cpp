@@ -73,6 +73,7 @@ const std::vector<job> jobs{
   {"DIAGNOSIS", {"check", "du", "endpoint", "mesh", "status", "top"}},
   {"THE CLUSTER", {"alarm", "defrag", "downgrade", "member", "move-leader", "quota"}},
   {"BACKUP AND MIGRATION", {"backup", "migrate", "snapshot", "undo"}},
+  {"DAMAGED DISKS", {"salvage", "verify"}},
   {"USERS AND ROLES", {"auth", "role", "user"}},
   {"THE HELM CHART", {"statefulset"}},
   {"THIS PROGRAM", {"completion", "help", "options", "version"}},

@@ -5,6 +5,7 @@
 #include "apps/troupectl/globals.hpp"
 #include "apps/troupectl/migrate/commands.hpp"
 #include "apps/troupectl/quota/commands.hpp"
+#include "apps/troupectl/repair/commands.hpp"
 #include "apps/troupectl/statefulset/commands.hpp"
 #include "apps/troupectl/undo/commands.hpp"
 
@@ -18,7 +19,7 @@ std::span<const command> commands(std::string_view program) {
     auto result = etcdctl_commands();
     for (const auto& folder :
          {diagnose_commands(), browse_commands(), undo_commands(), quota_commands(),
-          backup_commands(), statefulset_commands(), migrate_commands()})
+          backup_commands(), repair_commands(), statefulset_commands(), migrate_commands()})
       for (const auto& one : folder)
         result.emplace_back(one).added = true;
     return result;

@@ -37,6 +37,8 @@ member_row member_row_of(const troupepb::MemberStatus& member, std::uint64_t lea
   const bool reports = member.state() == troupepb::MemberStatus::OK;
   const auto* voter = !reports ? "voter" : member.id() == leader ? "leader" : "follower";
   auto state = boost::to_lower_copy(troupepb::MemberStatus::State_Name(member.state()));
+  if (member.damaged_store_files() > 0)
+    state = "damaged";
   if (member.quarantined() || !member.degradation().empty())
     state = member.quarantined() ? "quarantined" : "sick";
   return {member.name().empty() ? "-" : safe_line(member.name()),
@@ -62,15 +64,23 @@ std::string witness_cell(const troupepb::MemberStatus& member) {
            : boost::erase_first_copy(name, "witness_");
 }
 
-/// Inserts a column before LAG, unless all members have the default value.
+std::string scrub_cell(const troupepb::MemberStatus& member) {
+  const auto minutes = std::max<std::int64_t>(member.time() - member.scrub_time(), 0) / 60;
+  if (member.scrub_time() == 0)
+    return "-";
+  return minutes < 120 ? fmt::format("{} min ago", minutes) : fmt::format("{} h ago", minutes / 60);
+}
+
+/// Inserts a column before another, unless all members have the default value.
 void add_optional_column(std::vector<member_row>& rows, const troupepb::ClusterStatus& cluster,
-                         const char* title, std::string (*cell)(const troupepb::MemberStatus&)) {
+                         const char* title, std::string (*cell)(const troupepb::MemberStatus&),
+                         const char* before = "LAG") {
   std::vector<std::string> cells{title};
   for (const auto& member : cluster.members())
     cells.push_back(cell(member));
   if (std::ranges::count(cells, cell({})) == cluster.members_size())
     return;
-  const auto position = std::ranges::find(rows[0], "LAG") - rows[0].begin();
+  const auto position = std::ranges::find(rows[0], before) - rows[0].begin();
   for (std::size_t i = 0; i < rows.size(); ++i)
     rows[i].insert(rows[i].begin() + position, cells[i]);
 }
@@ -82,6 +92,7 @@ void print_member_rows(std::ostream& out, const troupepb::ClusterStatus& cluster
     rows.push_back(member_row_of(member, cluster.leader()));
   add_optional_column(rows, cluster, "PRIORITY", priority_cell);
   add_optional_column(rows, cluster, "WITNESS", witness_cell);
+  add_optional_column(rows, cluster, "SCRUBBED", scrub_cell, "VERSION");
   for (const auto& row : rows) {
     for (std::size_t i = 0; i + 1 < row.size(); ++i) {
       const auto width = [i](const member_row& of) { return of[i].size(); };

@@ -1,0 +1,91 @@
+#include "apps/troupectl/repair/commands.hpp"
+
+#include "apps/troupectl/repair/salvage_run.hpp"
+#include "apps/troupectl/system/interrupt.hpp"
+#include "apps/troupectl/system/output_path.hpp"
+#include "apps/troupectl/text/json_line.hpp"
+#include "apps/troupectl/text/safe_text.hpp"
+#include "apps/troupectl/transfer/restoring.hpp"
+
+#include <filesystem>
+#include <fmt/format.h>
+#include <ostream>
+
+namespace troupe::ctl {
+
+namespace {
+
+const std::vector<flag> salvage_flags{
+  {"to", flag_kind::text, "", "Snapshot file to create"},
+  {"bump-revision", flag_kind::integer, "1000000000",
+   "How much to raise the revision, so that clients' caches notice the restore"},
+};
+
+void print_salvage(context& it, const salvage_run& run, const std::string& output,
+                   std::int64_t bump) {
+  const bool is_complete = run.shortfalls().empty();
+  if (it.json_lines()) {
+    for (const auto& shortfall : run.shortfalls())
+      it.out << R"({"lacks":)" << readable_json(shortfall) << "}\n";
+    it.out << fmt::format(R"({{"revision":{},"complete":{}}})", run.revision(), is_complete)
+           << '\n';
+    return;
+  }
+  it.out << fmt::format("Snapshot saved at {}, with revision {} raised to {}.\n", safe_line(output),
+                        run.revision(), run.revision() + bump)
+         << (is_complete ? "It is complete.\n" : "It is INCOMPLETE:\n");
+  for (const auto& shortfall : run.shortfalls())
+    it.out << "  " << safe_line(shortfall) << ".\n";
+}
+
+int salvage(context& it) try {
+  const auto& output = it.flags().text("to");
+  const auto bump = it.flags().integer("bump-revision");
+  if (it.arguments.empty() || output.empty())
+    throw command_failed(exit_bad_arguments, "salvage expects data directories, and --to FILE");
+  if (bump <= 0)
+    throw command_failed(exit_bad_arguments, "--bump-revision must be positive");
+  it.json_lines(); // refuses other formats before the work
+  refuse_member_files(output);
+  if (std::filesystem::exists(output))
+    throw command_failed(exit_error, output + " already exists; remove it or choose another name");
+  restore_progress shown{it};
+  const interrupt on_signal{[&] { shown.cancel(); }};
+  auto file = temporary_file::locked(output + ".part");
+  const salvage_run run{it.arguments, [&] { shown.check_canceled(); }};
+  run.save(file, bump);
+  file.commit(output);
+  print_salvage(it, run, output, bump);
+  return run.shortfalls().empty() ? exit_success : exit_error;
+} catch (const restore_canceled&) {
+  throw command_failed(exit_interrupted, "interrupted; no snapshot was written");
+} catch (...) {
+  rethrow_restore_error();
+}
+
+} // namespace
+
+std::vector<command> repair_commands() {
+  return {
+    {"verify",
+     "<data directory>",
+     "Checks the files of a stopped member for damage",
+     verify_directory,
+     {},
+     "verify /var/lib/troupe",
+     "Reads every table, blob file and log segment, and compares the keys with the state hash.\n"
+     "It changes nothing. The exit status is 1 if it finds damage."},
+    {"salvage", "[options] <data directories> --to <file>",
+     "Makes a snapshot from what is readable in stopped members' directories", salvage,
+     salvage_flags,
+     "salvage /var/lib/troupe --to salvaged.db\n"
+     "salvage copy-of-a copy-of-b copy-of-c --to salvaged.db",
+     "What one directory lacks comes from the others. It changes none of them, and needs room for\n"
+     "the keys in $TMPDIR or /var/tmp. If the snapshot is incomplete, it lists what is missing, "
+     "and\n"
+     "the exit status is 1. Restore it on every member with `snapshot restore`: its revision is\n"
+     "already raised and compacted."},
+  };
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,38 @@
+#include "apps/troupectl/repair/member_files.hpp"
+
+#include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/log_directory.hpp"
+#include "apps/troupectl/command_line/exit.hpp"
+#include "storage/repair/file_check.hpp"
+
+#include <filesystem>
+
+namespace troupe::ctl {
+
+member_files::member_files(const std::string& directory) try
+    : root(absolute_path(directory).string()) {
+  for (const auto& place : {root, root + "/state"})
+    if (storage::has_table_files(place))
+      state = place;
+  for (const auto& place : {data_directory::existing(files, root).log_path(), root, root + "/log"})
+    if (std::error_code error;
+        std::filesystem::is_directory(place, error) && !storage::segment_files(place).empty())
+      log = place;
+  if (state.empty() && log.empty()) {
+    refuse_etcd_data(root);
+    throw command_failed(exit_error, root + " holds neither a member's store nor its Raft log");
+  }
+  if (!log.empty())
+    lock = files.lock_directory(log);
+} catch (const storage::storage_error& failure) {
+  throw command_failed(exit_error, failure.what());
+}
+
+std::unique_ptr<storage::rocksdb_engine> open_damaged(const std::string& directory) {
+  return std::make_unique<storage::rocksdb_engine>(
+    directory, storage::rocksdb_options{.memory_bytes = std::size_t{32} << 20,
+                                        .access = storage::store_access::salvage});
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,126 @@
+"""A lone member with damaged files: it serves the rest, or refuses without a change, and can be salvaged.
+
+Usage: lone_member_test.py TROUPE TROUPECTL
+"""
+
+import queue
+
+import grpc
+from damage_case import API, PATIENCE_SECONDS, DamageCase, ctl, flip, flip_in, logged, main, wait_until
+
+
+class LoneMember(DamageCase):
+    def setUp(self):
+        super().setUp()
+        self.members = self.found_restored(1, ["--corrupt-check-time=1s"])
+        [self.member] = self.members
+        for number in range(6):
+            self.put(self.member, f"new{number}")
+
+    def stop(self):
+        self.assertEqual(self.member.stop(), 0)
+
+    def verify(self):
+        return ctl("verify", self.member.data_dir)
+
+    def test_verify_accepts_an_intact_member_once_it_has_stopped(self):
+        self.assertIn("the member is running", self.verify().stderr)
+        self.stop()
+        self.assertEqual(self.verify().returncode, 0, self.verify().stdout)
+        self.expect_complete_salvage(self.members)
+
+    def test_serves_all_other_keys_and_salvage_names_the_damaged_one(self):
+        self.stop()
+        path = flip_in(self.member, "state/*.blob", self.written["new3"])
+        self.assertIn(f"{path} is damaged", self.verify().stdout)
+        self.members.start()
+        failed = [key for key in self.written if not self.read(self.member, key, PATIENCE_SECONDS)]
+        self.assertEqual(failed, ["new3"], self.member.log_tail())
+        answer = self.call(self.member, "KV/Range", API.RangeRequest(key=b"new3"))
+        self.assertEqual(answer.code, "UNAVAILABLE")
+        self.await_log(self.member, f"{path} is damaged")
+        self.assertIn("has a damaged store", ctl("--endpoints", self.member.address, "status").stdout)
+        self.put(self.member, "later")
+
+        self.call(self.member, "KV/DeleteRange", API.DeleteRangeRequest(key=b"new3"))
+        self.assertEqual(self.member.wait_end(), 1)
+        self.assertIn("troupectl salvage", self.member.log_tail(3))
+        snapshot, lacks = self.salvage(self.members)
+        self.assertEqual(lacks, ['The keys after "new2" up to and including "new3" may be missing or outdated'])
+        del self.written["new3"]
+        self.assertTrue(self.content_of(snapshot) == self.written)
+
+    def test_a_watch_of_previous_values_ends_only_its_stream(self):
+        self.flush(self.members)
+        flip_in(self.member, "state/*.blob", self.written["new3"])
+        requests = queue.SimpleQueue()
+        self.addCleanup(requests.put, None)
+        create = API.WatchCreateRequest(key=b"new3", prev_kv=True)
+        requests.put(API.WatchRequest(create_request=create).SerializeToString())
+        stream = self.clients[self.member.pid].stream("Watch/Watch", iter(requests.get, None), timeout=PATIENCE_SECONDS)
+        next(stream)
+        self.put(self.member, "new3")
+        with self.assertRaises(grpc.RpcError) as ended:
+            next(stream)
+        self.assertEqual(ended.exception.code(), grpc.StatusCode.UNAVAILABLE)
+        self.expect_all_keys(self.members)
+
+    def test_salvage_replays_the_log_after_a_crash(self):
+        self.flush(self.members)
+        self.put(self.member, "unflushed")
+        self.member.kill()
+        self.expect_complete_salvage(self.members)
+
+    def test_refuses_to_start_without_current_and_deletes_nothing(self):
+        self.stop()
+        current = self.member.data_dir / "state/CURRENT"
+        content = current.read_bytes()
+        current.unlink()
+        self.expect_refusal(self.member, current, "troupectl salvage")
+        self.expect_complete_salvage(self.members)
+        current.write_bytes(content)
+        self.members.start()
+        self.expect_all_keys(self.members)
+
+    def test_salvage_needs_no_manifest(self):
+        self.stop()
+        [manifest] = self.member.data_dir.glob("state/MANIFEST-*")
+        flip(manifest, manifest.stat().st_size // 2)
+        self.expect_refusal(self.member, "MANIFEST", "troupectl salvage")
+        self.expect_complete_salvage(self.members)
+
+    def test_skips_damage_in_entries_that_the_state_holds(self):
+        self.stop()
+        path = flip_in(self.member, "log/*.log", self.written["new2"])
+        for _ in range(2):
+            self.members.start()
+            self.expect_all_keys(self.members)
+            self.put(self.member, "later")
+            wait_until(lambda: self.member.metric("troupe_damaged_files") == 1, "the scrub finds the segment")
+            self.stop()
+        self.assertIn(str(path), logged(self.member))
+
+    def test_refuses_a_hole_in_the_entries_that_it_needs(self):
+        self.member.kill()
+        path = flip_in(self.member, "log/*.log", self.written["new2"])
+        self.expect_refusal(self.member, path, "troupectl salvage")
+        snapshot, lacks = self.salvage(self.members)
+        self.assertIn('key:"new4"', "".join(lacks))
+        self.assertEqual([key for key in self.content_of(snapshot) if key.startswith("new")], ["new0", "new1"])
+
+    def test_salvage_reads_a_segment_without_its_header(self):
+        self.member.kill()
+        segment = max(self.member.data_dir.glob("log/*.log"))
+        flip(segment, 100)
+        self.expect_refusal(self.member, segment)
+        self.expect_complete_salvage(self.members)
+
+    def test_names_a_damaged_identity(self):
+        self.stop()
+        flip(self.member.data_dir / "identity", 3)
+        self.expect_refusal(self.member, "identity is corrupt")
+        self.expect_complete_salvage(self.members)
+
+
+if __name__ == "__main__":
+    main()
