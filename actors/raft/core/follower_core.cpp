@@ -37,6 +37,9 @@ output follower_core::on(const timeout_now& rpc) {
   // Whoever does not know this leader does not have its log either.
   if (rpc.term != state_.term() || rpc.leader != state_.leader())
     return step;
+  // It would pass the leadership on at once, without end if no member has a state.
+  if (state_.config().lacks_state)
+    return step;
   state_.forget_leader();
   state_.release();
   return end(std::move(step),

@@ -89,7 +89,7 @@ bool leadership_transfer::start(const leader_view& leader, const transfer_leader
   return true;
 }
 
-// The target differs from term to term, because it may have no state either.
+// Each attempt takes the next target, because one without a state ignores the request.
 void leadership_transfer::start_if_stateless(const leader_view& leader) {
   if (active_ || !leader.state.config().lacks_state)
     return;
@@ -97,10 +97,11 @@ void leadership_transfer::start_if_stateless(const leader_view& leader) {
   for (const auto& [id, follower] : leader.followers)
     if (leader.can_take_over(id) && follower.match_index >= leader.state.log().last().index)
       ready.push_back(id);
+  const auto attempt =
+    leader.state.term().value + (leader.now / leader.state.config().election_timeout_ticks);
   if (!ready.empty())
-    active_ = {.to = ready[leader.state.term().value % ready.size()],
-               .since = leader.now,
-               .alternatives = fallback::any};
+    active_ = {
+      .to = ready[attempt % ready.size()], .since = leader.now, .alternatives = fallback::any};
 }
 
 void leadership_transfer::start_if_degraded(const leader_view& leader, output& step) {

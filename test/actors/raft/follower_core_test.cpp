@@ -27,6 +27,12 @@ TEST(follower_core, without_a_state_lets_everybody_else_campaign_first) {
   EXPECT_TRUE(campaigns) << "it may have entries that nobody else has";
 }
 
+TEST(follower_core, without_a_state_ignores_a_transfer) {
+  follower_core core{make_replica({.term = 1, .limits = {.lacks_state = true}})};
+  core.on(append{.term = {1}, .leader = second, .prev = {}, .entries = {}, .commit = {}});
+  EXPECT_FALSE(core.on(timeout_now{{1}, second}).next_role);
+}
+
 // --- votes (paper 5.2, 5.4.1)
 
 TEST(follower_core, votes_for_a_candidate_whose_log_is_as_new_5_4_1) {

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <set>
 
 namespace troupe::raft {
 
@@ -135,6 +136,18 @@ TEST(leader_core, without_a_state_chooses_no_successor_whose_connection_is_lost)
       asked = asked_to_campaign(leader.core.on(tick{}));
     EXPECT_THAT(asked, ElementsAre(other));
   }
+}
+
+TEST(leader_core, without_a_state_tries_each_successor_in_turn) {
+  established leader{{.term = 1, .limits = {.lacks_state = true}}};
+  std::set<member_id> asked;
+  for (unsigned i = 0; i < 2 * core_config{}.election_timeout_ticks; ++i) {
+    for (const auto id : {second, third})
+      leader.accepted(1, id);
+    for (const auto id : asked_to_campaign(leader.core.on(tick{})))
+      asked.insert(id);
+  }
+  EXPECT_THAT(asked, ElementsAre(second, third));
 }
 
 /// See core_config::lacks_state.
