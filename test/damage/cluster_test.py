@@ -2,7 +2,19 @@
 
 import queue
 
-from damage_case import API, PATIENCE_SECONDS, REPLACED, Cluster, DamageCase, ctl, flip, flip_in, logged, main
+from damage_case import (
+    API,
+    PATIENCE_SECONDS,
+    REPLACED,
+    Cluster,
+    DamageCase,
+    ctl,
+    flip,
+    flip_in,
+    logged,
+    main,
+    wait_until,
+)
 
 
 class DamagedCluster(DamageCase):
@@ -42,7 +54,7 @@ class DamagedCluster(DamageCase):
         self.stop()
         (self.members[0].data_dir / "members").unlink()
         for members in self.members[:1], [self.members[0]] * 2:
-            self.assertIn("Only 1 of 3 voters' logs", "".join(self.salvage(members)[1]))
+            self.assertIn("only 1 of 3 voters", "".join(self.salvage(members)[1]))
         self.expect_complete_salvage(self.members[:2])
 
     def expect_history(self, member):
@@ -78,6 +90,21 @@ class DamagedCluster(DamageCase):
         self.put(self.members[0], "new1")
         self.await_log(damaged, REPLACED)
         self.expect_intact(self.members)
+
+    def test_an_entry_that_no_member_can_apply_causes_no_storm_of_elections(self):
+        self.stop()
+        for member in self.members:
+            flip_in(member, "state/*.blob", self.written["new1"])
+        self.members.start()
+        self.call(self.members[0], "KV/DeleteRange", API.DeleteRangeRequest(key=b"new1"), timeout=2)
+        for member in self.members:
+            self.await_log(member, "trying this member's own again")
+        self.assertLess(sum(logged(member).count("became leader") for member in self.members), 12)
+        wait_until(lambda: "No reachable member has" in ctl("--endpoints", self.members[0].address, "status").stdout,
+                   "the advice to salvage")
+        self.members.kill()
+        del self.written["new1"]
+        self.assertTrue(self.content_of(self.salvage(self.members)[0]) == self.written)
 
     def test_a_member_repairs_any_table_at_its_start(self):
         damaged = self.members[2]

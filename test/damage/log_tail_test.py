@@ -2,7 +2,7 @@
 
 import time
 
-from damage_case import BLOCK, Cluster, DamageCase, flip_in, logged, main, wait_until
+from damage_case import BLOCK, Cluster, DamageCase, ctl, flip_in, logged, main, wait_until
 
 QUICK = ["--heartbeat-interval=30", "--election-timeout=300"]
 
@@ -69,6 +69,7 @@ class LogTail(DamageCase):
             flip_in(member, "log/*.log", self.written[f"key{number}"])
             member.start()
         self.expect_no_leader(members)
+        self.assertIn("cannot read the end of its Raft log", ctl("--endpoints", members[0].address, "status").stdout)
         members.kill()
         self.expect_complete_salvage(members)
 

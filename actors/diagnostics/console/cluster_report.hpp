@@ -29,6 +29,8 @@ struct local_sources {
   std::string name = {};
   bool auto_compaction = false;
   unsigned election_timeout_ms = 0;
+  /// The end of the Raft log was unreadable when the member started.
+  bool lost_log_tail = false;
 
   bool is_connected(member_id peer) const;
   /// 0 if it is not known, or the peer is not connected.

@@ -71,6 +71,10 @@ bool is_working(const MemberStatus& member) {
          && member.degradation().empty() && !member.quarantined();
 }
 
+bool may_be_intact(const MemberStatus& member) {
+  return is_connected(member) && !member.quarantined() && member.damaged_store_files() == 0;
+}
+
 /// Returns by how many the voters that satisfy `counts` exceed a quorum.
 int spare_voters(const ClusterStatus& cluster, bool (*counts)(const MemberStatus&)) {
   int survivors = 0;
@@ -188,6 +192,18 @@ void check_quorum(ClusterStatus& cluster) {
        "least lag as below, which can lose acknowledged writes and splits the cluster if they "
        "return:",
        {server_program(cluster) + " ITS_USUAL_FLAGS --force-new-cluster"}});
+  else if (cluster.members_size() > 1 && std::ranges::none_of(cluster.members(), may_be_intact))
+    add(
+      cluster, "all_damaged", Finding::CRITICAL, "No reachable member has an undamaged store",
+      {"They repair each other if each record is intact on one of them. Start any stopped member. "
+       "If this lasts, stop all, and see `troupectl salvage --help`."});
+  else if (cluster.leader() == 0
+           && highest(cluster, &MemberStatus::lacks_log_tail).lacks_log_tail())
+    add(cluster, "log_tail_lost", Finding::CRITICAL,
+        highest(cluster, &MemberStatus::lacks_log_tail),
+        "cannot read the end of its Raft log, and no member that has it is elected",
+        {"Start any stopped member. If all are running, stop them, and see `troupectl salvage "
+         "--help`."});
   else if (cluster.leader() == 0)
     add(cluster, "no_leader", Finding::CRITICAL, "There is no leader",
         {"An election normally ends within seconds. If not, check the members' logs, for example "
@@ -248,8 +264,8 @@ void check_files(ClusterStatus& cluster, const MemberStatus& member) {
     add(
       cluster, "store_damaged", Finding::DEGRADED, member, "has a damaged store",
       {cluster.members_size() > 1
-         ? "It serves what it can read, and repairs itself from another member. Its log names the "
-           "file. Check its disk. If this lasts, see `troupectl salvage --help`."
+         ? "It serves what it can read, and repairs itself from another member once its disk has "
+           "room for a second copy. Its log names the file. Check its disk."
          : "Reads of the damaged part fail. Its log names the file. Check its disk, and restore a "
            "backup or see `troupectl salvage --help`."});
   if (member.damaged_log_files() > 0)
@@ -263,9 +279,7 @@ void check_progress(ClusterStatus& cluster, const MemberStatus& member) {
   if (member.quarantined())
     add(cluster, "member_quarantined", Finding::DEGRADED, member,
         "found its data corrupt and is quarantined",
-        or_change(cluster,
-                  "It fetches another member's state by itself. Check its disk. If all members "
-                  "stay quarantined, see `troupectl salvage --help`.",
+        or_change(cluster, "It fetches another member's state by itself. Check its disk.",
                   "If this lasts, stop it, run this and start it with an empty directory:",
                   "replace", member));
   // `locked_out` explains why such a member refuses calls.

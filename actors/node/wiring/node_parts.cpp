@@ -268,6 +268,7 @@ void node::parts::start() {
     around.connect_witness = std::bind_front(&parts::connect_witness, this, *witness_settings);
   may_replay = is_launch && data.hard.boot > boot_count{1}
                && data.store->applied().index < data.log->last().index;
+  const bool lost_log_tail = data.lost.last > data.log->last();
   actors = spawn_core(*core, config, data, std::move(around));
   if (data.quarantine)
     subscribers->refuse();
@@ -284,7 +285,7 @@ void node::parts::start() {
                 {metrics, peer_counters, time, time->now(), config.warning_unary_request_duration,
                  identity.cluster, config.name,
                  config.auto_compaction.period.count() > 0 || config.auto_compaction.revisions > 0,
-                 config.election_timeout_ms});
+                 config.election_timeout_ms, lost_log_tail});
   actors.start_ticking(*core);
   failures->connect(actors.supervisor);
   if (!data.quarantine)

@@ -72,6 +72,22 @@ TEST_F(cluster_findings, an_isolated_quarantined_member_does_not_judge_the_other
   EXPECT_EQ(kinds(), "member_quarantined");
 }
 
+TEST_F(cluster_findings, damage_on_every_reachable_member_is_critical) {
+  change(1, "quarantined: true");
+  change(2, "damaged_store_files: 1");
+  EXPECT_EQ(kinds(), "member_quarantined store_damaged");
+  change(3, "state: UNREACHABLE");
+  EXPECT_EQ(kinds(), "all_damaged member_quarantined store_damaged member_down");
+}
+
+TEST_F(cluster_findings, a_lost_log_tail_explains_a_missing_leader) {
+  change(2, "lacks_log_tail: true");
+  EXPECT_EQ(kinds(), "");
+  change_all("leader: 0");
+  ASSERT_EQ(kinds(), "log_tail_lost");
+  EXPECT_EQ(cluster.findings(0).member(), 2U);
+}
+
 TEST_F(cluster_findings, the_leader_is_that_of_the_newest_term) {
   change(2, "term: 3 leader: 2 recent_elections: 4");
   change(3, "term: 4 leader: 0");
