@@ -224,8 +224,9 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   }
   if (options.access != store_access::salvage)
     check_blob_files(*db_);
-  // This stamps only a store of the first formats, which have one timestamp per revision.
-  if (options.access == store_access::read && db_->per_revision != 1)
+  // It would write to a new store, or to one of format 1.
+  if (std::string format; options.access == store_access::read
+                          && latest_->get(family::meta, format_key, format) && format != "1")
     check_format(*this);
   if (!writes)
     return;

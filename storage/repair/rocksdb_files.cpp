@@ -4,12 +4,15 @@
 #include "storage/engine/rocksdb_options.hpp"
 #include "storage/fs/crc32c.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/read_only_file_system.hpp"
 #include "storage/fs/whole_file.hpp"
+#include "storage/storage_error.hpp"
 
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <boost/endian/conversion.hpp>
+#include <fstream>
 #include <google/protobuf/io/coded_stream.h>
 #include <map>
 #include <optional>
@@ -28,6 +31,9 @@ namespace {
 constexpr std::size_t blob_header_bytes = 30;
 constexpr std::size_t blob_record_bytes = 32;
 constexpr std::size_t blob_footer_bytes = 32;
+/// Magic number, version 1, column family 1, no TTL, LZ4, and an empty expiration range.
+constexpr std::array<unsigned char, blob_header_bytes> blob_header{0x37, 0x8f, 0x24, 0, 1, 0, 0,
+                                                                   0,    1,    0,    0, 0, 0, 4};
 
 std::uint32_t masked_crc(std::span<const std::byte> bytes) {
   return std::rotr(crc32c(bytes), 15) + 0xa282ead8U;
@@ -37,6 +43,36 @@ template <class Number>
 Number number_at(std::span<const std::byte> bytes, std::size_t at) {
   return boost::endian::endian_load<Number, sizeof(Number), boost::endian::order::little>(
     reinterpret_cast<const unsigned char*>(bytes.subspan(at).data()));
+}
+
+bool has_blob_frame(const file& content) {
+  if (content.size() < blob_header_bytes + blob_footer_bytes)
+    return false;
+  std::array<std::byte, blob_header_bytes> header{};
+  std::array<std::byte, blob_footer_bytes> footer{};
+  content.read(0, header);
+  content.read(content.size() - footer.size(), footer);
+  return std::ranges::equal(header, std::as_bytes(std::span{blob_header}))
+         && number_at<std::uint32_t>(footer, 28) == masked_crc(std::span{footer}.first(28));
+}
+
+/// RocksDB reads no blob of a file whose header or footer is damaged, so such a file is copied and
+/// gets new ones.
+void link_blob_file(const std::filesystem::path& from, const std::filesystem::path& to) {
+  try {
+    if (has_blob_frame(*read_only_file_system{}.open(from.string(), open_mode::existing)))
+      return std::filesystem::create_symlink(from, to);
+  } catch (const storage_error&) {
+    // The copy keeps what comes before the unreadable block.
+  }
+  std::array<unsigned char, blob_footer_bytes> footer{0x37, 0x8f, 0x24};
+  boost::endian::store_little_u32(&footer[28],
+                                  masked_crc(std::as_bytes(std::span{footer}.first(28))));
+  std::ofstream copy{to, std::ios::binary};
+  copy << std::ifstream{from, std::ios::binary}.rdbuf();
+  copy.clear();
+  copy.write(reinterpret_cast<const char*>(footer.data()), footer.size());
+  copy.seekp(0).write(reinterpret_cast<const char*>(blob_header.data()), blob_header.size());
 }
 
 /// Opens a table file with the comparator that it was written with.
@@ -117,15 +153,10 @@ std::string table_file_problem(const std::string& path) {
 }
 
 std::string blob_file_problem(const file& content) {
-  // Magic number, version 1, column family 1, no TTL, LZ4.
-  constexpr std::string_view header{"\x37\x8f\x24\0\1\0\0\0\1\0\0\0\0\4", 14};
-  const auto end = content.size() - std::min<std::uint64_t>(content.size(), blob_footer_bytes);
-  std::vector<std::byte> bytes(blob_header_bytes);
-  content.read(0, bytes);
-  if (!std::ranges::equal(std::as_bytes(std::span{header}), std::span{bytes}.first(header.size()))
-      || !std::ranges::all_of(std::span{bytes}.subspan(header.size()),
-                              [](std::byte one) { return one == std::byte{}; }))
-    return "invalid header";
+  if (!has_blob_frame(content))
+    return "invalid header or footer";
+  const auto end = content.size() - blob_footer_bytes;
+  std::vector<std::byte> bytes;
   std::array<std::byte, blob_record_bytes> head{};
   for (std::uint64_t at = blob_header_bytes; at < end; at += head.size() + bytes.size()) {
     content.read(at, head);
@@ -137,10 +168,7 @@ std::string blob_file_problem(const file& content) {
     if (bytes.empty() || number_at<std::uint32_t>(head, 28) != masked_crc(bytes))
       return "invalid blob at byte " + std::to_string(at);
   }
-  content.read(end, head);
-  return number_at<std::uint32_t>(head, 28) == masked_crc(std::span{head}.first(28))
-           ? ""
-           : "invalid footer";
+  return "";
 }
 
 std::string manifest_problem(const std::filesystem::path& path) {
@@ -171,15 +199,16 @@ bool rebuild_manifest(const std::filesystem::path& from, const std::filesystem::
         continue;
       const auto path = std::filesystem::absolute(from / file);
       const auto size = std::filesystem::file_size(path);
-      std::filesystem::create_symlink(path, to / file);
       std::optional<rocksdb::SstFileReader> table;
       if (file.ends_with(".blob")) {
+        link_blob_file(path, to / file);
         oldest_blob = oldest_blob == 0 ? number : std::min<std::uint64_t>(oldest_blob, number);
         const auto overhead = std::min<std::uint64_t>(size, blob_header_bytes + blob_footer_bytes);
         version_edit{column_family, data_id, new_blob_file, number, 1U, size - overhead, "", "", 0U}
           .append_to(manifest);
       } else if (open_table(path.string(), table).ok() && table
                  && ids.contains(table->GetTableProperties()->column_family_name)) {
+        std::filesystem::create_symlink(path, to / file);
         const auto id = ids.at(table->GetTableProperties()->column_family_name);
         const auto blobs = version_edit{id == data_id ? oldest_blob : 0}.bytes();
         version_edit{column_family, id,    new_table_file, 0U,     number,           size,

@@ -4,6 +4,7 @@ Usage: lone_member_test.py TROUPE TROUPECTL
 """
 
 import queue
+import shutil
 
 import grpc
 from damage_case import API, PATIENCE_SECONDS, DamageCase, ctl, flip, flip_in, logged, main, wait_until
@@ -114,6 +115,28 @@ class LoneMember(DamageCase):
         flip(segment, 100)
         self.expect_refusal(self.member, segment)
         self.expect_complete_salvage(self.members)
+
+    def test_salvage_reads_a_blob_file_without_its_header_and_footer(self):
+        self.stop()
+        for path in self.member.data_dir.glob("state/*.blob"):
+            flip(path, 0)
+            flip(path, path.stat().st_size - 1)
+        self.expect_complete_salvage(self.members)
+
+    def test_a_copy_uses_the_given_wal_dir_and_not_the_originals(self):
+        wal, copy, wal_copy = (self.home / name for name in ("wal", "copy", "wal-copy"))
+        self.stop()
+        (self.member.data_dir / "log").rename(wal)
+        self.member.arguments.append(f"--wal-dir={wal}")
+        self.members.start()
+        self.stop()
+        self.assertEqual(self.verify().returncode, 0)
+        shutil.copytree(self.member.data_dir, copy)
+        shutil.copytree(wal, wal_copy)
+        self.members.start()
+        for directories in (copy, wal_copy), (copy / "state",), (wal_copy,):
+            self.assertIn("no damage", ctl("verify", *directories).stdout, directories)
+        self.assertIn("It is complete", ctl("salvage", wal_copy, copy, "--to", self.home / "copy.db").stdout)
 
     def test_names_a_damaged_identity(self):
         self.stop()

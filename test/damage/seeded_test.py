@@ -95,14 +95,14 @@ class Seeded(DamageCase):
         return members
 
     def strike(self, member):
-        """Returns the kind of file."""
+        """Returns the part of the directory that it has damaged."""
         which, kind = self.rng.choice([*FILES, "table", "table", "blob", "log", "log"]), self.rng.choice(KINDS)
         paths = [path for path in sorted(member.data_dir.glob(FILES[which])) if path.is_file()]
         path = self.rng.choice(paths).relative_to(member.data_dir)
         self.story.append(f"{member.name}: {kind} {path}")
         with contextlib.suppress(FileNotFoundError):  # A running member may have replaced it.
             damage(member.data_dir / path, kind, member.directory / "old" / path, self.rng)
-        return which
+        return "store" if which in ("table", "blob") else which
 
     def expect_no_crash(self, members):
         for member in members:
@@ -113,14 +113,25 @@ class Seeded(DamageCase):
     def serves_all(self, members):
         return all(any(member.running and self.read(member, key) for member in members) for key in self.written)
 
-    def check_salvage(self, members, must_be_complete, may_hide_loss):
+    def check_salvage(self, members, struck):
+        """`struck` has the damaged part of each victim."""
         snapshot, lacks = self.salvage(members)
-        self.assertFalse(must_be_complete and lacks, lacks)
+        logs = struck.count("log")
+        if 2 * logs > len(members):
+            # The other logs cannot prove that they have the newest writes. Here they do.
+            lacks = [line for line in lacks if logs == len(members) or "is complete for only" not in line]
+        has_intact_copy = len(struck) < len(members) or len(set(struck)) > 1
+        self.assertFalse(has_intact_copy and lacks, lacks)
         if snapshot is None:
             return
         content = self.content_of(snapshot)
-        if not lacks and not may_hide_loss:
+        # Nothing shows that a log was cleanly shortened, so only the other members' logs can.
+        if not lacks and logs < len(members):
             self.assertTrue(content == self.live_keys(), "a complete snapshot has other keys")
+        lost = self.live_keys().items() - content.items()
+        for member in members if lost and len(members) > 1 and set(struck) == {"store"} else ():
+            own = self.salvage([member])[0]
+            self.assertFalse(own and lost & self.content_of(own).items(), f"{member.name} has a lost key")
 
     def start_damaged(self, members, may_hide_loss):
         """Whatever the members still serve is right, and one that refuses has changed nothing."""
@@ -160,11 +171,8 @@ class Seeded(DamageCase):
             self.expect_all_keys(members)
             self.put(victims[0], "later")
             return
-        # Nothing shows that a log was cleanly shortened, so only the other members' logs can.
-        logs = struck.count("log")
-        self.check_salvage(members, must_be_complete=len(victims) < len(members) or len(set(struck)) > 1,
-                           may_hide_loss=logs == len(members))
-        self.start_damaged(members, may_hide_loss=2 * logs > len(members))
+        self.check_salvage(members, struck)
+        self.start_damaged(members, may_hide_loss=2 * struck.count("log") > len(members))
 
 
 def run_seed(seed):

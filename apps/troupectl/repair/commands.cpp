@@ -1,5 +1,6 @@
 #include "apps/troupectl/repair/commands.hpp"
 
+#include "actors/runtime/log/log.hpp"
 #include "apps/troupectl/repair/salvage_run.hpp"
 #include "apps/troupectl/system/interrupt.hpp"
 #include "apps/troupectl/system/output_path.hpp"
@@ -49,6 +50,7 @@ int salvage(context& it) try {
   refuse_member_files(output);
   if (std::filesystem::exists(output))
     throw command_failed(exit_error, output + " already exists; remove it or choose another name");
+  log::configure({.least = log::level::error}); // The replay would log each change of users.
   restore_progress shown{it};
   const interrupt on_signal{[&] { shown.cancel(); }};
   auto file = temporary_file::locked(output + ".part");
@@ -68,7 +70,7 @@ int salvage(context& it) try {
 std::vector<command> repair_commands() {
   return {
     {"verify",
-     "<data directory>",
+     "<data directory> [<WAL directory>]",
      "Checks the files of a stopped member for damage",
      verify_directory,
      {},

@@ -10,14 +10,25 @@
 
 namespace troupe::ctl {
 
-member_files::member_files(const std::string& directory) try
+bool has_segments(const std::string& directory) {
+  std::error_code error;
+  return std::filesystem::is_directory(directory, error)
+         && !storage::segment_files(directory).empty();
+}
+
+member_files::member_files(const std::string& directory,
+                           const std::optional<std::string>& wal_dir) try
     : root(absolute_path(directory).string()) {
+  if (!std::filesystem::is_directory(root))
+    throw command_failed(exit_error, "'" + directory + "' is not a directory");
   for (const auto& place : {root, root + "/state"})
     if (storage::has_table_files(place))
       state = place;
-  for (const auto& place : {data_directory::existing(files, root).log_path(), root, root + "/log"})
-    if (std::error_code error;
-        std::filesystem::is_directory(place, error) && !storage::segment_files(place).empty())
+  auto recorded = data_directory::existing(files, root).log_path();
+  if (wal_dir && (!wal_dir->empty() || !is_within(recorded, root)))
+    recorded = *wal_dir;
+  for (const auto& place : {root, root + "/log", recorded})
+    if (has_segments(place))
       log = place;
   if (state.empty() && log.empty()) {
     refuse_etcd_data(root);

@@ -113,8 +113,11 @@ private:
 salvage_run::salvage_run(const std::vector<std::string>& directories, std::function<void()> poll)
     : poll_(std::move(poll)), scratch_(scratch_directory(), "troupectl-") {
   bool has_first_segment = false;
+  std::optional<std::string> wal_dir;
+  if (std::ranges::any_of(directories, has_segments))
+    wal_dir = "";
   for (const auto& directory : directories) {
-    auto& member = members_.emplace_back(directory);
+    auto& member = members_.emplace_back(directory, wal_dir);
     if (!member.state.empty())
       add_store(member);
     has_first_segment |=
@@ -206,14 +209,16 @@ void salvage_run::check_coverage() {
   const auto read = std::ranges::count_if(
     logged_, [&](member_id id) { return id == member_id{} || voters.contains(id); });
   if (log_.last.index < store_->applied().index)
-    shortfalls_.emplace_back("No Raft log reaches the store, so the newest writes may be missing");
+    shortfalls_.emplace_back(
+      "No Raft log reaches the store, so the newest writes may be missing. If a member has a "
+      "--wal-dir, pass that directory too");
   else if (voters.empty())
     shortfalls_.emplace_back(
       "The list of members is unreadable, so another member may have newer writes");
   else if (std::cmp_less(read, needed))
     shortfalls_.push_back(fmt::format(
-      "Only {} of {} voters' logs were read to their end, so the newest writes may be missing",
-      read, voters.size()));
+      "The log is complete for only {} of {} voters, so the newest writes may be missing", read,
+      voters.size()));
 }
 
 log_index salvage_run::reach_of(const source& base) const {
@@ -291,8 +296,8 @@ void salvage_run::replay() {
   const auto applied = store_->applied().index;
   if (applied < log_.last.index)
     shortfalls_.push_back(
-      fmt::format("Entry {} of the Raft log is unreadable, so entries {} to {} are not applied",
-                  applied.value + 1, applied.value + 1, log_.last.index.value));
+      fmt::format("Entry {} of the Raft log is unreadable, and the log ends with entry {}",
+                  applied.value + 1, log_.last.index.value));
   for (auto left = log_.entries.upper_bound(applied); left != log_.entries.end(); ++left)
     if (auto what = decode_command(left->second.payload);
         what && left->second.kind == entry_kind::command) {

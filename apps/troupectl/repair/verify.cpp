@@ -1,4 +1,5 @@
 #include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/member_directory.hpp"
 #include "apps/troupectl/repair/commands.hpp"
 #include "apps/troupectl/repair/member_files.hpp"
 #include "apps/troupectl/text/json_line.hpp"
@@ -19,8 +20,23 @@ namespace {
 
 class directory_verifier {
 public:
-  explicit directory_verifier(const std::string& directory) : member_(directory) {
+  directory_verifier(const std::string& directory, const std::optional<std::string>& wal_dir)
+      : member_(directory, wal_dir) {
+    if (member_.state == member_.root)
+      attempt([&] { check_store(); });
+    else if (member_.log == member_.root)
+      attempt([&] { check_log(std::nullopt); });
+    else
+      check_member();
+  }
+
+  std::vector<std::string> problems;
+  std::int64_t files = 0;
+
+private:
+  void check_member() {
     attempt([&] { data_directory::existing(member_.files, member_.root).identity(); });
+    attempt([&] { check_member_directory(member_.root); });
     for (const auto* name :
          {"bootstrap-id", "lost-tail", "members", "quarantine", "scrub", "witness"})
       attempt([&] { storage::read_checked_file(member_.files, member_.root, name); });
@@ -29,15 +45,12 @@ public:
     if (!member_.state.empty() && !attempt([&] { applied = check_store(); }))
       applied.reset();
     if (member_.log.empty())
-      problems.push_back("the Raft log of " + member_.root + " is missing");
+      problems.push_back("the Raft log of " + member_.root
+                         + " is missing; if it has a --wal-dir, pass that directory too");
     else
       attempt([&] { check_log(applied); });
   }
 
-  std::vector<std::string> problems;
-  std::int64_t files = 0;
-
-private:
   bool attempt(const std::function<void()>& check) try {
     check();
     return true;
@@ -92,10 +105,16 @@ private:
 } // namespace
 
 int verify_directory(context& it) {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, "verify expects one argument: a data directory");
+  const auto& given = it.arguments;
+  if (given.empty() || given.size() > 2)
+    throw command_failed(exit_bad_arguments,
+                         "verify expects a data directory, and may take its --wal-dir");
+  if (given.size() == 2 && !has_segments(given[1]))
+    throw command_failed(exit_error,
+                         "'" + given[1] + "' holds no Raft log; verify one member at a time");
   const bool as_json = it.json_lines();
-  const directory_verifier found{it.arguments[0]};
+  const directory_verifier found{given[0],
+                                 given.size() == 2 ? std::optional{given[1]} : std::nullopt};
   for (const auto& problem : found.problems)
     it.out << (as_json ? R"({"problem":)" + readable_json(problem) + "}" : safe_line(problem))
            << '\n';
@@ -103,10 +122,10 @@ int verify_directory(context& it) {
     it.out << fmt::format(R"({{"files":{},"intact":{}}})", found.files, found.problems.empty())
            << '\n';
   else if (found.problems.empty())
-    it.out << fmt::format("Verified {} files, and found no damage.\n", found.files);
+    it.out << fmt::format("Found no damage. Files verified: {}.\n", found.files);
   else
-    it.out << "The directory is damaged. A member with healthy peers repairs its store when it "
-              "starts. Otherwise see `troupectl salvage --help`.\n";
+    it.out << "The directory is damaged. If its peers are healthy, start the member: it repairs "
+              "itself, or logs what to do. Otherwise see `troupectl salvage --help`.\n";
   return found.problems.empty() ? exit_success : exit_error;
 }
 
