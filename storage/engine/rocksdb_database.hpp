@@ -89,6 +89,10 @@ struct rocksdb_database {
     return families[index(where)];
   }
 
+  /// The last sequence number in a manifest from `rebuild_manifest`, which knows neither the bounds
+  /// nor the order of its tables. Only iterators read such a database correctly.
+  static constexpr std::uint64_t rebuilt_sequence = std::uint64_t{1} << 55;
+
   timestamp written_at(std::int64_t revision) const {
     return timestamp{static_cast<std::uint64_t>(revision) * per_revision};
   }

@@ -198,6 +198,16 @@ void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std:
 
 bool rocksdb_view::get(family where, std::string_view key, std::string& value) const {
   ensure(where != family::data, "the column family is unversioned");
+  if (where == family::meta
+      && db_.db->GetLatestSequenceNumber() == rocksdb_database::rebuilt_sequence) {
+    bool is_found = false;
+    visit(where, key, std::string{key} + '\0', [&](std::string_view, std::string_view stored) {
+      value = stored;
+      is_found = true;
+      return false;
+    });
+    return is_found;
+  }
   const auto status = get(read_options(), where, key, value);
   if (status.IsNotFound())
     return false;

@@ -1,6 +1,7 @@
 #include "storage/repair/rocksdb_files.hpp"
 
 #include "storage/engine/engine.hpp"
+#include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 #include "storage/fs/crc32c.hpp"
 #include "storage/fs/posix_file_system.hpp"
@@ -219,7 +220,7 @@ bool rebuild_manifest(const std::filesystem::path& from, const std::filesystem::
         has_all = false;
       }
     }
-  constexpr std::uint64_t beyond_all = std::uint64_t{1} << 55;
+  constexpr auto beyond_all = rocksdb_database::rebuilt_sequence;
   version_edit{log_number, 0U, next_file_number, beyond_all, last_sequence, beyond_all}.append_to(
     manifest);
   write_whole_file(files, to.string(), "MANIFEST-000001", std::as_bytes(std::span{manifest}));

@@ -90,6 +90,16 @@ class LoneMember(DamageCase):
         self.expect_refusal(self.member, "MANIFEST", "troupectl salvage")
         self.expect_complete_salvage(self.members)
 
+    def test_salvage_without_a_manifest_finds_the_newest_of_many_tables(self):
+        for _ in range(4):
+            self.put(self.member, "later")
+            self.stop()
+            current = self.member.data_dir / "state/CURRENT"
+            current.rename(self.home / "CURRENT")
+            self.expect_complete_salvage(self.members)
+            (self.home / "CURRENT").rename(current)
+            self.members.start()
+
     def test_skips_damage_in_entries_that_the_state_holds(self):
         self.stop()
         path = flip_in(self.member, "log/*.log", self.written["new2"])

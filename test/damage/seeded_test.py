@@ -30,7 +30,7 @@ FILES = {
     "guard": "member/snap",
     "other": "[bms]*[dsbp]",  # bootstrap-id, members, member-stamp, scrub
 }
-ADVICE = "troupectl salvage|member replace|cannot rejoin|delete .*member-stamp"
+ADVICE = "troupectl salvage|member replace|cannot rejoin|Then replace this member|delete .*member-stamp"
 KINDS = ("flip", "zero", "misplace", "truncate", "delete", "old copy")
 
 

@@ -45,12 +45,13 @@ TEST(long_topologies, many_seeds_pass) {
 }
 
 /// n1 leads from the third second on.
-simulation_report run_pair(const std::string& script, planted_bug bug = planted_bug::none) {
+simulation_report run_pair(const std::string& script, planted_bug bug = planted_bug::none,
+                           std::uint64_t log_tail_bytes = 600) {
   log::configure({.least = log::level::fatal});
   return simulate({.nodes = 2,
                    .faults = parse_faults("1800 transfer node=1;" + script),
                    .bug = bug,
-                   .log_tail_bytes = 600,
+                   .log_tail_bytes = log_tail_bytes,
                    .auth = false,
                    .has_witness = true});
 }
@@ -109,10 +110,12 @@ TEST(witness_pair, a_member_with_a_hung_store_does_not_keep_the_lead_after_a_sec
                        .script = parse_faults(std::string{"1000 transfer node=1;"} + script)});
 }
 
+// With this log tail there is one segment. A member fetches entries only for its newest.
 TEST(witness_pair, replaces_a_member_that_lost_its_log_but_not_one_that_can_fetch_it) {
   for (const auto& [fault, replacements] : {std::pair{"lost_volume", 1U}, {"bit_rot", 0U}}) {
     const auto report =
-      run_pair(fmt::format("2500 {} node=1 lasts=100; 7000 kill node=2 lasts=3000", fault));
+      run_pair(fmt::format("2500 {} node=1 lasts=100; 7000 kill node=2 lasts=3000", fault),
+               planted_bug::none, 16 << 20);
     EXPECT_EQ(report.failure, "") << fault;
     EXPECT_EQ(report.joint, replacements) << fault;
     EXPECT_TRUE(writes_at_the_end(report)) << fault;
