@@ -34,7 +34,7 @@ struct member_health {
   /// False: this member does not follow the cluster's progress, and clients should use another.
   bool serving = true;
   /// False: a write would time out here. Always false while `serving` is. If only this is false,
-  /// no other member is known to do better, so reads, watches and lease renewals continue.
+  /// no other member is known to do better, so the probes fail but no call is refused.
   bool writable = true;
   /// While not `serving`: open watches stay, because this member still applies entries at about
   /// the cluster's rate.

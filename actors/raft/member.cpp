@@ -134,7 +134,11 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
     [=](const forward_lease&) { pass_to(self, self->state.out.leases); },
     [=](const forward_lease_reply&) { pass_to(self, self->state.out.leases); },
     [=](const lease_letter& letter) { deliver(self, letter); },
-    [=](const state_mark_v1&) { pass_to(self, self->state.out.comparer); },
+    [=](const state_mark_v1& theirs) {
+      if (self->state.role)
+        self->send(self->state.role, theirs);
+      pass_to(self, self->state.out.comparer);
+    },
     [=](const state_wanted_v1& wanted) {
       const auto& state = self->state;
       // Before that the own state would not do; it is asked for again.

@@ -32,6 +32,8 @@ using role_actor = caf::typed_actor<
   caf::reacts_to<lag_report_v1>,
   // From a leader that paces its log, or in response to this one.
   caf::reacts_to<apply_progress_v1>,
+  // From a peer's comparer. The role notes only how far that peer has applied.
+  caf::reacts_to<state_mark_v1>,
   // Everything up to this batch is on disk.
   caf::reacts_to<persisted>,
   // The state machine has come this far.

@@ -41,6 +41,29 @@ TEST(partial_faults, equal_slowness_moves_no_leader) {
     }
 }
 
+// The election timeout is 300 ms, so these are as slow as fsyncs of 1.1 s and 3 s with the
+// defaults.
+TEST(partial_faults, members_with_slow_disks_elect_a_new_leader) {
+  log::configure({.least = log::level::fatal});
+  std::uint64_t seed = 0;
+  for (const auto* slow :
+       {"1500 slow_disk amount=330 lasts=30000\n", "1500 slow_disk amount=900 lasts=30000\n",
+        "1500 slow_disk amount=900 lasts=30000 node=1\n1500 slow_disk amount=900 lasts=30000 "
+        "node=2\n"})
+    for (const auto* event :
+         {"4000 strand lasts=25000 amount=50", "4000 transfer node=1\n4500 transfer node=2",
+          "4000 kill node=1 lasts=100\n4000 kill node=2 lasts=200\n4000 kill node=3 lasts=300"}) {
+      const auto script = std::string{slow} + event;
+      const auto report = simulate({.nodes = 3,
+                                    .seed = ++seed,
+                                    .span = std::chrono::seconds{26},
+                                    .faults = parse_faults(script)});
+      EXPECT_EQ(report.failure, "") << script;
+      // A transfer times out if its target needs too long to catch up.
+      EXPECT_TRUE(report.elections > 1 || script.find("transfer") != std::string::npos) << script;
+    }
+}
+
 // On these links ReadIndex rounds overlap.
 TEST(partial_faults, reads_on_slow_links_stay_linearizable_through_losses_and_leader_changes) {
   const auto* script = "0 delay lasts=9500 amount=80\n2500 drop lasts=1500 amount=10\n"

@@ -16,19 +16,18 @@ bool member_view::is_below_level(const call_event& call) const {
 }
 
 errc member_view::check_health(const call_event& call) const {
-  if (health.writable)
+  if (health.serving)
     return errc::none;
   const bool relayed = call.method == rpc_method::relay_keep_alive;
   const auto path = relayed ? rpc_path::lease : rule_of(call.method).path;
   if (path == rpc_path::watch)
     return watch::refusal_for(health, call.metadata && call.metadata->require_leader);
-  const bool writes = path == rpc_path::auth || path == rpc_path::membership
-                      || (path == rpc_path::recipe && !never_writes(call.method));
   // A renewal does not need this member's disk.
   const bool renews = (relayed || call.method == rpc_method::lease_keep_alive)
                       && health.cause != health_cause::replication_stalled;
-  const bool needs_progress = (path == rpc_path::lease && !renews) || path == rpc_path::recipe;
-  return writes || (needs_progress && !health.serving) ? errc::not_serving : errc::none;
+  const bool needs_progress = path == rpc_path::auth || path == rpc_path::membership
+                              || path == rpc_path::recipe || (path == rpc_path::lease && !renews);
+  return needs_progress ? errc::not_serving : errc::none;
 }
 
 errc member_view::check_guard(rpc_guard guard, const caller& sender) const {

@@ -351,13 +351,12 @@ bool service_core::is_beyond_a_learner(const call_event& call) {
 void service_core::on(const member_health& health, service_output& out) {
   member_->health = health;
   member_->health.writable = health.writable && health.serving;
-  grpc_health_.set_serving(member_->health.writable, out.answers);
-  if (!member_->health.writable) {
-    writes_.refuse_waiting(out);
-    auth_calls_.refuse_waiting(out);
-  }
-  if (!member_->health.serving)
-    refuse_waiting_reads(time_point::max(), out);
+  grpc_health_.set_serving(health.serving, out.answers);
+  if (health.serving)
+    return;
+  writes_.refuse_waiting(out);
+  auth_calls_.refuse_waiting(out);
+  refuse_waiting_reads(time_point::max(), out);
 }
 
 void service_core::refuse_waiting_reads(time_point limit, service_output& out) {

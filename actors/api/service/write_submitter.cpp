@@ -139,7 +139,7 @@ void write_submitter::change_members(const call_event& call, time_point now, ser
 void write_submitter::submit(call_id call, const call_metadata* metadata, const caller_ptr& sender,
                              proposal write, time_point now, service_output& out,
                              blob response_tail, time_point client_deadline) {
-  if (!member_.health.writable) {
+  if (!member_.health.serving) {
     out.answers.push_back(refuse_with(call, errc::not_serving));
     return;
   }
@@ -218,7 +218,7 @@ void write_submitter::on(const lost_writes& lost, service_output& out) {
     else
       writes_.add(flow, {std::move(call), cost, until, until});
   }
-  if (!member_.health.writable)
+  if (!member_.health.serving)
     refuse_waiting(out);
   admit_writes(out);
 }

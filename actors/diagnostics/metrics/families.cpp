@@ -301,7 +301,8 @@ void write_degradation(const health_counters& from, family_writer& to) {
   const auto current = from.cause.value();
   for (std::uint8_t cause = 1; cause < health_cause_count; ++cause)
     to.sample({{"cause", label_of(static_cast<health_cause>(cause))}}, cause == current ? 1 : 0);
-  to.gauge("troupe_member_refusing", "1 while this member refuses requests because it is degraded.",
+  to.gauge("troupe_member_refusing",
+           "1 while this member is so degraded that it refuses requests, or cannot finish writes.",
            number(from.refusing));
   to.counter("troupe_degraded_leader_transfers_total",
              "The number of leadership transfers that this member began because it was degraded.",

@@ -73,7 +73,8 @@ output candidate_core::on(const tick&) {
   if (state_.campaigns_alone(waited_) && is_elected())
     return lead_if_elected({});
   // An only voter waits for nothing but its own disk, and a new term would not make that faster.
-  if (state_.is_only_voter() || ++waited_ < election_timeout_ + state_.campaign_delay())
+  if (state_.is_only_voter()
+      || ++waited_ < election_timeout_ + state_.campaign_delay() + state_.election_delay())
     return finish({});
   transfer_ = false;
   if (!state_.config().pre_vote)

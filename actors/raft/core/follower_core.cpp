@@ -10,7 +10,9 @@ follower_core::follower_core(replica state)
 output follower_core::on(const tick&) {
   output step;
   wait(step);
-  if (waited_ < election_timeout_ + state_.campaign_delay() || state_.bound_ticks() > 0)
+  const auto delay =
+    state_.campaign_delay() + (state_.leader() == member_id{} ? state_.election_delay() : 0);
+  if (waited_ < election_timeout_ + delay || state_.bound_ticks() > 0)
     return finish(std::move(step));
   const auto reason = timeout_reason();
   lose_leader(step);

@@ -50,6 +50,9 @@ std::optional<lag_report_v1> health_monitor::on_tick(health_sample sample) {
   log_.sample(now_, sample_.batch, sample_.durable_batch);
   apply_.sample(now_, sample_.delivered.value, sample_.applied.value);
   flush_.sample(now_, sample_.store.flushes_begun, sample_.store.flushes_done);
+  // On a congested link, the leader's messages are too old to show how far the quorum is.
+  if (sample_.leader != member_id{} && sample_.leader != self_ && !peers_.empty())
+    on_quorum_applied(applied_by_peers());
   behind_.sample(now_, quorum_applied_.value, sample_.applied.value);
   if (behind_.lag() < recovered_after * unit_)
     caught_up_at_ = now_;
@@ -120,8 +123,24 @@ void health_monitor::on_append(member_id leader, log_index confirmed, bool uncon
 }
 
 bool health_monitor::is_cut_off() const {
-  return sample_.is_removed || now_ - had_leader_at_ >= leaderless_after * unit_
+  return sample_.is_removed || now_ - had_leader_at_ >= leaderless_after * unit_ + fsync_allowance()
          || now_ - had_quorum_at_ >= disconnected_after * unit_;
+}
+
+// The voter's fsync follows the candidate's, and may wait for an earlier one.
+health_monitor::duration health_monitor::fsync_allowance() const {
+  return std::min(3 * log_.peak(long_work_stalled_after * unit_), 10 * election_timeout_);
+}
+
+log_index health_monitor::applied_by_peers() const {
+  log_index newest;
+  for (const auto& [id, peer] : peers_)
+    newest = std::max(newest, peer.applied);
+  return reached_by_quorum(sample_.voters, [&](member_id id) {
+    return id == sample_.leader  ? newest
+           : peers_.contains(id) ? peers_.at(id).applied
+                                 : log_index{};
+  });
 }
 
 bool health_monitor::defers_campaign() const {
@@ -197,8 +216,7 @@ member_health health_monitor::judge() const {
 
   if (log_.stalled_for() >= unwritable_after * unit_)
     return {.cause = log_stalled, .writable = false};
-  if (apply_.stalled_for() >= long_work_stalled_after * unit_
-      || std::min(apply_.stalled_for(), flush_.stalled_for()) >= unwritable_after * unit_)
+  if (apply_.stalled_for() >= long_work_stalled_after * unit_)
     return {.cause = apply_stalled, .writable = false};
 
   if (log_.slow_for() >= slow_after * unit_ && (verdict_.cause == log_slow || has_faster_quorum()))

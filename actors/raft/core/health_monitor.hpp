@@ -41,7 +41,7 @@ struct health_sample {
 };
 
 /// Judges a member from its log, its store and its link to the leader. Every verdict that refuses
-/// reads or moves a leader needs a quorum of other members that does better, so slowness that a
+/// calls or moves a leader needs a quorum of other members that does better, so slowness that a
 /// quorum shares causes neither. A healthy cluster exchanges no reports.
 ///
 /// Pure. Time is counted in ticks, so a pause of the process is not lag.
@@ -68,6 +68,11 @@ public:
     quorum_applied_ = std::max(quorum_applied_, index);
   }
 
+  /// `peer` has applied an entry that its leader had applied before.
+  void on_peer_applied(member_id peer, log_index index) {
+    peers_[peer].applied = index;
+  }
+
   /// This leader's store is much slower than a quorum's; see `apply_pacer::end_period`.
   void on_slow_store() {
     slow_store_until_ = now_ + 2 * unit_;
@@ -80,6 +85,9 @@ public:
   /// Whether a member without a leader should send its clients elsewhere: it was removed, has no
   /// links to a quorum, or has waited longer than an election takes.
   bool is_cut_off() const;
+
+  /// How much longer than usual an election takes if all disks are as slow as this one has been.
+  duration fsync_allowance() const;
 
   /// Whether the other members should get the first chance in an election.
   bool defers_campaign() const;
@@ -108,6 +116,7 @@ private:
     duration waits_for_log_until{0};
     duration degraded_until{0};
     duration responded_at{0};
+    log_index applied;
   };
 
   /// The recent past over which logs are compared.
@@ -115,6 +124,8 @@ private:
   lag_report_v1 report_over(duration window) const;
   /// Whether the voters with faster logs can commit without this member's.
   bool has_faster_quorum() const;
+  /// The last index that the leader and enough other peers for a quorum have applied.
+  log_index applied_by_peers() const;
   member_health judge() const;
 
   member_id self_;

@@ -83,7 +83,8 @@ output leader_core::finish(output&& step) {
 
 output leader_core::follow() {
   return end(role_core::finish({}), true, true,
-             transfer_.is_active() ? "transferred leadership" : "received a message with a higher term");
+             transfer_.is_active() ? "transferred leadership"
+                                   : "received a message with a higher term");
 }
 
 output leader_core::end(output step, bool repeat, bool superseded, std::string_view reason) {
@@ -176,6 +177,14 @@ bool leader_core::hears_quorum() const {
 }
 
 bool leader_core::quorum_waits_for_logs() const {
+  // A new cluster starts below the level at which followers report their fsyncs.
+  if (const auto& config = state_.config(); state_.store().feature_level < lag_report_level) {
+    const auto patience = config.election_timeout_ticks + state_.election_delay()
+                          + (state_.health().fsync_allowance() / config.tick_length);
+    return !hears_quorum() && is_quorum(state_.voters(), [&](member_id id) {
+      return id == self_ || std::cmp_less(now_ - followers_.at(id).heard_at, patience);
+    });
+  }
   const auto waits = [&](member_id id) { return state_.health().waits_for_log(id); };
   const auto follows = [&](member_id id) {
     const auto found = followers_.find(id);

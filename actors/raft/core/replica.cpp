@@ -84,6 +84,7 @@ void replica::adopt(term_t newer) {
   hard_.voted_for = {};
   hard_changed_ = true;
   leader_ = {};
+  ++unfinished_terms_;
 }
 
 void replica::vote_for(member_id candidate) {
@@ -183,6 +184,8 @@ void replica::cut_from(log_index first) {
 void replica::commit_to(log_index index) {
   ensure(index <= log_.last().index, "commit index <= last log index");
   commit_ = std::max(commit_, index);
+  if (unfinished_terms_ > 0 && log_.term_at(commit_) == hard_.term)
+    unfinished_terms_ = 0;
 }
 
 void replica::on_persisted(const persisted& done) {
@@ -219,6 +222,13 @@ unsigned replica::draw_election_timeout() {
   const auto drawn = config_.election_timeout_ticks
                      + static_cast<unsigned>(chance_() % config_.election_timeout_ticks);
   return config_.lacks_state ? 4 * drawn : drawn;
+}
+
+unsigned replica::election_delay() const {
+  constexpr unsigned max_terms = 8;
+  const auto terms = std::min(unfinished_terms_, max_terms);
+  const auto for_fsyncs = static_cast<unsigned>(health_.fsync_allowance() / config_.tick_length);
+  return terms == 0 ? 0 : (terms * for_fsyncs) + ((terms - 1) * config_.election_timeout_ticks);
 }
 
 unsigned replica::draw_short_pause() {

@@ -350,6 +350,10 @@ public:
     return health_.defers_campaign() && !is_only_voter() ? 4 * config_.election_timeout_ticks : 0;
   }
 
+  /// The ticks by which an election that is under way may exceed the timeout. It takes two fsyncs
+  /// in a row, so it grows with this member's, and with each term that commits nothing.
+  unsigned election_delay() const;
+
   /// The pause before a follower campaigns whose link to its leader broke: from 1 to a third of
   /// election_timeout_ticks. Long enough for the others to notice as well, much shorter than
   /// waiting for a leader that may be gone.
@@ -379,6 +383,8 @@ private:
   tail_guard tail_;
   transfer_backoff backoff_{config_.transfer_wait_ticks};
   unsigned unannounced_ticks_ = 0;
+  /// The terms that have begun here since an entry was last committed in its own term.
+  unsigned unfinished_terms_ = 0;
   stop_phase stop_ = stop_phase::running;
   hard_state hard_;
   log_view log_;

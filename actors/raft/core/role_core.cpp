@@ -154,6 +154,11 @@ output role_core::on(const lag_report_v1& report) {
   return finish(std::move(step));
 }
 
+output role_core::on(const state_mark_v1& theirs) {
+  state_.health().on_peer_applied(theirs.from, theirs.mark.at.index);
+  return finish({});
+}
+
 output role_core::on(const apply_progress_v1&) {
   return finish({});
 }

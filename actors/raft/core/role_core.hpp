@@ -3,6 +3,7 @@
 #include "actors/raft/core/output.hpp"
 #include "actors/raft/core/replica.hpp"
 #include "messages/raft.hpp"
+#include "messages/state_mark.hpp"
 
 namespace troupe::raft {
 
@@ -45,6 +46,7 @@ public:
   output on(const store_sample& store);
   output on(const lag_report_v1& report);
   output on(const apply_progress_v1& report);
+  output on(const state_mark_v1& theirs);
 
   /// Precedes each `link_lost` and `link_found`.
   void note_link(member_id peer, bool up) {

@@ -169,7 +169,7 @@ public:
   /// Asks whoever leads for a change of the membership, as nobody's client. May come to nothing.
   void propose(const configuration_change& change);
 
-  /// Whether a member runs there, with its state and without a fault.
+  /// Whether a member runs there, with its state and with no fault but a slow log.
   bool is_healthy(node_number number);
 
   /// Whether the links between two machines neither lose nor delay messages.

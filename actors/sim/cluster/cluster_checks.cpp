@@ -107,8 +107,8 @@ bool cluster::is_healthy(node_number number) {
   const auto& node = this->node(number);
   return node.is_up() && !stage_.is_paused(number) && !node.data().quarantine && !node.lacks_tail()
          && node.cpu.per_put <= config_.cpu_per_put
-         && now() >= std::max({node.disk_ready, node.applier_ready, node.store_ready,
-                               node.slow_log.until, node.slow_store.until});
+         && now() >= std::max(
+              {node.disk_ready, node.applier_ready, node.store_ready, node.slow_store.until});
 }
 
 bool cluster::is_healthy(node_number a, node_number b) {
@@ -200,7 +200,7 @@ void cluster::judge_settled() {
   for (const auto& node : nodes_)
     if (const auto* state = node->is_up() ? node->role().state : nullptr;
         state && !state->health().verdict().writable)
-      report(fmt::format("n{} still refuses requests after the faults have ended", node->number()));
+      report(fmt::format("n{} is still degraded after the faults have ended", node->number()));
   for (auto id : departed_)
     if (!is_removed(id))
       report(fmt::format("member {:x} ended as one that was removed, and was not", id.value));

@@ -102,6 +102,8 @@ public:
       script.push_back(one(fault_kind::force));
     if (plan_.kinds.contains(fault_kind::delay))
       add_slow_links(script);
+    if (below(5) == 0)
+      add_shared_fault(script);
     std::ranges::stable_sort(script, {}, &fault::at);
     return script;
   }
@@ -182,6 +184,32 @@ private:
     lasting.at = plan_.begin + (lasting.at - plan_.begin) / 8;
     lasting.lasts = plan_.end - plan_.begin;
     script.push_back(lasting);
+  }
+
+  /// Adds one fault on all members, and a change of leader or a restart of all while it lasts. Its
+  /// amount and duration range from far below the election timeout to far above it.
+  void add_shared_fault(fault_script& script) {
+    using enum fault_kind;
+    std::vector shared{slow_disk, slow_disk, stall_disk, stall_apply, slow_apply, pause};
+    std::vector events{kill, power_cut, stop, transfer};
+    for (auto* kinds : {&shared, &events})
+      std::erase_if(*kinds, [this](fault_kind kind) { return !plan_.kinds.contains(kind); });
+    if (shared.empty() || events.empty())
+      return;
+    auto all = one(shared[below(shared.size())]);
+    all.node = 0;
+    all.at = plan_.begin + (all.at - plan_.begin) / 8;
+    all.lasts = (plan_.end - plan_.begin) / (1 << below(5));
+    all.amount = all.amount == 0 ? 0 : between(20, 40) << below(7);
+    script.push_back(all);
+    auto event = one(events[below(events.size())]);
+    event.at = std::min(all.at + (all.lasts / 4), plan_.end);
+    const bool hits_all = event.kind != transfer && below(3) == 0;
+    for (node_number number = 1; number <= plan_.nodes; ++number)
+      if (hits_all || number == event.node) {
+        script.push_back(event);
+        script.back().node = number;
+      }
   }
 
   fault_script draw(const std::vector<fault_kind>& all) {

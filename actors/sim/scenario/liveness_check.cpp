@@ -20,7 +20,9 @@ void liveness_check::run_until(sim_time end) {
     const bool awaits_lock = members.size() == 1 && first != nullptr
                              && first->witness().peer() != member_id{}
                              && !first->witness().is_alone();
-    if (!awaits_lock && std::ranges::count(members, cluster_.leader()) != 0)
+    const auto slow_write = slowest_write(members);
+    if (!awaits_lock && slow_write == sim_time{0}
+        && std::ranges::count(members, cluster_.leader()) != 0)
       for (const auto number : members)
         connected_since_[number] = connected_before.try_emplace(number, now).first->second;
     progress next{.at = now};
@@ -36,8 +38,9 @@ void liveness_check::run_until(sim_time end) {
                                                  && found->second.revision == next.revision
                                                  && next.applied <= found->second.applied)
       next = found->second;
+    next.slow_write = std::max(next.slow_write, slow_write);
     progress_[members] = next;
-    check(members, now - next.at);
+    check(members, next);
   }
   cluster_.stage().after(std::chrono::milliseconds{50}, [this, end] { run_until(end); });
 }
@@ -86,11 +89,21 @@ std::vector<liveness_check::majority> liveness_check::healthy_majorities() {
   return groups;
 }
 
-void liveness_check::check(const majority& members, sim_time stalled_for) {
-  constexpr std::chrono::seconds bound{5};
+sim_time liveness_check::slowest_write(const majority& members) const {
+  sim_time result{0};
+  for (const auto number : members)
+    if (const auto& slow = cluster_.node(number).slow_log; cluster_.now() < slow.until)
+      result = std::max(result, slow.each);
+  return result;
+}
+
+void liveness_check::check(const majority& members, const progress& last) {
+  // Enough for a split vote, a second election and a commit, each behind an earlier write.
+  const auto bound = std::chrono::seconds{5} + (16 * last.slow_write);
+  const auto stalled_for = cluster_.now() - last.at;
   if (stalled_for > bound)
     return cluster_.report(fmt::format("the healthy majority n{} applies no write for {} s",
-                                       fmt::join(members, ", n"), bound.count()));
+                                       fmt::join(members, ", n"), bound / std::chrono::seconds{1}));
   // All other clients may be waiting for a faulty member.
   if (stalled_for > sim_time{0} && !std::exchange(writing_, true))
     clients_.put_once(members[writes_++ % members.size()], [this](bool) { writing_ = false; });

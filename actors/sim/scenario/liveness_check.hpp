@@ -11,7 +11,7 @@ namespace troupe::sim {
 
 /// Checks that a connected majority of healthy voters applies a new write within a bound, whatever
 /// is wrong with the other members meanwhile. One member of a pair counts as a majority while it
-/// can get the witness's lock. Reports a violation to the cluster.
+/// can get the witness's lock. Slow logs lengthen the bound. Reports a violation to the cluster.
 class liveness_check {
 public:
   /// Both outlive the check.
@@ -36,10 +36,13 @@ private:
     /// Set only while any entry counts as progress.
     log_index applied = {};
     sim_time at{0};
+    /// The slowest write of the members' logs since then.
+    sim_time slow_write{0};
   };
 
   std::vector<majority> healthy_majorities();
-  void check(const majority& members, sim_time stalled_for);
+  sim_time slowest_write(const majority& members) const;
+  void check(const majority& members, const progress& last);
 
   cluster& cluster_;
   clients& clients_;

@@ -42,6 +42,29 @@ TEST(candidate_core, its_own_vote_counts_once_it_is_on_disk) {
   EXPECT_TRUE(core.on(written(campaign, core.state())).next_role);
 }
 
+TEST(candidate_core, waits_for_voters_whose_fsyncs_are_as_slow_as_its_own) {
+  candidate_core core{make_replica({.term = 1})};
+  const auto campaign = core.start();
+  const auto fsync_ticks = 3 * core_config{}.election_timeout_ticks;
+  for (unsigned i = 0; i < 3 * fsync_ticks; ++i) {
+    if (i == fsync_ticks)
+      core.on(written(campaign, core.state()));
+    core.on(store_sample{});
+    ASSERT_FALSE(core.on(tick{}).next_role) << i;
+  }
+  EXPECT_TRUE(core.on(request_vote_reply{{2}, third, true}).next_role);
+}
+
+TEST(candidate_core, waits_longer_after_each_election_that_failed) {
+  candidate_core core{make_replica({.term = 1, .limits = {.pre_vote = false}})};
+  core.start();
+  while (core.state().term() < term_t{5})
+    core.on(tick{});
+  for (unsigned i = 0; i < 3 * core_config{}.election_timeout_ticks; ++i)
+    core.on(tick{});
+  EXPECT_EQ(core.state().term(), term_t{5});
+}
+
 TEST(candidate_core, an_earlier_write_on_disk_is_not_its_vote) {
   candidate_core core{make_replica({.voters = {us}})};
   auto campaign = core.start();

@@ -192,6 +192,14 @@ TEST_F(health_monitors, a_follower_lags_by_entries_that_it_has_not_received) {
   EXPECT_EQ(third.monitor.verdict().cause, health_cause::lagging);
 }
 
+TEST_F(health_monitors, a_follower_learns_from_its_peer_that_it_lags) {
+  is_cut = true;
+  run_for(4s, [&] { third.monitor.on_peer_applied({1}, {1'000'000}); });
+  EXPECT_EQ(third.monitor.verdict(), member_health{}) << "the leader alone is no quorum";
+  run_for(4s, [&] { third.monitor.on_peer_applied({2}, {1'000'000}); });
+  EXPECT_EQ(third.monitor.verdict().cause, health_cause::lagging);
+}
+
 TEST_F(health_monitors, a_peers_earlier_stall_does_not_delay_a_handover) {
   second.apply.takes = third.apply.takes = hung;
   run_for(20s);
@@ -222,7 +230,7 @@ TEST_F(health_monitors, a_member_serves_again_when_the_others_are_as_slow) {
   EXPECT_EQ(second.monitor.verdict(), member_health{});
 }
 
-TEST_F(health_monitors, members_whose_logs_all_hang_refuse_only_writes) {
+TEST_F(health_monitors, members_whose_logs_all_hang_keep_serving) {
   leader.log.takes = second.log.takes = third.log.takes = hung;
   run_for(5s);
   EXPECT_EQ(leader.monitor.verdict(), (member_health{health_cause::log_stalled, true, false}));

@@ -87,10 +87,10 @@ class WriteStall(Running):
         hold.touch()
         self.assertEqual(self.put(client, b"unknown").text, "etcdserver: request timed out")
         until(lambda: probes(member) == [200, 503, 503], member.log_tail)
-        self.assertEqual(self.put(client, b"refused").text, REFUSED)
+        self.assertEqual(self.put(client, b"waits").text, "etcdserver: request timed out")
         hold.unlink()
         until(lambda: probes(member) == [200, 200, 200], member.log_tail)
-        self.assertEqual(etcdctl([member], "get", "", "--prefix", "--keys-only").split(), ["unknown"])
+        self.assertEqual(etcdctl([member], "get", "", "--prefix", "--keys-only").split(), ["unknown", "waits"])
         self.assertEqual(member.log_path.read_text().count("log_stalled"), 1)
 
     def test_a_hung_flush_is_logged_while_the_member_still_serves(self):

@@ -80,7 +80,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: A degraded Troupe member has refused requests for 2 minutes.
+          summary: A degraded Troupe member has been unable to serve writes for 2 minutes.
           description: A disk of {{ $labels.instance }} hangs, or it cannot reach its leader.
           action: Its log says what to check, under "member is degraded". It recovers without a restart.
 

@@ -68,9 +68,9 @@ TEST_F(service_health_test, refuses_waiting_calls_but_not_proposed_writes) {
   EXPECT_TRUE(hear({.leader = {8}}).to_propose.empty());
 }
 
-TEST_F(service_health_test, refuses_only_writes_if_no_member_does_better) {
+TEST_F(service_health_test, refuses_nothing_if_no_member_does_better) {
   set_health({.writable = false});
-  EXPECT_EQ(refused(call(rpc_method::kv_put, put("a"))).size(), 1U);
+  EXPECT_EQ(call(rpc_method::kv_put, put("a")).to_propose.size(), 1U);
   EXPECT_TRUE(call(rpc_method::kv_range, range("a")).to_confirm);
   EXPECT_EQ(call(rpc_method::watch_watch, "").watches.size(), 1U);
   EXPECT_EQ(call(rpc_method::lease_keep_alive, "").leases.size(), 1U);
