@@ -13,6 +13,7 @@
 #include "actors/runtime/resources/descriptor_limit.hpp"
 #include "actors/scheduler/has_mail.hpp"
 #include "actors/scheduler/indexed_behavior.hpp"
+#include "storage/fs/descriptor_budget.hpp"
 
 #include <algorithm>
 #include <caf/actor_system.hpp>
@@ -133,7 +134,7 @@ edge_host::edge_host(broker_pointer self, const edge_config& config, const edge_
   sockets_.shared().calls = parts_.rpcs;
   sockets_.shared().http = config_.http;
   if (sockets_.are_real()) {
-    auto fitting = connections_within(raise_descriptor_limit(), config_.descriptor_reserve);
+    const auto fitting = storage::descriptor_budget{raise_descriptor_limit()}.clients();
     limited_by_descriptors_ = fitting / config_.edges < config_.max_connections;
     config_.max_connections = std::min(config_.max_connections, fitting / config_.edges);
   }

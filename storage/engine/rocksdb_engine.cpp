@@ -168,6 +168,22 @@ std::set<std::uint64_t> files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* fami
   return numbers;
 }
 
+/// Rewrites a small family without the flush that CompactRange begins with, which takes nine
+/// fsyncs. Returns false if it is large, or another compaction has some of its files.
+bool rewrite_if_small(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
+  constexpr std::uint64_t max_bytes = std::uint64_t{2} << 20;
+  rocksdb::ColumnFamilyMetaData listing;
+  db.GetColumnFamilyMetaData(family, &listing);
+  std::vector<std::string> names;
+  for (const auto& level : listing.levels)
+    for (const auto& file : level.files)
+      names.push_back(file.name);
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption; // that of the level
+  return listing.size <= max_bytes
+         && db.CompactFiles(options, family, names, listing.levels.back().level).ok();
+}
+
 } // namespace
 
 bool has_table_files(const std::filesystem::path& directory) {
@@ -437,7 +453,9 @@ bool rocksdb_engine::rewrite(family where, const rocksdb::Slice* end, double blo
   options.canceled = &db_->cancel_compactions;
   // What is left to flush by then is next to nothing.
   options.allow_write_stall = true;
-  flush_memtables();
+  if (constexpr std::uint64_t little_bytes = std::uint64_t{1} << 20;
+      db_->written_bytes > little_bytes)
+    flush_memtables();
   const auto before = files(*db_->db, db_->handle(where), end);
   close_gate();
   const auto status = db_->db->CompactRange(options, db_->handle(where), nullptr, end);
@@ -468,13 +486,14 @@ void rocksdb_engine::collect_blobs(std::uint64_t last_file) {
 void rocksdb_engine::compact(bool data_too) {
   const rocksdb_pace::waiter waiter{*db_->pace};
   const auto run = [&](family where, const rocksdb::Slice* end) {
-    if (!rewrite(where, end))
+    if (!rewrite_if_small(*db_->db, db_->handle(where)) && !rewrite(where, end))
       rewrite(where, end);
   };
   std::string end;
   for (int shift = 56; shift >= 0; shift -= 8)
     end += static_cast<char>(db_->floor.load() >> shift);
   const rocksdb::Slice end_of_erased{end};
+  flush_memtables();
   run(family::events, &end_of_erased);
   // Rewriting the table files first drops the blob files that are all garbage, without copying.
   if (data_too)

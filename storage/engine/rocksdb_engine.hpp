@@ -45,6 +45,8 @@ struct rocksdb_options {
   store_access access = store_access::write;
   /// A read that the disk fails is repeated for 1.5 s.
   bool retries_reads = false;
+  /// The size at which RocksDB starts a new MANIFEST.
+  std::uint64_t manifest_bytes = std::uint64_t{4} << 20;
 };
 
 /// Returns whether RocksDB has ever flushed to this directory: it has a table or a blob file.

@@ -1,11 +1,15 @@
 #include "storage/engine/rocksdb_guarded_env.hpp"
 
+#include "storage/fs/descriptor_budget.hpp"
 #include "storage/fs/pinned_paths.hpp"
 #include "storage/storage_error.hpp"
 
 #include <atomic>
+#include <cerrno>
 #include <chrono>
+#include <filesystem>
 #include <rocksdb/file_system.h>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -43,6 +47,33 @@ private:
   mutable std::atomic<std::chrono::steady_clock::time_point> no_retry_until_;
 };
 
+/// RocksDB writes an OPTIONS file at each start and for each new column family, and only tools read
+/// it. So neither the file nor its name is synced.
+bool is_options_file(const std::string& path) {
+  return std::filesystem::path{path}.filename().string().starts_with("OPTIONS-");
+}
+
+class unsynced_file final : public rocksdb::FSWritableFileOwnerWrapper {
+public:
+  using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
+
+  IOStatus Fsync(const IOOptions& /*options*/, IODebugContext* /*debug*/) override {
+    return IOStatus::OK();
+  }
+};
+
+class store_directory final : public rocksdb::FSDirectoryWrapper {
+public:
+  using FSDirectoryWrapper::FSDirectoryWrapper;
+
+  IOStatus FsyncWithDirOptions(const IOOptions& options, IODebugContext* debug,
+                               const rocksdb::DirFsyncOptions& cause) override {
+    return is_options_file(cause.renamed_new_name)
+             ? IOStatus::OK()
+             : FSDirectoryWrapper::FsyncWithDirOptions(options, debug, cause);
+  }
+};
+
 class guarded_rocksdb_files final : public rocksdb::FileSystemWrapper {
 public:
   explicit guarded_rocksdb_files(bool retries_reads)
@@ -72,7 +103,19 @@ public:
   IOStatus NewWritableFile(const std::string& path, const FileOptions& options,
                            std::unique_ptr<rocksdb::FSWritableFile>* file,
                            IODebugContext* debug) override {
-    return guarded([&] { return target()->NewWritableFile(path, options, file, debug); });
+    auto status = guarded([&] { return target()->NewWritableFile(path, options, file, debug); });
+    if (status.ok() && is_options_file(path))
+      *file = std::make_unique<unsynced_file>(std::move(*file));
+    return status;
+  }
+
+  IOStatus NewDirectory(const std::string& path, const IOOptions& options,
+                        std::unique_ptr<rocksdb::FSDirectory>* directory,
+                        IODebugContext* debug) override {
+    auto status = target()->NewDirectory(path, options, directory, debug);
+    if (status.ok())
+      *directory = std::make_unique<store_directory>(std::move(*directory));
+    return status;
   }
 
   IOStatus RenameFile(const std::string& from, const std::string& to, const IOOptions& options,
@@ -104,7 +147,10 @@ private:
   template <class Operation>
   IOStatus guarded(Operation operation) const try {
     pins_.check();
-    return operation();
+    return await_descriptor(operation, [](const IOStatus& status) {
+      return status.IsIOError()
+             && status.ToString().ends_with(std::generic_category().message(EMFILE));
+    });
   } catch (const storage_error& failure) {
     return IOStatus::IOError(failure.what());
   }

@@ -7,8 +7,10 @@
 #include "storage/engine/rocksdb_memtable.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
 #include "storage/engine/rocksdb_write_throttle.hpp"
+#include "storage/fs/descriptor_budget.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 #include <cstdint>
 #include <mutex>
@@ -235,7 +237,11 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
   // Flushes have the priority of all others: where three other programs kept two processors busy,
   // they came so late with a lower one that puts waited for 8 s.
   db.max_background_jobs = options.background_jobs;
-  db.max_open_files = 1024;
+  db.max_open_files = static_cast<int>(descriptor_budget::of_process().store_files());
+  // Each shard rounds its share up, so a low limit holds only with few of them.
+  db.table_cache_numshardbits = std::bit_width(static_cast<unsigned>(db.max_open_files) / 32);
+  // Each flush adds to it, and only a rollover or a restart drops what is obsolete.
+  db.max_manifest_file_size = options.manifest_bytes;
   // Little by little, not in bursts that the synced writes of the raft log would have to wait for.
   db.bytes_per_sync = 1 << 20;
   db.strict_bytes_per_sync = true;

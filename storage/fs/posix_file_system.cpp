@@ -1,13 +1,16 @@
 #include "storage/fs/posix_file_system.hpp"
 
+#include "storage/fs/descriptor_budget.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
 #include <cerrno>
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <system_error>
 #include <tuple>
 #include <unistd.h>
@@ -58,7 +61,15 @@ private:
 };
 
 descriptor open_descriptor(const std::string& path, int flags) {
-  return descriptor{uninterrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); })};
+  const auto open = [&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0600); };
+  return descriptor{await_descriptor([&] { return uninterrupted(open); },
+                                     [](int fd) { return fd < 0 && errno == EMFILE; })};
+}
+
+/// btrfs flushes the device twice for a direct write with O_DSYNC, and once for fdatasync.
+bool prefers_dsync(const descriptor& fd) {
+  struct statfs system{};
+  return ::fstatfs(fd.get(), &system) != 0 || system.f_type != BTRFS_SUPER_MAGIC;
 }
 
 /// Returns the errno, or 0, and the name of the last system call.
@@ -84,8 +95,9 @@ bool block_aligned(std::uint64_t offset, std::span<const std::byte> bytes) {
 
 class posix_file final : public file {
 public:
-  posix_file(std::string path, descriptor cached, descriptor direct)
-      : path_(std::move(path)), cached_(std::move(cached)), direct_(std::move(direct)) {}
+  posix_file(std::string path, descriptor cached, descriptor direct, bool has_dsync)
+      : path_(std::move(path)), cached_(std::move(cached)), direct_(std::move(direct)),
+        has_dsync_(has_dsync) {}
 
   std::size_t read(std::uint64_t offset, std::span<std::byte> bytes) const override {
     std::size_t done = 0;
@@ -105,6 +117,8 @@ public:
   void write_durable(std::uint64_t offset, std::span<const std::byte> bytes) override {
     if (direct_.valid() && block_aligned(offset, bytes)) {
       write_all(direct_, offset, bytes);
+      if (!has_dsync_)
+        sync();
       return;
     }
     write_all(cached_, offset, bytes);
@@ -146,9 +160,9 @@ private:
 
   std::string path_;
   descriptor cached_;
-  /// O_DIRECT and O_DSYNC, for durable writes of whole blocks; invalid where the file system has
-  /// no such thing.
+  /// O_DIRECT, for durable writes of whole blocks; invalid if the file system lacks it.
   descriptor direct_;
+  bool has_dsync_;
 };
 
 class posix_directory_lock final : public directory_lock {
@@ -166,10 +180,11 @@ std::unique_ptr<file> posix_file_system::open(const std::string& path, open_mode
   auto cached = open_descriptor(path, flags);
   if (!cached.valid())
     fail(mode == open_mode::create ? "create" : "open", path, errno);
-  auto direct = open_descriptor(path, O_WRONLY | O_DIRECT | O_DSYNC);
+  const bool has_dsync = prefers_dsync(cached);
+  auto direct = open_descriptor(path, O_WRONLY | O_DIRECT | (has_dsync ? O_DSYNC : 0));
   if (!direct.valid() && errno != EINVAL && errno != EOPNOTSUPP)
     fail("open", path, errno);
-  return std::make_unique<posix_file>(path, std::move(cached), std::move(direct));
+  return std::make_unique<posix_file>(path, std::move(cached), std::move(direct), has_dsync);
 }
 
 void posix_file_system::rename(const std::string& from, const std::string& to) {
@@ -216,10 +231,18 @@ void posix_file_system::make_directory(const std::string& path) {
   // A directory from before may let others in, and the umask may have kept the owner out. A volume
   // of another owner, or one without modes such as an SMB share, refuses the change.
   std::ignore = ::chmod(path.c_str(), 0700);
-  sync_directory(path);
   const auto parent = parent_of(path);
-  if (is_new || ::faccessat(AT_FDCWD, parent.c_str(), R_OK, AT_EACCESS) == 0)
-    sync_directory(parent);
+  const bool may_read = is_new || ::faccessat(AT_FDCWD, parent.c_str(), R_OK, AT_EACCESS) == 0;
+  for (const auto& each : may_read ? std::vector{path, parent} : std::vector{path}) {
+    std::unique_lock lock{mutex_};
+    if (!is_new && synced_.contains(each))
+      continue;
+    synced_.erase(each);
+    lock.unlock();
+    sync_directory(each);
+    lock.lock();
+    synced_.insert(each);
+  }
 }
 
 std::unique_ptr<directory_lock> posix_file_system::lock_directory(const std::string& directory) {

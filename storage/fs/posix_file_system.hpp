@@ -2,11 +2,14 @@
 
 #include "storage/fs/file_system.hpp"
 
+#include <mutex>
+#include <set>
+
 namespace troupe::storage {
 
 /// The machine's own file system. Durable writes of whole blocks bypass the page cache where the
 /// file system allows it: less time and half of the CPU (figures in format.md).
-/// Stateless: safe to share between threads; its files are not.
+/// Safe to share between threads; its files are not.
 class posix_file_system final : public file_system {
 public:
   std::unique_ptr<file> open(const std::string& path, open_mode mode) override;
@@ -16,6 +19,11 @@ public:
   void sync_directory(const std::string& directory) override;
   void make_directory(const std::string& path) override;
   std::unique_ptr<directory_lock> lock_directory(const std::string& directory) override;
+
+private:
+  std::mutex mutex_;
+  /// The directories that `make_directory` has synced. A start asks for each several times.
+  std::set<std::string> synced_;
 };
 
 /// Syncs the directory that contains `path`. Returns 0 or an errno.

@@ -527,12 +527,16 @@ history_removal store::defragment() {
 
 history_removal store::state::remove_history(bool all, std::uint64_t max_rewrite_ratio) {
   measure_obsolete_at_open();
-  engine.flush();
-  const auto record = engine.durable(state_key);
+  const auto durably_compacted = [&] {
+    const auto record = engine.durable(state_key);
+    return record ? decode_state(*record).compacted : 0;
+  };
+  // `engine.compact` flushes too, which is enough for a defragmentation without a new floor.
+  if (!all || durably_compacted() < compacted)
+    engine.flush();
   history_removal result;
   // A batch can become durable before the applier has published it.
-  engine.raise_floor(
-    holds.limit(std::min(record ? decode_state(*record).compacted : 0, compacted.load())));
+  engine.raise_floor(holds.limit(std::min(durably_compacted(), compacted.load())));
   result.floor = engine.floor();
   result.released = obsolete.take_through(result.floor);
   reclaimable += result.released;

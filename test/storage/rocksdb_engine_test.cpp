@@ -170,6 +170,19 @@ TEST(rocksdb_engine, a_checkpoint_beside_batches_is_one_cut_through_all_families
   }
 }
 
+TEST(rocksdb_engine, the_manifest_does_not_grow_with_the_number_of_flushes) {
+  rocksdb_machine machine;
+  constexpr std::uint64_t limit = 16 << 10;
+  rocksdb_engine store{machine.path("store"), {.manifest_bytes = limit}};
+  for (std::int64_t at = 2; at < 60; ++at) {
+    const auto batch = store.make_batch();
+    batch->put_version("key", at, "value");
+    store.write(*batch);
+    store.flush();
+    ASSERT_LT(store.stored_files().front().bytes, 2 * limit);
+  }
+}
+
 TEST(rocksdb_engine, the_directory_is_the_owners_alone) {
   rocksdb_machine machine;
   fs::create_directories(machine.path("store"));

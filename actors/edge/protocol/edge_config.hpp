@@ -39,11 +39,6 @@ struct edge_config {
   std::size_t max_request_bytes_held = memory_plan::max_request_bytes_per_thread;
   /// Limits unsent responses; shared by all edges and watches of the node.
   std::shared_ptr<output_budget> output = std::make_shared<output_budget>();
-  /// Descriptors of the process that clients may not use, more than the files of the storage
-  /// engine. The edge raises RLIMIT_NOFILE to the hard limit; an accept that fails for want of a
-  /// descriptor would be tried again without end. Of a limit that is hardly larger than the reserve
-  /// clients may use half.
-  std::size_t descriptor_reserve = 2'048;
   /// Edges of the process, this one included: they share the descriptors evenly. At least 1.
   std::size_t edges = 1;
   /// Connections accepted per tick, over all addresses: a crowd that comes back after a restart

@@ -386,7 +386,7 @@ class Places(unittest.TestCase):
                     self.assertEqual(server.end(), 0)
 
     def test_descriptors_do_not_run_out(self):
-        server = EchoServer("127.0.0.1", 0, prefix=["prlimit", "--nofile=1100:1100"])
+        server = EchoServer("127.0.0.1", 0, prefix=["prlimit", "--nofile=700:700"])
         crowd = []
         try:
             client = Client(server.port)
@@ -395,7 +395,7 @@ class Places(unittest.TestCase):
             for _ in range(800):
                 crowd.append(server.connect())
                 crowd[-1].sendall(PREFACE + SETTINGS)
-            # Clients may have half of so few; they get no more as time passes.
+            # Clients may have all but 150; they get no more as time passes.
             full = alone + 549
             deadline = time.monotonic() + PATIENCE_SECONDS
             while server.descriptors() < full and time.monotonic() < deadline:
