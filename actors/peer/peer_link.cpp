@@ -343,6 +343,7 @@ void end(link_pointer self) {
     self->state.figures->active.set(0);
     self->send(self->state.host->network.listener, link_lost{self->state.host->config.peer});
   }
+  self->demonitor(self->state.host->network.manager.address());
   self->quit();
 }
 

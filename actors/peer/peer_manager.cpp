@@ -98,6 +98,10 @@ raft::peer_handle::behavior_type way_back(raft::peer_handle::pointer self,
                                           const session_handle& session,
                                           const caf::actor_addr& manager) {
   self->set_down_handler([self](const caf::down_msg&) { self->quit(); });
+  self->set_exit_handler([self, manager](const caf::exit_msg&) {
+    self->demonitor(manager);
+    self->quit();
+  });
   self->monitor(manager);
   return hand_to_session(self, session, static_cast<const any_message*>(nullptr));
 }

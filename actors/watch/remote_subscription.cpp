@@ -212,6 +212,7 @@ client_actor::behavior_type client(client_pointer self, const subscription_face&
   self->set_exception_handler(failure_of);
   self->set_exit_handler([self](const caf::exit_msg& message) {
     self->send(self->state.node, unsubscribe_v1{});
+    self->demonitor(self->state.node.address());
     self->quit(message.reason);
   });
   self->set_down_handler(

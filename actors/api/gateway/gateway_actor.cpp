@@ -40,8 +40,8 @@ gateway_actor::behavior_type gateway_behavior(gateway_actor::stateful_pointer<ga
     gateway_output out;
     decide(host.core, now, out);
     host.carry_out(std::move(out));
-    if (auto next = host.core.next_check(); next < host.wakes_at) {
-      host.wakes_at = next;
+    if (auto next = host.core.next_check(); next < *host.ticks.begin()) {
+      host.ticks.insert(next);
       self->delayed_send(self, std::max(next - now, std::chrono::nanoseconds{0}), tick{});
     }
   };
@@ -56,7 +56,8 @@ gateway_actor::behavior_type gateway_behavior(gateway_actor::stateful_pointer<ga
       step([&](gateway_core& core, time_point now, auto& out) { core.on(answers, now, out); });
     },
     [=](const tick&) {
-      self->state.host->wakes_at = time_point::max();
+      if (auto& ticks = self->state.host->ticks; ticks.size() > 1)
+        ticks.erase(ticks.begin());
       step([&](gateway_core& core, time_point now, auto& out) { core.on_tick(now, out); });
     },
     [=](const gateway_edge_joined& joined) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 
 namespace troupe::gateway {
 
@@ -47,8 +48,8 @@ struct gateway_host {
   call_sink service;
   std::shared_ptr<const clock> time;
   std::map<std::uint32_t, gateway_edge> edges;
-  /// The next tick that is under way.
-  time_point wakes_at = time_point::max();
+  /// The ticks that are under way. CAF cannot cancel one, so a later deadline reuses it.
+  std::set<time_point> ticks{time_point::max()};
 };
 
 struct gateway_state {

@@ -278,14 +278,14 @@ void on_down(face_pointer self, const caf::actor_addr& who) {
   forget(self, *number);
 }
 
-void end(face_pointer self) {
-  for (const auto& [number, entry] : self->state.subscriptions)
-    if (entry.watcher)
-      caf::anon_send_exit(entry.watcher, caf::exit_reason::user_shutdown);
-  self->quit();
-}
-
 } // namespace
+
+// The watchers do not monitor the face, because CAF would keep each of them until the face ends.
+face_state::~face_state() {
+  for (const auto& [number, each] : subscriptions)
+    if (each.watcher)
+      caf::anon_send_exit(each.watcher, caf::exit_reason::user_shutdown);
+}
 
 face_actor::behavior_type face_behavior(face_pointer self, const face_config& config) {
   self->state.config = config;
@@ -322,7 +322,7 @@ face_actor::behavior_type face_behavior(face_pointer self, const face_config& co
     [=](const authenticate_with& introduction) {
       self->state.authenticator = introduction.authenticator;
     },
-    [=](end_subscriptions) { end(self); },
+    [=](end_subscriptions) { self->quit(); },
   };
 }
 

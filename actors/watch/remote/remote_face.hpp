@@ -48,6 +48,7 @@ struct face_config {
 
 struct face_state {
   face_state() = default;
+  ~face_state();
 
   static inline const char* name = "watch.remote_face";
 

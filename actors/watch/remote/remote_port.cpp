@@ -1,6 +1,7 @@
 #include "actors/watch/remote/remote_port.hpp"
 
 #include "actors/net/port/host_and_port.hpp"
+#include "actors/peer/peer_system.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/scheduler/port_system_config.hpp"
 #include "actors/scheduler/random_node_id.hpp"
@@ -8,6 +9,7 @@
 
 #include <caf/actor_cast.hpp>
 #include <caf/actor_system.hpp>
+#include <caf/io/doorman.hpp>
 #include <caf/io/middleman.hpp>
 #include <caf/scoped_actor.hpp>
 #include <caf/send.hpp>
@@ -71,12 +73,18 @@ std::uint16_t remote_port::listen(const std::string& host, std::uint16_t port) {
     throw remote_port_error{
       "failed to listen for subscriptions on " + address
       + ": only loopback addresses are allowed, because this port has no TLS"};
-  auto bound = parts_->system.middleman().publish(caf::actor_cast<subscription_face>(parts_->face),
-                                                  port, host.c_str(), true);
-  if (!bound)
+  // As `middleman::publish` does, but with a broker that keeps nothing of former subscribers.
+  auto& middleman = parts_->system.middleman();
+  auto doorman = middleman.backend().new_tcp_doorman(port, host.c_str(), true);
+  if (!doorman)
     throw remote_port_error{"failed to listen for subscriptions on " + address + ": "
-                            + parts_->system.render(bound.error())};
-  return *bound;
+                            + parts_->system.render(doorman.error())};
+  const auto bound = (*doorman)->port();
+  caf::anon_send(middleman.named_broker<peer::peer_broker>(caf::atom("BASPsub")),
+                 caf::publish_atom::value, std::move(*doorman), bound,
+                 caf::actor_cast<caf::strong_actor_ptr>(parts_->face),
+                 parts_->system.message_types(caf::detail::type_list<subscription_face>{}));
+  return bound;
 }
 
 } // namespace troupe::watch

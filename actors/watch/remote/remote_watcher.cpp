@@ -173,14 +173,6 @@ void on_progress_point(watcher_pointer self, std::int64_t published) {
   start_progress_interval(self);
 }
 
-void end_with_face(watcher_pointer self) {
-  self->monitor(self->state.face);
-  self->set_down_handler([self](caf::down_msg&) {
-    drop(self);
-    self->quit();
-  });
-}
-
 remote_watcher_actor::behavior_type
 remote_watcher(watcher_pointer self, const std::shared_ptr<const remote_context>& context,
                const remote_watcher_config& config) {
@@ -202,7 +194,6 @@ remote_watcher(watcher_pointer self, const std::shared_ptr<const remote_context>
   state.progress_interval = config.progress_interval;
   if (state.progress_interval.count() > 0)
     start_progress_interval(self);
-  end_with_face(self);
   cursor_output out;
   state.position.resume(config.start_revision, out);
   carry_out(self, out);
