@@ -37,6 +37,13 @@ if(NOT TROUPE_SANITIZE)
     LABELS long TIMEOUT 1800 DOWNLOADS)
 endif()
 
+add_executable(slow_syncs slow_syncs.c)
+set_target_properties(slow_syncs PROPERTIES UNITY_BUILD OFF)
+target_compile_options(slow_syncs PRIVATE ${TROUPE_WARNINGS} -fno-sanitize=all)
+set(shared_trouble SCRIPT shared_trouble_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:slow_syncs>)
+troupe_python_test(faults_shared_trouble ${shared_trouble} Quick WAITS COST 50)
+troupe_python_test(faults_slowest_disks ${shared_trouble} SlowestDisks LABELS long WAITS TIMEOUT 1800)
+
 set(pair SCRIPT pair_test.py ARGUMENTS
   $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:check_history> $<TARGET_FILE:unsynced>)
 troupe_python_test(faults_pair ${pair} sample stale_member COST 15)

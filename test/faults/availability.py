@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from auth_client import API
-from etcd_api import Client
+from etcd_api import RECONNECT, Client
 from server_process import Cluster, ServerFailed
 
 POLL_SECONDS = 0.25
@@ -72,11 +72,12 @@ class _Observer:
 
 
 @contextlib.contextmanager
-def observing(members: Cluster, probe_seconds: float, lease_seconds: int) -> Iterator[Availability]:
+def observing(members: Cluster, probe_seconds: float, lease_seconds: int,
+              may_exit: bool = False) -> Iterator[Availability]:
     """Fills the yielded result on exit. Polls start at a fixed rate, so slow responses do not thin out the sample."""
     seen, polls, done = Availability(), [], threading.Event()
     with ThreadPoolExecutor(max_workers=1000) as pool, contextlib.ExitStack() as stack:
-        clients = [stack.enter_context(contextlib.closing(Client(member.address))) for member in members]
+        clients = [stack.enter_context(contextlib.closing(Client(member.address, RECONNECT))) for member in members]
         observers = [_Observer(client, pool, lease_seconds) for client in clients]
         first_term = max(each.term() for each in observers)
 
@@ -99,6 +100,8 @@ def observing(members: Cluster, probe_seconds: float, lease_seconds: int) -> Ite
         seen.probe_errors = dict(Counter(filter(None, itertools.chain(*errors))))
         seen.majority_share = sum(2 * each.count("") > len(members) for each in errors) / len(polls)
         seen.ended_watches = sum(each.watch_end.done() for each in observers)
+        if may_exit:
+            return
         last_term = max(each.term() for each in observers)
         if not last_term or not members.running:
             raise ServerFailed(f"a member has exited, or none reports its status\n{members.log_tail()}")

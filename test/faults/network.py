@@ -94,10 +94,10 @@ class Network:
         for name in self._relays:
             self.slow(name, 0, 0, 0)
 
-    def slow(self, name, delay_ms, jitter_ms, loss):
-        """From now on, in both directions; `loss`: the part of packets that vanish."""
+    def slow(self, name, delay_ms, jitter_ms, loss, bytes_per_second=0):
+        """From now on, in both directions. `loss` is the share of lost packets. A rate of 0 is unlimited."""
         relay = self._relays[name]
-        relay.stdin.write(json.dumps([delay_ms, jitter_ms, loss]) + "\n")
+        relay.stdin.write(json.dumps([delay_ms, jitter_ms, loss, bytes_per_second]) + "\n")
         relay.stdin.flush()
 
     def _neighbour(self, verb, source, target, *rest):

@@ -3,8 +3,8 @@
 
 Usage: relay.py DEVICE OTHER     makes both; ends with its input
 
-Each line of the input is a JSON list: delay and jitter in milliseconds, and the part of frames to
-lose. Frames may overtake each other, as jitter wants it.
+Each line of the input is a JSON list: delay and jitter in milliseconds, the part of frames to
+lose, and the bytes per second in each direction, or 0. Frames may overtake each other, as jitter wants it.
 """
 
 import fcntl
@@ -22,6 +22,7 @@ IFF_TAP = 0x0002
 IFF_NO_PI = 0x1000
 MAX_FRAME_BYTES = 65536
 MAX_QUEUED_FRAMES = 10_000  # beyond it frames are lost, as in a switch
+MAX_QUEUED_SECONDS = 0.5  # the buffer of a link with a rate
 
 
 def open_tap(name):
@@ -43,7 +44,8 @@ def main():
     first, second = (open_tap(name) for name in sys.argv[1:3])
     print("ready", flush=True)
     draw = random.Random(1)
-    delay, jitter, loss = 0.0, 0.0, 0.0
+    delay, jitter, loss, rate = 0.0, 0.0, 0.0, 0
+    busy_until = {first: 0.0, second: 0.0}
     queue, count = [], 0
     while True:
         wait = max(0.0, queue[0][0] - time.monotonic()) if queue else None
@@ -53,14 +55,16 @@ def main():
             lines = os.read(sys.stdin.fileno(), 4096)  # one write each: whole lines
             if not lines:
                 return
-            delay, jitter, loss = json.loads(lines.splitlines()[-1])
+            delay, jitter, loss, rate = json.loads(lines.splitlines()[-1])
         for source, target in ((first, second), (second, first)):
             if source not in readable:
                 continue
             frame = os.read(source, MAX_FRAME_BYTES)
-            if draw.random() >= loss and len(queue) < MAX_QUEUED_FRAMES:
+            sent = max(now, busy_until[source]) + len(frame) / rate if rate else now
+            if draw.random() >= loss and len(queue) < MAX_QUEUED_FRAMES and sent < now + MAX_QUEUED_SECONDS:
                 count += 1
-                due = now + max(0.0, delay + draw.uniform(-jitter, jitter)) / 1000
+                busy_until[source] = sent
+                due = sent + max(0.0, delay + draw.uniform(-jitter, jitter)) / 1000
                 heapq.heappush(queue, (due, count, target, frame))
         deliver(queue, now)
 

@@ -20,6 +20,7 @@ from typing import NamedTuple
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 
 import grpc
+from etcd_api import RECONNECT
 from server_process import DIE_WITH_PARENT
 
 CONNECTIONS_PER_MEMBER = 4
@@ -38,6 +39,7 @@ class Load(NamedTuple):
     clients: int = 0  # closed loop: clients with one write in flight each
     pinned: bool = False  # a closed-loop client stays with one member instead of using them in turn
     retry: bool = False  # a refused write is repeated at once until its deadline
+    fails_over: bool = False  # with `retry`: as clientv3 does, it then tries the next member, also without a connection
 
 
 class Write(NamedTuple):
@@ -70,7 +72,7 @@ def writing(load: Load) -> Iterator[list[Write]]:
 
 async def generate(load: Load) -> list[Write]:
     """Prints a line when it starts, and writes until its input is closed."""
-    options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_retries", 0)]
+    options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_retries", 0), *RECONNECT]
     channels = [grpc.aio.insecure_channel(each, options) for each in load.addresses * CONNECTIONS_PER_MEMBER]
     await asyncio.wait_for(asyncio.gather(*(channel.channel_ready() for channel in channels)), 60)
     stubs = [channel.unary_unary("/etcdserverpb.KV/Txn") for channel in channels]
@@ -88,7 +90,8 @@ async def generate(load: Load) -> list[Write]:
             await stubs[connection % len(stubs)](load.transaction, timeout=DEADLINE_SECONDS)
         except grpc.aio.AioRpcError as error:
             text = error.details() or error.code().name
-            return "refused" if text.endswith(REFUSALS) else "unknown", text
+            is_unsent = load.fails_over and text.startswith("failed to connect")
+            return "refused" if is_unsent or text.endswith(REFUSALS) else "unknown", text
         return "ok", ""
 
     async def write(connection: int, due: float) -> bool:
@@ -97,6 +100,9 @@ async def generate(load: Load) -> list[Write]:
         if load.retry and outcome == "refused" and not retrying.locked():
             async with retrying:
                 while outcome == "refused" and now() < due + DEADLINE_SECONDS and not stop.done():
+                    if load.fails_over:
+                        connection += 1
+                        await asyncio.sleep(BACKOFF_SECONDS)
                     outcome, error = await attempt(connection)
         writes.append(Write(due, sent, now(), outcome, error))
         return outcome == "ok"
