@@ -84,7 +84,6 @@ void replica::adopt(term_t newer) {
   hard_.voted_for = {};
   hard_changed_ = true;
   leader_ = {};
-  ++unfinished_terms_;
 }
 
 void replica::vote_for(member_id candidate) {
@@ -93,6 +92,7 @@ void replica::vote_for(member_id candidate) {
   ensure(hard_.voted_for == member_id{}, "one vote per term");
   hard_.voted_for = candidate;
   hard_changed_ = true;
+  ++unfinished_terms_;
 }
 
 void replica::try_to_act_alone() {

@@ -383,7 +383,7 @@ private:
   tail_guard tail_;
   transfer_backoff backoff_{config_.transfer_wait_ticks};
   unsigned unannounced_ticks_ = 0;
-  /// The terms that have begun here since an entry was last committed in its own term.
+  /// The terms in which this member has voted since an entry was last committed in its own term.
   unsigned unfinished_terms_ = 0;
   stop_phase stop_ = stop_phase::running;
   hard_state hard_;
