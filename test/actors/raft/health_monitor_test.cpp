@@ -237,6 +237,13 @@ TEST_F(health_monitors, members_whose_logs_all_hang_keep_serving) {
   EXPECT_EQ(handovers, 0U);
 }
 
+TEST_F(health_monitors, the_member_whose_log_hung_first_keeps_serving_too) {
+  third.log.takes = hung;
+  run_for(200ms);
+  leader.log.takes = second.log.takes = hung;
+  run_for(20s, [&] { EXPECT_TRUE(third.monitor.verdict().serving); });
+}
+
 TEST_F(health_monitors, a_hung_flush_is_reported_while_it_lasts) {
   leader.store.flushes_begun = 1;
   run_for(16s);
