@@ -15,6 +15,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 
 from auth_client import OK, Caller
 from deadlines import PATIENCE_SECONDS
+from peer_delay import delayed
 from server_process import Cluster, founding, wait_until
 from trouble_run import delay_syncs
 
@@ -75,6 +76,12 @@ class Quick(SharedTrouble):
     def test_founds_a_cluster_when_fsyncs_exceed_the_election_timeout(self):
         members = self.found(3, delay_ms=150, arguments=["--heartbeat-interval=20", "--election-timeout=100"])
         self.assertTrue(self.put(members[0]))
+
+    def test_founds_a_cluster_when_a_handshake_exceeds_the_election_timeout(self):
+        members = founding(3, TROUPE, self.enterContext(tempfile.TemporaryDirectory()))
+        members.start_seconds = 2 * PATIENCE_SECONDS
+        with delayed(members, round_trip_ms=600), members:
+            wait_until(lambda: self.put(members[0]), members.log_tail)
 
     def test_a_stalled_lone_member_fails_its_probe_and_no_write(self):
         [member] = self.found(1)

@@ -70,8 +70,9 @@ peer::peer_config peer_port_of(const node_config& config,
   // for at least an election timeout.
   const std::chrono::milliseconds timeout{config.election_timeout_ms};
   result.timing.silence = std::max(result.timing.silence, timeout);
-  for (auto* span : {&result.timing.greeting, &result.dial_patience})
-    *span = std::max(*span, timeout / 2);
+  // A path that can carry a link can also open one, whose handshake takes two round trips.
+  result.dial_patience = result.timing.silence;
+  result.timing.greeting = 2 * result.timing.silence;
   // The margin covers other messages, and the lag of the confirmations.
   result.max_unconfirmed_bytes = peer_window_bytes(config) + (std::uint64_t{8} << 20);
   result.inline_actors = config.threads.inline_actors;
