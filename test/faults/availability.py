@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 from auth_client import API
-from etcd_api import RECONNECT, Client
+from etcd_api import SHORT_BACKOFF, Client
 from server_process import Cluster, ServerFailed
 
 POLL_SECONDS = 0.25
@@ -77,7 +77,7 @@ def observing(members: Cluster, probe_seconds: float, lease_seconds: int,
     """Fills the yielded result on exit. Polls start at a fixed rate, so slow responses do not thin out the sample."""
     seen, polls, done = Availability(), [], threading.Event()
     with ThreadPoolExecutor(max_workers=1000) as pool, contextlib.ExitStack() as stack:
-        clients = [stack.enter_context(contextlib.closing(Client(member.address, RECONNECT))) for member in members]
+        clients = [stack.enter_context(contextlib.closing(Client(each.address, SHORT_BACKOFF))) for each in members]
         observers = [_Observer(client, pool, lease_seconds) for client in clients]
         first_term = max(each.term() for each in observers)
 

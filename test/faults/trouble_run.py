@@ -18,6 +18,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
@@ -41,6 +42,8 @@ PROBE_SECONDS, LEASE_SECONDS = 8, 10
 STOP_SECONDS = 15
 # etcd keeps 150 descriptors for itself, and the other clients need a few.
 UNUSED_DESCRIPTORS = 200
+# While all calls fail at once, only this poller advances a new connection. Its default is 5 s.
+GRPC_SETTINGS = {"GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS": "100"}
 
 
 class Outcome(NamedTuple):
@@ -65,7 +68,7 @@ def run(case: Case, server: list[str], slow_syncs: str, keep: Path | None = None
     with tempfile.TemporaryDirectory() as directory, memory_cgroups(case) as cgroups:
         Path(directory, "case").write_bytes(pickle.dumps((case, server, slow_syncs, cgroups)))
         done = subprocess.run([*DIE_WITH_PARENT, sys.executable, "-B", __file__, directory], check=False,
-                              capture_output=True, text=True)
+                              capture_output=True, text=True, env={**os.environ, **GRPC_SETTINGS})
         for log in Path(directory).glob("m*/log") if keep else ():
             keep.mkdir(parents=True, exist_ok=True)
             (keep / log.parent.name).write_bytes(log.read_bytes())
@@ -161,19 +164,18 @@ class Run:
 
     def measure(self) -> Outcome:
         self.lead_with_first()
-        threads = [threading.Thread(target=self.inflict, args=each)
-                   for each in zip(self.members, self.case.troubles, strict=True) if each[1]]
-        threads.append(threading.Thread(target=self.hold_event))
         with (observing(self.members, PROBE_SECONDS, LEASE_SECONDS, may_exit=True) as seen,
               writing(self.load()) as plain, writing(self.load(retry=True, fails_over=True)) as patient):
             began = time.monotonic()
             time.sleep(CALM_SECONDS)
-            for thread in threads:
-                thread.start()
-            time.sleep(self.case.seconds)
-            self.healed.set()
-            for thread in threads:
-                thread.join()
+            with ThreadPoolExecutor(len(self.members)) as pool:
+                troubles = [pool.submit(self.inflict, *each)
+                            for each in zip(self.members, self.case.troubles, strict=True) if each[1]]
+                threading.Timer(self.case.seconds, self.healed.set).start()
+                self.hold_event()  # on this thread, because a member dies with the thread that started it
+                self.healed.wait()
+            for each in troubles:
+                each.result()
             time.sleep(RECOVERY_SECONDS)
             ended = time.monotonic() - began - CALM_SECONDS
         self.note_exits(self.members)

@@ -20,7 +20,7 @@ from typing import NamedTuple
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
 
 import grpc
-from etcd_api import RECONNECT
+from etcd_api import SHORT_BACKOFF
 from server_process import DIE_WITH_PARENT
 
 CONNECTIONS_PER_MEMBER = 4
@@ -72,7 +72,7 @@ def writing(load: Load) -> Iterator[list[Write]]:
 
 async def generate(load: Load) -> list[Write]:
     """Prints a line when it starts, and writes until its input is closed."""
-    options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_retries", 0), *RECONNECT]
+    options = [("grpc.use_local_subchannel_pool", 1), ("grpc.enable_retries", 0), *SHORT_BACKOFF]
     channels = [grpc.aio.insecure_channel(each, options) for each in load.addresses * CONNECTIONS_PER_MEMBER]
     await asyncio.wait_for(asyncio.gather(*(channel.channel_ready() for channel in channels)), 60)
     stubs = [channel.unary_unary("/etcdserverpb.KV/Txn") for channel in channels]

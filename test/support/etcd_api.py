@@ -33,11 +33,9 @@ SOURCE_ROOT = pathlib.Path(__file__).resolve().parents[2]
 MAX_MESSAGE_BYTES = 64 << 20
 REFLECTION_VERSIONS = ("v1", "v1alpha")
 # Options for a Client of a server that restarts. By default, gRPC waits up to two minutes before it reconnects.
-RECONNECT = (
-    ("grpc.min_reconnect_backoff_ms", 50),
-    ("grpc.initial_reconnect_backoff_ms", 50),
-    ("grpc.max_reconnect_backoff_ms", 200),
-)
+SHORT_BACKOFF = (("grpc.initial_reconnect_backoff_ms", 50), ("grpc.max_reconnect_backoff_ms", 200))
+# It also gives up each attempt to connect that soon, which suits a cut link and not a slow one.
+RECONNECT = (("grpc.min_reconnect_backoff_ms", 50), *SHORT_BACKOFF)
 
 
 def supported_feature_level():
