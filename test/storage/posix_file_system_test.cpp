@@ -13,9 +13,30 @@
 #include <filesystem>
 #include <functional>
 #include <gmock/gmock.h>
+#include <linux/magic.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <unistd.h>
+
+namespace {
+thread_local bool pretends_btrfs = false;
+thread_local int fdatasync_calls = 0;
+} // namespace
+
+// These two replace the C library's in this program.
+extern "C" int fstatfs(int fd, struct statfs* system) noexcept {
+  const auto result = ::syscall(SYS_fstatfs, fd, system);
+  if (pretends_btrfs)
+    system->f_type = BTRFS_SUPER_MAGIC;
+  return static_cast<int>(result);
+}
+
+extern "C" int fdatasync(int fd) {
+  ++fdatasync_calls;
+  return static_cast<int>(::syscall(SYS_fdatasync, fd));
+}
 
 namespace troupe::storage {
 namespace {
@@ -148,6 +169,19 @@ TEST_F(PosixFileSystem, OneLockPerDirectory) {
   EXPECT_EQ(code_of([&] { files_.lock_directory(root_); }), errc::data_locked);
   lock.reset();
   EXPECT_EQ(code_of([&] { files_.lock_directory(root_); }), errc::none);
+}
+
+TEST_F(PosixFileSystem, SyncsADirectWriteWithOneFdatasyncOnBtrfs) {
+  pretends_btrfs = true;
+  const auto x = files_.open(root_ + "/x", open_mode::create);
+  pretends_btrfs = false;
+  block_buffer buffer;
+  const auto block = buffer.obtain(block_bytes);
+  std::ranges::fill(block, std::byte{'b'});
+  fdatasync_calls = 0;
+  x->write_durable(0, block);
+  EXPECT_EQ(fdatasync_calls, 1);
+  EXPECT_EQ(read_all(*x), std::string(block_bytes, 'b'));
 }
 
 TEST_F(PosixFileSystem, AFullDiskIsToldFromOtherErrors) {

@@ -253,6 +253,14 @@ TEST_F(remote_face_test, when_its_program_goes_the_hub_forgets_it) {
   EXPECT_EQ(dropped->watchers.at(0), watcher);
 }
 
+TEST_F(remote_face_test, keeps_no_reference_to_an_ended_watcher) {
+  auto& program = new_subscriber();
+  const auto watcher = subscribed(program, key(), 10).address();
+  say(program, unsubscribe_v1{});
+  hub.all<drop_watches>().clear();
+  EXPECT_EQ(caf::actor_cast<caf::actor_control_block*>(watcher)->weak_refs, 1U);
+}
+
 TEST_F(remote_face_test, unsubscribe_ends_only_its_own) {
   auto& program = new_subscriber();
   auto& other = new_subscriber();

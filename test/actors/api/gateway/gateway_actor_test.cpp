@@ -83,6 +83,19 @@ TEST_F(gateway_actor_test, a_deadline_is_kept_without_ticks_from_outside) {
   }
 }
 
+TEST_F(gateway_actor_test, timers_do_not_pile_up_beside_a_distant_deadline) {
+  post(1, "/v3/maintenance/status", {{"grpc-timeout", "5H"}});
+  for (int round = 0; round < 10; ++round) {
+    post(2, "/v3/maintenance/status", {{"grpc-timeout", "1S"}});
+    time->at += 1s;
+    sched.advance_time(1s);
+    run();
+    ASSERT_TRUE(second.take<http_response>());
+    service.all<call_batch>().clear();
+  }
+  EXPECT_EQ(sched.clock().schedule().size(), 1U);
+}
+
 TEST_F(gateway_actor_test, an_edge_that_never_joined_gets_nothing) {
   auto call = post(3, "/v3/maintenance/status");
   send(gateway, rpc_answers{{reply_with(call.call, {})}});
