@@ -63,7 +63,7 @@ void link_blob_file(const std::filesystem::path& from, const std::filesystem::pa
   try {
     if (has_blob_frame(*read_only_file_system{}.open(from.string(), open_mode::existing)))
       return std::filesystem::create_symlink(from, to);
-  } catch (const storage_error&) {
+  } catch (const storage_error&) { // NOLINT(bugprone-empty-catch)
     // The copy keeps what comes before the unreadable block.
   }
   std::array<unsigned char, blob_footer_bytes> footer{0x37, 0x8f, 0x24};

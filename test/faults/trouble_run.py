@@ -132,8 +132,9 @@ class Run:
                 self.network.slow(member.name, delay, delay / 10, loss / 100, rate * 1000)
                 stack.callback(self.network.slow, member.name, 0, 0, 0)
             elif kind == "descriptors":
+                address = self.network.address[member.name], CLIENT_PORT
                 for _ in range(amount - UNUSED_DESCRIPTORS):
-                    idle = stack.enter_context(socket.create_connection((self.network.address[member.name], CLIENT_PORT)))
+                    idle = stack.enter_context(socket.create_connection(address))
                     idle.sendall(b"GET /version HTTP/1.1\r\nHost: member\r\n\r\n")
             self.healed.wait(seconds)
 
