@@ -31,6 +31,7 @@ FILES = {
     "other": "[bms]*[dsbp]",  # bootstrap-id, members, member-stamp, scrub
 }
 ADVICE = "troupectl salvage|member replace|cannot rejoin|Then replace this member|delete .*member-stamp"
+RAFT_STARTED, SERVING = "the member started", "ready to serve client"
 KINDS = ("flip", "zero", "misplace", "truncate", "delete", "old copy")
 
 
@@ -136,7 +137,7 @@ class Seeded(DamageCase):
     def start_damaged(self, members, may_hide_loss):
         """Whatever the members still serve is right, and one that refuses has changed nothing."""
         before = [fingerprint(member.data_dir) for member in members]
-        starts = [logged(member).count("ready to serve client") for member in members]
+        starts, serves = (logged(members[0]).count(line) for line in (RAFT_STARTED, SERVING))
         for member in members:
             member.start()
         deadline = time.monotonic() + 4
@@ -145,9 +146,13 @@ class Seeded(DamageCase):
                 break
             time.sleep(0.1)
         self.expect_no_crash(members)
-        has_served = logged(members[0]).count("ready to serve client") > starts[0]
-        if len(members) == 1 and not members[0].running and not has_served:
-            self.assertEqual(fingerprint(members[0].data_dir), before[0])
+        if len(members) > 1 or members[0].running or logged(members[0]).count(SERVING) > serves:
+            return
+        after = fingerprint(members[0].data_dir)
+        if logged(members[0]).count(RAFT_STARTED) == starts:
+            self.assertEqual(after, before[0])
+        # Else it has opened its store and log, and stopped at an entry that it cannot apply.
+        self.assertLessEqual({each for each in before[0].items() if each[0].suffix in (".sst", ".blob")}, after.items())
 
     def runTest(self):
         members = self.make_history()
