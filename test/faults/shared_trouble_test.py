@@ -40,7 +40,8 @@ class SharedTrouble(unittest.TestCase):
         members = self.found(3).leader_first()
         for member in members:
             delay_syncs(member, delay_ms)
-        self.assertTrue(self.put(members[0]))
+        # Three of the slowest fsyncs in a row exceed the request timeout.
+        wait_until(lambda: self.put(members[0]), members.log_tail)
         running = end(members)
         wait_until(lambda: self.put(running[0]), running.log_tail, 10 * PATIENCE_SECONDS)
 

@@ -39,6 +39,7 @@ from server_process import Server, ServerFailed, wait_until
 
 LEVEL = "troupe_cluster_feature_level"
 NEW_LEVEL = supported_feature_level()
+AUTHOR_LEVEL = 8
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth
 STAGE_SECONDS = 4  # of load on each mix of releases; members compare state hashes once a second
@@ -170,7 +171,7 @@ class RollingUpgrade:
     def only_new_changes_have_authors(self, old_revision):
         newest = self.cluster.status(self.cluster.leader()).header.revision
         for name in self.cluster.names:
-            for first, last, is_known in (1, old_revision, False), (newest - 5, 0, True):
+            for first, last, is_known in (1, old_revision, self.old_level >= AUTHOR_LEVEL), (newest - 5, 0, True):
                 with Caller(self.cluster[name]) as caller:
                     entries = caller.call("Keys/Log", range_end=b"\0", start_revision=first, end_revision=last).entries
                 self.run.must({each.author.ByteSize() > 0 for each in entries} == {is_known}, f"{name}: {entries}")
