@@ -39,6 +39,8 @@ struct member_health {
   /// While not `serving`: open watches stay, because this member still applies entries at about
   /// the cluster's rate.
   bool keeps_watches = false;
+  /// An fsync of the log has just taken half a second or more, whatever the other members do.
+  bool has_slow_log = false;
 
   friend bool operator==(const member_health&, const member_health&) = default;
 };

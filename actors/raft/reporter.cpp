@@ -112,7 +112,10 @@ void reporter::report_rejection(const rejected_change& rejected) const {
              {"error", to_string(rejected.reason)}});
 }
 
-void reporter::report_health(const member_health& health) const {
+void reporter::report_health(member_health health) {
+  health.has_slow_log = false;
+  if (std::exchange(health_, health) == health)
+    return;
   meter_->health.note(health);
   if (health.cause == health_cause::none)
     return log::info("member is healthy again");

@@ -31,7 +31,7 @@ private:
   void report_role(std::string_view reason) const;
   void report_vote(member_id candidate, const request_vote_reply& reply) const;
   void report_rejection(const rejected_change& rejected) const;
-  void report_health(const member_health& health) const;
+  void report_health(member_health health);
   void report_witness(const witness_output& news) const;
   void check_heartbeat(member_id to);
 
@@ -40,6 +40,7 @@ private:
   metrics::meter meter_;
   raft_role role_ = raft_role::follower;
   term_t term_;
+  member_health health_;
   /// When the leader last sent an append under the present configuration.
   std::optional<time_point> last_append_;
 };

@@ -352,9 +352,9 @@ void service_core::on(const member_health& health, service_output& out) {
   member_->health = health;
   member_->health.writable = health.writable && health.serving;
   grpc_health_.set_serving(health.serving, out.answers);
+  writes_.on_health(out);
   if (health.serving)
     return;
-  writes_.refuse_waiting(out);
   auth_calls_.refuse_waiting(out);
   refuse_waiting_reads(time_point::max(), out);
 }

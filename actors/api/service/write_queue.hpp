@@ -34,6 +34,10 @@ public:
   /// The cost that may be in flight however slowly writes are answered. One scan does not fill it.
   static constexpr std::size_t min_window = scan_cost + (16 * operation_cost);
 
+  /// The same while the log is slow. An fsync takes as long for few writes as for many, so holding
+  /// them back would only lower the throughput.
+  static constexpr std::size_t slow_log_window = 16 * min_window;
+
   write_queue(std::chrono::nanoseconds target, std::size_t max_window)
       : target_(target), window_(target, min_window, max_window),
         byte_window_(target, min_window, max_window) {}
@@ -41,6 +45,10 @@ public:
   /// Whether a new write may be proposed without waiting.
   bool is_open() const {
     return waiting_.empty() && has_room();
+  }
+
+  void set_slow_log(bool is_slow) {
+    has_slow_log_ = is_slow;
   }
 
   void add(flow_id flow, pending_write write);
@@ -75,7 +83,8 @@ public:
 
 private:
   bool has_room() const {
-    return window_.is_open() && byte_window_.is_open();
+    return (window_.is_open() && byte_window_.is_open())
+           || (has_slow_log_ && window_.cost() < slow_log_window);
   }
 
   /// Added to the size of each waiting write, for the memory of its call.
@@ -85,6 +94,7 @@ private:
   pacing_window window_;
   /// The same writes by size. Fast scans open `window_` too wide for large values on a slow link.
   pacing_window byte_window_;
+  bool has_slow_log_ = false;
   /// As of the last `on_answered`.
   log_index applied_;
   /// When a write was last proposed or answered.

@@ -257,6 +257,12 @@ void write_submitter::expire_writes(time_point now, service_output& out) {
     out.answers.push_back(refuse_with(call, errc::too_many_requests));
 }
 
+void write_submitter::on_health(service_output& out) {
+  writes_.set_slow_log(member_.health.has_slow_log);
+  if (!member_.health.serving)
+    refuse_waiting(out);
+}
+
 void write_submitter::refuse_waiting(service_output& out) {
   for (const auto& call : writes_.expire(time_point::max()))
     out.answers.push_back(refuse_with(call, errc::not_serving));

@@ -40,6 +40,8 @@ public:
     canceled_.add(call);
   }
   void expire_writes(time_point now, service_output& out);
+  /// Call it when the member's health has changed.
+  void on_health(service_output& out);
   /// Refuses all queued writes with errc::not_serving.
   void refuse_waiting(service_output& out);
 

@@ -122,6 +122,12 @@ void health_monitor::on_append(member_id leader, log_index confirmed, bool uncon
     replicated_at_ = now_;
 }
 
+member_health health_monitor::status() const {
+  auto result = verdict_;
+  result.has_slow_log = 2 * log_.peak(window()) >= unit_;
+  return result;
+}
+
 bool health_monitor::is_cut_off() const {
   return sample_.is_removed || now_ - had_leader_at_ >= leaderless_after * unit_ + fsync_allowance()
          || now_ - had_quorum_at_ >= disconnected_after * unit_;

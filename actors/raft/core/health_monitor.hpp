@@ -82,6 +82,9 @@ public:
     return verdict_;
   }
 
+  /// The verdict with `has_slow_log`.
+  member_health status() const;
+
   /// Whether a member without a leader should send its clients elsewhere: it was removed, has no
   /// links to a quorum, or has waited longer than an election takes.
   bool is_cut_off() const;

@@ -115,7 +115,7 @@ output role_core::on(const witness_response& response) {
 output role_core::on(const store_sample& store) {
   output step;
   auto& health = state_.health();
-  const auto before = health.verdict();
+  const auto before = health.status();
   const auto& witness = state_.witness();
   const bool locked_out =
     witness.state() == witness_state::held_by_peer
@@ -142,8 +142,8 @@ output role_core::on(const store_sample& store) {
                                           witness.is_holder(),
                                           state_.config().election_timeout_ticks))
     std::ranges::move(ask_for_votes(state_, true, true), std::back_inserter(step.to_send_now));
-  if (health.verdict() != before)
-    step.health = health.verdict();
+  if (const auto now = health.status(); now != before)
+    step.health = now;
   return finish(std::move(step));
 }
 

@@ -91,6 +91,19 @@ TEST_F(health_monitors, healthy_members_exchange_no_reports) {
   EXPECT_EQ(leader.monitor.verdict(), member_health{});
 }
 
+TEST_F(health_monitors, a_slow_log_is_reported_although_all_members_have_it) {
+  const auto set_fsyncs = [&](std::chrono::milliseconds takes) {
+    leader.log.takes = second.log.takes = third.log.takes = takes;
+    run_for(3s);
+  };
+  set_fsyncs(100ms);
+  EXPECT_EQ(leader.monitor.status(), member_health{});
+  set_fsyncs(800ms);
+  EXPECT_EQ(leader.monitor.status(), member_health{.has_slow_log = true});
+  set_fsyncs(0ms);
+  EXPECT_EQ(leader.monitor.status(), member_health{});
+}
+
 TEST_F(health_monitors, a_leader_with_a_hung_store_hands_over_and_recovers) {
   leader.apply.takes = hung;
   run_for(2s);

@@ -76,6 +76,19 @@ TEST_F(service_health_test, refuses_nothing_if_no_member_does_better) {
   EXPECT_EQ(call(rpc_method::lease_keep_alive, "").leases.size(), 1U);
 }
 
+TEST_F(service_health_test, admits_more_writes_while_the_log_is_slow) {
+  const auto admitted = [&] {
+    std::size_t count = 0;
+    while (!call(rpc_method::kv_put, put("a")).to_propose.empty())
+      ++count;
+    return count;
+  };
+  set_health({.has_slow_log = true});
+  const auto count = admitted();
+  EXPECT_GT(count, write_queue::slow_log_window / operation_cost / 2);
+  EXPECT_LE(count, write_queue::slow_log_window / operation_cost);
+}
+
 TEST_F(service_health_test, grpc_health_follows_the_member) {
   constexpr std::string_view serving = "\x08\x01";
   constexpr std::string_view not_serving = "\x08\x02";
