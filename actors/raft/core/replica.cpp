@@ -127,8 +127,9 @@ void replica::on_tick() {
   backoff_.on_tick(leader_ == config_.id ? member_id{} : leader_);
   if (bound_ticks_ > 0)
     --bound_ticks_;
-  // Where the hint is the log's end there was nothing behind it.
-  if (hard_.settled || hard_.commit == log_.last().index
+  // Where the hint is the log's end there was nothing behind it. A log that waits for an fsync
+  // is not idle: the entry in it would then need two more.
+  if (hard_.settled || hard_.commit == log_.last().index || durable_batch_ < batch_
       || ++quiet_ticks_ < settling_timeouts * config_.election_timeout_ticks
       || !knows_what_was_applied())
     return;

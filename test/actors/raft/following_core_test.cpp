@@ -258,6 +258,15 @@ TEST(follower_core, when_all_is_quiet_the_disk_learns_how_far_entries_were_appli
     core.on(append_of(1, at(1, 2), {entry_at(1, 3)})).to_persist.value_or(hard_state{}).settled);
 }
 
+TEST(follower_core, is_not_idle_while_an_fsync_runs) {
+  follower_core core{make_replica({.term = 1, .limits = {.election_timeout_ticks = 2}})};
+  core.on(append_of(1, {}, {entry_at(1, 1)}));
+  for (int i = 0; i < 20; ++i) {
+    core.on(append_of(1, at(1, 1), {}));
+    EXPECT_FALSE(core.on(tick{}).to_persist);
+  }
+}
+
 TEST(follower_core, what_an_earlier_run_may_have_applied_is_not_settled_without_a_leader) {
   follower_core core{make_replica(
     {.term = 1, .log = {1, 1}, .commit_hint = 1, .limits = {.election_timeout_ticks = 2}})};
