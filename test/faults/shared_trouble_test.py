@@ -40,8 +40,7 @@ class SharedTrouble(unittest.TestCase):
         members = self.found(3).leader_first()
         for member in members:
             delay_syncs(member, delay_ms)
-        # Three of the slowest fsyncs in a row exceed the request timeout.
-        wait_until(lambda: self.put(members[0]), members.log_tail)
+        self.assertTrue(self.put(members[0]))
         running = end(members)
         wait_until(lambda: self.put(running[0]), running.log_tail, 10 * PATIENCE_SECONDS)
 
@@ -94,6 +93,14 @@ class Quick(SharedTrouble):
             self.assertRaises(TimeoutError, late.result, 1)
             delay_syncs(member, 0)
             self.assertTrue(late.result())
+
+    def test_writes_of_megabytes_wait_for_a_stalled_fsync(self):
+        [member] = self.found(1)
+        delay_syncs(member, 10**9)
+        with Caller(member) as caller, ThreadPoolExecutor(20) as pool:
+            puts = [pool.submit(caller.status, "KV/Put", key=b"key", value=bytes(100_000)) for _ in range(20)]
+            statuses = {each.result() for each in puts}
+        self.assertEqual(statuses, {"UNAVAILABLE etcdserver: request timed out"})
 
     def test_the_store_keeps_within_the_descriptors_that_clients_leave(self):
         [member] = self.found(1, ["prlimit", "--nofile=256"])

@@ -42,7 +42,9 @@ std::optional<pending_write> write_queue::take(time_point now) {
   // Lost proposals fill the window until they time out. The answer to a later one frees it.
   const bool probes = now - active_at_ >= 2 * target_;
   while (!waiting_.empty() && (has_room() || probes)) {
-    if (now + (window_.size() == 0 ? 0 : 2) * window_.latency() < waiting_.front().client_deadline)
+    // A stalled fsync may end at any moment, so its latency predicts nothing.
+    const bool is_predictable = window_.size() > 0 && !has_slow_log_;
+    if (now + (is_predictable ? 2 : 0) * window_.latency() < waiting_.front().client_deadline)
       return waiting_.pop(waiting_.front().cost);
     dropped_.push_back(waiting_.pop(0).caller.call);
   }

@@ -92,6 +92,9 @@ void leader_core::resume_delayed(output& step) {
 }
 
 void leader_core::expire_delayed(output& step) {
+  // The store is then not overloaded, but waits for the log.
+  if (state_.health().status().has_slow_log)
+    return;
   // A proposal has at least half of the request timeout left.
   const auto longest_delay = state_.config().time_unit() + std::chrono::milliseconds{1500};
   const auto is_overdue = [&](const delayed_proposal& each) {
