@@ -43,6 +43,10 @@ troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${pr
   LABELS long)
 troupe_python_test(large_keyspace_short SCRIPT large_keyspace
   ARGUMENTS ${programs} ${on_disk} --sizes 0.01 0.02 --seconds 0.2 LABELS long)
+troupe_python_test(kubernetes_scale_short SCRIPT kubernetes_scale
+  ARGUMENTS ${programs} ${on_disk} --nodes 200 --duration 6 --speed 100 --interval 2 LABELS long)
+troupe_python_test(large_operations_short SCRIPT large_operations
+  ARGUMENTS ${programs} ${on_disk} --ctl $<TARGET_FILE:troupectl> --keys 30000 --rate 100 --outage 1 LABELS long)
 troupe_python_test(serial_stages_short SCRIPT serial_stages ARGUMENTS ${programs} ${on_disk} --seconds 1 LABELS long)
 troupe_python_test(large_range_short SCRIPT large_range ARGUMENTS ${programs} --megabytes 20 LABELS long)
 troupe_python_test(live_migration_short SCRIPT live_migration

@@ -1,12 +1,12 @@
 #include "apps/troupe-bench/load/object_source.hpp"
 
-#include <algorithm>
+#include <utility>
 
 namespace troupe::bench {
 
-object_source::object_source(std::string prefix, std::uint64_t objects, std::uint64_t value_size,
+object_source::object_source(std::string prefix, std::uint64_t objects, object_text text,
                              std::vector<verb> cycle)
-    : space_{std::move(prefix), 32, 0}, objects_{objects}, value_size_{value_size},
+    : space_{std::move(prefix), 32, 0}, objects_{objects}, text_{std::move(text)},
       cycle_{std::move(cycle)} {}
 
 rpc_method object_source::method() const {
@@ -17,8 +17,9 @@ object_source::operation object_source::next_operation(std::uint64_t call) {
   const auto kind = call < objects_ ? verb::create : cycle_[(call - objects_) % cycle_.size()];
   if (kind == verb::create || unused_.empty())
     return {verb::create, {.number = next_number_++}};
-  const auto target = unused_.front();
-  unused_.pop_front();
+  const auto found = kind == verb::update_recent ? unused_.end() - 1 : unused_.begin();
+  const auto target = *found;
+  unused_.erase(found);
   return {kind, target};
 }
 
@@ -33,8 +34,8 @@ void object_source::request(std::uint64_t call, std::string& to) {
   else if (kind == verb::remove)
     encode_compare_and_put(key, target.mod_revision, std::nullopt, to);
   else
-    encode_compare_and_put(key, target.mod_revision,
-                           value(target.number, target.version + 1, value_size_), to);
+    encode_compare_and_put(key, target.mod_revision, text_.value(target.number, target.version + 1),
+                           to);
 }
 
 std::string object_source::judge(std::uint64_t call, std::string_view answer, instant, instant) {
@@ -57,17 +58,11 @@ std::string object_source::judge(std::uint64_t call, std::string_view answer, in
   return {};
 }
 
-std::string object_source::value(std::uint64_t number, std::int64_t version,
-                                 std::uint64_t size) const {
-  return space_.value(number + (static_cast<std::uint64_t>(version) << 32), size);
-}
-
 bool object_source::has_expected_value(const key_value& kv) const {
   // Generating whole values would take CPU from the servers.
-  const auto checked_bytes = std::min<std::uint64_t>(value_size_, 8);
   const auto number = space_.number_of(kv.key);
-  return number && kv.value.size() == value_size_
-         && kv.value.starts_with(value(*number, kv.version, checked_bytes));
+  return number && kv.value.size() == text_.size()
+         && kv.value.starts_with(text_.id(*number, kv.version));
 }
 
 key_digest object_source::digest_at(std::int64_t revision) const {

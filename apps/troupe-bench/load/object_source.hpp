@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/troupe-bench/load/object_text.hpp"
 #include "apps/troupe-bench/load/sources.hpp"
 
 #include <deque>
@@ -25,11 +26,12 @@ struct key_digest {
 /// response. A call takes the object that was unused longest, so calls in flight never conflict.
 class object_source : public call_source {
 public:
-  enum class verb : std::uint8_t { create, get, update, remove };
+  /// `update_recent` takes the object that was used last instead, as while a pod starts.
+  enum class verb : std::uint8_t { create, get, update, update_recent, remove };
 
   /// The first `objects` calls create objects. Later ones repeat `cycle`, and create an object if
   /// all are in use.
-  object_source(std::string prefix, std::uint64_t objects, std::uint64_t value_size,
+  object_source(std::string prefix, std::uint64_t objects, object_text text,
                 std::vector<verb> cycle);
 
   rpc_method method() const override;
@@ -46,6 +48,16 @@ public:
   /// Returns the number of acknowledged writes.
   std::uint64_t writes() const {
     return writes_.size();
+  }
+
+  /// Returns the revision of the write that was acknowledged last, or 0.
+  std::int64_t last_revision() const {
+    return writes_.empty() ? 0 : writes_.back().revision;
+  }
+
+  /// Returns the size of the keys and values that exist.
+  std::uint64_t live_bytes() const {
+    return unused_.size() * (space_.key(0).size() + text_.size());
   }
 
   /// Returns the result of the acknowledged writes up to and including `revision`.
@@ -68,10 +80,10 @@ private:
   };
 
   operation next_operation(std::uint64_t call);
-  std::string value(std::uint64_t number, std::int64_t version, std::uint64_t size) const;
 
   key_space space_;
-  std::uint64_t objects_, value_size_;
+  std::uint64_t objects_;
+  object_text text_;
   std::vector<verb> cycle_;
   std::uint64_t next_number_ = 0;
   std::deque<object> unused_;

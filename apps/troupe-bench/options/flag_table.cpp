@@ -19,7 +19,7 @@ constexpr std::array all_flags{
   bench_flag{"keys", &settings::keys, 0, "N", "Number of distinct keys to watch. 1 puts all watchers on one key; 0 gives each watcher its own key."},
   bench_flag{"first", &settings::first, 0, "N", "Number of the key that the first call uses."},
   bench_flag{"key-size", &settings::key_size, 1, "BYTES", "Key length in bytes, not counting --prefix."},
-  bench_flag{"value-size", &settings::value_size, 0, "BYTES", "Value length in bytes. Values are incompressible."},
+  bench_flag{"value-size", &settings::value_size, 0, "BYTES", "Value length in bytes. Values are incompressible, except in kubernetes-scale."},
   bench_flag{"prefix", &settings::prefix, 0, "TEXT", "Prefix of every key."},
   bench_flag{"seed", &settings::seed, 0, "N", "Seed from which keys and values are generated."},
   bench_flag{"serializable", &settings::serializable, 0, "", "Use serializable reads, which a member serves locally, instead of linearizable reads."},
@@ -39,7 +39,10 @@ constexpr std::array all_flags{
   bench_flag{"attach", &settings::attach, 0, "", "Attach a key to each lease and detect expiry by watching for its deletion, instead of polling the lease list."},
   bench_flag{"renewal-rate", &settings::renewal_rate, 0, "PER_SECOND", "Lease renewals per second."},
   bench_flag{"page-rate", &settings::page_rate, 0, "PER_SECOND", "List pages per second. A page has up to --keys-per-range keys."},
-  bench_flag{"nodes", &settings::nodes, 1, "N", "Number of Kubernetes nodes. Each has a node lease and 30 pods of --value-size bytes. The call rates grow with this number."},
+  bench_flag{"nodes", &settings::nodes, 1, "N", "Number of Kubernetes nodes. Each has a node lease and pods of --value-size bytes: 30 in kubernetes-nodes, 9 in kubernetes-scale. The call rates grow with this number."},
+  bench_flag{"churn", &settings::churn, 0, "FACTOR", "Factor for the rates of pods and events. At 1, 100,000 nodes start 500 pods and create 2,500 events per second."},
+  bench_flag{"speed", &settings::speed, 0, "FACTOR", "Factor for all rates. At 1, a node renews its lease every 10 s, and compactions and each API server's lists of all objects are 5 minutes apart."},
+  bench_flag{"random-values", &settings::random_values, 0, "", "Write incompressible values, as with encryption at rest."},
   bench_flag{"items", &settings::total, 1, "N", "Number of items to pass through the queue. Each takes three calls."},
   bench_flag{"backlog", &settings::keys, 1, "N", "Number of items that wait in the queue."},
   bench_flag{"clients", &settings::clients, 1, "N", "Number of clients. Each has its own connection, lease and watch stream."},
@@ -141,6 +144,16 @@ constexpr std::array kubernetes_nodes_flags{
   preset{"prefix", "bench/registry/"},
 };
 
+constexpr std::array kubernetes_scale_flags{
+  preset{"nodes", "5000"},
+  preset{"duration", "1800"},
+  preset{"churn", "1"},
+  preset{"speed", "1"},
+  preset{"value-size", "10000"},
+  preset{"random-values", ""},
+  preset{"prefix", "bench/registry/"},
+};
+
 constexpr std::array queue_flags{
   preset{"items", "5000"},
   preset{"backlog", "100"},
@@ -191,6 +204,11 @@ constexpr std::array all_commands{
     command::kubernetes_nodes, "kubernetes-nodes",
     "Measures a model of a Kubernetes cluster. Compacts the history of the whole store.",
     kubernetes_nodes_flags, "  troupe-bench kubernetes-nodes --nodes 500 --duration 60\n"},
+  command_entry{command::kubernetes_scale, "kubernetes-scale",
+                "Measures a large Kubernetes cluster with its events: 170 KB per node. Compacts "
+                "the whole store.",
+                kubernetes_scale_flags,
+                "  troupe-bench kubernetes-scale --nodes 1000 --duration 60 --speed 10\n"},
   command_entry{command::queue, "queue",
                 "Measures a queue: one client appends a key, gets the first key and deletes it.",
                 queue_flags, "  troupe-bench queue --items 20000\n"},

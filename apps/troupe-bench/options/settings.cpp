@@ -187,9 +187,14 @@ void check_watch(const settings& chosen) {
 
 void check_scenario(const settings& chosen) {
   const bool mix = chosen.wanted == command::kubernetes;
-  const bool timed = mix || chosen.wanted == command::kubernetes_nodes;
+  const bool timed =
+    mix || chosen.wanted == command::kubernetes_nodes || chosen.wanted == command::kubernetes_scale;
   if (timed && chosen.duration_seconds == 0)
     refuse("--duration must be greater than 0");
+  if (chosen.churn < 0.001 || chosen.churn > 100)
+    refuse("--churn must be from 0.001 to 100");
+  if (chosen.speed < 0.001 || chosen.speed > 10'000)
+    refuse("--speed must be from 0.001 to 10000");
   if (mix && chosen.renewal_rate == 0)
     refuse("--renewal-rate must be greater than 0");
   if (mix && chosen.page_rate == 0)

@@ -22,6 +22,7 @@ enum class command : std::uint8_t {
   lease_expire,
   kubernetes,
   kubernetes_nodes,
+  kubernetes_scale,
   queue,
   fleet,
 };
@@ -82,6 +83,9 @@ struct settings {
   double renewal_rate = 0; // per second
   double page_rate = 0;    // per second
   std::uint64_t nodes = 0;
+  double churn = 1;
+  double speed = 1;
+  bool random_values = false;
 
   std::uint64_t clients = 0;
   std::uint64_t quiet_watches = 0, busy_watches = 0; // per client

@@ -33,6 +33,8 @@ outcome run(const settings& chosen) {
     return run_kubernetes(chosen);
   case command::kubernetes_nodes:
     return run_kubernetes_nodes(chosen);
+  case command::kubernetes_scale:
+    return run_kubernetes_scale(chosen);
   case command::queue:
     return run_queue(chosen);
   case command::fleet:

@@ -21,6 +21,7 @@ outcome run_fanout(const settings& chosen);
 outcome run_expiry(const settings& chosen);
 outcome run_kubernetes(const settings& chosen);
 outcome run_kubernetes_nodes(const settings& chosen);
+outcome run_kubernetes_scale(const settings& chosen);
 outcome run_queue(const settings& chosen);
 outcome run_fleet(const settings& chosen);
 

@@ -55,6 +55,13 @@ key_count count_keys(event_loop& loop, connection& over, const std::string& pref
   return {counted->count, counted->revision};
 }
 
+void compact(event_loop& loop, connection& over, std::int64_t revision) {
+  std::string request;
+  encode_compact(revision, request);
+  require_ok(call(loop, over, rpc_method::kv_compact, request, [](std::string_view) {}),
+             "a compaction");
+}
+
 void require_empty_prefix(event_loop& loop, connection& over, const std::string& prefix) {
   if (count_keys(loop, over, prefix).keys > 0)
     throw run_failed("keys with the prefix " + prefix + " exist; delete them or change --prefix");

@@ -19,6 +19,9 @@ struct key_count {
 /// Counts the keys with `prefix`, linearizably. @throws run_failed
 key_count count_keys(event_loop& loop, connection& over, const std::string& prefix);
 
+/// @throws run_failed
+void compact(event_loop& loop, connection& over, std::int64_t revision);
+
 /// @throws run_failed if a key has `prefix`.
 void require_empty_prefix(event_loop& loop, connection& over, const std::string& prefix);
 

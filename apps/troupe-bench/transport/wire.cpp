@@ -14,6 +14,22 @@ bool parse(Message& to, std::string_view bytes) {
   return to.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
 }
 
+template <class KeyValue>
+bool read_key_value(std::string_view bytes, KeyValue& to) {
+  etcd::wire_reader kv{bytes};
+  while (kv.next()) {
+    if (kv.field() == mvccpb::KeyValue::kKeyFieldNumber)
+      to.key = kv.bytes();
+    else if (kv.field() == mvccpb::KeyValue::kModRevisionFieldNumber)
+      to.mod_revision = kv.signed_number();
+    else if (kv.field() == mvccpb::KeyValue::kVersionFieldNumber)
+      to.version = kv.signed_number();
+    else if (kv.field() == mvccpb::KeyValue::kValueFieldNumber)
+      to.value = kv.bytes();
+  }
+  return !kv.failed();
+}
+
 bool read_event(std::string_view bytes, watch_event& to) {
   etcd::wire_reader event{bytes};
   std::string_view kv_bytes, prev_bytes;
@@ -25,22 +41,11 @@ bool read_event(std::string_view bytes, watch_event& to) {
     else if (event.field() == mvccpb::Event::kPrevKvFieldNumber)
       prev_bytes = event.bytes();
   }
-  etcd::wire_reader kv{kv_bytes};
-  while (kv.next()) {
-    if (kv.field() == mvccpb::KeyValue::kKeyFieldNumber)
-      to.key = kv.bytes();
-    else if (kv.field() == mvccpb::KeyValue::kModRevisionFieldNumber)
-      to.mod_revision = kv.signed_number();
-    else if (kv.field() == mvccpb::KeyValue::kVersionFieldNumber)
-      to.version = kv.signed_number();
-    else if (kv.field() == mvccpb::KeyValue::kValueFieldNumber)
-      to.value = kv.bytes();
-  }
   etcd::wire_reader prev{prev_bytes};
   while (prev.next())
     if (prev.field() == mvccpb::KeyValue::kModRevisionFieldNumber)
       to.prev_mod_revision = prev.signed_number();
-  return !event.failed() && !kv.failed() && !prev.failed();
+  return read_key_value(kv_bytes, to) && !event.failed() && !prev.failed();
 }
 
 } // namespace
@@ -94,7 +99,8 @@ void encode_compact(std::int64_t revision, std::string& to) {
 }
 
 void encode_compare_and_put(std::string_view key, std::int64_t mod_revision,
-                            std::optional<std::string_view> value, std::string& to) {
+                            std::optional<std::string_view> value, std::string& to,
+                            std::int64_t lease) {
   TxnRequest request;
   auto& compare = *request.add_compare();
   compare.set_key(key.data(), key.size());
@@ -105,6 +111,7 @@ void encode_compare_and_put(std::string_view key, std::int64_t mod_revision,
     auto& put = *request.add_success()->mutable_request_put();
     put.set_key(key.data(), key.size());
     put.set_value(value->data(), value->size());
+    put.set_lease(lease);
   } else {
     request.add_success()->mutable_request_delete_range()->set_key(key.data(), key.size());
   }
@@ -112,12 +119,14 @@ void encode_compare_and_put(std::string_view key, std::int64_t mod_revision,
   request.SerializeToString(&to);
 }
 
-void encode_puts(const std::vector<std::pair<std::string, std::string>>& puts, std::string& to) {
+void encode_puts(const std::vector<std::pair<std::string, std::string>>& puts, std::string& to,
+                 std::int64_t lease) {
   TxnRequest request;
   for (const auto& [key, value] : puts) {
     auto& put = *request.add_success()->mutable_request_put();
     put.set_key(key);
     put.set_value(value);
+    put.set_lease(lease);
   }
   request.SerializeToString(&to);
 }
@@ -168,7 +177,7 @@ std::uint64_t decode_raft_term(std::string_view bytes) {
 }
 
 struct decoder::messages {
-  RangeResponse range;
+  ResponseHeader header;
   TxnResponse txn;
   LeaseGrantResponse grant;
   LeaseKeepAliveResponse keep_alive;
@@ -185,18 +194,26 @@ decoder::decoder() : messages_{std::make_unique<messages>()} {}
 
 decoder::~decoder() = default;
 
+// The generated parser would copy pages of 100 MB, and delay the other calls meanwhile.
 const range_answer* decoder::range(std::string_view bytes) {
-  auto& message = messages_->range;
   auto& seen = messages_->range_seen;
-  if (!parse(message, bytes))
-    return nullptr;
+  seen = {.kvs = std::move(seen.kvs)};
   seen.kvs.clear();
-  for (const auto& each : message.kvs())
-    seen.kvs.push_back({each.key(), each.value(), each.mod_revision(), each.version()});
-  seen.revision = message.header().revision();
-  seen.count = message.count();
-  seen.more = message.more();
-  return &seen;
+  auto& header = messages_->header;
+  etcd::wire_reader response{bytes};
+  while (response.next()) {
+    const auto field = response.field();
+    if (field == RangeResponse::kHeaderFieldNumber && parse(header, response.bytes()))
+      seen.revision = header.revision();
+    else if (field == RangeResponse::kCountFieldNumber)
+      seen.count = response.signed_number();
+    else if (field == RangeResponse::kMoreFieldNumber)
+      seen.more = response.number() != 0;
+    else if (field == RangeResponse::kKvsFieldNumber
+             && !read_key_value(response.bytes(), seen.kvs.emplace_back()))
+      return nullptr;
+  }
+  return response.failed() ? nullptr : &seen;
 }
 
 const range_answer* decoder::range_chunk(std::string_view bytes) {

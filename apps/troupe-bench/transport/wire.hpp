@@ -24,9 +24,11 @@ void encode_compact(std::int64_t revision, std::string& to);
 /// A transaction that puts the key if it has `mod_revision`, and otherwise reads it. Without a
 /// value it deletes the key instead of putting it.
 void encode_compare_and_put(std::string_view key, std::int64_t mod_revision,
-                            std::optional<std::string_view> value, std::string& to);
+                            std::optional<std::string_view> value, std::string& to,
+                            std::int64_t lease = 0);
 /// A transaction that puts each key with its value.
-void encode_puts(const std::vector<std::pair<std::string, std::string>>& puts, std::string& to);
+void encode_puts(const std::vector<std::pair<std::string, std::string>>& puts, std::string& to,
+                 std::int64_t lease = 0);
 /// `start_revision` 0: the next one.
 void encode_watch_create(std::string_view key, std::string_view range_end, std::int64_t watch_id,
                          std::int64_t start_revision, bool prev_kv, std::string& to);

@@ -217,6 +217,12 @@ class WatchAndLease(Load):
         if self.program == TROUPE:
             self.assertIn("streamed_list", result)
 
+    def test_scale_model_fills_the_store_and_checks_its_lists(self):
+        result = self.run_bench("kubernetes-scale", "--nodes", 20, "--prefix", "scale/", "--duration", 1, "--speed", 300)
+        self.assertGreater(result["checks"]["live_bytes"], 20 * 160_000)
+        self.assertGreater(result["events"]["calls"], 0)
+        self.assertEqual(result["checks_of_pods"]["wrong_lists"], 0)
+
     def test_node_model_detects_lost_objects(self):
         result = self.run_with_lost_keys("lost-objects", "kubernetes-nodes", "--nodes", 2, "--duration", 0.1)
         self.assertEqual((result["checks"]["wrong_lists"], result["checks"]["wrong_counts"]), (6, 3))

@@ -134,6 +134,8 @@ TEST(Settings, WhatDoesNotFitTogetherIsRefused) {
   EXPECT_THAT(refusal("watch-fanout --steady --duration 0"), HasSubstr("needs a --duration"));
   for (const std::string name : {"--duration", "--renewal-rate", "--page-rate"})
     EXPECT_EQ(refusal("kubernetes " + name + " 0"), name + " must be greater than 0");
+  EXPECT_EQ(refusal("kubernetes-scale --churn 0"), "--churn must be from 0.001 to 100");
+  EXPECT_EQ(refusal("kubernetes-scale --speed 0"), "--speed must be from 0.001 to 10000");
   EXPECT_EQ(refusal("kubernetes-nodes --duration 0"), "--duration must be greater than 0");
   EXPECT_EQ(refusal("range --from-prefix"), "--prefix must not be empty");
   EXPECT_THAT(refusal("range --from-prefix --prefix a --verify 2"), HasSubstr("--key-space 1"));
