@@ -27,6 +27,14 @@ constexpr std::size_t kept_message_bytes = 1 << 20;
 /// the limit costs little memory.
 constexpr std::size_t unmeasured_bytes = std::size_t{32} << 20;
 
+/// The same for a page of a list. kube-apiserver reads 10,000 objects at a time.
+std::size_t unmeasured_bytes_of(const etcdserverpb::RangeRequest& request) {
+  constexpr std::int64_t max_page_keys = 10'000;
+  constexpr std::size_t bytes_per_key = std::size_t{20} << 10;
+  const auto keys = request.limit() > 0 && request.limit() <= max_page_keys ? request.limit() : 0;
+  return std::max(unmeasured_bytes, static_cast<std::size_t>(keys) * bytes_per_key);
+}
+
 /// @param unmeasured the size up to which the response is built without measuring it.
 /// @param evaluate builds the response within an `answer_room`.
 /// @param measure returns a lower bound of its size.
@@ -109,8 +117,8 @@ std::optional<rpc_answer> range_reader::range(const read_context& context, const
                     && context.longest.bytes > unmeasured_bytes
                     && context.engine.sizes().total() < context.limits.response_bytes;
   const auto error = build_within(
-    context.limits.response_bytes, fits ? context.limits.response_bytes : unmeasured_bytes,
-    buffers_.response,
+    context.limits.response_bytes,
+    fits ? context.limits.response_bytes : unmeasured_bytes_of(buffers_.request), buffers_.response,
     [&](answer_room& room) {
       buffers_.keys.clear();
       return evaluate(brief, buffers_.request, buffers_.response, room, &buffers_.keys);

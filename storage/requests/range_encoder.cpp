@@ -120,6 +120,8 @@ std::uint8_t* range_encoder::make_room(std::size_t bytes) {
       && ::mremap(buffer_.get(), capacity, wanted, MREMAP_MAYMOVE | MREMAP_FIXED, pages)
            == MAP_FAILED)
     throw std::bad_alloc{}; // The kernel may have unmapped `pages`, so they must not be freed.
+  if (wanted > kept_bytes)
+    ::madvise(pages, wanted, MADV_HUGEPAGE);
   [[maybe_unused]] const auto* moved = buffer_.release();
   buffer_ = mapping{static_cast<std::uint8_t*>(pages), unmapper{wanted}};
   return buffer_.get() + end_;
