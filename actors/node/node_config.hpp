@@ -239,9 +239,8 @@ struct node_config {
 
   /// Files of the log that are kept on a leader's disk for members that catch up, beyond what it
   /// needs itself, take so much at most. 0: as much as the state may take (`quota_bytes`, or 64 GiB
-  /// where that has no limit), and 1 GiB at least. Then whoever gets a snapshot finds the log
-  /// behind it, as long as writes come less than half as fast as snapshots travel: a checkpoint is
-  /// read once before it is sent.
+  /// where that has no limit), and 1 GiB at least. Then a member that gets a snapshot finds the
+  /// entries after it, as long as snapshots travel faster than writes arrive.
   std::uint64_t catch_up_log_bytes = 0;
 
   /// So much of the newest entries stays in the files of the log, on every member: who is away for
@@ -249,9 +248,10 @@ struct node_config {
   /// sixteenth of what the state may take.
   std::uint64_t newest_log_bytes = std::uint64_t{128} << 20;
 
-  /// Snapshots travel in pieces of this size, at this rate to all members together.
+  /// Snapshots travel in pieces of this size, at up to this rate to all members together. While
+  /// writes take over 100 ms, the sender slows down, but not below 40 MiB/s.
   std::uint32_t snapshot_chunk_bytes = std::uint32_t{128} << 10;
-  std::uint64_t snapshot_bytes_per_second = std::uint64_t{40} << 20;
+  std::uint64_t snapshot_bytes_per_second = std::uint64_t{1} << 30;
 
   /// Between two ticks of Raft the pieces leave in so many steps; 1 at least. What leaves by the
   /// same connections waits for those of one step.

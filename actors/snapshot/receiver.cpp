@@ -55,11 +55,21 @@ void note_begun(receiver_pointer self, const snapshot_offer& offer) {
   state.from = offer.from;
   state.offer = offer;
   state.is_repair = state.needed_behind.has_value();
-  state.begun = state.host->time->now();
+  state.logged_at = state.begun = state.host->time->now();
   state.host->counters->of(offer.from)->snapshot_receives.set(1);
   log::info("receiving database snapshot", {{"incoming-snapshot-index", offer.at.index.value},
                                             {"remote-peer-id", hex(offer.from)},
-                                            {"bytes", bytes_of(offer)}});
+                                            {"bytes", bytes_of(offer)},
+                                            {"kept-bytes", state.host->core.received_bytes()}});
+}
+
+void log_progress(receiver_state& state) {
+  const auto now = state.host->time->now();
+  if (!state.host->core.busy() || now - state.logged_at < std::chrono::seconds{10})
+    return;
+  state.logged_at = now;
+  log::info("database snapshot in progress", {{"received-bytes", state.host->core.received_bytes()},
+                                              {"bytes", bytes_of(state.offer)}});
 }
 
 /// Returns the last entry of the state to install. @throws storage_error if there is no intact one.
@@ -200,6 +210,7 @@ receiver_actor::behavior_type receiver_behavior(receiver_pointer self,
       if (self->state.received)
         return;
       receiver_output out;
+      log_progress(self->state);
       self->state.host->core.on_tick(out);
       carry_out(self, std::move(out));
     },

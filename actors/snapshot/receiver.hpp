@@ -65,6 +65,7 @@ struct receiver_state {
   /// Of the transfer under way.
   member_id from;
   time_point begun{};
+  time_point logged_at{};
   snapshot_offer offer;
   std::optional<log_index> needed_behind;
   /// The transfer began while a state was needed.

@@ -107,6 +107,13 @@ void receiver_core::on_tick(receiver_output& out) {
   }
 }
 
+std::uint64_t receiver_core::received_bytes() const {
+  std::uint64_t bytes = 0;
+  for (std::size_t i = 0; offer_ && i < files_.size(); ++i)
+    bytes += files_[i].done ? offer_->files[i].bytes : files_[i].written;
+  return bytes;
+}
+
 std::size_t receiver_core::max_window() const {
   const auto base = limits_.chunks_in_flight;
   // A sender of an older release queues only this many requests, and drops the others.

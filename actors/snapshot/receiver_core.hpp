@@ -100,6 +100,9 @@ public:
     return self_;
   }
 
+  /// The bytes of the current transfer that have arrived, or were kept from an earlier one.
+  std::uint64_t received_bytes() const;
+
   /// Whether a transfer is under way.
   bool busy() const {
     return offer_.has_value();

@@ -140,6 +140,17 @@ void note_ended(sender_pointer self, member_id to, bool installed) {
               {{"remote-peer-id", hex(to)}, {"took", took}});
 }
 
+bool writes_are_slow(sender_state& state) {
+  constexpr std::chrono::milliseconds max_latency{100};
+  const auto& meter = state.host->meter;
+  const auto now = state.host->time->now();
+  if (meter->apply.applied_index.value() >= state.probe_index) {
+    state.probe_index = meter->raft.last_index.value();
+    state.probe_since = now;
+  }
+  return now - state.probe_since > max_latency;
+}
+
 void keep_time(sender_pointer self) {
   auto& state = self->state;
   if (!state.host->core.busy() || std::exchange(state.ticking, true))
@@ -210,7 +221,7 @@ sender_actor::behavior_type sender_behavior(sender_pointer self,
     [=](const tick&) {
       self->state.ticking = false;
       sender_output out;
-      self->state.host->core.on_tick(out);
+      self->state.host->core.on_tick(out, writes_are_slow(self->state));
       carry_out(self, out);
       if (self->state.preparing)
         go_on_preparing(self);

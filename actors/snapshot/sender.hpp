@@ -2,6 +2,7 @@
 
 #include "actors/peer/peer_counters.hpp"
 #include "actors/raft/handles.hpp"
+#include "actors/runtime/counters/meter.hpp"
 #include "actors/snapshot/sender_core.hpp"
 #include "messages/clock.hpp"
 #include "storage/checkpoint/state_files.hpp"
@@ -40,6 +41,8 @@ struct sender_host {
   std::chrono::milliseconds tick;
   std::shared_ptr<const clock> time;
   std::shared_ptr<peer::peer_counters> counters;
+  /// Has the log's last index and the applied one.
+  metrics::meter meter = {};
   /// Returns the checksums for `state_listing`. Null for a store without files.
   std::function<std::vector<storage::stored_file>()> stored_files = nullptr;
   /// Reports a sign that the store is damaged. May be null.
@@ -62,6 +65,9 @@ struct sender_state {
   std::optional<preparation> preparing;
   /// When the first offer to each receiver left.
   std::map<member_id, time_point> begun;
+  /// The entry whose latency is being measured, and since when it has been in the log.
+  std::int64_t probe_index = 0;
+  time_point probe_since;
   bool ticking = false;
 };
 

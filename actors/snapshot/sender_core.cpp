@@ -60,9 +60,13 @@ void sender_core::on(const snapshot_end& end, sender_output& out) {
   discard_if_unused(out);
 }
 
-void sender_core::on_tick(sender_output& out) {
+void sender_core::on_tick(sender_output& out, bool writes_are_slow) {
+  // It halves in 11 ticks, and doubles in 45.
+  const auto wanted = writes_are_slow ? bytes_per_tick_ - (bytes_per_tick_ / 16)
+                                      : bytes_per_tick_ + (bytes_per_tick_ / 64) + 1;
+  bytes_per_tick_ = std::max(std::min(wanted, limits_.max_bytes_per_tick), limits_.bytes_per_tick);
   // Of a piece that was larger than what was left, the rest counts now.
-  sent_since_tick_ -= std::min(sent_since_tick_, limits_.bytes_per_tick);
+  sent_since_tick_ -= std::min(sent_since_tick_, bytes_per_tick_);
   std::vector<member_id> gone;
   for (auto& [to, receiver] : receivers_) {
     if (++receiver.silent_ticks
@@ -97,7 +101,7 @@ void sender_core::send_waiting(sender_output& out) {
     for (auto& [to, receiver] : receivers_) {
       if (receiver.waiting.empty())
         continue;
-      if (sent_since_tick_ >= limits_.bytes_per_tick)
+      if (sent_since_tick_ >= bytes_per_tick_)
         return;
       sent_since_tick_ += receiver.waiting.front().bytes;
       out.to_read.push_back(receiver.waiting.front());

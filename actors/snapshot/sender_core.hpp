@@ -20,8 +20,10 @@ struct sender_limits {
   std::uint32_t chunk_bytes = 128 << 10;
   /// What one receiver may have asked for and not got yet; more is ignored, it asks again.
   std::size_t waiting_requests = 256;
-  /// To all receivers together, between two ticks: leaves disk and network to the log.
+  /// To all receivers together, between two ticks. The rate falls to the first while writes are
+  /// slow, and otherwise rises to the second, if that is higher.
   std::uint64_t bytes_per_tick = 4 << 20;
+  std::uint64_t max_bytes_per_tick = 0;
   /// To a receiver that is silent the offer is repeated so often: the offer may have been lost, or
   /// the receiver's last word.
   unsigned offer_ticks = 10;
@@ -78,7 +80,8 @@ public:
 
   void on(const snapshot_request& request, sender_output& out);
   void on(const snapshot_end& end, sender_output& out);
-  void on_tick(sender_output& out);
+  /// @param writes_are_slow this member's clients wait for their writes.
+  void on_tick(sender_output& out, bool writes_are_slow = false);
 
   /// This member does not lead any more: whatever is under way is over.
   void stop(sender_output& out);
@@ -99,7 +102,7 @@ public:
 
   /// How much may be read between two ticks.
   std::uint64_t bytes_per_tick() const {
-    return limits_.bytes_per_tick;
+    return bytes_per_tick_;
   }
 
   /// Whether time matters.
@@ -130,6 +133,7 @@ private:
   /// Wait for a checkpoint, which must hold this entry.
   std::map<member_id, log_index> wanting_;
   std::map<member_id, receiver> receivers_;
+  std::uint64_t bytes_per_tick_ = limits_.bytes_per_tick;
   std::uint64_t sent_since_tick_ = 0;
 };
 

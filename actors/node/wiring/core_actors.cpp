@@ -178,7 +178,7 @@ void spawn_readers(blocking_pool& pool, const node_config& config, const opened_
 
 snapshot::sender_actor spawn_sender(blocking_pool& pool, const node_config& config,
                                     const opened_data& data, const raft::member_actor& member,
-                                    const state_transfer& transfer,
+                                    const state_transfer& transfer, const metrics::meter& meter,
                                     std::shared_ptr<const clock> time) {
   snapshot::sender_host host{.core = sender_core_of(config, data),
                              .store = *data.store,
@@ -187,7 +187,8 @@ snapshot::sender_actor spawn_sender(blocking_pool& pool, const node_config& conf
                              .member = member,
                              .tick = sender_tick(config),
                              .time = std::move(time),
-                             .counters = transfer.counters};
+                             .counters = transfer.counters,
+                             .meter = meter};
   if (auto* engine = dynamic_cast<storage::rocksdb_engine*>(data.engine.get())) {
     host.stored_files = [engine] { return engine->stored_files(); };
     host.suspect = [engine](const auto& sign) { engine->note_damage(sign); };
@@ -421,7 +422,7 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
                                                  .keeper = core.log_keeper});
 
   if (transfer) {
-    core.snapshots = spawn_sender(*pool, config, data, core.member, *transfer, time);
+    core.snapshots = spawn_sender(*pool, config, data, core.member, *transfer, meter, time);
     core.incoming_snapshots = spawn_receiver(*pool, config, data, *transfer, time);
   }
 

@@ -164,8 +164,13 @@ snapshot::sender_core sender_core_of(const node_config& config, const opened_dat
     static_cast<unsigned>((raft_tick(config) + tick - std::chrono::milliseconds{1}) / tick);
   snapshot::sender_limits limits;
   limits.chunk_bytes = config.snapshot_chunk_bytes;
-  limits.bytes_per_tick =
-    config.snapshot_bytes_per_second * static_cast<std::uint64_t>(tick.count()) / 1000;
+  // However slow the writes are, a transfer must outrun them.
+  constexpr std::uint64_t min_bytes_per_second = std::uint64_t{40} << 20;
+  const auto per_tick = [&](std::uint64_t rate) {
+    return std::max<std::uint64_t>(rate / 1000 * static_cast<std::uint64_t>(tick.count()), 1);
+  };
+  limits.max_bytes_per_tick = per_tick(config.snapshot_bytes_per_second);
+  limits.bytes_per_tick = std::min(limits.max_bytes_per_tick, per_tick(min_bytes_per_second));
   limits.offer_ticks *= steps;
   limits.patience_ticks *= steps;
   limits.restart_ticks *= steps;

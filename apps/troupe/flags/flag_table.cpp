@@ -310,6 +310,10 @@ constexpr server_flag own[] = {
   {"memory-budget-bytes", bytes, field<&node_config::memory_budget_bytes>,
    "Memory for caches, write buffers and unsent responses, at least 64M. If the flag is not set, "
    "the default is lowered until three times the budget plus 256 MiB fits the cgroup limit."},
+  {"snapshot-bytes-per-second", bytes,
+   field<&node_config::snapshot_bytes_per_second>.within(1 << 20, INT64_C(1) << 40),
+   "Highest rate at which this member sends snapshots to all other members together, at least 1M. "
+   "Lower it for a link that is shared with other traffic."},
   {"max-response-bytes", bytes, field<&node_config::max_response_bytes>.within(1024, INT32_MAX),
    "Maximum size of one response, from 1k to 2147483647."},
   {"max-txn-read-keys", count, field<&node_config::max_txn_read_keys>,

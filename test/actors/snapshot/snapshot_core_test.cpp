@@ -449,6 +449,18 @@ TEST(snapshot_core, a_checkpoint_that_the_log_does_not_reach_back_to_is_replaced
   EXPECT_EQ(next.offers[1].first, member_id{3});
 }
 
+TEST(snapshot_core, the_rate_follows_the_latency_of_writes_within_its_bounds) {
+  sender_core sender{{1}, 1, {.bytes_per_tick = 1000, .max_bytes_per_tick = 25'000}};
+  const auto rate_after = [&](int ticks, bool writes_are_slow) {
+    for (sender_output out; ticks > 0; --ticks)
+      sender.on_tick(out, writes_are_slow);
+    return sender.bytes_per_tick();
+  };
+  EXPECT_EQ(rate_after(300, false), 25'000U);
+  EXPECT_LT(rate_after(11, true), 12'500U);
+  EXPECT_EQ(rate_after(100, true), 1000U);
+}
+
 TEST(snapshot_core, a_receiver_that_has_asked_gets_time_to_start_anew) {
   transfer_pair pair{{{"file", "content"}}, {.patience_ticks = 5, .restart_ticks = 50}};
   auto silent_ticks = [&] {
