@@ -57,9 +57,11 @@ void write(storage_pointer self) {
   self->send(state.config.member, persisted{state.collected.back().batch, log.last()});
   warn_if_slow(took);
   state.collected.clear();
-  if (log.needs_preparing())
+  // Filling the segment takes an fsync of its own, which a slow disk does not win back.
+  if (took < std::chrono::milliseconds{500} && log.needs_preparing()) {
     self->before_blocking();
-  log.prepare_ahead();
+    log.prepare_ahead();
+  }
   hand_out_chore(self);
   state.written_since_timer = true;
   if (!state.timer_runs)

@@ -324,26 +324,48 @@ std::string logged_during(const std::function<void()>& action) {
   return ::testing::internal::GetCapturedStderr();
 }
 
-TEST_F(storage_actor_test, logs_a_write_that_takes_over_a_second) {
-  struct stepping_clock : clock {
-    time_point now() const override {
-      return at += step;
-    }
+struct stepping_clock : clock {
+  time_point now() const override {
+    return at += step;
+  }
 
-    std::int64_t unix_seconds() const override {
-      return 0;
-    }
+  std::int64_t unix_seconds() const override {
+    return 0;
+  }
 
-    std::chrono::milliseconds step{900};
-    mutable time_point at;
+  std::chrono::milliseconds step{900};
+  mutable time_point at;
+};
+
+class slow_log_test : public storage_actor_test {
+protected:
+  slow_log_test() {
+    storage =
+      own(spawn_storage(system, {.log = log,
+                                 .member = member.actor,
+                                 .detached = false,
+                                 .meter = {time, std::make_shared<metrics::node_counters>()}}));
+  }
+
+  std::shared_ptr<stepping_clock> time = std::make_shared<stepping_clock>();
+};
+
+TEST_F(slow_log_test, fills_no_segment_ahead_while_writes_are_slow) {
+  std::uint64_t index = 0;
+  const auto write = [&] {
+    ++index;
+    send_batch(index, index);
+    run();
   };
+  while (!log->needs_preparing() && index < 1000)
+    write();
+  EXPECT_TRUE(log->needs_preparing());
+  time->step = {};
+  write();
+  EXPECT_FALSE(log->needs_preparing());
+}
 
-  const auto time = std::make_shared<stepping_clock>();
-  storage =
-    own(spawn_storage(system, {.log = log,
-                               .member = member.actor,
-                               .detached = false,
-                               .meter = {time, std::make_shared<metrics::node_counters>()}}));
+TEST_F(slow_log_test, logs_a_write_that_takes_over_a_second) {
   EXPECT_EQ(logged_during([&] { fill(1, 1); }), "");
   time->step = std::chrono::milliseconds{1100};
   EXPECT_THAT(logged_during([&] { fill(2, 2); }), ::testing::HasSubstr("slow fdatasync"));
