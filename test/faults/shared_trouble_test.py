@@ -94,6 +94,29 @@ class Quick(SharedTrouble):
             delay_syncs(member, 0)
             self.assertTrue(late.result())
 
+    def test_reads_and_renewals_continue_while_all_logs_stall(self):
+        members = self.found(3).leader_first()
+        with Caller(members[0]) as caller, ThreadPoolExecutor() as pool:
+            lease = caller.call("Lease/LeaseGrant", TTL=60).ID
+            members.settle()
+            for member in members:
+                delay_syncs(member, 10**9)
+            pool.submit(self.put, members[0])
+            wait_until(lambda: all(each.metric("troupe_member_refusing") for each in members), "the verdicts")
+            self.assertEqual(caller.call("Lease/LeaseKeepAlive", ID=lease).TTL, 60)
+            self.assertEqual(caller.call("KV/Range", key=b"key").count, 0)
+            for member in members:
+                delay_syncs(member, 0)
+
+    def test_moves_the_leader_when_fsyncs_take_the_election_timeout(self):
+        members = self.found(3).leader_first()
+        for member in members:
+            delay_syncs(member, 1000)
+        self.assertTrue(self.put(members[0]))
+        with Caller(members[0]) as leader, Caller(members[1]) as target:
+            leader.call("Maintenance/MoveLeader", targetID=target.call("Maintenance/Status").header.member_id)
+        self.assertIs(members.leader(), members[1])
+
     def test_writes_of_megabytes_wait_for_a_stalled_fsync(self):
         [member] = self.found(1)
         delay_syncs(member, 10**9)

@@ -71,7 +71,7 @@ void apply_pacer::measure(store& reporting, std::int64_t cost, duration busy) co
   reporting.window = static_cast<std::int64_t>(std::clamp(fits, min_window, most));
 }
 
-void apply_pacer::update(const electorate& voters, bool followers_report) {
+void apply_pacer::update(const electorate& voters, bool followers_report, bool has_slow_log) {
   const auto before =
     std::exchange(voters_, std::max(voters.incoming.size(), voters.outgoing.size()));
   // The shares of a follower that joins a lone leader count from the present limit.
@@ -89,6 +89,8 @@ void apply_pacer::update(const electorate& voters, bool followers_report) {
     const auto& each = store_of(id);
     return each.is_sound() ? each.applied : log_index{};
   });
+  if (constexpr auto slow_log_window = max_window / 4; has_slow_log)
+    limit_ = std::max(limit_, total_at(store_of(self_).applied) + slow_log_window);
   constexpr std::uint64_t recent_entries = 8;
   const auto last = std::max(first_, quorum_applied_);
   if (const auto count = std::min<std::uint64_t>(last - first_, recent_entries); count > 0)

@@ -34,7 +34,8 @@ public:
 
   /// Recomputes the limit. Call it after `on_progress` and at each tick.
   /// @param followers_report false: only the leader's store counts.
-  void update(const electorate& voters, bool followers_report);
+  /// @param has_slow_log entries wait for fsyncs rather than for a store, so more may share each.
+  void update(const electorate& voters, bool followers_report, bool has_slow_log = false);
 
   bool has_room() const {
     return total_ < limit_;

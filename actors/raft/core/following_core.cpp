@@ -119,6 +119,14 @@ output following_core::on(const append& rpc) {
   const bool unconfirmed =
     (!reply.success || rpc.confirmed < reply.match) && rpc.confirmed < rpc.commit && !is_large(rpc);
   state_.health().on_append(rpc.leader, rpc.confirmed, unconfirmed);
+  // A read round needs nothing on disk, so reads and lease renewals do not wait for slow fsyncs.
+  if (const std::pair round{rpc.term, rpc.read_round};
+      reply.success && rpc.read_round > 0 && state_.health().status().has_slow_log
+      && std::exchange(acknowledged_early_, round) != round) {
+    auto early = reply;
+    early.match = std::min(reply.match, rpc.confirmed);
+    step.to_send_now.push_back({rpc.leader, early});
+  }
   // The leader needs no response to an append that only raised the commit index. Two appends in a
   // row never go without one, so heartbeats keep confirming the quorum.
   const bool only_commits = state_.commit_index() > commit_before && rpc.entries.empty()

@@ -83,6 +83,8 @@ private:
   std::optional<append_reply> last_reply_;
   /// The newest round for which the leader of a term was promised anything.
   std::pair<term_t, std::uint64_t> promised_;
+  /// The newest round that was acknowledged without waiting for the log.
+  std::pair<term_t, std::uint64_t> acknowledged_early_;
 };
 
 } // namespace troupe::raft

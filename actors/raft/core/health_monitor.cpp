@@ -214,9 +214,10 @@ member_health health_monitor::judge() const {
     return {.cause = apply_stalled, .serving = false, .writable = false};
   if (sample_.locked_out || last_append_ - replicated_at_ >= replication_stalled_after * unit_)
     return {.cause = replication_stalled, .serving = false, .writable = false};
-  // Lag that one fsync explains was judged above: the others' disks may have stalled an entry
-  // later.
-  if (behind >= (verdict_.serving ? lagging_after : 1) * unit_ && behind > log_.stalled_for()) {
+  // Lag that the log explains counts only if the others' logs are faster: their disks may be as
+  // slow, and only an fsync ahead.
+  if (behind >= (verdict_.serving ? lagging_after : 1) * unit_
+      && behind > (has_faster_quorum() ? log_.stalled_for() : log_.peak(window()))) {
     // At the quorum's pace, the slowest of equal members drifts behind. Its watches are only late.
     const bool keeps_up = behind < far_behind_after * unit_ || 2 * behind < now_ - caught_up_at_;
     return {.cause = lagging, .serving = false, .writable = false, .keeps_watches = keeps_up};

@@ -92,9 +92,6 @@ void leader_core::resume_delayed(output& step) {
 }
 
 void leader_core::expire_delayed(output& step) {
-  // The store is then not overloaded, but waits for the log.
-  if (state_.health().status().has_slow_log)
-    return;
   // A proposal has at least half of the request timeout left.
   const auto longest_delay = state_.config().time_unit() + std::chrono::milliseconds{1500};
   const auto is_overdue = [&](const delayed_proposal& each) {
@@ -176,7 +173,8 @@ void leader_core::update_pace() {
     for (const auto& [id, member] : state_.membership().what.members)
       if (member.awaits_vote && id != self_ && advances(followers_.at(id)))
         voters = &(with_second = {{std::min(self_, id), std::max(self_, id)}, {}});
-  pacer_.update(*voters, state_.store().feature_level >= apply_progress_level);
+  pacer_.update(*voters, state_.store().feature_level >= apply_progress_level,
+                state_.health().status().has_slow_log);
   state_.health().on_quorum_applied(pacer_.quorum_applied());
   // With the witness, the peer could continue without this member's store. That also counts while
   // the witness is unavailable: a comparison that begins late takes a hang for a large request.

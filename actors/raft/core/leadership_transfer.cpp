@@ -176,7 +176,15 @@ void leadership_transfer::retry(const leader_view& leader, output& step) {
 }
 
 void leadership_transfer::expire(const leader_view& leader, output& step) {
-  if (active_ && leader.now - active_->since >= leader.state.config().election_timeout_ticks)
+  if (!active_)
+    return;
+  const auto& config = leader.state.config();
+  // A degraded leader's fsyncs say nothing about those of its target.
+  const auto for_fsyncs = active_->alternatives == fallback::healthy
+                            ? 0
+                            : leader.state.health().fsync_allowance() / config.tick_length;
+  if (std::cmp_greater_equal(leader.now - active_->since,
+                             config.election_timeout_ticks + for_fsyncs))
     end(errc::timeout, step);
 }
 

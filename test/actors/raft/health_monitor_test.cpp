@@ -104,6 +104,12 @@ TEST_F(health_monitors, a_slow_log_is_reported_although_all_members_have_it) {
   EXPECT_EQ(leader.monitor.status(), member_health{});
 }
 
+TEST_F(health_monitors, a_member_that_is_an_fsync_behind_equally_slow_ones_keeps_serving) {
+  leader.log.takes = second.log.takes = 2500ms;
+  third.log.takes = 3500ms;
+  run_for(120s, [&] { ASSERT_TRUE(third.monitor.verdict().serving); });
+}
+
 TEST_F(health_monitors, a_leader_with_a_hung_store_hands_over_and_recovers) {
   leader.apply.takes = hung;
   run_for(2s);
