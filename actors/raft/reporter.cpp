@@ -114,7 +114,9 @@ void reporter::report_rejection(const rejected_change& rejected) const {
 
 void reporter::report_health(member_health health) {
   health.has_slow_log = false;
-  if (std::exchange(health_, health) == health)
+  // Each role has a reporter of its own, so only the meter knows the verdict in an earlier role.
+  if (std::exchange(health_, health) == health
+      && meter_->health.cause.value() == static_cast<std::int64_t>(health.cause))
     return;
   meter_->health.note(health);
   if (health.cause == health_cause::none)
