@@ -119,9 +119,11 @@ output following_core::on(const append& rpc) {
   const bool unconfirmed =
     (!reply.success || rpc.confirmed < reply.match) && rpc.confirmed < rpc.commit && !is_large(rpc);
   state_.health().on_append(rpc.leader, rpc.confirmed, unconfirmed);
-  // A read round needs nothing on disk, so reads and lease renewals do not wait for slow fsyncs.
+  // A read round needs only the term on disk, so reads and lease renewals do not wait for slow
+  // fsyncs. A durable entry of the term implies that.
   if (const std::pair round{rpc.term, rpc.read_round};
       reply.success && rpc.read_round > 0 && state_.health().status().has_slow_log
+      && log.term_at(state_.durable_index()) == rpc.term
       && std::exchange(acknowledged_early_, round) != round) {
     auto early = reply;
     early.match = std::min(reply.match, rpc.confirmed);

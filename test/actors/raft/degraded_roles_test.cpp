@@ -49,6 +49,29 @@ TEST(degraded_roles, appends_of_one_window_on_a_slow_link_are_no_stall) {
   }
 }
 
+TEST(degraded_roles, a_slow_log_delays_a_read_round_only_until_the_term_is_durable) {
+  follower_core core{make_replica({.term = 1})};
+  const auto first = core.on(append{.term = {2}, .leader = second, .entries = {{.id = at(2, 1)}}});
+  const auto wait = [&] {
+    for (int i = 0; i < 8; ++i)
+      core.on(store_sample{});
+    ASSERT_TRUE(core.state().health().status().has_slow_log);
+  };
+  const auto replies_at_once = [&](std::uint64_t round) {
+    const append rpc{.term = {2},
+                     .leader = second,
+                     .prev = at(2, round),
+                     .entries = {{.id = at(2, round + 1)}},
+                     .read_round = round};
+    return sent<append_reply>(core.on(rpc), second, false).size();
+  };
+  const auto term_is_durable = written(first, core.state());
+  wait();
+  EXPECT_EQ(replies_at_once(1), 0U);
+  core.on(term_is_durable);
+  EXPECT_EQ(replies_at_once(2), 1U);
+}
+
 TEST(degraded_roles, a_degraded_follower_votes_and_campaigns_last) {
   follower_core core{make_replica({.term = 1})};
   for (int i = 0; i < 200; ++i)
