@@ -176,7 +176,7 @@ class Long(Case):
         survivor.start()
         for member in lost:
             await_log(member, "rejoining needs a quorum")
-            self.assertEqual(list(member.data_dir.iterdir()), [])
+            self.assertEqual([file.name for file in member.data_dir.iterdir()], ["LOCK"])
             member.signal(signal.SIGTERM)
             member.wait_end()
         survivor.kill()
