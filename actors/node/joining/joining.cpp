@@ -2,8 +2,8 @@
 
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/identity.hpp"
-#include "actors/node/launch_error.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
+#include "actors/node/launch_error.hpp"
 #include "actors/peer/inquiry.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "storage/storage_error.hpp"
@@ -180,6 +180,14 @@ judged_answer judge_answer(const node_config& config, const description_v1& said
   return {.invited = std::move(result), .why = {}};
 }
 
+bool is_newer(const description_v1& a, const description_v1& b) {
+  const auto removals = [](const description_v1& said) {
+    const auto now = decode_configuration(said.configuration);
+    return now ? now->removed.size() : 0;
+  };
+  return a.cluster == b.cluster && removals(a) > removals(b);
+}
+
 invitation ask_to_join(const node_config& config, const std::optional<data_identity>& known,
                        const std::shared_ptr<tls::tls_context>& tls,
                        const std::shared_ptr<const clock>& time) {
@@ -193,6 +201,7 @@ invitation ask_to_join(const node_config& config, const std::optional<data_ident
   for (;;) {
     std::string why;
     bool waits_for_dns = false;
+    std::optional<description_v1> newest;
     for (auto& member : peers) {
       const auto reply = member.ask();
       if (reply.is_etcd)
@@ -206,7 +215,11 @@ invitation ask_to_join(const node_config& config, const std::optional<data_ident
         why += (why.empty() ? "" : "; ") + reply.url + " waits to found or rejoin a cluster";
         continue;
       }
-      auto judged = judge_answer(config, *reply.description, known, same);
+      if (!newest || is_newer(*reply.description, *newest))
+        newest = reply.description;
+    }
+    if (newest) {
+      auto judged = judge_answer(config, *newest, known, same);
       if (judged.invited)
         return std::move(*judged.invited);
       if (judged.final && known)
@@ -216,7 +229,6 @@ invitation ask_to_join(const node_config& config, const std::optional<data_ident
       const auto dns_error = matcher.take_dns_error();
       waits_for_dns = !dns_error.empty();
       why = judged.why + (waits_for_dns ? " (" + dns_error + ")" : "");
-      break;
     }
     if (waits_for_dns && time->now() < dns_deadline)
       deadline = time->now() + join_timeout;

@@ -62,6 +62,9 @@ judged_answer judge_answer(const node_config& config, const description_v1& said
                            const std::optional<data_identity>& known,
                            const url_equality& same = std::equal_to<>{});
 
+/// Whether `a` knows of more removals than `b`, which may then offer a removed member's id.
+bool is_newer(const description_v1& a, const description_v1& b);
+
 /// Asks the other members of `config.initial_cluster` until one knows this member; blocks for a few
 /// seconds, or up to `dns_timeout` more while host names resolve. @param tls null: plain TCP.
 /// @throws launch_error if it is not invited, no member answers, or a peer is etcd;

@@ -151,14 +151,19 @@ judged_answer cluster::ask(const sim_node& who, const std::optional<data_identit
   told.initial_cluster.clear();
   judged_answer result{.invited = {}, .why = "no member can be asked", .final = false};
   const auto first = random_() % size();
-  for (node_number i = 0; i < size() && !result.invited; ++i) {
+  std::vector<description_v1> answers;
+  for (node_number i = 0; i < size(); ++i) {
     auto& other = node(1 + static_cast<node_number>((first + i) % size()));
     if (other.number() == who.number() || !other.is_up()
         || !reach_each_other(who.number(), other.number()))
       continue;
     if (const auto* peers = other.peers())
-      result = judge_answer(told, peers->description, known);
+      answers.push_back(peers->description);
   }
+  for (const auto& said : answers)
+    if (!result.invited
+        && std::ranges::none_of(answers, [&](const auto& other) { return is_newer(other, said); }))
+      result = judge_answer(told, said, known);
   return result;
 }
 

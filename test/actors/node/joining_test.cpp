@@ -45,6 +45,16 @@ TEST_F(joining_test, who_was_added_learns_who_it_is_and_whom_it_reaches) {
   EXPECT_EQ(judged.invited->others, others);
 }
 
+TEST_F(joining_test, prefers_the_peer_that_knows_of_a_removal) {
+  const description_v1 behind{.cluster = {7}, .configuration = encode(now)};
+  now.members.erase(ours);
+  now.removed.insert(ours);
+  const description_v1 current{.cluster = {7}, .configuration = encode(now)};
+  EXPECT_TRUE(is_newer(current, behind));
+  EXPECT_FALSE(is_newer(behind, current) || is_newer(current, current));
+  EXPECT_FALSE(is_newer(current, {.cluster = {8}}));
+}
+
 TEST_F(joining_test, who_was_not_added_is_told_how) {
   now.members.erase(ours);
   const auto judged = judge();
