@@ -104,7 +104,9 @@ cluster::cluster(const cluster_config& config, trace& log, sim::stage* on, netwo
 }
 
 cluster::~cluster() {
+  // Their owners are gone, and a crash lets the actors take further steps.
   users_.clear();
+  oracle_.on_commit.clear();
   for (auto& node : nodes_)
     node->crash(std::nullopt, 0);
 }
