@@ -81,10 +81,7 @@ void leader_core::resume_delayed(output& step) {
   const auto last = state_.log().last();
   while (!delayed_.empty() && pacer_.has_room()) {
     const auto next = delayed_.pop(write_cost_of(delayed_.front().what.payload));
-    if (const auto refusal = refusal_of(next.origin.member); refusal == errc::none)
-      admit(next.what, next.origin, step);
-    else
-      refuse_delayed({next}, refusal, step);
+    admit(next.what, next.origin, step);
   }
   if (state_.log().last() != last)
     for (auto& [id, follower] : followers_)
@@ -110,7 +107,10 @@ void leader_core::refuse_delayed(const std::vector<delayed_proposal>& refused, e
 }
 
 void leader_core::admit(const proposal& what, const entry_origin& origin, output& step) {
-  if (what.kind == entry_kind::command || what.kind == entry_kind::term_start)
+  // An earlier proposal of the same batch may have removed the origin.
+  if (const auto refusal = refusal_of(origin.member); refusal != errc::none)
+    turn_down(origin, {origin.counter}, refusal, step);
+  else if (what.kind == entry_kind::command || what.kind == entry_kind::term_start)
     append_to_log(what.kind, origin, what.payload);
   else
     take_change(what, origin, step);

@@ -204,6 +204,15 @@ TEST(leader_core, who_was_removed_hears_that_it_was) {
   EXPECT_FALSE(leader.core.followers().contains(third));
 }
 
+TEST(leader_core, appends_no_command_behind_the_removal_of_its_origin) {
+  settled leader;
+  auto batch = change_to({step_of(what::remove, third)}).proposals;
+  batch.push_back({.counter = 51, .kind = entry_kind::command, .payload = blob{std::string{"x"}}});
+  const auto step = leader.core.on(forward_propose{.from = third, .proposals = batch});
+  EXPECT_EQ(leader.core.state().log().last(), at(1, 2));
+  EXPECT_THAT(sent<forward_refused>(step, third, false).at(0).counters, ElementsAre(51));
+}
+
 TEST(leader_core, who_was_removed_and_is_silent_is_forgotten) {
   settled leader;
   leader.changed({step_of(what::remove, third)});
