@@ -141,8 +141,13 @@ bool cluster::has_corrupt_alarm() const {
 
 bool cluster::can_decide(member_id lost) {
   std::set<member_id> gone{lost};
+  const auto is_damaged = [](const auto& node) {
+    return node->rotten || (node->lacks_tail() && node->found().tail.was_synced());
+  };
+  // Without a damaged member's log, a torn tail cannot be told from an acknowledged write.
+  const bool has_damage = std::ranges::any_of(nodes_, is_damaged);
   for (const auto& node : nodes_)
-    if (node->rotten || (node->lacks_tail() && node->found().tail.was_synced()))
+    if (is_damaged(node) || (has_damage && node->lacks_tail()))
       gone.insert(node->id());
   // A removal may be committed after the log of the remaining voter was damaged.
   if (const auto voters = oracle_.members().voters();
