@@ -127,11 +127,12 @@ member::behavior_type run_member(member::stateful_pointer<member_state> self,
       if (!request.has_entry)
         s.shorter.insert(me.sender());
       s.waits = s.waits && s.shorter.size() < 2;
-      if (request.term <= s.disk.term || (!request.has_entry && (s.disk.has_entry || s.waits)))
+      if (request.term <= s.disk.term)
         return;
       s.disk.term = request.term;
       save(s, me);
-      me.send(me.sender(), vote{request.term});
+      if (request.has_entry || (!s.disk.has_entry && !s.waits))
+        me.send(me.sender(), vote{request.term});
     },
     [&s](vote granted) { s.leads = s.leads || granted.term == s.campaign_term; },
     [&s, me](torn) {
