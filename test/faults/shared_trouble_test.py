@@ -110,8 +110,9 @@ class Quick(SharedTrouble):
 
     def test_moves_the_leader_when_fsyncs_take_the_election_timeout(self):
         members = self.found(3).leader_first()
-        for member in members:
-            delay_syncs(member, 1000)
+        # The put returns while the target has been silent for over an election timeout.
+        for member, delay_ms in zip(members, (1100, 1400, 1100), strict=True):
+            delay_syncs(member, delay_ms)
         self.assertTrue(self.put(members[0]))
         with Caller(members[0]) as leader, Caller(members[1]) as target:
             leader.call("Maintenance/MoveLeader", targetID=target.call("Maintenance/Status").header.member_id)
@@ -155,6 +156,8 @@ class Quick(SharedTrouble):
 
     def test_a_flush_waits_for_a_free_descriptor(self):
         [member] = self.found(1)
+        if "libubsan" in Path(f"/proc/{member.pid}/maps").read_text():
+            self.skipTest("UBSan needs a free descriptor to check a vtable pointer")
         with Caller(member) as caller, ThreadPoolExecutor() as pool:
             caller.call("KV/Put", key=b"key")
             limit = resource.prlimit(member.pid, resource.RLIMIT_NOFILE)

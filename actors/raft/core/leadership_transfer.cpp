@@ -12,9 +12,17 @@ namespace troupe::raft {
 
 namespace {
 
+/// The election timeout, plus the time for fsyncs if all disks are slow. A degraded leader's fsyncs
+/// say nothing about those of the others.
+std::uint64_t timeout_ticks(const replica& state) {
+  const auto& health = state.health();
+  const bool is_degraded = health.status().cause != health_cause::none;
+  return state.config().election_timeout_ticks
+         + (is_degraded ? 0 : health.fsync_allowance() / state.config().tick_length);
+}
+
 bool is_connected(const leader_view& leader, const progress& follower) {
-  return !follower.is_disconnected
-         && leader.now - follower.heard_at < leader.state.config().election_timeout_ticks;
+  return !follower.is_disconnected && leader.now - follower.heard_at < timeout_ticks(leader.state);
 }
 
 /// Whether `id` reaches every voter that the leader reaches. Probes the links that are in doubt.
