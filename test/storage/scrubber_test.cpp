@@ -106,6 +106,9 @@ TEST_F(scrub, a_single_failed_check_is_no_damage) {
 }
 
 TEST_F(scrub, a_lack_of_descriptors_is_no_damage) {
+#ifdef __SANITIZE_ADDRESS__
+  GTEST_SKIP() << "UBSan needs a free descriptor to check a vtable pointer";
+#endif
   rlimit limit{};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
   const rlimit none{0, limit.rlim_max};
