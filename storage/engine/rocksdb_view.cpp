@@ -37,7 +37,9 @@ read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at
                                            std::string& value) const {
   if (key.empty())
     return at < db_.floor ? found::below_floor : found::no;
-  const auto stamp = db_.seen_from(at);
+  // Both timestamps see the same versions. The first spares `get_blob` for one written at `at`.
+  const bool is_above_floor = at > db_.floor;
+  const auto stamp = is_above_floor ? db_.written_at(at) : db_.seen_from(at);
   const auto version = stamp.slice();
   auto options = read_options();
   options.timestamp = &version;
@@ -45,6 +47,8 @@ read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at
   auto status = get(options, family::data, key, value, &written_at);
   if (status.IsCorruption() && status.ToString().ends_with("Key mismatch when reading blob"))
     status = get_blob(options, key, written_at, value);
+  if (is_above_floor && at == db_.floor)
+    return get_version(key, at, value);
   // After the read: a floor that rose meanwhile may have taken away what was looked for. RocksDB
   // itself refuses reads below the floor as invalid.
   if (at < db_.floor)

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <gtest/gtest.h>
 #include <random>
+#include <rocksdb/perf_context.h>
 #include <set>
 
 namespace troupe::storage {
@@ -106,6 +107,18 @@ TEST_F(blob_files, are_not_rewritten_and_stay_readable_below_the_floor_and_in_a_
   EXPECT_FALSE(store->latest().get_cached_version("a", 5, SIZE_MAX, value));
   EXPECT_TRUE(has("a", 1, 4) && has("a", 5) && has("b", 3));
   EXPECT_TRUE(store->latest().get_cached_version("a", 5, SIZE_MAX, value) && value == value_of(5));
+}
+
+TEST_F(blob_files, are_read_once_at_the_revision_of_their_write) {
+  set_level(blob_feature_level);
+  put("ab");
+  store->raise_floor(1);
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableTimeExceptForMutex);
+  rocksdb::get_perf_context()->Reset();
+  EXPECT_TRUE(has("b", 2, 2));
+  EXPECT_EQ(rocksdb::get_perf_context()->blob_read_count, 1U);
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+  EXPECT_TRUE(has("a", 1, 1)) << "at the floor";
 }
 
 TEST_F(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
