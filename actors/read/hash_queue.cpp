@@ -48,18 +48,23 @@ std::vector<rpc_answer> hash_queue::step(time_point now, const header_filler& fi
   if (call.deadline <= now)
     return end_with(refuse_with(call.call, errc::deadline_exceeded));
   try {
-    if (const auto error = running_ ? errc::none : begin(); error != errc::none)
+    if (const auto error = running_ ? errc::none : begin(now); error != errc::none)
       return end_with(refuse_with(call.call, error));
     running_->walk.step(slice_records);
   } catch (const storage::read_error&) {
     return end_with(refuse_with(call.call, errc::corrupt));
+  }
+  if (now - running_->logged_at >= std::chrono::seconds{10}) {
+    running_->logged_at = now;
+    log::info("hash in progress",
+              {{"revision", running_->revision}, {"hashed-keys", running_->walk.keys_read()}});
   }
   if (!running_->walk.done())
     return {};
   return end_with(finish(fill));
 }
 
-errc hash_queue::begin() {
+errc hash_queue::begin(time_point time) {
   const auto& call = calls_.front();
   auto state = store_.pin();
   const auto& now = state->state();
@@ -73,7 +78,7 @@ errc hash_queue::begin() {
   using scope = mvcc::digest_walk::scope;
   const auto what = call.method == rpc_method::maintenance_hash ? scope::everything : scope::keys;
   mvcc::digest_walk walk{state->view(), revision, what};
-  running_.emplace(std::move(state), revision, std::move(walk), meter_.now());
+  running_.emplace(std::move(state), revision, std::move(walk), meter_.now(), time);
   return errc::none;
 }
 

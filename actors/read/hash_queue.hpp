@@ -67,10 +67,11 @@ private:
     std::int64_t revision;
     mvcc::digest_walk walk;
     time_point begun;
+    time_point logged_at;
   };
 
   /// @returns compacted, future_revision.
-  errc begin();
+  errc begin(time_point time);
   rpc_answer finish(const header_filler& fill);
   void check(std::uint64_t read);
 

@@ -87,7 +87,9 @@ void digest_walk::step_keys(std::size_t max_records) {
   const auto result = view_.visit_uncached(next_, std::nullopt, at_,
                                            [&](std::string_view key, std::string_view record) {
                                              keys_ += hash_of_version(key, record);
-                                             if (++seen < max_records)
+                                             ++keys_read_;
+                                             seen += 1 + (record.size() >> 10);
+                                             if (seen < max_records)
                                                return true;
                                              next_ = after(key);
                                              return false;

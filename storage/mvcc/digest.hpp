@@ -69,8 +69,12 @@ public:
   /// @param view outlives it. @param at a revision that is readable there as long as it walks.
   digest_walk(const storage::read_view& view, std::int64_t at, scope what);
 
-  /// Reads on, up to `max_records`. @pre !done().
+  /// Reads up to `max_records` more. Each KiB of a key's value counts as one more. @pre !done().
   void step(std::size_t max_records);
+
+  std::uint64_t keys_read() const {
+    return keys_read_;
+  }
 
   bool done() const {
     return family_ == storage::family_count;
@@ -92,6 +96,7 @@ private:
   /// The family that is being read, and the first key of it that was not.
   std::size_t family_ = 0;
   std::string next_;
+  std::uint64_t keys_read_ = 0;
   std::uint64_t keys_ = 0;
   std::uint64_t records_ = 0;
 };

@@ -163,6 +163,16 @@ TEST_P(digest_test, everything_depends_on_every_family) {
   }
 }
 
+TEST_P(digest_test, a_step_reads_fewer_keys_if_their_values_are_large) {
+  for (const auto* key : {"a", "b", "c"})
+    put(key, std::string(10'000, 'v'));
+  commit();
+  digest_walk walk{engine->latest(), kept->revision(), digest_walk::scope::keys};
+  walk.step(15);
+  EXPECT_EQ(walk.keys_read(), 2U);
+  EXPECT_EQ(read(kept->revision(), 15), digest().keys);
+}
+
 TEST_P(digest_test, a_value_that_changed_by_itself_shows) {
   put("a", "1");
   put("b", "1");
