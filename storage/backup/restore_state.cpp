@@ -14,6 +14,13 @@ namespace {
 
 using storage::family;
 
+void put_feature_level(storage::write_batch& batch, std::uint32_t level) {
+  if (level == 0)
+    return;
+  batch.put(family::meta, storage::format_key, std::to_string(storage::leveled_store_format));
+  batch.put(family::meta, storage::feature_level_key, std::to_string(level));
+}
+
 class restorer {
 public:
   restorer(backup_reader& from, storage::engine& to, const restore_rules& rules)
@@ -21,6 +28,8 @@ public:
 
   restored_state run() {
     auto end = plan_restore(to_, {about_.revision, about_.compacted}, rules_);
+    // The level comes first, so that large values go straight into blob files.
+    put_feature_level(*batch_, about_.feature_level);
     for (record one; from_.next(one);) {
       take(one);
       if (batch_->bytes() >= rules_.batch_bytes)
@@ -151,10 +160,7 @@ mvcc::store_state apply_rules(const restored_state& source, const restore_rules&
 restored_state finish_restore(storage::engine& to, const mvcc::store_state& end,
                               std::uint32_t feature_level) {
   const auto batch = to.make_batch();
-  if (feature_level > 0) {
-    batch->put(family::meta, storage::format_key, std::to_string(storage::leveled_store_format));
-    batch->put(family::meta, storage::feature_level_key, std::to_string(feature_level));
-  }
+  put_feature_level(*batch, feature_level);
   batch->put(family::meta, mvcc::state_key, mvcc::encode_state(end));
   to.write(*batch);
   to.flush();

@@ -4,12 +4,12 @@
 #include "storage/engine/read_error.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_database.hpp"
+#include "storage/engine/rocksdb_file_checksum.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 #include "storage/engine/rocksdb_view.hpp"
 
 #include <algorithm>
-#include <boost/endian/conversion.hpp>
 #include <cstdint>
 #include <limits>
 #include <map>
@@ -132,12 +132,6 @@ rocksdb::Status open_read_only(const rocksdb::DBOptions& options, const std::str
   return status;
 }
 
-std::optional<std::uint32_t> crc_of(const std::string& method, const std::string& value) {
-  if (method != "FileChecksumCrc32c" || value.size() != sizeof(std::uint32_t))
-    return std::nullopt;
-  return boost::endian::load_big_u32(reinterpret_cast<const unsigned char*>(value.data()));
-}
-
 std::int64_t read_floor(const rocksdb_database& database) {
   auto& db = *database.db;
   auto* data = database.handle(family::data);
@@ -222,7 +216,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   database.listeners.push_back(db_->cache_cleaner);
   database.listeners.push_back(db_->durable);
   database.listeners.push_back(db_->pace);
-  database.rate_limiter = db_->pace;
+  database.rate_limiter = options.yields_to_writes ? db_->pace : nullptr;
   database.writable_file_max_buffer_size = rocksdb_pace::piece_bytes;
   check(writes ? rocksdb::DB::Open(database, directory.string(), descriptors, &handles, &db)
                : open_read_only(database, directory.string(), descriptors, present, handles, db),
@@ -620,11 +614,12 @@ std::vector<stored_file> rocksdb_engine::stored_files() const {
   std::vector<rocksdb::LiveFileMetaData> tables;
   db_->db->GetLiveFilesMetaData(&tables);
   for (const auto& table : tables)
-    result.push_back({path_of(table.name), table.size,
-                      crc_of(table.file_checksum_func_name, table.file_checksum)});
+    result.push_back(
+      {path_of(table.name), table.size,
+       rocksdb_file_checksum::decode(table.file_checksum_func_name, table.file_checksum)});
   for (const auto& blobs : blob_listing::of(*db_).files)
     result.push_back({path_of(blobs.blob_file_name), blobs.blob_file_size,
-                      crc_of(blobs.checksum_method, blobs.checksum_value)});
+                      rocksdb_file_checksum::decode(blobs.checksum_method, blobs.checksum_value)});
   return result;
 }
 

@@ -47,6 +47,8 @@ struct rocksdb_options {
   bool retries_reads = false;
   /// The size at which RocksDB starts a new MANIFEST.
   std::uint64_t manifest_bytes = std::uint64_t{4} << 20;
+  /// Throttles flushes and compactions while writes are running. A bulk load is faster without.
+  bool yields_to_writes = true;
 };
 
 /// Returns whether RocksDB has ever flushed to this directory: it has a table or a blob file.

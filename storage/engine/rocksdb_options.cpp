@@ -3,6 +3,7 @@
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_block_policy.hpp"
+#include "storage/engine/rocksdb_file_checksum.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_memtable.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
@@ -15,7 +16,6 @@
 #include <cstdint>
 #include <mutex>
 #include <rocksdb/cache.h>
-#include <rocksdb/file_checksum.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
@@ -165,10 +165,12 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   family.periodic_compaction_seconds = 0;
   family.ttl = 0;
   // A scan steps over every tombstone, so a file with a long run of them is compacted at once.
-  if (which == family::lease || which == family::v2)
+  // That can rewrite the whole family, so the run grows with the memtables: 4,000 for 64 MiB.
+  if (const auto scale = std::max<std::size_t>(write_buffer_bytes(options) >> 26, 1);
+      which == family::lease || which == family::v2)
     family.table_properties_collector_factories.push_back(
-      rocksdb::NewCompactOnDeletionCollectorFactory(/*sliding_window_size=*/4096,
-                                                    /*deletion_trigger=*/4000));
+      rocksdb::NewCompactOnDeletionCollectorFactory(/*sliding_window_size=*/4096 * scale,
+                                                    /*deletion_trigger=*/4000 * scale));
   if (which == family::data || which == family::v2)
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   if (which == family::data) {
@@ -224,7 +226,7 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
   db.create_if_missing = options.access == store_access::write;
   db.paranoid_checks = options.access != store_access::salvage;
   db.skip_stats_update_on_db_open = options.access != store_access::write;
-  db.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory();
+  db.file_checksum_gen_factory = std::make_shared<rocksdb_file_checksum::factory>();
   db.create_missing_column_families = true;
   db.atomic_flush = true;
   // Nothing is ingested. This keeps compactions from zeroing timestamps, which would make blobs

@@ -1,6 +1,7 @@
 // Backups of random histories, restored into either engine, say the same as the store they came
 // from, at every revision that it could read. A failure names its seed.
 #include "messages/proto/record.pb.h"
+#include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "test/storage/backup_file.hpp"
 #include "test/storage/engine_machine.hpp"
@@ -407,6 +408,20 @@ TEST_P(backup_test, restore_wants_an_empty_engine) {
   restore_state(first, *engine);
   backup_reader second{"the file", source_of(file)};
   EXPECT_THROW(restore_state(second, *engine), storage::storage_error);
+}
+
+TEST(backup_restore, writes_large_values_into_blob_files) {
+  storage::rocksdb_machine machine;
+  const auto source = machine.open("source");
+  mvcc::store store{*source};
+  store.raise_feature_level(storage::blob_feature_level);
+  store.commit({{1}, {1}});
+  store.begin()->put("key", std::string(storage::min_blob_bytes, 'v'), {}, false);
+  store.commit({{1}, {2}});
+  const auto file = take_backup(store.pin(), 100);
+  backup_reader reader{"the file", source_of(file)};
+  restore_state(reader, *machine.open("store"));
+  EXPECT_TRUE(storage::has_blob_files(machine.path("store")));
 }
 
 INSTANTIATE_TEST_SUITE_P(both, backup_test,

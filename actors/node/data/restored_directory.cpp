@@ -153,7 +153,7 @@ restored_directory fill(data_directory& directory, const state_loader& load,
   restored_directory result;
   std::string digest;
   {
-    storage::rocksdb_engine engine{directory.state_path(), {}};
+    storage::rocksdb_engine engine{directory.state_path(), {.yields_to_writes = false}};
     auto rules = order.rules;
     rules.applied = restored_entry;
     if (order.replay) {
@@ -281,9 +281,7 @@ restored_directory restore_etcd_file(const restore_order& order, storage::file_s
     throw storage_error{errc::data_locked,
                         order.backup
                           + " is locked: etcd is still running; stop it, or take a snapshot"};
-  return make_directory(order, files, [&](auto& engine, auto rules, auto& result) {
-    // The engine throttles flushes for 10 ms after the start of each write, so write seldom.
-    rules.batch_bytes *= 8;
+  return make_directory(order, files, [&](auto& engine, const auto& rules, auto& result) {
     if (!order.skip_digest)
       source.check_trailer(order.import_options.on_progress);
     const auto& report =
