@@ -392,6 +392,9 @@ storage::raft_log_options log_options(const node_config& config, const data_iden
 engine_opener rocksdb_opener(const node_config& config) {
   storage::rocksdb_options preset;
   preset.memory_bytes = memory_plan::engine.of_member(config.memory_budget_bytes);
+  // Larger memtables leave fewer L0 files to search and compact, but a restart replays more.
+  preset.write_buffer_bytes =
+    std::clamp(preset.memory_bytes / 4, preset.write_buffer_bytes, std::size_t{256} << 20);
   preset.retries_reads = true;
   preset.skiplist_memtable = config.skiplist_memtable;
   preset.background_jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);
