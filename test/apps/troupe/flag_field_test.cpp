@@ -29,7 +29,7 @@ node_config bound_config(const std::vector<std::string>& arguments) {
 }
 
 TEST(flag_field, shows_the_default_of_the_field_in_its_largest_unit) {
-  EXPECT_EQ(bound_flags().find("rate")->preset, "40M");
+  EXPECT_EQ(bound_flags().find("rate")->preset, "1G");
   EXPECT_EQ(bound_flags().find("steps")->preset, "10");
   EXPECT_EQ(bound_flags().find("ping")->preset, "2h");
   EXPECT_EQ(bound_flags().find("scan")->preset, "0s");
