@@ -52,7 +52,7 @@ inline std::string_view text(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
 }
 
-/// In every plain family; not shown by visits. See `rocksdb_engine::write_locked`.
+/// In every plain family; not shown by visits. See `rocksdb_database::write_locked`.
 inline constexpr std::string_view marker_key{"\0marker", 7};
 
 /// Turns off RocksDB's per-thread counters, which are on by default and take a tenth of a write's
@@ -88,6 +88,10 @@ struct rocksdb_database {
   rocksdb::ColumnFamilyHandle* handle(family where) const {
     return families[index(where)];
   }
+
+  /// Writes a batch to the memtables. `has_versions` says whether it changes `data`.
+  /// @pre the gate's `writing` is held.
+  void write_locked(rocksdb::WriteBatch& changes, bool has_versions);
 
   /// The last sequence number in a manifest from `rebuild_manifest`, which knows neither the bounds
   /// nor the order of its tables. Only iterators read such a database correctly.

@@ -3,6 +3,7 @@
 #include "messages/ensure.hpp"
 #include "storage/engine/read_error.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
+#include "storage/engine/rocksdb_compactor.hpp"
 #include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_file_checksum.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
@@ -149,35 +150,6 @@ std::int64_t read_floor(const rocksdb_database& database) {
   return static_cast<std::int64_t>(floor / database.per_revision);
 }
 
-/// Numbers of the files of a family that begin up to `end`; of all if there is no end.
-std::set<std::uint64_t> files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                              const rocksdb::Slice* end) {
-  rocksdb::ColumnFamilyMetaData listing;
-  db.GetColumnFamilyMetaData(family, &listing);
-  std::set<std::uint64_t> numbers;
-  for (const auto& level : listing.levels)
-    for (const auto& file : level.files)
-      if (end == nullptr || slice(file.smallestkey).compare(*end) <= 0)
-        numbers.insert(file.file_number);
-  return numbers;
-}
-
-/// Rewrites a small family without the flush that CompactRange begins with, which takes nine
-/// fsyncs. Returns false if it is large, or another compaction has some of its files.
-bool rewrite_if_small(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
-  constexpr std::uint64_t max_bytes = std::uint64_t{2} << 20;
-  rocksdb::ColumnFamilyMetaData listing;
-  db.GetColumnFamilyMetaData(family, &listing);
-  std::vector<std::string> names;
-  for (const auto& level : listing.levels)
-    for (const auto& file : level.files)
-      names.push_back(file.name);
-  rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption; // that of the level
-  return listing.size <= max_bytes
-         && db.CompactFiles(options, family, names, listing.levels.back().level).ok();
-}
-
 } // namespace
 
 bool has_table_files(const std::filesystem::path& directory) {
@@ -260,8 +232,9 @@ std::unique_ptr<write_batch> rocksdb_engine::make_batch() const {
 void rocksdb_engine::write(write_batch& changes) {
   db_->throttle->admit(changes.bytes());
   const std::lock_guard writing{db_->gate->writing};
-  write_locked(changes);
-  if (static_cast<batch&>(changes).has_blobs && !db_->blobs_enabled)
+  auto& wanted = static_cast<batch&>(changes);
+  db_->write_locked(wanted.changes, wanted.has_versions);
+  if (wanted.has_blobs && !db_->blobs_enabled)
     enable_blobs();
 }
 
@@ -274,34 +247,6 @@ void rocksdb_engine::enable_blobs() {
   db_->blobs_enabled = true;
 }
 
-/// An atomic flush of RocksDB 7.8 skips the families with empty memtables. If a second flush of
-/// fewer families is requested before the first has run, an assertion on the flush reason fails
-/// (Debian's build has assertions). So a batch that may be the first in its memtables writes a
-/// marker to every family. In `data` that is a deletion of the empty key, which no client can use.
-/// @pre the gate's `writing` is held.
-void rocksdb_engine::write_locked(write_batch& changes) {
-  count_nothing();
-  auto& wanted = static_cast<batch&>(changes);
-  auto& all = wanted.changes;
-  const bool needs_markers = std::exchange(db_->gate->may_be_empty, db_->gate->is_flushing)
-                             || next_write_may_flush(*db_->write_buffers);
-  if (needs_markers) {
-    all.SetSavePoint();
-    if (!wanted.has_versions)
-      check(all.Delete(db_->handle(family::data), {}, timestamp{0}.slice()), "build a write batch");
-    for (std::size_t i = 0; i < family_count; ++i)
-      if (static_cast<family>(i) != family::data)
-        check(all.Put(db_->families[i], slice(marker_key), {}), "build a write batch");
-  }
-  rocksdb::WriteOptions options;
-  options.disableWAL = true;
-  check(db_->db->Write(options, &all), "write to the database");
-  constexpr std::uint64_t entry_overhead_bytes = 48;
-  db_->written_bytes += all.GetDataSize() + (all.Count() * entry_overhead_bytes);
-  if (needs_markers)
-    check(all.RollbackToSavePoint(), "build a write batch");
-}
-
 const read_view& rocksdb_engine::latest() const {
   return *latest_;
 }
@@ -311,10 +256,11 @@ std::unique_ptr<read_view> rocksdb_engine::snapshot() const {
 }
 
 void rocksdb_engine::flush() {
-  flush_memtables();
+  rocksdb_compactor compactor{*db_};
+  compactor.flush();
   try {
     if (const auto blobs = blob_listing::of(*db_); blobs.is_fragmented())
-      collect_blobs(blobs.files.back().blob_file_number);
+      compactor.collect_blobs(blobs.files.back().blob_file_number);
   } catch (const storage_error& failure) {
     // The next flush tries again.
     if (failure.code() != errc::disk_full && failure.code() != errc::data_damaged)
@@ -326,66 +272,6 @@ void rocksdb_engine::flush() {
 void rocksdb_engine::clean_cache() {
   if (db_->cache_cleaner->take_due(sizes().on_disk, db_->cache->GetCapacity()))
     db_->cache->EraseUnRefEntries();
-}
-
-void rocksdb_engine::flush_memtables() {
-  const rocksdb_pace::waiter waiter{*db_->pace};
-  {
-    const std::lock_guard flushing{db_->gate->flushing};
-    {
-      const std::lock_guard writing{db_->gate->writing};
-      db_->gate->is_flushing = db_->gate->may_be_empty = true;
-    }
-    const auto flushed_bytes = db_->written_bytes.load();
-    // All families in one call: alone, one would leave the others behind (atomic_flush or not).
-    check(db_->db->Flush({}, db_->families), "flush the database in " + db_->directory.string());
-    db_->gate->is_flushing = false;
-    db_->written_bytes -= flushed_bytes;
-    db_->durable->forget();
-  }
-  merge_small_l0_files();
-}
-
-/// RocksDB rewrites L0 and the level below once L0 has enough files, however small they are.
-/// Flushes by time or for a compaction produce tiny files, so these are merged with each other
-/// until they are worth the rewrite. Files of `events` do not overlap and need no such care.
-///
-/// While L0 has room, only files of similar size are merged, three or more at a time. When it is
-/// about to be compacted, any two small files are.
-void rocksdb_engine::merge_small_l0_files() {
-  constexpr std::uint64_t max_bytes = std::uint64_t{16} << 20;
-  constexpr std::uint64_t min_size_ratio = 16;
-  constexpr std::uint64_t max_tier_ratio = 4;
-  constexpr int min_tier_files = 3;
-  for (auto* handle : db_->families) {
-    if (handle == db_->handle(family::events))
-      continue;
-    rocksdb::ColumnFamilyMetaData listing;
-    db_->db->GetColumnFamilyMetaData(handle, &listing);
-    const auto& l0 = listing.levels.front();
-    const auto below = std::find_if(listing.levels.begin() + 1, listing.levels.end(),
-                                    [](const auto& level) { return level.size > 0; });
-    const auto rewrite_bytes = l0.size + (below == listing.levels.end() ? 0 : below->size);
-    const bool has_room = std::ssize(l0.files) + 1 < l0_compaction_files;
-    std::vector<std::string> names;
-    std::uint64_t bytes = 0;
-    for (const auto& file : l0.files) { // the newest first
-      if (names.size() >= (has_room ? 1 : 2) && file.size > max_tier_ratio * bytes)
-        break;
-      bytes += file.size;
-      if (bytes > std::min(max_bytes, rewrite_bytes / min_size_ratio))
-        break;
-      names.push_back(file.name);
-    }
-    if (std::ssize(names) < (has_room ? min_tier_files : 2))
-      continue;
-    rocksdb::CompactionOptions options;
-    options.compression = rocksdb::kNoCompression;
-    // A conflict with another compaction is harmless, and I/O errors go to the listener.
-    if (db_->db->CompactFiles(options, handle, names, 0).ok()
-        && handle == db_->handle(family::data))
-      db_->pace->merged_l0_files(names.size());
-  }
 }
 
 std::optional<std::string> rocksdb_engine::durable(std::string_view meta_key) const {
@@ -419,97 +305,9 @@ std::int64_t rocksdb_engine::floor() const {
   return db_->floor;
 }
 
-/// RocksDB 7.8 does not keep the promise of atomic_flush in CompactRange: it looks which families
-/// hold something unflushed and switches their write buffers only later (its issue 11148, mended in
-/// 8.1). Of a batch on its way meanwhile only a part would be flushed. So none is, and there is
-/// something to flush, that the gate may open as soon as it can.
-void rocksdb_engine::close_gate() {
-  std::unique_lock no_flush{db_->gate->flushing};
-  std::unique_lock no_batch{db_->gate->writing};
-  write_locked(*make_batch());
-  db_->gate->may_be_empty = true;
-  db_->gate->open_when_sealed(std::move(no_flush), std::move(no_batch));
-}
-
-/// @returns false if files were left out: an automatic compaction may move some as they are to a
-/// last level that was empty when CompactRange looked. The next call finds them there.
-/// @param blob_cutoff the share of the blob files, from the oldest, that is rewritten too.
-bool rocksdb_engine::rewrite(family where, const rocksdb::Slice* end, double blob_cutoff) {
-  rocksdb::CompactRangeOptions options;
-  if (blob_cutoff > 0) {
-    options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
-    options.blob_garbage_collection_age_cutoff = blob_cutoff;
-  }
-  // Beside the automatic compactions, never in their place.
-  options.exclusive_manual_compaction = false;
-  // The last level too: replaced versions may have arrived there while they were still readable.
-  options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  options.canceled = &db_->cancel_compactions;
-  // What is left to flush by then is next to nothing.
-  options.allow_write_stall = true;
-  if (constexpr std::uint64_t little_bytes = std::uint64_t{1} << 20;
-      db_->written_bytes > little_bytes)
-    flush_memtables();
-  const auto before = files(*db_->db, db_->handle(where), end);
-  close_gate();
-  const auto status = db_->db->CompactRange(options, db_->handle(where), nullptr, end);
-  db_->gate->open();
-  if (status.IsIncomplete()) // cancelled
-    return true;
-  check(status, "compact the database in " + db_->directory.string());
-  merge_small_l0_files();
-  const auto after = files(*db_->db, db_->handle(where), end);
-  return std::ranges::none_of(before, [&](auto number) { return after.contains(number); });
-}
-
-/// Moves the live blobs of the files up to this number into new files.
-void rocksdb_engine::collect_blobs(std::uint64_t last_file) {
-  std::uint64_t oldest = 0;
-  // A step can miss a table file that an automatic compaction moves meanwhile.
-  for (int misses = 0; misses < 2 && !db_->cancel_compactions;) {
-    const auto blobs = blob_listing::of(*db_);
-    const auto cutoff = blobs.next_cutoff(last_file);
-    if (cutoff == 0)
-      return;
-    misses += oldest == blobs.files.front().blob_file_number ? 1 : 0;
-    oldest = blobs.files.front().blob_file_number;
-    rewrite(family::data, nullptr, cutoff);
-  }
-}
-
 void rocksdb_engine::compact(bool data_too) {
-  const rocksdb_pace::waiter waiter{*db_->pace};
-  const auto run = [&](family where, const rocksdb::Slice* end) {
-    if (!rewrite_if_small(*db_->db, db_->handle(where)) && !rewrite(where, end))
-      rewrite(where, end);
-  };
-  std::string end;
-  for (int shift = 56; shift >= 0; shift -= 8)
-    end += static_cast<char>(db_->floor.load() >> shift);
-  const rocksdb::Slice end_of_erased{end};
-  flush_memtables();
-  run(family::events, &end_of_erased);
-  // Rewriting the table files first drops the blob files that are all garbage, without copying.
-  if (data_too)
-    run(family::data, nullptr);
-  if (const auto blobs = blob_listing::of(*db_);
-      data_too || blobs.garbage_bytes * 4 >= blobs.bytes + blobs.table_bytes)
-    collect_blobs(blobs.last_with_garbage);
-  for (const auto where : {family::lease, family::v2})
-    if (data_too && has_garbage(where))
-      run(where, nullptr);
+  rocksdb_compactor{*db_}.compact(data_too);
   clean_cache();
-}
-
-/// Whether a plain family has flushed tombstones. Any key of `v2` counts, as it may be overwritten.
-bool rocksdb_engine::has_garbage(family where) const {
-  rocksdb::TablePropertiesCollection tables;
-  check(db_->db->GetPropertiesOfAllTables(db_->handle(where), &tables),
-        "read table properties in " + db_->directory.string());
-  return std::ranges::any_of(tables, [&](const auto& file) {
-    // One entry is the marker.
-    return file.second->num_deletions > 0 || (where == family::v2 && file.second->num_entries > 1);
-  });
 }
 
 void rocksdb_engine::checkpoint(const std::filesystem::path& directory) {
@@ -517,7 +315,7 @@ void rocksdb_engine::checkpoint(const std::filesystem::path& directory) {
   check(rocksdb::Checkpoint::Create(db_->db.get(), &made), "create a checkpoint");
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint{made};
   // Its own flush would choose the families as badly as that of CompactRange.
-  flush_memtables();
+  rocksdb_compactor{*db_}.flush();
   constexpr auto no_flush = std::numeric_limits<std::uint64_t>::max();
   check(checkpoint->CreateCheckpoint(directory.string(), no_flush),
         "create a checkpoint in " + directory.string());

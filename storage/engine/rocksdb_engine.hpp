@@ -12,12 +12,6 @@
 #include <string>
 #include <vector>
 
-namespace rocksdb {
-
-class Slice;
-
-} // namespace rocksdb
-
 namespace troupe::storage {
 
 struct rocksdb_database;
@@ -108,14 +102,7 @@ public:
 private:
   class batch;
 
-  void write_locked(write_batch& changes);
-  void close_gate();
-  void merge_small_l0_files();
-  bool rewrite(family where, const rocksdb::Slice* end, double blob_cutoff = 0);
-  void flush_memtables();
   void enable_blobs();
-  void collect_blobs(std::uint64_t last_file);
-  bool has_garbage(family where) const;
   void clean_cache();
 
   std::unique_ptr<rocksdb_database> db_;
