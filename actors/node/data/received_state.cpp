@@ -17,7 +17,7 @@ namespace {
 
 /// These engines run beside the member's own, outside its memory budget.
 storage::rocksdb_options side_engine(storage::store_access access) {
-  return {.memory_bytes = std::size_t{32} << 20, .access = access};
+  return {.memory_bytes = std::size_t{32} << 20, .access = access, .yields_to_writes = false};
 }
 
 std::string incoming_of(const opened_data& data) {

@@ -236,7 +236,8 @@ std::vector<mvcc::merge_gap> salvage_run::merge(const source& base) {
   const auto directory = scratch_.path() + "/merged";
   engine_.reset();
   fs::remove_all(directory);
-  engine_ = std::make_unique<storage::rocksdb_engine>(directory, storage::rocksdb_options{});
+  engine_ = std::make_unique<storage::rocksdb_engine>(
+    directory, storage::rocksdb_options{.yields_to_writes = false});
   auto gaps = mvcc::merge_states(copies, *engine_, mvcc::merge_scope::newest_keys, poll_);
   std::erase_if(gaps, [](const auto& gap) { return describe(gap).empty(); });
   return gaps;
