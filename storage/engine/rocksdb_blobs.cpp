@@ -30,6 +30,11 @@ blob_listing blob_listing::of(const rocksdb_database& database) {
   rocksdb::ColumnFamilyMetaData metadata;
   database.db->GetColumnFamilyMetaData(database.handle(family::data), &metadata);
   blob_listing result{.files = std::move(metadata.blob_files), .table_bytes = metadata.size};
+  for (const auto& level : metadata.levels)
+    for (const auto& file : level.files)
+      if (file.oldest_blob_file_number != 0)
+        result.tables.push_back(
+          {file.name, level.level, file.size, file.oldest_blob_file_number, file.being_compacted});
   for (const auto& file : result.files) {
     result.bytes += file.total_blob_bytes;
     result.garbage_bytes += file.garbage_blob_bytes;
@@ -45,15 +50,24 @@ bool blob_listing::is_fragmented() const {
   return files.size() > free_files + ((bytes + table_bytes) / bytes_per_further_file);
 }
 
-double blob_listing::next_cutoff(std::uint64_t last) const {
-  const auto step_bytes = std::max(std::uint64_t{1} << 30, 4 * table_bytes);
+std::uint64_t blob_listing::step_end(std::uint64_t last) const {
+  // Each step may rewrite all of these tables.
+  std::uint64_t rewritten_bytes = 0;
+  for (const auto& each : tables)
+    rewritten_bytes += each.oldest_blob_file <= last ? each.bytes : 0;
+  const auto step_bytes = std::max(std::uint64_t{256} << 20, 4 * rewritten_bytes);
   std::uint64_t moved_bytes = 0;
-  std::size_t count = 0;
-  for (; count < files.size() && files[count].blob_file_number <= last && moved_bytes < step_bytes;
-       ++count)
-    moved_bytes += files[count].total_blob_bytes - files[count].garbage_blob_bytes;
-  if (count == 0)
-    return 0;
+  for (const auto& file : files) {
+    moved_bytes += file.total_blob_bytes - file.garbage_blob_bytes;
+    if (moved_bytes >= step_bytes)
+      return std::min(last, file.blob_file_number);
+  }
+  return last;
+}
+
+double blob_listing::cutoff(std::uint64_t last) const {
+  const auto count =
+    std::ranges::count_if(files, [&](const auto& file) { return file.blob_file_number <= last; });
   // RocksDB rounds down.
   return std::min(1.0, (static_cast<double>(count) + 0.5) / static_cast<double>(files.size()));
 }

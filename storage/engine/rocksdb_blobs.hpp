@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <rocksdb/metadata.h>
+#include <string>
 #include <vector>
 
 // Large versions are flushed into RocksDB's blob files, which compactions do not rewrite. See "Blob
@@ -25,11 +26,21 @@ void check_blob_files(const rocksdb_database& database);
 
 /// The blob files of `data` at one moment. Garbage is what no table file refers to any more.
 struct blob_listing {
+  /// A table file that refers to blobs.
+  struct table {
+    std::string name;
+    int level = 0;
+    std::uint64_t bytes = 0;
+    std::uint64_t oldest_blob_file = 0;
+    bool is_being_compacted = false;
+  };
+
   /// Oldest first.
   std::vector<rocksdb::BlobMetaData> files;
   std::uint64_t bytes = 0;
   std::uint64_t garbage_bytes = 0;
-  /// The size of the table files, all of which a garbage collection rewrites.
+  std::vector<table> tables;
+  /// The size of all table files of `data`.
   std::uint64_t table_bytes = 0;
   /// The number of the newest file that has garbage, or 0.
   std::uint64_t last_with_garbage = 0;
@@ -39,9 +50,12 @@ struct blob_listing {
   /// Whether there are too many small files. Each periodic flush can add one.
   bool is_fragmented() const;
 
-  /// RocksDB's age cutoff for the next step of collecting the files up to number `last`; 0 if none
-  /// is left. A step frees its files only at its end, so it is limited to bound the extra space.
-  double next_cutoff(std::uint64_t last) const;
+  /// The number of the last file in the next step of collecting the files up to number `last`. A
+  /// step frees its files only at its end, so it is limited to bound the extra space.
+  std::uint64_t step_end(std::uint64_t last) const;
+
+  /// RocksDB's age cutoff that selects the files up to number `last`. @pre there is such a file.
+  double cutoff(std::uint64_t last) const;
 };
 
 } // namespace troupe::storage

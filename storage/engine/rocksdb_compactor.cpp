@@ -5,11 +5,13 @@
 #include "storage/engine/rocksdb_options.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <mutex>
 #include <rocksdb/table_properties.h>
 #include <rocksdb/write_batch.h>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -44,6 +46,35 @@ bool rewrite_if_small(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
   options.compression = rocksdb::kDisableCompressionOption; // that of the level
   return listing.size <= max_bytes
          && db.CompactFiles(options, family, names, listing.levels.back().level).ok();
+}
+
+/// Rewrites one table file that refers to the blob files up to number `last`, within its level.
+/// Sleeps briefly instead if other compactions are in the way.
+/// @param blobs must be fresh: RocksDB 7.8 can fail an assertion on a file that no longer exists.
+rocksdb::Status rewrite_one_table(const rocksdb_database& database, const blob_listing& blobs,
+                                  std::uint64_t last) {
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption; // that of the level
+  options.output_file_size_limit = std::uint64_t{64} << 20;
+  const auto table = std::ranges::find_if(blobs.tables, [&](const auto& each) {
+    return each.oldest_blob_file <= last && !each.is_being_compacted;
+  });
+  if (table != blobs.tables.end()) {
+    auto status = database.db->CompactFiles(options, database.handle(family::data), {table->name},
+                                            table->level);
+    if (!status.IsAborted() && !status.IsInvalidArgument())
+      return status;
+  }
+  std::this_thread::sleep_for(std::chrono::milliseconds{20});
+  return rocksdb::Status::OK();
+}
+
+/// Has all compactions of `data` copy the live blobs in this share of the files, from the oldest.
+/// Blocks writes for the two fsyncs of RocksDB's OPTIONS file.
+rocksdb::Status set_blob_cutoff(const rocksdb_database& database, double cutoff) {
+  return database.db->SetOptions(database.handle(family::data),
+                                 {{"enable_blob_garbage_collection", cutoff > 0 ? "true" : "false"},
+                                  {"blob_garbage_collection_age_cutoff", std::to_string(cutoff)}});
 }
 
 } // namespace
@@ -122,13 +153,8 @@ void rocksdb_compactor::close_gate() {
 
 /// @returns false if files were left out: an automatic compaction may move some as they are to a
 /// last level that was empty when CompactRange looked. The next call finds them there.
-/// @param blob_cutoff the share of the blob files, from the oldest, that is rewritten too.
-bool rocksdb_compactor::rewrite(family where, const rocksdb::Slice* end, double blob_cutoff) {
+bool rocksdb_compactor::rewrite(family where, const rocksdb::Slice* end) {
   rocksdb::CompactRangeOptions options;
-  if (blob_cutoff > 0) {
-    options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
-    options.blob_garbage_collection_age_cutoff = blob_cutoff;
-  }
   // Beside the automatic compactions, never in their place.
   options.exclusive_manual_compaction = false;
   // The last level too: replaced versions may have arrived there while they were still readable.
@@ -151,18 +177,30 @@ bool rocksdb_compactor::rewrite(family where, const rocksdb::Slice* end, double 
   return std::ranges::none_of(before, [&](auto number) { return after.contains(number); });
 }
 
+// CompactRange would rewrite all tables, and miss those that an automatic compaction rewrites
+// first.
 void rocksdb_compactor::collect_blobs(std::uint64_t last_file) {
-  std::uint64_t oldest = 0;
-  // A step can miss a table file that an automatic compaction moves meanwhile.
-  for (int misses = 0; misses < 2 && !db_.cancel_compactions;) {
+  const std::lock_guard collecting{db_.collecting_blobs};
+  rocksdb::Status status;
+  std::uint64_t step_end = 0;
+  double cutoff = 0;
+  while (status.ok() && !db_.cancel_compactions) {
     const auto blobs = blob_listing::of(db_);
-    const auto cutoff = blobs.next_cutoff(last_file);
-    if (cutoff == 0)
-      return;
-    misses += oldest == blobs.files.front().blob_file_number ? 1 : 0;
-    oldest = blobs.files.front().blob_file_number;
-    rewrite(family::data, nullptr, cutoff);
+    if (blobs.files.empty() || blobs.files.front().blob_file_number > last_file)
+      break;
+    const bool begins_step = blobs.files.front().blob_file_number > step_end;
+    if (begins_step)
+      step_end = blobs.step_end(last_file);
+    // The cutoff is a share of the files, so it falls short when newer files are deleted.
+    if (begins_step || cutoff < blobs.cutoff(step_end)) {
+      cutoff = blobs.cutoff(step_end);
+      status = set_blob_cutoff(db_, cutoff);
+    } else {
+      status = rewrite_one_table(db_, blobs, step_end);
+    }
   }
+  const auto reset = cutoff > 0 ? set_blob_cutoff(db_, 0) : status;
+  check(status.ok() ? reset : status, "collect blob garbage in " + db_.directory.string());
 }
 
 void rocksdb_compactor::compact(bool data_too) {

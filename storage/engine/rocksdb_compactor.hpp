@@ -27,7 +27,7 @@ public:
 private:
   void merge_small_l0_files();
   void close_gate();
-  bool rewrite(family where, const rocksdb::Slice* end, double blob_cutoff = 0);
+  bool rewrite(family where, const rocksdb::Slice* end);
   bool has_garbage(family where) const;
 
   rocksdb_database& db_;

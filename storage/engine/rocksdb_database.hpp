@@ -15,6 +15,7 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
+#include <mutex>
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/perf_level.h>
@@ -80,6 +81,8 @@ struct rocksdb_database {
   /// Writer thread only.
   bool blobs_enabled = false;
   std::atomic<bool> cancel_compactions = false;
+  /// Held during a blob garbage collection, which changes the options of `data`.
+  std::mutex collecting_blobs;
   std::shared_ptr<rocksdb_flush_gate> gate = std::make_shared<rocksdb_flush_gate>();
   std::shared_ptr<rocksdb_durable_memo> durable = std::make_shared<rocksdb_durable_memo>();
   std::shared_ptr<rocksdb_pace> pace;

@@ -3,8 +3,11 @@
 #include "test/support/sweep.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <fstream>
+#include <future>
 #include <gtest/gtest.h>
+#include <map>
 #include <random>
 #include <rocksdb/perf_context.h>
 #include <set>
@@ -139,6 +142,45 @@ TEST_F(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
   EXPECT_LT(store->sizes().on_disk, value_bytes);
 }
 
+TEST_F(blob_files, are_not_rewritten_once_a_collection_has_ended) {
+  set_level(blob_feature_level);
+  put("ab");
+  put("a");
+  compact();
+  const auto collected = files();
+  compact();
+  EXPECT_EQ(files(), collected);
+}
+
+TEST_F(blob_files, are_collected_beside_writes_and_automatic_compactions) {
+  store.reset();
+  store = std::make_unique<rocksdb_engine>(machine.path("store"),
+                                           rocksdb_options{.write_buffer_bytes = 16 * value_bytes});
+  set_level(blob_feature_level);
+  constexpr std::size_t keys = 50;
+  std::map<std::string, std::int64_t> written;
+  std::atomic<std::int64_t> last = 0;
+  auto writer = std::async(std::launch::async, [&] {
+    std::minstd_rand random{keys};
+    for (std::int64_t at = 1; at <= 1000; last = at++) {
+      const auto batch = store->make_batch();
+      const auto key = std::to_string(random() % keys);
+      batch->put_version(key, written[key] = at, value_of(at));
+      store->write(*batch);
+    }
+  });
+  for (bool is_done = false; !is_done;) {
+    is_done = writer.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
+    revision = last;
+    store->flush();
+    compact();
+  }
+  writer.get();
+  EXPECT_EQ(store->sizes().on_disk / value_bytes, keys);
+  for (const auto& [key, at] : written)
+    EXPECT_TRUE(has(key, at)) << key;
+}
+
 TEST_F(blob_files, compression_does_not_make_the_stored_versions_look_small) {
   set_level(blob_feature_level);
   const auto batch = store->make_batch();
@@ -195,9 +237,12 @@ TEST(blob_listing, collects_in_steps_and_notices_many_small_files) {
     blobs.files.emplace_back().blob_file_number = number;
     blobs.files.back().total_blob_bytes = std::uint64_t{64} << 20;
   }
-  EXPECT_EQ(blobs.next_cutoff(0), 0);
-  EXPECT_EQ(static_cast<int>(blobs.next_cutoff(3) * 300), 3);
-  EXPECT_EQ(static_cast<int>(blobs.next_cutoff(300) * 300), 16);
+  EXPECT_EQ(static_cast<int>(blobs.cutoff(3) * 300), 3);
+  EXPECT_EQ(blobs.step_end(3), 3U);
+  EXPECT_EQ(blobs.step_end(300), 4U);
+  blobs.tables = {{.bytes = std::uint64_t{256} << 20, .oldest_blob_file = 100}};
+  EXPECT_EQ(blobs.step_end(99), 4U);
+  EXPECT_EQ(blobs.step_end(300), 16U);
   EXPECT_TRUE(blobs.is_fragmented());
   blobs.bytes = std::uint64_t{1} << 30;
   EXPECT_FALSE(blobs.is_fragmented());
