@@ -69,6 +69,15 @@ constexpr std::size_t request_bytes_per_thread(std::size_t total, unsigned threa
                   2 * max_message_bytes);
 }
 
+/// Returns the size of RocksDB's memtables. Larger ones leave fewer L0 files to search and compact,
+/// but a restart replays more, and they count against the quota uncompressed.
+/// @param quota negative if there is none.
+constexpr std::size_t memtable_bytes(std::uint64_t budget, std::int64_t quota) {
+  const auto quota_bytes = quota < 0 ? SIZE_MAX : static_cast<std::size_t>(quota);
+  return std::clamp(std::min(engine.of_member(budget) / 4, quota_bytes / 8), std::size_t{64} << 20,
+                    std::size_t{256} << 20);
+}
+
 /// The budget that each client I/O thread needs, unless their number is set.
 inline constexpr std::uint64_t member_budget_per_io_thread = std::uint64_t{256} << 20;
 inline constexpr std::uint64_t relay_budget_per_io_thread = std::uint64_t{128} << 20;

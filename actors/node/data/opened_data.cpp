@@ -392,12 +392,8 @@ storage::raft_log_options log_options(const node_config& config, const data_iden
 engine_opener rocksdb_opener(const node_config& config) {
   storage::rocksdb_options preset;
   preset.memory_bytes = memory_plan::engine.of_member(config.memory_budget_bytes);
-  // Larger memtables leave fewer L0 files to search and compact, but a restart replays more.
-  // They also count against the quota, uncompressed.
-  const auto quota =
-    config.quota_bytes < 0 ? SIZE_MAX : static_cast<std::size_t>(config.quota_bytes);
-  preset.write_buffer_bytes = std::clamp(std::min(preset.memory_bytes / 4, quota / 8),
-                                         preset.write_buffer_bytes, std::size_t{256} << 20);
+  preset.write_buffer_bytes =
+    memory_plan::memtable_bytes(config.memory_budget_bytes, config.quota_bytes);
   preset.retries_reads = true;
   preset.skiplist_memtable = config.skiplist_memtable;
   preset.background_jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);

@@ -167,6 +167,14 @@ TEST(memory_budget, limits_requests_but_leaves_room_for_the_largest) {
   EXPECT_EQ(per_thread(64 * mib, 4, 100 * mib), 200 * mib);
 }
 
+TEST(memory_budget, grows_the_memtables_unless_the_quota_is_small) {
+  EXPECT_EQ(memory_plan::memtable_bytes(512 * mib, -1), 64 * mib);
+  EXPECT_EQ(memory_plan::memtable_bytes(2048 * mib, 2048 * mib), 256 * mib);
+  EXPECT_EQ(memory_plan::memtable_bytes(8192 * mib, -1), 256 * mib);
+  EXPECT_EQ(memory_plan::memtable_bytes(8192 * mib, 1024 * mib), 128 * mib);
+  EXPECT_EQ(memory_plan::memtable_bytes(8192 * mib, 16 * mib), 64 * mib);
+}
+
 TEST(memory_budget, fits_the_limit_between_the_minimum_and_the_default) {
   EXPECT_EQ(memory_plan::member_budget_within(8192 * mib, 512 * mib), 512 * mib);
   EXPECT_EQ(memory_plan::member_budget_within(1024 * mib, 512 * mib), 256 * mib);
