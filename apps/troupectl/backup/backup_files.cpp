@@ -241,7 +241,8 @@ void backup_files::merge_segments() {
     throw backup_damaged(damage);
 }
 
-void backup_files::upload_base(const std::string& path, troupepb::BackupBase& base) {
+void backup_files::upload_base(const std::string& path, troupepb::BackupBase& base,
+                               const std::function<void(std::uint64_t)>& on_progress) {
   check_may_write();
   const bool encrypts = !keys_.recipients.empty();
   const auto source = backup::open_file(path);
@@ -250,9 +251,13 @@ void backup_files::upload_base(const std::string& path, troupepb::BackupBase& ba
   base.set_size_bytes(source.bytes);
   const auto file = target_->create(base.file());
   std::string buffer(std::size_t{1} << 20, '\0');
+  std::uint64_t read_bytes = 0;
   const auto next = [&] {
     check_canceled();
-    return std::string_view{buffer.data(), source.from(std::as_writable_bytes(std::span{buffer}))};
+    const auto size = source.from(std::as_writable_bytes(std::span{buffer}));
+    if (on_progress)
+      on_progress(read_bytes += size);
+    return std::string_view{buffer.data(), size};
   };
   const auto write = [&](std::string_view bytes) { file->write(bytes); };
   if (encrypts)

@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <functional>
 
 namespace troupe::ctl {
 
@@ -64,7 +65,9 @@ public:
   void merge_segments();
 
   /// Stores the local file `path`, and sets `file` and `size_bytes` of `base`.
-  void upload_base(const std::string& path, troupepb::BackupBase& base);
+  /// @param on_progress gets the bytes of the file that have been read so far.
+  void upload_base(const std::string& path, troupepb::BackupBase& base,
+                   const std::function<void(std::uint64_t)>& on_progress = {});
 
   /// Passes a base's content to `out` in pieces. The content is verified only once this returns.
   void read_base(const troupepb::BackupBase& base, const byte_sink& out);

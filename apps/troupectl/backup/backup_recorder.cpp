@@ -50,7 +50,13 @@ BackupBase copy_base(change_source& from, backup_files& to, const Position& sinc
                       "the snapshot came from a member that is behind or in another cluster");
   base.set_replay_from(replay_from);
   base.set_complete(from.is_complete());
-  to.upload_base(file.path(), base);
+  constexpr std::int64_t log_interval_ms = 10'000;
+  to.upload_base(file.path(), base, [&, logged_ms = uptime_ms()](std::uint64_t bytes) mutable {
+    if (uptime_ms() - logged_ms < log_interval_ms)
+      return;
+    logged_ms = uptime_ms();
+    log::info("storing a base", {{"bytes", bytes}, {"total-bytes", base.size_bytes()}});
+  });
   return base;
 }
 

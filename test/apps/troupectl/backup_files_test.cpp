@@ -212,7 +212,9 @@ TEST_F(encrypted_backup, streams_a_large_base_and_knows_its_recipients) {
   std::ofstream{path("snapshot")} << content;
   auto writer = open({{key.as_recipient}, {}});
   troupepb::BackupBase base;
-  writer.upload_base(path("snapshot"), base);
+  std::uint64_t progress = 0;
+  writer.upload_base(path("snapshot"), base, [&](std::uint64_t bytes) { progress = bytes; });
+  EXPECT_EQ(progress, content.size());
   EXPECT_TRUE(writer.has_current_recipients(base));
   EXPECT_FALSE(open({{new_identity().as_recipient}, {}}).has_current_recipients(base));
   EXPECT_THROW(files.upload_base(path("snapshot"), base), backup_refused);
