@@ -5,7 +5,7 @@
 namespace troupe {
 
 /// The highest cluster feature level that this release supports. Every cluster starts at level 0.
-inline constexpr std::uint32_t supported_feature_level = 8;
+inline constexpr std::uint32_t supported_feature_level = 9;
 
 /// The level from which users, roles and authentication may be used.
 inline constexpr std::uint32_t auth_feature_level = 2;
@@ -30,5 +30,8 @@ inline constexpr std::uint32_t quota_feature_level = 8;
 
 /// The level from which changes have a `stamp`.
 inline constexpr std::uint32_t stamp_feature_level = 8;
+
+/// The level from which a grant replaces every earlier one of its role for the same range.
+inline constexpr std::uint32_t grant_replacement_feature_level = 9;
 
 } // namespace troupe

@@ -97,6 +97,18 @@ std::vector<std::string> auth_state::holders_of(const std::string& role) const {
   return names;
 }
 
+std::vector<std::string> auth_state::roles_with_conflicting_grants() const {
+  std::vector<std::string> result;
+  roles.visit("", [&](const std::string& name, const auto& grants) {
+    std::map<std::pair<std::string_view, std::string_view>, int> types;
+    if (result.size() < 10 && std::ranges::any_of(*grants, [&](const grant& one) {
+          return types.try_emplace({one.key, one.range_end}, one.type).first->second != one.type;
+        }))
+      result.push_back(name);
+  });
+  return result;
+}
+
 bool auth_state::is_superseded(std::string_view name, std::uint64_t issued) const {
   const auto* found = find_user(name);
   return issued < disabled_revision || (found != nullptr && issued < found->password_revision);

@@ -92,6 +92,10 @@ public:
   /// Returns the names of the users that hold `role`, in order.
   std::vector<std::string> holders_of(const std::string& role) const;
 
+  /// Returns the first ten roles that have grants of different types for one range. The earlier
+  /// grant was meant to be replaced, and still counts.
+  std::vector<std::string> roles_with_conflicting_grants() const;
+
   /// Returns whether a token that was issued to `name` at auth revision `issued` has since been
   /// invalidated by a new password, by a new user of that name, or by disabling auth.
   bool is_superseded(std::string_view name, std::uint64_t issued) const;

@@ -1,6 +1,7 @@
 #include "storage/auth/auth_store.hpp"
 
 #include "messages/ensure.hpp"
+#include "messages/feature_level.hpp"
 #include "storage/auth/auth_keys.hpp"
 
 #include <algorithm>
@@ -230,12 +231,18 @@ errc auth_store::grant_permission(const etcdserverpb::AuthRoleGrantPermissionReq
   if (role == nullptr)
     return errc::role_not_found;
   auto grants = *role;
-  // As in etcd, only the first grant with this key can be replaced. Any other gets a duplicate.
   const auto same_key = std::ranges::equal_range(grants, wanted.key(), {}, &grant::key);
-  if (!same_key.empty() && same_key.front().range_end == wanted.range_end())
-    same_key.front().type = wanted.permtype();
-  else
+  const auto is_same = [&](const grant& one) { return one.range_end == wanted.range_end(); };
+  const auto found = std::ranges::find_if(same_key, is_same);
+  // Below that level, as in etcd, only the first grant with this key can be replaced.
+  const bool replaces_all = store_.feature_level() >= grant_replacement_feature_level;
+  if (found == same_key.end() || (!replaces_all && found != same_key.begin())) {
     grants.insert(same_key.end(), grant{wanted.permtype(), wanted.key(), wanted.range_end()});
+  } else {
+    found->type = wanted.permtype();
+    if (replaces_all)
+      grants.erase(std::remove_if(found + 1, same_key.end(), is_same), same_key.end());
+  }
   save_role(request.name(), std::move(grants));
   return finish_change();
 }

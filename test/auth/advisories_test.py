@@ -1,11 +1,15 @@
 """Regression tests for etcd's published advisories on authentication and permissions. See docs/internals/testing.md."""
 
+import http.client
+
+import websocket
 from auth_case import AuthCase, log_lines, main
-from auth_client import BAD_TOKEN, DENIED, LOGIN_FAILED, NO_USER, OK, password_of, prefix
+from auth_client import BAD_TOKEN, DENIED, LOGIN_FAILED, NO_USER, OK, new_request, password_of, prefix
 from pki import CLIENT, Authority
 from server_process import wait_until
 
 NO_PASSWORD_USER = "UNKNOWN auth: authentication failed, password was given for no password user"
+REFUSED = "user name is empty|invalid auth token|permission denied"
 GATEWAY_COMMON_NAME = "CommonName of client sending a request against gateway will be ignored and not used as expected"
 
 
@@ -122,6 +126,67 @@ class Advisories(AuthCase):
                 self.assertEqual(alice.status("KV/Txn", **nested(depth, "success", success=[operation])), DENIED)
         self.assertEqual(root.call("KV/Range", key=b"a/k").header.revision, revision)
         self.assertEqual(alice.status("KV/Txn", success=[put(b"a/other", lease=own)]), OK)
+
+    def test_etcd_3_7_5_an_empty_range_end_that_is_sent_names_one_key(self):
+        root = self.single()
+        alice = root.add_user("alice", {"permType": "READWRITE", "key": b"a"})
+        # Encoders leave an empty field out, so these are written by hand.
+        one_key = b"\x0a\x01a\x12\x00"
+
+        def field(number, body):
+            return bytes([number << 3 | 2, len(body)]) + body
+
+        for key in b"secret", b"a":
+            root.call("KV/Put", key=key, value=key)
+        found = [alice.send_bytes("KV/Range", one_key).response,
+                 alice.send_bytes("KV/RangeStream", one_key).response.range_response,
+                 alice.send_bytes("KV/Txn", field(2, field(1, one_key))).response.responses[0].response_range,
+                 alice.over_gateway().send_bytes("KV/Range", b'{"key": "YQ==", "range_end": ""}').response]
+        self.assertEqual([[kv.key for kv in each.kvs] for each in found], 4 * [[b"a"]])
+        equal = new_request("KV/Txn", compare=[{"key": b"a", "target": "VALUE", "value": b"a"}]).compare[0]
+        self.assertTrue(alice.send_bytes("KV/Txn", field(1, equal.SerializeToString() + b"\x82\x04\x00"))
+                        .response.succeeded)
+        watch = alice.begin("Watch/Watch", field(1, one_key + b"\x18\x01"))
+        next(watch)
+        self.assertEqual([each.kv.key for each in alice.finish("Watch/Watch", watch).response.events], [b"a"])
+        for caller, method, request in [(alice, "KV/DeleteRange", one_key),
+                                        (alice, "KV/Txn", field(2, field(3, one_key))),
+                                        (alice.over_gateway(), "KV/DeleteRange", b'{"key": "YQ==", "range_end": ""}')]:
+            root.call("KV/Put", key=b"a")
+            self.assertEqual(caller.send_bytes(method, request).status, OK)
+            self.assertEqual([kv.key for kv in root.call("KV/Range", key=b"a", range_end=b"z").kvs], [b"secret"])
+
+    def test_etcd_3_7_6_no_header_gives_a_gateway_call_the_rights_of_the_server(self):
+        authority = Authority(self.directory / "pki")
+        (server,) = self.members(1, *authority.issue("server", common_name="root").server_flags())
+        server.client_scheme = "https"
+        server.tls = authority.issue("nameless", common_name="", usage=CLIENT)
+        self.start([server])
+        alice = self.connect(server).enable_auth().add_user("alice", prefix("READ", b"a/"))
+        forged = [{}, {"Accept": ""}, {"Accept": "*/*"}, {"Connection": "Accept", "Accept": "*/*"},
+                  {"Grpc-Metadata-Grpcgateway-Accept": ""}, {"Grpc-Metadata-Token": "", "Grpc-Metadata-User": "root"}]
+        routes = {"kv/range": '{"key": "aw=="}', "watch": '{"create_request": {"key": "aw=="}}', "auth/user/list": "{}",
+                  "maintenance/snapshot": "{}", "lock/lock": '{"name": "aw=="}', "election/leader": '{"name": "aw=="}'}
+        for route, body in routes.items():
+            for headers in (each | token for each in forged for token in ({}, {"Authorization": alice.token})):
+                with self.subTest(route=route, headers=headers):
+                    connection = http.client.HTTPSConnection(server.address, context=server.tls.context())
+                    self.addCleanup(connection.close)
+                    connection.request("POST", f"/v3/{route}", body, headers)
+                    self.assertRegex(connection.getresponse().readline().decode(), REFUSED)
+            socket = websocket.create_connection(f"wss://{server.address}/v3/{route}", suppress_origin=True,
+                                                 sslopt={"context": server.tls.context()})
+            self.addCleanup(socket.close)
+            socket.send(body)
+            self.assertRegex(socket.recv(), REFUSED)
+
+    def test_a_narrower_grant_takes_rights_away(self):
+        root = self.single()
+        alice = root.add_user("alice", {"permType": "READ", "key": b"cfg"}, prefix("READWRITE", b"cfg"))
+        self.assertEqual(alice.status("KV/Put", key=b"cfg/x"), OK)
+        root.call("Auth/RoleGrantPermission", name="alice", perm=prefix("READ", b"cfg"))
+        self.assertEqual([alice.status(method, key=b"cfg/x") for method in ("KV/Put", "KV/Range")], [DENIED, OK])
+        self.assertEqual(len(root.call("Auth/RoleGet", role="alice").perm), 2)
 
     def test_a_password_is_not_cut_at_a_zero_byte_and_not_silently_at_72_bytes(self):
         root = self.single()

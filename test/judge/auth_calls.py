@@ -22,6 +22,10 @@ class Call(NamedTuple):
     fields: dict
 
 
+def _grant(role, fields):
+    return role, fields.get("key", b""), fields.get("range_end", b"")
+
+
 class AuthCalls:
     """Iterates over calls without end. Pass the outcome of each to `learn` before taking the next."""
 
@@ -32,6 +36,14 @@ class AuthCalls:
         self._passwords = {}
         self._must_log_in = set(USERS)
         self._response = None
+        self._grants = set()
+
+    def meets_duplicate_grant_bug(self, call):
+        """etcd may add a grant that it should replace, if the role has another range with the same first key."""
+        if call.method != "Auth/RoleGrantPermission":
+            return False
+        wanted = _grant(call.fields["name"], call.fields["perm"] or {})
+        return wanted in self._grants and sum(each[:2] == wanted[:2] for each in self._grants) > 1
 
     def learn(self, call, status, response):
         self._response = response
@@ -46,6 +58,12 @@ class AuthCalls:
             self._must_log_in.add(call.fields["name"])
         elif call.method == "Auth/UserDelete":
             del self._passwords[call.fields["name"]]
+        elif call.method == "Auth/RoleGrantPermission":
+            self._grants.add(_grant(call.fields["name"], call.fields["perm"]))
+        elif call.method == "Auth/RoleRevokePermission":
+            self._grants.discard(_grant(call.fields["role"], call.fields))
+        elif call.method == "Auth/RoleDelete":
+            self._grants = {each for each in self._grants if each[0] != call.fields["role"]}
         elif call.method == "Auth/Authenticate":
             self._must_log_in.discard(call.fields["name"])
         elif call.method in ("Auth/AuthEnable", "Auth/AuthDisable"):

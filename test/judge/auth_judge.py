@@ -106,6 +106,8 @@ class Seed:
         """Returns whether the servers agree. Stops at the first difference, after which their states may differ."""
         calls = AuthCalls(random.Random(self._seed), self._uses_jwt)
         for step, call in enumerate(itertools.chain(itertools.islice(calls, steps), calls.final_reads()), 1):
+            if calls.meets_duplicate_grant_bug(call):
+                continue
             if self._is_3_4 and not calls.auth_enabled:
                 call = call._replace(sender=ANONYMOUS)  # 3.4 checks tokens even while auth is off
             right = self._sides[1].send(call)

@@ -86,6 +86,28 @@ TEST_F(auth_store_test, a_grant_updates_only_the_holders_and_they_share_the_resu
   EXPECT_EQ(state().find_user("palice"), before->find_user("palice"));
 }
 
+TEST_F(auth_store_test, a_grant_replaces_all_for_its_range_from_feature_level_9) {
+  enable();
+  const auto grant = [&](const std::string& permission) {
+    apply("role_grant_permission { name: 'app' perm { key: 'x' permType: " + permission + " } }");
+    return state().find_user("alice")->granted->allow(access::write, "x/1");
+  };
+  store.raise_feature_level(8);
+  grant("READ");
+  grant("READWRITE range_end: 'y'");
+  EXPECT_TRUE(state().roles_with_conflicting_grants().empty());
+  EXPECT_TRUE(grant("READ range_end: 'y'")) << "an old entry replays as it did";
+  EXPECT_EQ(state().find_role("app")->size(), 5U);
+  EXPECT_EQ(state().roles_with_conflicting_grants(), std::vector<std::string>{"app"});
+
+  store.raise_feature_level(9);
+  EXPECT_FALSE(grant("READ range_end: 'y'"));
+  EXPECT_TRUE(grant("WRITE range_end: 'y'"));
+  EXPECT_FALSE(grant("READ range_end: 'y'"));
+  EXPECT_EQ(state().find_role("app")->size(), 4U);
+  EXPECT_TRUE(state().roles_with_conflicting_grants().empty());
+}
+
 TEST_F(auth_store_test, tokens_die_with_the_password_the_user_and_auth_itself) {
   enable();
   const std::vector<std::vector<std::string>> changes = {
