@@ -21,3 +21,5 @@ add_test(NAME platform_remove COMMAND ${CMAKE_COMMAND} -E rm -rf ${trees})
 set_tests_properties(platform_remove PROPERTIES FIXTURES_CLEANUP "${fixtures}" LABELS long)
 
 troupe_python_test(platform_dependencies SCRIPT dependencies_test.py ARGUMENTS ${CMAKE_COMMAND})
+troupe_python_test(platform_fips SCRIPT fips_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>
+  LABELS long TIMEOUT 1800 DOWNLOADS)

@@ -89,7 +89,9 @@ tls::client_context load_context(const tls_flags& flags, tls::warnings& warnings
       expiries[file] = expiry(std::ranges::min(*list, {}, expiry));
   return result;
 } catch (const tls::tls_error& error) {
-  throw bad_tls_file(flags.prefix + "cert " + flags.certificate + ": " + error.what());
+  throw bad_tls_file(flags.certificate.empty()
+                       ? error.what()
+                       : flags.prefix + "cert " + flags.certificate + ": " + error.what());
 }
 
 /// Returns nothing if a file is missing, or is a pipe, which can be read only once.

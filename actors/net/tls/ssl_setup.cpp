@@ -25,10 +25,13 @@ void set_algorithms(SSL_CTX* context, const tls_options& options) {
                                                                                 : TLS1_2_VERSION);
   // The same limits as Go's, whatever openssl.cnf says: RSA from 1024 bits, no SHA-1 signatures.
   SSL_CTX_set_security_level(context, 1);
-  // No finite-field groups, whose cost for the server a client could choose. The first list needs
-  // OpenSSL 3.5.
-  if (SSL_CTX_set1_groups_list(context, "X25519MLKEM768:X25519:P-256:P-384:P-521") != 1
-      && SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521") != 1)
+  // No finite-field groups, whose cost for the server a client could choose. One unknown name
+  // fails a list: the first needs OpenSSL 3.5, and the FIPS provider lacks the second.
+  std::string groups;
+  for (const auto* name : {"X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"})
+    if (SSL_CTX_set1_groups_list(context, name) == 1)
+      groups.append(groups.empty() ? "" : ":").append(name);
+  if (groups.empty() || SSL_CTX_set1_groups_list(context, groups.c_str()) != 1)
     throw_error("failed to set the TLS key exchange groups");
   ERR_clear_error();
   constexpr auto suites_1_3 =
