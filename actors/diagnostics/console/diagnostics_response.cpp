@@ -110,6 +110,9 @@ troupepb::ClusterStatus cluster_status(const diagnostics_call& call, const clust
       }
     }
   }
+  if (const auto own = report.details.find({report.status.header().member_id()});
+      call.is_root && own != report.details.end())
+    *cluster.mutable_conflicting_roles() = own->second.conflicting_roles();
   diagnostics::assess(cluster);
   term_t led_term;
   for (const auto& [id, figures] : report.reports)

@@ -74,8 +74,11 @@ troupepb::MemberDetails member_reporter::details(bool with_load) const {
       certificate.set_port(std::string{tls::name_of(port)});
       certificate.set_file(std::string{expiry.kind});
       certificate.set_time(expiry.unix_seconds);
+      certificate.set_self_signed(expiry.is_self_signed);
     }
   }
+  for (const auto& role : auth_->get()->roles_with_conflicting_grants())
+    result.add_conflicting_roles(role);
   result.set_auth_disabled(counters.raft.leads.value() != 0
                            && counters.maintenance.quarantined.value() == 0
                            && !auth_->get()->enabled);

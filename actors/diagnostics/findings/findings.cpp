@@ -311,13 +311,18 @@ void check_certificate(ClusterStatus& cluster, const MemberStatus& member,
   const auto left = expiry.time() - cluster.time();
   if (left >= certificate_warning)
     return;
+  const auto* prefix = expiry.port() == "peer" ? "peer-" : "";
+  const auto when = left > 0 ? "expires in " + span_text(left) : "has expired";
+  if (expiry.self_signed())
+    return add(cluster, "certificate_expiry", Finding::WARNING, member,
+               fmt::format("has a certificate from --{}auto-tls that {}", prefix, when),
+               {"Only those who verify it are affected. For a new one, delete fixtures/ in the "
+                "member's data directory and restart it."});
   const auto* flag = expiry.file() == "ca"            ? "trusted-ca"
                      : expiry.file() == "certificate" ? "cert"
                                                       : "client-cert";
   add(cluster, "certificate_expiry", left > 0 ? Finding::WARNING : Finding::DEGRADED, member,
-      fmt::format("has a certificate in --{}{}-file that {}",
-                  expiry.port() == "peer" ? "peer-" : "", flag,
-                  left > 0 ? "expires in " + span_text(left) : "has expired"),
+      fmt::format("has a certificate in --{}{}-file that {}", prefix, flag, when),
       {"Renew it and replace the file, and its key if that changes. No restart is needed:",
        {"cp RENEWED_FILE CURRENT_FILE"}});
 }
@@ -373,6 +378,14 @@ void check_prefix_quotas(ClusterStatus& cluster) {
     else if (std::cmp_greater_equal(each.percent(), quota_warning_percent))
       add(cluster, "prefix_nearly_full", Finding::WARNING, title, fix);
   }
+}
+
+void check_roles(ClusterStatus& cluster) {
+  for (const auto& role : cluster.conflicting_roles())
+    add(cluster, "conflicting_grants", Finding::WARNING,
+        fmt::format("The role {:?} has two grants for one range, and the rights of both", role),
+        {"Find the range, and grant the intended permission again once all members are upgraded:",
+         {"troupectl role get ROLE"}});
 }
 
 void check_clocks(ClusterStatus& cluster) {
@@ -510,6 +523,7 @@ void assess(ClusterStatus& cluster) {
   check_compaction(cluster);
   check_alarms_and_quota(cluster);
   check_prefix_quotas(cluster);
+  check_roles(cluster);
   check_clocks(cluster);
   check_versions(cluster);
   check_backup(cluster);

@@ -134,6 +134,8 @@ void add_expiry(std::vector<certificate_expiry>& to, std::string_view kind,
 std::vector<certificate_expiry> expiries_of(const tls_options& options, const credentials& from) {
   std::vector<certificate_expiry> result;
   add_expiry(result, "certificate", options.certificate, from.server.chain);
+  if (!result.empty())
+    result.front().is_self_signed = options.self_signed.has_value();
   add_expiry(result, "client_certificate", options.client_certificate, from.client.chain);
   add_expiry(result, "ca", options.ca, from.ca);
   return result;
@@ -173,8 +175,9 @@ std::string expiry_warning(const certificate_expiry& of,
   const std::chrono::seconds left{of.unix_seconds - std::chrono::system_clock::to_time_t(now)};
   if (left > tls_context::warning_period)
     return {};
-  return left.count() > 0 ? "TLS certificate expires soon; replace the file"
-                          : "TLS certificate has expired; replace the file";
+  return std::string{left.count() > 0 ? "TLS certificate expires soon"
+                                      : "TLS certificate has expired"}
+         + (of.is_self_signed ? "; restart after deleting the file" : "; replace the file");
 }
 
 void log_skipped(const load_report& report) {

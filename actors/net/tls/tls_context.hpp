@@ -28,6 +28,8 @@ struct certificate_expiry {
   std::filesystem::path file;
   std::string subject;
   std::int64_t unix_seconds = 0;
+  /// See `tls_options::self_signed`.
+  bool is_self_signed = false;
 };
 
 struct check_result {

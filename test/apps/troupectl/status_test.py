@@ -13,7 +13,7 @@ from datetime import timedelta
 from command_case import ENVIRONMENT, TIMEOUT_SECONDS, CommandCase, main
 
 # isort: split
-from auth_client import CHEAP_HASHES, NO_USER, OK, Caller, password_of
+from auth_client import CHEAP_HASHES, NO_USER, OK, Caller, password_of, prefix
 from peer_delay import delayed
 from pki import Authority
 from relay_process import Relay
@@ -225,6 +225,39 @@ class Store(StatusCase):
         self.assertIn("--cert-file that expires in 3 days", self.findings["certificate_expiry"]["title"])
         for files in (new.key, old.key), (new.certificate, old.certificate):
             subprocess.run([*self.commands("certificate_expiry")[0][:-2], *files], check=True)
+        self.expect(member)
+
+    def test_an_expired_automatic_certificate_is_only_a_warning(self):
+        member = Server(sys.argv[2], self.directory, ["--peer-auto-tls"])
+        member.peer_scheme = "https"
+        self.enterContext(member).stop()
+        old = Authority(self.directory / "pki").issue("old", lifetime=timedelta(days=-1))
+        for source, name in (old.certificate, "cert.pem"), (old.key, "key.pem"):
+            shutil.copy(source, member.data_dir / "fixtures/peer" / name)
+        self.expect(self.enterContext(member), "certificate_expiry")
+        self.assertIn("from --peer-auto-tls that has expired", self.findings["certificate_expiry"]["title"])
+        self.assertIn("delete fixtures/", self.findings["certificate_expiry"]["advice"])
+        member.stop()
+        shutil.rmtree(member.data_dir / "fixtures")
+        self.expect(self.enterContext(member))
+
+    def test_a_role_with_two_grants_for_one_range_is_reported_to_root(self):
+        with Server(ETCD, self.directory / "etcd", [CHEAP_HASHES]) as etcd, Caller(etcd) as caller:
+            grants = {"permType": "READ", "key": b"cfg"}, prefix("READWRITE", b"cfg"), prefix("READ", b"cfg")
+            caller.enable_auth().add_user("alice", *grants)
+            etcd.stop()
+        member = Server(sys.argv[2], self.directory / "troupe")
+        subprocess.run([self.troupectl, "migrate", etcd.data_dir, f"--data-dir={member.data_dir}", "--name=m1",
+                        f"--initial-cluster=m1={member.peer_url}", f"--initial-advertise-peer-urls={member.peer_url}"],
+                       check=True, capture_output=True)
+        self.enterContext(member).wait_for_feature_level()
+        self.assertRegex(member.log_path.read_text(), "two grants for one range.*alice")
+        self.flags = [f"--user=alice:{password_of('alice')}"]
+        self.expect(member)
+        self.flags = [f"--user=root:{password_of('root')}"]
+        self.expect(member, "conflicting_grants")
+        self.assertIn('"alice"', self.findings["conflicting_grants"]["title"])
+        self.run_ctl(member, "role", "grant-permission", "alice", "read", "cfg", "--prefix")
         self.expect(member)
 
 
