@@ -50,6 +50,7 @@ bool is_member_file(std::string_view name);
 ///   fixtures/  self-signed certificates; see self_signed.hpp
 ///   member/snap  a file that keeps etcd from starting here; see etcd_files.hpp
 ///   member-stamp  shows whether `member/` was removed or replaced; see member_directory.hpp
+///   member/troupe/  instead of all this, a data directory of its own; see nested_directory.hpp
 ///   restoring  empty: what is here is half of a restored backup
 ///   disowned   why the directory is not used any more, for people
 ///   diverged   committed entries conflict with the leader's; see divergence_marker.hpp

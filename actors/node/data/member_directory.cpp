@@ -2,6 +2,8 @@
 
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/data/etcd_files.hpp"
+#include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/nested_directory.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "storage/fs/input_file.hpp"
@@ -91,6 +93,11 @@ void check_member_directory(const fs::path& data_dir) {
   if (fs::exists(data_dir / data_directory::restoring_name)
       || fs::exists(data_dir / data_directory::disowned_name))
     return;
+  if (const auto nested = data_dir / nested_data_path;
+      fs::exists(nested / data_directory::identity_name))
+    throw storage::storage_error{
+      errc::data_foreign,
+      fmt::format("the member's data is in {0}: use --data-dir={0}", nested.string())};
   const auto copy = data_dir / member_stamp_name;
   const auto guard = data_dir / etcd_guard_path;
   const bool has_member = fs::exists(data_dir / data_directory::identity_name);
@@ -133,6 +140,7 @@ void stamp_stopped_member(const fs::path& data_dir, const storage::pinned_paths&
     files.lock_directory(data_directory::existing(files, data_dir.string()).log_path());
   check_member_directory(data_dir);
   stamp_member_directory(files, data_dir);
+  mark_stopped(files, absolute_path(data_dir));
 } catch (const std::runtime_error& failure) {
   log::warn("failed to stamp the member directory", {{"error", failure.what()}});
 }

@@ -6,6 +6,7 @@
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/file_owner.hpp"
 #include "actors/node/data/log_directory.hpp"
+#include "actors/node/data/nested_directory.hpp"
 #include "actors/node/wiring/node_parts.hpp"
 #include "actors/runtime/counters/measured_storage.hpp"
 #include "actors/runtime/log/log.hpp"
@@ -140,6 +141,7 @@ void node_internals::launch(node_config config, node_attachments attachments,
   parts->config = std::move(config);
   parts->queue_callbacks();
   try {
+    prepare_nested_directory(*parts->files, absolute_path(parts->config.data_dir));
     check_for_etcd(absolute_path(parts->config.data_dir));
     std::filesystem::create_directories(absolute_path(parts->config.data_dir).parent_path());
     // A volume without modes also leaves a new directory open.

@@ -8,6 +8,7 @@
 #include "actors/node/data/identity.hpp"
 #include "actors/node/data/log_directory.hpp"
 #include "actors/node/data/member_directory.hpp"
+#include "actors/node/data/nested_directory.hpp"
 #include "actors/node/data/received_state.hpp"
 #include "actors/node/joining/joining.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
@@ -99,6 +100,7 @@ auto feature_gate_writer(const node_config& config) {
     {"InitialCorruptCheck", "ALPHA", config.check_state},
     {"LeaseCheckpoint", "ALPHA", true},
     {"LeaseCheckpointPersist", "ALPHA", true},
+    {"NonBlockingDefrag", "BETA", true},
     {"PriorityRequest", "ALPHA", config.prioritize_revocations},
     {"SetMemberLocalAddr", "ALPHA", !config.peer_local_address.empty()},
     {"StopGRPCServiceOnDefrag", "ALPHA", false},
@@ -197,6 +199,8 @@ void node::parts::start() {
   clients.listen(config);
   // Only at launch, not when the node restarts within the process.
   const bool is_launch = !std::exchange(prepared, true);
+  if (is_launch && !config.force_new_cluster)
+    refuse_rolled_back(*files, absolute_path(config.data_dir));
   if (is_launch)
     prepare_directory();
   if (config.force_new_cluster)
@@ -207,8 +211,10 @@ void node::parts::start() {
       relay->report(failure.what(), failure.code());
     },
     rocksdb_inspector());
-  if (is_launch)
+  if (is_launch) {
     try_to_stamp(*files, data.directory);
+    mark_in_use(*files, data.directory);
+  }
   pins->pin(data.directory);
   pins->pin(data_directory::existing(*files, data.directory).log_path() + "/LOCK");
   if (is_launch && !config.force_new_cluster)
@@ -270,6 +276,9 @@ void node::parts::start() {
                && data.store->applied().index < data.log->last().index;
   const bool lost_log_tail = data.lost.last > data.log->last();
   actors = spawn_core(*core, config, data, std::move(around));
+  for (const auto& role : actors.auth->get()->roles_with_conflicting_grants())
+    log::warn("a role has two grants for one range, and the rights of both; see `troupectl status`",
+              {{"role", role}});
   if (data.quarantine)
     subscribers->refuse();
   else

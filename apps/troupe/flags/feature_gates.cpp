@@ -25,6 +25,7 @@ constexpr auto known_gates = std::to_array<known_gate>({
   {"InitialCorruptCheck", "AllAlpha", true, "experimental-initial-corrupt-check"},
   {"LeaseCheckpoint", "AllAlpha", false, "experimental-enable-lease-checkpoint"},
   {"LeaseCheckpointPersist", "AllAlpha", false, "experimental-enable-lease-checkpoint-persist"},
+  {"NonBlockingDefrag", "AllBeta", false},
   {"PriorityRequest", "AllAlpha", true},
   {"SetMemberLocalAddr", "AllAlpha", true},
   {"StopGRPCServiceOnDefrag", "AllAlpha", false, "experimental-stop-grpc-service-on-defrag"},

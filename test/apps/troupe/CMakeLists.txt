@@ -41,6 +41,9 @@ troupe_python_test(troupe_limits_requests SCRIPT limits_test.py
 troupe_python_test(troupe_limits_long SCRIPT limits_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> LargestRequests LargeLimits LABELS long SERIAL TIMEOUT 3600)
 troupe_python_test(troupe_kubeadm SCRIPT kubeadm_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+set(rollback SCRIPT kubeadm_rollback_test.py ARGUMENTS $<TARGET_FILE:troupe>)
+troupe_python_test(troupe_kubeadm_rollback ${rollback} Rollback Layout WAITS COST 25)
+troupe_python_test(troupe_kubeadm_rollback_to_release ${rollback} FromRelease LABELS release TIMEOUT 7200)
 troupe_python_test(troupe_rotation SCRIPT rotation_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 10)
 troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_service SCRIPT service_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS)
