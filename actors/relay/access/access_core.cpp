@@ -111,8 +111,8 @@ void access_core::on_checked(check_id id, errc result, time_point now, access_ou
     if (rejected && (check.by_ticket || owner->ticket.empty())) {
       reject_token(*owner, result, out);
     } else if (rejected) {
-      refuse_requests(*owner, result, out);
       enqueue(*owner, check.used == lane::recheck ? owner->recheck : owner->first, now);
+      refuse_requests(*owner, result, out);
     } else {
       holder_set waiting;
       if (!check.by_ticket && (result == errc::none || result == errc::permission_denied)) {
@@ -211,6 +211,7 @@ void access_core::try_to_decide(holder_id id, access_output& out, errc refusal) 
     if (asked == nullptr)
       continue;
     verdict = refusal != errc::none ? refusal : asked->second.error;
+    who.had_access |= verdict == errc::none;
     if (verdict != errc::none)
       drop_hold(owner, id, who, asked);
   }
@@ -271,20 +272,26 @@ void access_core::reject_token(token& owner, errc error, access_output& out) {
     deny(owner, &*next++, error, waiting);
   const bool ends_streams = error != errc::user_empty;
   for (const auto id : waiting) {
-    if (ends_streams && revoked_.erase(id) > 0)
+    if (ends_streams && (revoked_.erase(id) > 0 || holders_.at(id).had_access))
       end_holder(id, errc::unhealthy, token_expired, out);
     else
       try_to_decide(id, out);
   }
 }
 
+// A stream keeps its token, so only a new one can start watches again. If that has the same token,
+// it gets the error, so a client that cannot log in does not loop.
 void access_core::refuse_requests(token& owner, errc error, access_output& out) {
   owner.confirmed_until = time_point::min();
   auto waiting = owner.unconfirmed;
   while (!owner.pending.empty())
     deny(owner, &*owner.entries.find(*owner.pending.begin()), error, waiting);
-  for (const auto id : waiting)
-    try_to_decide(id, out, error);
+  for (const auto id : waiting) {
+    if (holders_.at(id).had_access)
+      end_holder(id, errc::unhealthy, token_expired, out);
+    else
+      try_to_decide(id, out, error);
+  }
 }
 
 void access_core::end_streams(token& owner, const char* detail, access_output& out) {

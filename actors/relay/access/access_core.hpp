@@ -171,6 +171,8 @@ private:
     std::size_t decided = 0;
     time_point requested_at;
     time_point deadline;
+    /// A range was granted, so the token was valid when the stream began.
+    bool had_access = false;
     /// The revocation to send next, if its `error` is set.
     watch::access_update revoked = {.kind = watch::access_update::what::revoked};
   };
@@ -203,7 +205,7 @@ private:
   static void grant(token& owner, const mvcc::key_range& range, holder_set& waiting);
   void deny(token& owner, entry_ptr denied, errc error, holder_set& waiting);
   void reject_token(token& owner, errc error, access_output& out);
-  /// Refuses the undecided requests of a token, and keeps its watches.
+  /// Refuses the undecided requests of a token. Streams without one keep their watches.
   void refuse_requests(token& owner, errc error, access_output& out);
   void end_streams(token& owner, const char* detail, access_output& out);
   token* find_token(const std::string& text);

@@ -22,12 +22,16 @@ protected:
 TEST_F(access_ticket_test, an_expired_token_keeps_its_watches_and_gets_no_new_one) {
   for (int round = 0; round < 2; ++round) {
     EXPECT_EQ(verdicts("alice", {key("a/1")}), verdict_list{errc::invalid_auth_token});
-    ask_more(id, {key("a/1"), key("a/2")});
-    answer_all();
-    EXPECT_EQ(take(id, update_kind::decided).verdicts, verdict_list(2, errc::invalid_auth_token));
     EXPECT_EQ(checks_within(60s), 12U);
     EXPECT_TRUE(updates[id].empty());
   }
+}
+
+TEST_F(access_ticket_test, a_new_watch_ends_a_stream_whose_token_has_expired_but_only_once) {
+  ask_more(id, {key("a/1"), key("a/2")});
+  answer_all();
+  EXPECT_EQ(take(id, update_kind::ended).error, errc::unhealthy);
+  EXPECT_EQ(verdicts("alice", {key("a/1")}), verdict_list{errc::invalid_auth_token});
 }
 
 TEST_F(access_ticket_test, a_valid_token_is_confirmed_once_for_many_watches) {

@@ -22,9 +22,10 @@ import subscriber_process
 from auth_client import API, CHEAP_HASHES, OK, Caller, jwt_flag, password_of, prefix
 from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from etcd_api import Client
+from leader_events import restart
 from pki import Authority
 from relay_process import Relay
-from server_process import DIE_WITH_PARENT, ETCD, Server, free_port, wait_until
+from server_process import DIE_WITH_PARENT, ETCD, Server, founding, free_port, wait_until
 
 # isort: split
 import grpc  # after etcd_api, which configures it
@@ -97,10 +98,16 @@ class AccessCase(unittest.TestCase):
         return self.enterContext(subscriber_process.SubscriberProcess(SUBSCRIBER, self.port, key, **credentials))
 
     def start_etcdctl_watch(self, user, key):
-        """Returns a queue of the lines that it prints. It starts at revision 1, so it misses no event."""
+        """Returns a queue of the lines that it prints. It starts at revision 1, so it misses no event.
+
+        `self.etcdctl` takes further lines `watch KEY`.
+        """
         command = [*DIE_WITH_PARENT, "etcdctl", f"--endpoints={self.relay.address}", *LONG_TIMEOUTS,
-                   f"--user={user}:{password_of(user)}", "watch", "--rev=1", key]
-        process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env={**os.environ, "ETCDCTL_API": "3"})
+                   f"--user={user}:{password_of(user)}", "watch", "-i"]
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1,
+                                   env={**os.environ, "ETCDCTL_API": "3"})
+        self.etcdctl = process.stdin
+        self.etcdctl.write(f"watch --rev=1 {key}\n")
         self.enterContext(process)
         self.addCleanup(process.kill)
         lines = queue.Queue()
@@ -119,6 +126,7 @@ class AccessCase(unittest.TestCase):
         self.start_relay(*AS_ROOT, upstream=self.start_relay(*AS_ROOT))
         token = anonymous.login("kept").token
         kept, subscriber = self.watch(token, b"a/1"), self.subscribe("a/1", token=token)
+        growing = self.watch(token, b"a/1")
         self.assertEqual(subscriber.next(), "started 1")
         # Their tokens are younger, so their rechecks come later.
         revoked, deleted = (self.watch(anonymous.login(user).token, b"a/1") for user in users[1:])
@@ -129,7 +137,7 @@ class AccessCase(unittest.TestCase):
         root.call("Auth/UserRevokeRole", name="revoked", role="revoked")
         root.call("Auth/UserDelete", name="deleted")
         self.assertEqual([revoked.next(), deleted.next()], [DENIED, EXPIRED])
-        self.assertEqual([kept.create(b"a/2"), kept.create(b"a/1"), self.stream(token).create(b"a/1")], [refusal] * 3)
+        self.assertEqual([growing.create(b"a/2"), self.stream(token).create(b"a/1")], [EXPIRED, refusal])
         anonymous.login("root").call("KV/Put", key=b"a/1")
         self.assertEqual(kept.next(), [b"a/1"])
         self.assertIn("a/1", subscriber.next())
@@ -230,6 +238,20 @@ class OnTroupe(AnyUpstream, AccessCase):
     def test_an_unrelated_role_change_ends_no_watch(self):
         anonymous = self.start_member(TROUPE, jwt_flag(self.directory))
         self.check_watches_outlive_their_tokens(anonymous, OLD_TOKEN)
+
+    def test_etcdctl_starts_a_watch_after_a_rolling_restart(self):
+        members = self.enterContext(founding(3, TROUPE, self.directory, [CHEAP_HASHES]))
+        self.enterContext(Caller(members[0])).enable_auth()
+        self.relay = self.enterContext(Relay(TROUPE, self.directory / "relay", members, AS_ROOT))
+        anonymous, lines = self.enterContext(Caller(self.relay)), self.start_etcdctl_watch("root", "a")
+        anonymous.login("root").call("KV/Put", key=b"a", value=b"before")
+        self.expect_put(lines, "before")
+        for member in members:
+            restart(members, member)
+        self.etcdctl.write("watch --rev=1 b\n")
+        for key in "ba":
+            anonymous.login("root").call("KV/Put", key=key.encode(), value=b"after")
+            self.expect_put(lines, "after")
 
     def test_a_ticket_only_checks_the_permissions_of_its_own_user(self):
         anonymous = self.start_member(TROUPE)
