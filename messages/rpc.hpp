@@ -45,6 +45,8 @@ struct call_metadata {
   std::string relay_path;
   /// Set when the service has checked the credentials.
   resolved_user user = {};
+  /// The client's gRPC library sends a call that this member refuses to another endpoint.
+  bool resends_refused_calls = false;
 };
 
 /// Something a client did. Order is kept per call.

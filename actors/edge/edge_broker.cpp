@@ -131,6 +131,7 @@ edge_host::edge_host(broker_pointer self, const edge_config& config, const edge_
   sockets_.shared().max_requests = config_.max_request_bytes_held;
   sockets_.shared().output = config_.output;
   sockets_.shared().quarantined = config_.quarantined;
+  sockets_.shared().reconnects = config_.reconnects;
   sockets_.shared().calls = parts_.rpcs;
   sockets_.shared().http = config_.http;
   if (sockets_.are_real()) {

@@ -50,6 +50,14 @@ rpc_guard guard_of(rpc_method method, bool reads) {
                                                            : rule_of(method).guard;
 }
 
+/// Whether a call with `hasleader` should leave a cut-off member instead of failing. A watcher, and
+/// clientv3 except in a streamed list, set it to learn of the partition.
+bool prefers_another_member(const call_event& call) {
+  return call.method == rpc_method::kv_range_stream
+         || (call.metadata && call.metadata->resends_refused_calls
+             && call.metadata->client_api_version.empty() && !is_subscription(call.method));
+}
+
 bool is_cancellable(rpc_method method) {
   return rule_of(method).duration == rpc_duration::cancellable;
 }
@@ -206,9 +214,10 @@ void service_core::give_up(call_id call, errc cause, service_output& out) {
   if (const auto reason = waiting_.reason_of(call)) {
     const auto first = drop_waiting(call, out);
     const bool has_room = cause != errc::too_many_requests;
+    const bool moves_on = (!had_leader_ && shape_of(first.method).server_stream)
+                          || (member_->raft.is_cut_off && prefers_another_member(first));
     if (reason == wait_reason::leader)
-      cause =
-        !had_leader_ && shape_of(first.method).server_stream ? errc::not_serving : errc::no_leader;
+      cause = moves_on ? errc::not_serving : errc::no_leader;
     else if (has_room && reason == wait_reason::feature_level)
       return out.answers.push_back(
         refuse_with(call, errc::unhealthy, explain_missing_level(member_->features)));

@@ -13,6 +13,11 @@ namespace troupe::clients {
 
 namespace {
 
+bool is_not_serving(const call_status& status) {
+  return status.code == grpc_code::unavailable
+         && status.message == status_of(errc::not_serving).text;
+}
+
 /// Completes where a call would be sent.
 class ready_wait final : public operation, private pending_request {
 public:
@@ -50,10 +55,6 @@ public:
   }
 
 private:
-  bool can_fail_over() const {
-    return !is_pinned() && owner().endpoints.size() > 1;
-  }
-
   void send(channel& to) override {
     attempt_ =
       to.call(headers(), request_, [this](const call_status& status, const blob& response) {
@@ -72,9 +73,7 @@ private:
     attempt_.reset();
     const auto from_channel = status;
     // A member that is not serving counts as unreachable.
-    const bool unsent = status.not_executed
-                        || (status.code == grpc_code::unavailable
-                            && status.message == status_of(errc::not_serving).text);
+    const bool unsent = status.not_executed || is_not_serving(status);
     const bool read_only = is_read_only(headers().method, request_.view());
     status.not_executed = unsent || read_only || is_refusal(headers().method, status);
     if (status.is_transient())
@@ -214,6 +213,7 @@ private:
   void on_end(call_status status) {
     if (status.is_transient())
       leave_endpoint();
+    status.not_executed |= can_reopen_ && can_fail_over() && is_not_serving(status);
     auto ended = std::move(stream_);
     if (can_reopen_ && restart_if_unprocessed(status))
       return;

@@ -62,6 +62,10 @@ protected:
     return headers_;
   }
 
+  bool can_fail_over() const {
+    return !is_pinned() && owner_.endpoints.size() > 1;
+  }
+
   bool is_pinned() const {
     return pinned_.has_value();
   }

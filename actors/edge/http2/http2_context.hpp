@@ -44,6 +44,8 @@ struct http2_context {
   heard* out = nullptr;
   time_point next_check = time_point::max();
   drain_phase draining = drain_phase::no;
+  /// A GOAWAY with a last stream id was submitted, so a new stream counts as unprocessed.
+  bool excludes_new_streams = false;
 
   receive_windows windows{limits, shared, session, streams};
   response_account responses{limits, shared, remote};
@@ -114,6 +116,12 @@ struct http2_context {
     return s.owes_writable && !s.ended
            && s.unsent.bytes() <= shared.low_water(limits.low_water_bytes)
            && std::exchange(s.owes_writable, false);
+  }
+
+  void submit_goaway(std::int32_t last_id, std::uint32_t error, std::string_view why = {}) {
+    excludes_new_streams = true;
+    nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE, last_id, error,
+                          reinterpret_cast<const std::uint8_t*>(why.data()), why.size());
   }
 
   void reset_stream(std::int32_t id, std::uint32_t error) {

@@ -25,8 +25,11 @@ constexpr std::string_view too_many_request_bytes = "too many bytes of requests 
 
 // A client resets a call at its own deadline. One that has not done so this much later still waits.
 constexpr std::chrono::seconds write_deadline_grace{1};
-// A stopping member ends a Lock or Campaign itself, with a status that clientv3 retries.
+// A stopping member answers a renewal, and ends a Lock or Campaign with a status that clientv3
+// retries.
 constexpr std::chrono::seconds waiter_drain_grace{1};
+// The calls that follow a refused one on its connection are refused within a tick of the service.
+constexpr std::chrono::milliseconds refusal_wait{150};
 
 // nghttp2 sends no header block above 64 KiB, and percent-encoding takes three bytes for one.
 constexpr std::size_t max_status_text_bytes = 4'096;
@@ -74,6 +77,8 @@ void http2_grpc_calls::on_header(http2_stream& s, const call_header& header) {
   if (has_large_header && context_.refuses_request(s.header_bytes))
     return refuse_as_too_many(s, too_many_request_bytes);
   s.deadline = context_.schedule(header.timeout());
+  if (!last_metadata_)
+    failover_ = header.failover();
   last_metadata_ =
     header.metadata(std::move(last_metadata_), context_.remote, context_.transport.common_name);
   s.metadata = last_metadata_;
@@ -115,6 +120,7 @@ void http2_grpc_calls::on_message(http2_stream& s) {
   else
     context_.windows.finish_assembly(s);
   if (s.shape->client_stream) {
+    ++s.unanswered;
     s.unread += std::max(body.size() + grpc_prefix_size, least_message_cost);
     // Only compressed messages can exceed the window this far.
     if (s.unread > context_.limits.max_unread_bytes + 2 * context_.limits.max_message_bytes)
@@ -149,6 +155,8 @@ void http2_grpc_calls::on_half_close(http2_stream& s) {
 }
 
 void http2_grpc_calls::on_lost(http2_stream& s) {
+  if (s.dispatched && !s.refused && is_at_most_once(s.shape->method))
+    last_write_ = std::max(last_write_, s.id);
   cancel(s);
   count_end(s, grpc_code::canceled);
 }
@@ -218,6 +226,9 @@ void http2_grpc_calls::answer(http2_stream& s, rpc_answer& answer) {
     return postpone_read(s, answer);
   s.only_read = answer.only_read;
   s.unread = 0;
+  s.unanswered -= answer.has_message ? std::max(answer.bundled, 1U) : 0;
+  if (context_.draining == drain_phase::final_notice)
+    context_.schedule({});
   const auto method = s.shape->method;
   if (context_.shared.calls && answer.has_message) {
     context_.shared.calls->sent(method, std::max(answer.bundled, 1U));
@@ -229,11 +240,11 @@ void http2_grpc_calls::answer(http2_stream& s, rpc_answer& answer) {
     context_.warn(client_warning::what::reset_stream, cause, s.shape);
     abort(s, {is_resumable(method) ? grpc_code::unavailable : grpc_code::resource_exhausted,
               "etcdserver: " + cause});
-  } else if (answer.error == errc::not_serving && is_resumable(method) && !s.responded
-             && !s.metadata->token.empty()) {
-    refuse_stream(s);
   } else if (answer.ends) {
-    end(s, status_of(answer, method));
+    if (auto status = status_of(answer, method); can_resend(s, status))
+      send_elsewhere(s);
+    else
+      end(s, std::move(status));
   } else if (answer.has_message) {
     s.owes_writable |= answer.wants_writable && s.shape->server_stream;
     respond(s);
@@ -298,12 +309,41 @@ void http2_grpc_calls::abort(http2_stream& s, grpc_refusal status) {
   end(s, std::move(status));
 }
 
-// clientv3 logs in before each stream, and both calls advance its round robin. With two endpoints
-// it would always log in at the other and return here. grpc-go retries this reset without a login.
-void http2_grpc_calls::refuse_stream(http2_stream& s) {
+// clientv3, which sends its version, repeats unary calls itself, and does so more than once.
+bool http2_grpc_calls::can_resend(const http2_stream& s, const grpc_refusal& status) const {
+  return status.code == grpc_code::unavailable && status.text == status_of(errc::not_serving).text
+         && failover_ != client_failover::none && !s.responded
+         && (s.shape->server_stream || s.metadata->client_api_version.empty());
+}
+
+// The GOAWAY comes first, so that the library does not choose this connection for its only retry.
+// Open calls continue, and the client closes the connection after them.
+void http2_grpc_calls::send_elsewhere(http2_stream& s) {
+  const bool is_first = !std::exchange(sent_away_, true);
+  context_.shared.reconnects->on_refusal(
+    context_.remote, is_first && failover_ == client_failover::after_failed_connect, context_.now);
+  if (is_first && context_.draining == drain_phase::no)
+    nghttp2_submit_shutdown_notice(context_.session);
   s.responded = true;
+  s.refused = true;
   end(s, {grpc_code::unavailable, ""});
-  context_.reset_stream(s.id, NGHTTP2_REFUSED_STREAM);
+  if (failover_ == client_failover::after_reset)
+    context_.reset_stream(s.id, NGHTTP2_REFUSED_STREAM);
+  else
+    s.deadline = context_.schedule(refusal_wait);
+}
+
+// A GOAWAY excludes all streams above an id, so a later call that was accepted is in the way.
+void http2_grpc_calls::exclude_refused() {
+  auto last = last_write_;
+  for (const auto* s : context_.streams.all())
+    last = s->refused ? last : std::max(last, s->id);
+  for (auto* s : context_.streams.all()) {
+    if (s->refused && std::exchange(s->deadline, time_point::max()) != time_point::max()
+        && s->id < last)
+      context_.reset_stream(s->id, NGHTTP2_REFUSED_STREAM);
+  }
+  context_.submit_goaway(last, NGHTTP2_NO_ERROR, status_of(errc::not_serving).text);
 }
 
 void http2_grpc_calls::refuse_as_too_many(http2_stream& s, std::string_view cause) {
@@ -346,16 +386,19 @@ void http2_grpc_calls::report_writable(http2_stream& s) {
 void http2_grpc_calls::check(http2_stream& s) {
   if (context_.draining == drain_phase::final_notice && s.dispatched && !s.ended
       && is_endless(s.shape->method)) {
-    if (!s.shape->server_stream && !std::exchange(s.overdue, true)) {
+    const bool is_renewal = s.shape->method == rpc_method::lease_keep_alive;
+    const bool waits = is_renewal ? s.unanswered > 0 || !s.responded : !s.shape->server_stream;
+    if (waits && !std::exchange(s.overdue, true)) {
       s.deadline = std::min(s.deadline, context_.schedule(waiter_drain_grace));
-    } else if (s.shape->server_stream || s.deadline <= context_.now) {
+    } else if (!waits || s.deadline <= context_.now) {
       // clientv3's KeepAliveOnce does not retry after "server stopped".
-      const bool is_renewal = s.shape->method == rpc_method::lease_keep_alive;
       const auto& row = status_of(is_renewal ? errc::not_serving : errc::stopped);
       abort(s, {row.code, std::string{row.text}});
     }
   }
-  if (s.deadline <= context_.now) {
+  if (s.refused && s.deadline <= context_.now) {
+    exclude_refused();
+  } else if (s.deadline <= context_.now) {
     const bool may_be_applied = s.dispatched && is_at_most_once(s.shape->method);
     if (may_be_applied && !std::exchange(s.overdue, true)) {
       s.deadline = context_.schedule(write_deadline_grace);

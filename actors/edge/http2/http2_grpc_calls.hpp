@@ -50,12 +50,20 @@ private:
   void postpone_read(http2_stream& s, const rpc_answer& answer);
   void respond(http2_stream& s, std::string_view http_status = "200");
   void abort(http2_stream& s, grpc_refusal status);
-  void refuse_stream(http2_stream& s);
+  /// Whether the call was not applied, and the client's library would send it to another endpoint.
+  bool can_resend(const http2_stream& s, const grpc_refusal& status) const;
+  void send_elsewhere(http2_stream& s);
+  void exclude_refused();
   void refuse_as_too_many(http2_stream& s, std::string_view cause);
 
   http2_context& context_;
   /// Reused, because the calls of one connection mostly have the same metadata.
   std::shared_ptr<const call_metadata> last_metadata_;
+  /// As of the connection's first call.
+  client_failover failover_ = client_failover::none;
+  bool sent_away_ = false;
+  /// The highest id of a closed stream whose write may have been applied.
+  std::int32_t last_write_ = 0;
 };
 
 } // namespace troupe

@@ -1,12 +1,18 @@
 #include "actors/edge/http2/http2_lifetime.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <utility>
 
 namespace troupe {
 
 namespace {
+
+/// GRPC_ALLOW_TRUE_BINARY_METADATA, which only gRPC's C core sends.
+constexpr std::int32_t c_core_setting = 0xfe03;
+
+constexpr std::array<std::uint8_t, 8> goaway_ping{'d', 'r', 'a', 'i', 'n', 'i', 'n', 'g'};
 
 std::string_view why_no_grpc(const edge_shared& shared, const transport_info& transport) {
   if (!shared.http.takes_calls)
@@ -16,12 +22,6 @@ std::string_view why_no_grpc(const edge_shared& shared, const transport_info& tr
   if (shared.quarantined)
     return "this member is quarantined because its state is corrupt; use another member";
   return {};
-}
-
-void submit_goaway(nghttp2_session* session, std::uint32_t error, std::string_view why = {}) {
-  nghttp2_submit_goaway(session, NGHTTP2_FLAG_NONE,
-                        nghttp2_session_get_last_proc_stream_id(session), error,
-                        reinterpret_cast<const std::uint8_t*>(why.data()), why.size());
 }
 
 } // namespace
@@ -35,12 +35,17 @@ http2_lifetime::http2_lifetime(http2_context& context)
     first_request_due_ = context.schedule(context.limits.first_request_timeout);
   if (context.limits.keepalive_interval.count() > 0)
     context.schedule(context.limits.keepalive_interval);
+  if (no_grpc_cause_.empty() && context.shared.reconnects->delays(context.now))
+    settings_due_ = context.schedule(reconnect_gate::delay);
 }
 
-bool http2_lifetime::on_settings() {
+bool http2_lifetime::on_settings(const nghttp2_settings& settings) {
   if (std::exchange(settings_received_, true))
     return false;
   stop_header_timeout();
+  const std::span entries{settings.iv, settings.niv};
+  if (std::ranges::count(entries, c_core_setting, &nghttp2_settings_entry::settings_id) > 0)
+    broken_ |= context_.shared.reconnects->closes(context_.remote, context_.now);
   return true;
 }
 
@@ -63,11 +68,16 @@ time_point http2_lifetime::check() {
   if (broken_)
     return time_point::max();
   const auto idle_due = check_idle();
-  if (context_.draining == drain_phase::announced) {
+  if (settings_due_ <= context_.now)
+    settings_due_ = time_point::max();
+  if (final_goaway_due_ <= context_.now) {
+    final_goaway_due_ = time_point::max();
     context_.draining = drain_phase::final_notice;
-    submit_goaway(context_.session, NGHTTP2_NO_ERROR);
+    context_.submit_goaway(nghttp2_session_get_last_proc_stream_id(context_.session),
+                           NGHTTP2_NO_ERROR);
   }
-  return std::min({first_request_due_, header_due_, idle_due, check_keepalive()});
+  return std::min({first_request_due_, settings_due_, final_goaway_due_, header_due_, idle_due,
+                   check_keepalive()});
 }
 
 time_point http2_lifetime::check_idle() {
@@ -96,12 +106,28 @@ void http2_lifetime::drain() {
     return;
   context_.draining = drain_phase::announced;
   nghttp2_submit_shutdown_notice(context_.session);
+  settings_due_ = time_point::max();
   // Calls that are in flight when the client reads the notice are still served (RFC 9113, 6.8).
-  context_.schedule(std::chrono::milliseconds{100});
+  final_goaway_due_ = context_.schedule(context_.limits.goaway_timeout);
+  if (has_sent_goaway_) // nghttp2 sends no second notice
+    on_goaway_sent();
+}
+
+// nghttp2 would send a PING before a GOAWAY that is still queued.
+void http2_lifetime::on_goaway_sent() {
+  has_sent_goaway_ = true;
+  if (context_.draining == drain_phase::announced)
+    nghttp2_submit_ping(context_.session, NGHTTP2_FLAG_NONE, goaway_ping.data());
+}
+
+void http2_lifetime::on_ping_ack(const nghttp2_ping& ack) {
+  if (context_.draining == drain_phase::announced
+      && std::ranges::equal(ack.opaque_data, goaway_ping))
+    final_goaway_due_ = context_.schedule({});
 }
 
 void http2_lifetime::close(std::uint32_t error, std::string_view why) {
-  submit_goaway(context_.session, error, why);
+  context_.submit_goaway(nghttp2_session_get_last_proc_stream_id(context_.session), error, why);
   closing_ = true;
 }
 

@@ -13,6 +13,7 @@ namespace troupe {
 /// gRPC clients take the server's SETTINGS frame to mean that the endpoint is usable, and wait for
 /// it; HTTP clients send their request at once. So a connection that must turn gRPC clients away
 /// sends nothing until a plain HTTP request arrives, and closes after `first_request_timeout`.
+/// A connection that the `reconnect_gate` delays sends nothing until then, or until any request.
 class http2_lifetime {
 public:
   /// `context` outlives this object.
@@ -24,7 +25,7 @@ public:
   }
 
   /// Returns true for the client's first SETTINGS frame, which stops the header timeout.
-  bool on_settings();
+  bool on_settings(const nghttp2_settings& settings);
 
   void start_header_timeout() {
     header_due_ = context_.schedule(context_.limits.header_timeout);
@@ -39,10 +40,12 @@ public:
   void on_http_request() {
     carried_http_ = true;
     first_request_due_ = time_point::max();
+    settings_due_ = time_point::max();
   }
 
   void on_grpc_call() {
     carried_grpc_ = true;
+    settings_due_ = time_point::max();
   }
 
   /// Must be called after the stream was removed.
@@ -51,8 +54,10 @@ public:
   /// Acts on the timeouts that have expired. Returns the time of the next one.
   time_point check();
 
-  /// Starts a graceful shutdown.
+  /// Starts a graceful shutdown: GOAWAY, PING, and the final GOAWAY after the acknowledgement.
   void drain();
+  void on_goaway_sent();
+  void on_ping_ack(const nghttp2_ping& ack);
 
   /// Sends GOAWAY, and ends the connection when that is written.
   void close(std::uint32_t error, std::string_view why);
@@ -76,8 +81,12 @@ public:
 
   bool is_finished() const;
 
-  bool withholds_settings() const {
+  bool awaits_http_request() const {
     return first_request_due_ != time_point::max();
+  }
+
+  bool withholds_settings() const {
+    return awaits_http_request() || settings_due_ != time_point::max();
   }
 
   /// Why gRPC is not served. Empty if it is.
@@ -107,12 +116,15 @@ private:
   time_point header_due_;
   time_point last_input_;
   time_point idle_since_;
-  /// Set while SETTINGS is withheld.
+  /// SETTINGS is withheld while one of these two is set.
   time_point first_request_due_ = time_point::max();
+  time_point settings_due_ = time_point::max();
+  time_point final_goaway_due_ = time_point::max();
   time_point ping_ack_due_ = time_point::max();
   bool settings_received_ = false;
   bool carried_grpc_ = false;
   bool carried_http_ = false;
+  bool has_sent_goaway_ = false;
   bool closing_ = false;
   bool broken_ = false;
 };

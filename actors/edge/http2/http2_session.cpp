@@ -178,7 +178,7 @@ void http2_session::on_header_block(const nghttp2_frame& frame) {
   forget_header(); // of a block that was refused halfway
   // nghttp2 accepts streams until a queued GOAWAY is written, but that frame declares them
   // unprocessed, and the client sends them again.
-  if (lifetime_.is_closing() || context_.draining == drain_phase::final_notice)
+  if (context_.excludes_new_streams)
     return;
   lifetime_.start_header_timeout();
   if (frame.headers.cat != NGHTTP2_HCAT_REQUEST)
@@ -241,7 +241,7 @@ void http2_session::on_request_header(http2_stream& s, bool has_body) {
   if (!header_.is_grpc() && context_.transport.serves_http) {
     lifetime_.on_http_request();
     http_.on_header(s, header_, has_body);
-  } else if (lifetime_.withholds_settings()) {
+  } else if (lifetime_.awaits_http_request()) {
     s.discarding = true;
     lifetime_.reject_grpc_client();
   } else if (lifetime_.no_grpc_cause().empty()) {
@@ -280,7 +280,7 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
     return;
   }
   case NGHTTP2_SETTINGS:
-    if (!lifetime_.on_settings()) {
+    if (!lifetime_.on_settings(frame.settings)) {
       for (const auto& setting : std::span{frame.settings.iv, frame.settings.niv})
         table_resized_ |= setting.settings_id == NGHTTP2_SETTINGS_HEADER_TABLE_SIZE;
     }
@@ -290,6 +290,8 @@ void http2_session::on_frame(const nghttp2_frame& frame) {
   case NGHTTP2_PING:
     if ((frame.hd.flags & NGHTTP2_FLAG_ACK) == 0)
       on_ping(frame.ping);
+    else
+      lifetime_.on_ping_ack(frame.ping);
     return;
   default:
     return;
@@ -467,7 +469,7 @@ void http2_session::on_frame_not_sent(const nghttp2_frame& frame) {
 // Covers the protocol errors that nghttp2 answers by itself.
 void http2_session::on_goaway_sent(const nghttp2_goaway& frame) {
   if (frame.error_code == NGHTTP2_NO_ERROR)
-    return;
+    return lifetime_.on_goaway_sent();
   auto cause = std::string{"sent GOAWAY "} + nghttp2_http2_strerror(frame.error_code);
   if (frame.opaque_data_len > 0)
     cause.append(": ").append(as_text(frame.opaque_data, frame.opaque_data_len));

@@ -67,6 +67,8 @@ struct http2_stream_fields {
   std::size_t withheld = 0;
   /// Bytes of messages handed on since the last answer, small ones as more than they are.
   std::size_t unread = 0;
+  /// Messages of a client stream, less the responses.
+  std::int64_t unanswered = 0;
   /// The single request of the call, kept until its response is accepted: a read may be repeated.
   blob request;
   std::size_t request_bytes = 0;
@@ -88,6 +90,8 @@ struct http2_stream_fields {
   bool deferred = false;
   /// No more answers: `status` is sent behind what is queued.
   bool ended = false;
+  /// It was not applied, and gets a reset or a GOAWAY in place of `status`.
+  bool refused = false;
   bool owes_writable = false;
   grpc_refusal status;
 };

@@ -79,6 +79,10 @@ void call_header::add(std::string_view name, std::string_view value) {
   } else if (name == ":method") {
     if (value != "POST")
       bad_method_.assign(value);
+  } else if (name == ":authority") {
+    authority_.assign(value);
+  } else if (name == "user-agent") {
+    user_agent_.assign(value);
   } else if (name == "grpc-timeout") {
     add_timeout(value);
   } else if (name == "grpc-encoding") {
@@ -138,6 +142,9 @@ std::optional<call_header::refused> call_header::refusal() const {
       "200",
       {grpc_code::unimplemented,
        quoted_behind("grpc: Decompressor is not installed for grpc-encoding ", encoding_)}};
+  // npm's etcd3 repeats a write whose deadline has passed.
+  if (timeout_.count() == 0)
+    return refused{"200", {grpc_code::deadline_exceeded, "context deadline exceeded"}};
   return std::nullopt;
 }
 
@@ -157,7 +164,8 @@ call_header::metadata(std::shared_ptr<const call_metadata> last, const std::stri
                   .client_api_version = client_api_version_,
                   .remote = remote,
                   .common_name = std::string{common_name},
-                  .relay_path = relay_path_});
+                  .relay_path = relay_path_,
+                  .resends_refused_calls = failover() != client_failover::none});
 }
 
 void call_header::reset() {
@@ -171,8 +179,9 @@ void call_header::reset() {
 }
 
 void call_header::forget_fields() {
-  for (auto* x : {&fields_, &path_, &encoding_, &token_, &authorization_, &client_api_version_,
-                  &relay_path_, &bad_content_type_, &bad_field_, &bad_method_})
+  for (auto* x :
+       {&fields_, &path_, &encoding_, &token_, &authorization_, &client_api_version_, &relay_path_,
+        &user_agent_, &authority_, &bad_content_type_, &bad_field_, &bad_method_})
     forget(*x);
 }
 

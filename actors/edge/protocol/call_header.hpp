@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/edge/protocol/client_failover.hpp"
 #include "actors/grpc/grpc_wire.hpp"
 #include "messages/http.hpp"
 #include "messages/rpc.hpp"
@@ -60,6 +61,10 @@ public:
     return encoding_ == "gzip";
   }
 
+  client_failover failover() const {
+    return failover_of(user_agent_, authority_);
+  }
+
   /// Returns the call's metadata. `last` is that of the connection's previous call, and is reused
   /// if it is equal. `common_name` comes from the client's certificate; no header field can set it.
   std::shared_ptr<const call_metadata> metadata(std::shared_ptr<const call_metadata> last,
@@ -95,6 +100,8 @@ private:
   std::string authorization_;
   std::string client_api_version_;
   std::string relay_path_;
+  std::string user_agent_;
+  std::string authority_;
   std::string bad_content_type_;
   std::string bad_field_;
   std::string bad_method_;

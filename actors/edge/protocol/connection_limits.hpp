@@ -61,6 +61,9 @@ struct connection_limits {
   std::chrono::nanoseconds body_timeout = std::chrono::seconds{60};
   /// How long an HTTP/2 connection that refuses gRPC waits for a plain HTTP request.
   std::chrono::nanoseconds first_request_timeout = std::chrono::seconds{1};
+  /// How long a shutdown waits for the client to acknowledge its first GOAWAY. It leaves half of
+  /// the usual drain time for the last calls.
+  std::chrono::nanoseconds goaway_timeout = std::chrono::milliseconds{2500};
   /// How long a stream or a wait for a lock may go without output once its HTTP/1 client has closed
   /// its sending side.
   std::chrono::nanoseconds half_close_timeout = std::chrono::seconds{1};

@@ -4,6 +4,7 @@
 #include "actors/admission/output_budget.hpp"
 #include "actors/edge/protocol/connection_limits.hpp"
 #include "actors/edge/protocol/http_rules.hpp"
+#include "actors/edge/protocol/reconnect_gate.hpp"
 
 #include <chrono>
 #include <cstddef>
@@ -23,6 +24,8 @@ struct edge_config {
 
   /// Refuses gRPC clients, so that they use other members. Plain HTTP is still served.
   bool quarantined = false;
+  /// Shared by the edges of a node. Never null.
+  std::shared_ptr<reconnect_gate> reconnects = std::make_shared<reconnect_gate>();
 
   /// Distinguishes the edges of a node; `call_id::edge` of everything this edge hands on.
   std::uint32_t number = 0;

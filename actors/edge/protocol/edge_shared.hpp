@@ -6,6 +6,7 @@
 #include "actors/admission/request_account.hpp"
 #include "actors/edge/protocol/client_log.hpp"
 #include "actors/edge/protocol/http_rules.hpp"
+#include "actors/edge/protocol/reconnect_gate.hpp"
 #include "actors/runtime/counters/rpc_counters.hpp"
 
 #include <cstddef>
@@ -52,6 +53,7 @@ struct edge_shared {
   std::vector<slow_call> slow_calls;
   /// See `edge_config::quarantined`.
   bool quarantined = false;
+  std::shared_ptr<reconnect_gate> reconnects = std::make_shared<reconnect_gate>();
   /// Null: nowhere.
   std::shared_ptr<metrics::rpc_counters> calls;
   http_rules http;

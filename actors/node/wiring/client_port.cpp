@@ -197,11 +197,13 @@ void client_port::serve(const node_config& config, const client_port_backend& ac
     edges_.push_back(std::move(begun));
     return edges_.back()->edge;
   };
+  const auto reconnects = std::make_shared<reconnect_gate>();
   std::uint32_t number = 0;
   for (auto& listeners : listeners_of_edge_) {
     auto settings = edge_config_of(config, number);
     settings.tls_workers = std::max<std::size_t>(default_threads().tls_workers / settings.edges, 1);
     settings.quarantined = actors.quarantined;
+    settings.reconnects = reconnects;
     const auto edge = begin(settings, std::move(listeners));
     if (actors.gateway)
       caf::anon_send(actors.gateway, gateway::gateway_edge_joined{number, edge});

@@ -46,7 +46,7 @@ TEST(client_log, reports_nothing_for_a_normal_call_and_shutdown) {
   conversation c;
   c.answer_next("/etcdserverpb.KV/Put", "b");
   c.link.drain(c.now);
-  c.pass(1s);
+  c.pass(c.limits.goaway_timeout);
   EXPECT_TRUE(c.link.finished());
   EXPECT_THAT(c.shared.warnings, IsEmpty());
   EXPECT_THAT(c.shared.slow_calls, IsEmpty());

@@ -53,10 +53,16 @@ TEST_F(client_retry, a_write_whose_client_waits_beyond_its_deadline_has_an_unkno
   EXPECT_EQ(peer.of(id).status(), "14 etcdserver: request timed out");
 }
 
+TEST_F(client_retry, executes_no_write_whose_deadline_has_passed) {
+  EXPECT_EQ(peer.of(start_write({{"grpc-timeout", "0m"}})).status(), "4 context deadline exceeded");
+  EXPECT_TRUE(take().empty());
+}
+
 TEST_F(client_retry, executes_no_write_that_the_final_goaway_excludes) {
   const auto last = start_write();
   link.drain(now);
-  link.check(now += 100ms, out);
+  run();
+  link.check(now, out);
   start_write();
   EXPECT_EQ(peer.goaway_last_streams.back(), last);
   EXPECT_EQ(count(take(), what::request), 1U);
@@ -80,15 +86,6 @@ TEST_F(client_retry, executes_no_write_that_follows_too_many_resets) {
   c.run();
   EXPECT_THAT(c.peer.goaway_last_streams, testing::ElementsAre(last));
   EXPECT_EQ(count(c.take(), what::request), 0U);
-}
-
-TEST_F(client_retry, a_member_that_is_not_serving_resets_a_new_stream_that_has_a_token) {
-  const auto id = peer.call("/etcdserverpb.Watch/Watch", framed("x"), false, {{"token", "t"}});
-  run();
-  answer(refuse_with(take().at(0).call, errc::not_serving));
-  run();
-  EXPECT_EQ(peer.of(id).error, std::uint32_t{NGHTTP2_REFUSED_STREAM});
-  EXPECT_TRUE(peer.of(id).header.empty());
 }
 
 TEST_F(client_retry, a_transient_login_failure_is_unavailable_with_a_text_unknown_to_clientv3) {

@@ -249,12 +249,59 @@ TEST(limits, draining_gives_lock_calls_a_second_and_sends_renewals_elsewhere) {
   c.pass(100ms);
   c.answer(reply_with({7, 42, granted}, blob{std::string{"done"}}));
   c.run();
-  EXPECT_EQ(c.peer.of(renewal).status(), "14 there is no connection available");
+  EXPECT_FALSE(c.peer.of(renewal).closed);
   EXPECT_EQ(c.peer.of(granted).status(), "0");
   EXPECT_FALSE(c.link.finished());
   c.pass(1s);
   c.run();
+  EXPECT_EQ(c.peer.of(renewal).status(), "14 there is no connection available");
   EXPECT_EQ(c.peer.of(waiting).status(), "14 etcdserver: server stopped");
+  EXPECT_TRUE(c.link.finished());
+}
+
+TEST(limits, draining_answers_the_renewals_in_flight_and_then_ends_their_stream) {
+  conversation c;
+  const auto id =
+    c.peer.call("/etcdserverpb.Lease/LeaseKeepAlive", framed("x") + framed("y"), false);
+  c.run();
+  c.link.drain(c.now);
+  for (const auto* response : {"1", "2"}) {
+    c.run();
+    c.pass(100ms);
+    EXPECT_FALSE(c.peer.of(id).closed);
+    c.answer(message_to({7, 42, id}, response));
+  }
+  c.pass(1ms);
+  EXPECT_EQ(c.peer.of(id).data, framed("1") + framed("2"));
+  EXPECT_EQ(c.peer.of(id).status(), "14 there is no connection available");
+}
+
+TEST(limits, draining_serves_the_calls_that_a_distant_client_sent_before_it_saw_the_goaway) {
+  conversation c;
+  c.run();
+  const auto id = c.peer.call(put, framed("x"));
+  const auto in_flight = c.peer.output();
+  c.link.drain(c.now);
+  c.flush();
+  c.link.check(c.now += 2s, c.out);
+  c.link.receive(in_flight, c.now, c.out);
+  c.answer_all(c.take());
+  EXPECT_EQ(c.peer.of(id).status(), "0");
+  c.pass(1ms);
+  EXPECT_TRUE(c.link.finished());
+}
+
+TEST(limits, draining_waits_only_so_long_for_the_acknowledgement) {
+  conversation c;
+  c.run();
+  c.link.drain(c.now);
+  c.flush();
+  c.link.receive(frame(6, 1, 0, "any ping"), c.now, c.out);
+  for (const auto time : {c.limits.goaway_timeout - 1ns, 1ns}) {
+    EXPECT_FALSE(c.link.finished());
+    c.link.check(c.now += time, c.out);
+    c.flush();
+  }
   EXPECT_TRUE(c.link.finished());
 }
 

@@ -208,7 +208,7 @@ TEST_F(edge_broker_test, drains_when_the_last_call_has_ended) {
   settle();
   pass(config.tick);
   EXPECT_TRUE(mpx.stopped_reading(acceptor));
-  pass(1s);
+  pass(3s);
   exchange(quiet, idle);
   EXPECT_EQ(quiet.goaways.size(), 2u);
   EXPECT_TRUE(mpx.stopped_reading(idle));

@@ -154,6 +154,7 @@ TEST(http2_plain_http, drain_ends_streamed_requests_and_waits_for_others) {
   const auto unary = c.request("POST", "/v3/kv/put", "{}");
   c.respond(begun, "created", true);
   c.link.drain(c.now);
+  c.run();
   c.pass(1s);
   c.pass(1s);
   EXPECT_THAT(c.take_events(gone), SizeIs(2));

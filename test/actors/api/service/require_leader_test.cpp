@@ -136,6 +136,16 @@ TEST_F(require_leader_test, streams_get_a_retried_status_until_the_member_has_ha
     EXPECT_EQ(send(what::open, 2, method).answers.at(0).error, errc::not_serving);
 }
 
+TEST_F(require_leader_test, a_cut_off_member_sends_a_streamed_list_elsewhere_but_not_a_watch) {
+  set_leader(1);
+  service_output out;
+  core.on(raft_status{.term = {term}, .is_cut_off = true}, now, out);
+  advance(1s);
+  EXPECT_EQ(send(what::request, 1, rpc_method::kv_range_stream).answers.at(0).error,
+            errc::not_serving);
+  EXPECT_EQ(refused(send(what::open, 2, rpc_method::watch_watch)), stream_list{2});
+}
+
 TEST_F(require_leader_test, keeps_the_order_of_stream_events) {
   send(what::open, 1, rpc_method::watch_watch);
   send(what::open, 2, rpc_method::lease_keep_alive);

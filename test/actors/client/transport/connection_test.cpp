@@ -180,6 +180,18 @@ TEST(connection, moves_a_write_from_a_member_that_is_not_serving) {
   EXPECT_TRUE(put.status.value().ok());
 }
 
+TEST(connection, moves_a_stream_from_a_member_that_is_not_serving) {
+  test_cluster c{2};
+  const auto opened = c.client->open(
+    rpc_method::kv_range_stream, {},
+    {.on_message = [](const blob&) {}, .on_end = [](const call_status&) { ADD_FAILURE(); }});
+  opened->write(blob{std::string{"a"}});
+  c.loop->run();
+  c.members[0]->streams.at(0)->end({grpc_code::unavailable, "there is no connection available"});
+  c.loop->run();
+  EXPECT_EQ(c.members[1]->streams.at(0)->requests.at(0).view(), "a");
+}
+
 TEST(connection, waits_for_a_leader_until_the_deadline) {
   test_cluster c{2};
   refuse_without_leader(c);
