@@ -7,6 +7,10 @@ troupe_python_test(go_client_relay SCRIPT go_client_test.py ARGUMENTS $<TARGET_F
 troupe_test_program(recipe_peer SOURCES recipe_peer.cpp LINKS troupe_client)
 troupe_python_test(go_recipes SCRIPT go_recipes_test.py
   ARGUMENTS $<TARGET_FILE:recipe_peer> $<TARGET_FILE:troupe> ${ETCD_PROGRAM} LABELS release TIMEOUT 900 DOWNLOADS)
+troupe_test_program(matrix_driver SOURCES matrix/driver.cpp LINKS troupe_client)
+set(matrix SCRIPT matrix/matrix_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:slow_syncs> $<TARGET_FILE:matrix_driver>)
+troupe_python_test(client_matrix_sample ${matrix} WAITS COST 25)
+troupe_python_test(client_matrix ${matrix} ${CMAKE_CURRENT_BINARY_DIR}/matrix LABELS long SERIAL TIMEOUT 2400 DOWNLOADS)
 set(programs $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>)
 troupe_python_test(proxies SCRIPT proxies_test.py ARGUMENTS ${programs} LABELS release TIMEOUT 900)
 troupe_python_test(kube_apiserver SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Kubernetes
@@ -21,6 +25,10 @@ troupe_python_test(kube_apiserver_runaway SCRIPT kube_apiserver_test.py ARGUMENT
   LABELS long TIMEOUT 900)
 troupe_python_test(kube_apiserver_migration SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Migration
   LABELS long TIMEOUT 900)
+troupe_python_test(kube_apiserver_events SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Events
+  LABELS release TIMEOUT 900)
+troupe_python_test(kube_apiserver_lists SCRIPT matrix/kubernetes_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:slow_syncs> LABELS long TIMEOUT 900)
 
 # add_client_example(LANGUAGE [options of troupe_test_properties]): the program in apps/examples/clients.
 function(add_client_example language)

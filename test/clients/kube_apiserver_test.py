@@ -1,6 +1,6 @@
 """Runs kube-apiserver on three members with mutual TLS. Kills their leader, restarts, upgrades or migrates them.
 
-Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|RollingRestarts|Upgrade|Runaway|Migration]
+Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|RollingRestarts|Upgrade|Runaway|Migration|Events]
 Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
 """
 
@@ -11,7 +11,6 @@ import os
 import pathlib
 import re
 import secrets
-import shutil
 import signal
 import subprocess
 import sys
@@ -20,8 +19,9 @@ import time
 import unittest
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("support", "upgrade")]
+import api_server
 import previous_release
-from api_server import ApiServer
+from auth_client import Caller
 from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, EtcdApi
 from leader_events import Repeater, restart
@@ -30,9 +30,7 @@ from relay_process import Relay
 from server_process import ETCD, ServerFailed, founding, wait_until
 
 PROGRAM, TROUPECTL = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
-APISERVER = os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver")
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
-SKIPPED = 77
 
 
 def config_map(name, value="v", **metadata):
@@ -51,10 +49,10 @@ class ApiServerCase(unittest.TestCase):
         self.start_api_server(*self.api_flags)
 
     def start_api_server(self, *flags):
-        self.server = ApiServer(APISERVER, self.directory, self.ca, self.endpoints(self.directory, self.ca), flags)
+        endpoints = self.endpoints(self.directory, self.ca)
+        self.server = api_server.ApiServer(APISERVER, self.directory, self.ca, endpoints, flags)
         self.addCleanup(self.server.kill)
-        self.wait_for("GET", "/readyz")
-        self.wait_for("GET", "/api/v1/namespaces/default")
+        self.server.wait_ready()
 
     def endpoints(self, _directory, _ca):
         return self.members
@@ -305,9 +303,53 @@ class Migration(ApiServerCase):
         self.assertEqual(json.loads(watch.readline())["object"]["data"], {"k": "on Troupe"})
 
 
+class Events(ApiServerCase):
+    """The steps of docs/operate/kubernetes-events.md. `members` are etcd's."""
+
+    program, flags = ETCD, ()
+    PATH = "/api/v1/namespaces/default/events"
+
+    def restart_api_server(self, *flags):
+        self.server.kill()
+        self.start_api_server(*flags)
+
+    def record(self, name):
+        event = {"metadata": {"name": name}, "involvedObject": {"namespace": "default"}}
+        self.wait_for("POST", self.PATH, event, (201, 409))
+
+    def names(self, path):
+        return [each["metadata"]["name"] for each in self.get(path)["items"]]
+
+    def test_troupe_holds_only_the_events_and_can_be_lost_and_left(self):
+        page = (pathlib.Path(__file__).resolve().parents[2] / "docs/operate/kubernetes-events.md").read_text()
+        flag = re.search(r"--etcd-servers-overrides=[^#\s]+#", page)[0]
+        self.create(["a"])
+        self.record("on-etcd")
+        troupe = self.enterContext(
+            founding(3, PROGRAM, self.directory / "troupe", ApiServerCase.flags, authority=self.ca))
+        self.restart_api_server(flag + ";".join(each.url for each in troupe))
+        self.create(["b"])
+        self.record("on-troupe")
+        troupe.leader().kill()
+        self.record("on-troupe-2")
+        for path in self.PATH, "/apis/events.k8s.io/v1/namespaces/default/events":
+            self.assertEqual(self.names(path), ["on-troupe", "on-troupe-2"])
+        with Caller(troupe.leader()) as caller:
+            stored = caller.call("KV/Range", key=b"/", range_end=b"0").kvs
+        self.assertEqual({each.key.split(b"/")[2] for each in stored}, {b"events"})
+        self.assertTrue(all(each.lease for each in stored))
+
+        troupe.kill()
+        self.create(["c"])
+        probes = re.findall(r"/\w+z\?\S+", page)
+        self.assertEqual([self.server.request("GET", each)[0] for each in probes], [200, 200])
+
+        self.restart_api_server()
+        self.record("on-etcd-2")
+        self.assertEqual(self.names(self.PATH), ["on-etcd", "on-etcd-2"])
+        self.assertEqual(self.names(f"{CONFIG_MAPS}?labelSelector=test"), ["a", "b", "c"])
+
+
 if __name__ == "__main__":
-    if not APISERVER:
-        print("skipped: needs kube-apiserver in PATH or in KUBE_APISERVER. To get it, run: "
-              "micromamba create -y -p build/kubernetes-server -c conda-forge kubernetes-server")
-        sys.exit(SKIPPED)
+    APISERVER = api_server.find()
     unittest.main()

@@ -2,11 +2,24 @@
 
 import http.client
 import json
+import os
+import shutil
 import subprocess
+import sys
 
+from ci import SKIPPED
 from deadlines import PATIENCE_SECONDS
 from pki import CLIENT, SERVER
-from server_process import DIE_WITH_PARENT, free_port
+from server_process import DIE_WITH_PARENT, free_port, wait_until
+
+
+def find():
+    """Returns the program from KUBE_APISERVER or PATH, or ends the test as skipped."""
+    if program := os.environ.get("KUBE_APISERVER") or shutil.which("kube-apiserver"):
+        return program
+    print("skipped: needs kube-apiserver in PATH or in KUBE_APISERVER. To get it, run: "
+          "micromamba create -y -p build/kubernetes-server -c conda-forge kubernetes-server")
+    sys.exit(SKIPPED)
 
 
 class ApiServer:
@@ -30,6 +43,10 @@ class ApiServer:
                 f"--service-account-key-file={accounts.key}", f"--service-account-signing-key-file={accounts.key}",
                 "--service-account-issuer=test", "--service-cluster-ip-range=10.96.0.0/24", *flags,
             ], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=directory)
+
+    def wait_ready(self):
+        for path in "/readyz", "/api/v1/namespaces/default":
+            wait_until(lambda path=path: self.request("GET", path)[0] == 200, self.log_tail, 5 * PATIENCE_SECONDS)
 
     def kill(self):
         self._process.kill()
