@@ -248,6 +248,9 @@ class OnTroupe(AnyUpstream, AccessCase):
         self.expect_put(lines, "before")
         for member in members:
             restart(members, member)
+        # Until then the relay trusts its last check of the token.
+        checks = self.relay.metric(CHECKS) + 2
+        wait_until(lambda: self.relay.metric(CHECKS) >= checks, "two rechecks")
         self.etcdctl.write("watch --rev=1 b\n")
         for key in "ba":
             anonymous.login("root").call("KV/Put", key=key.encode(), value=b"after")
