@@ -21,6 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* in_use_name = "member-in-use";
+constexpr const char* founded_name = "member-founded";
 
 /// Also gives a kubelet the time to stop this process, if kubeadm restores the old manifest next.
 constexpr std::chrono::seconds quiet_period{5};
@@ -132,6 +133,12 @@ void prepare_nested_directory(storage::file_system& files, const fs::path& data_
     // A new member must not hide what the outer directory holds.
     refuse_etcd_data(outer);
     data_directory::existing(files, outer.string()).identity();
+    if (fs::exists(outer / founded_name) && !fs::exists(data_dir / data_directory::disowned_name))
+      throw storage::storage_error{
+        errc::data_damaged,
+        fmt::format("{0} had a member, but was removed or emptied. To use a restore or a copy, put "
+                    "its whole data directory in place of {1}. To start without data, empty {1}",
+                    data_dir.string(), outer.string())};
   }
   fs::create_directories(data_dir.parent_path());
   if (const auto guard = outer / etcd_guard_path; !fs::exists(guard))
@@ -147,15 +154,19 @@ void refuse_rolled_back(storage::file_system& files, const fs::path& data_dir) {
       errc::data_outdated,
       fmt::format("{} was replaced by a copy while the member ran, so it may lack entries that the "
                   "member has acknowledged: run `troupectl member replace` and start it with an "
-                  "empty data directory. If it is a restored snapshot, or was copied after the "
-                  "member's last run, delete {}",
-                  data_dir.string(), (outer_of(data_dir) / in_use_name).string())};
+                  "empty {}. If it is a restored snapshot, or was copied after the "
+                  "member's last run, delete {} and restart it",
+                  data_dir.string(), outer_of(data_dir).string(),
+                  (outer_of(data_dir) / in_use_name).string())};
 }
 
 void mark_in_use(storage::file_system& files, const fs::path& data_dir) {
-  if (is_nested(data_dir))
-    storage::write_checked_file(files, outer_of(data_dir).string(), in_use_name,
-                                origin_of(data_dir));
+  if (!is_nested(data_dir))
+    return;
+  const auto outer = outer_of(data_dir);
+  if (!fs::exists(outer / founded_name))
+    storage::write_whole_file(files, outer.string(), founded_name, {});
+  storage::write_checked_file(files, outer.string(), in_use_name, origin_of(data_dir));
 }
 
 void mark_stopped(storage::file_system& files, const fs::path& data_dir) {

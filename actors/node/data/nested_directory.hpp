@@ -8,7 +8,8 @@
 /// `OUTER/member` and copying a backup over `OUTER`, as kubeadm does. No newer file survives that.
 ///
 /// From a start to the next clean stop, `OUTER/member-in-use` holds the directory's creation time.
-/// If they differ, the directory was replaced while the member ran.
+/// If they differ, the directory was replaced while the member ran. `OUTER/member-founded` stays,
+/// so that a member whose directory is gone does not found an empty cluster.
 ///
 /// The functions take a result of `absolute_path`, and do nothing for any other data directory.
 /// They throw storage_error or std::filesystem::filesystem_error.

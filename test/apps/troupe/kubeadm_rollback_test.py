@@ -140,7 +140,7 @@ class Layout(RollbackCase):
         restart(patch(member))
         self.assertEqual(keys_of(member), ["a"])
         member.stop()
-        self.assertEqual(sorted(os.listdir(member.data_dir)), ["member", "notes"])
+        self.assertEqual(sorted(os.listdir(member.data_dir)), ["member", "member-founded", "notes"])
 
     def test_a_start_without_the_patch_changes_nothing(self):
         (member,) = self.start([patch(self.single())])
@@ -154,6 +154,15 @@ class Layout(RollbackCase):
         member.use([PROGRAM])
         restart(patch(member))
         self.assertEqual(keys_of(member), ["a"])
+
+    def test_a_member_whose_directory_is_gone_founds_no_empty_cluster(self):
+        (member,) = self.start([patch(self.single())])
+        for end in member.kill, member.stop:
+            end()
+            shutil.rmtree(member.data_dir / "member")
+            self.assert_refused(member, f"To start without data, empty {member.data_dir}")
+            shutil.rmtree(member.data_dir)
+            restart(member)
 
     def test_refuses_to_hide_the_data_of_etcd(self):
         (member,) = self.start([Server(ETCD, self.directory)])
