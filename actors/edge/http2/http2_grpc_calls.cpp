@@ -317,7 +317,7 @@ bool http2_grpc_calls::can_resend(const http2_stream& s, const grpc_refusal& sta
 }
 
 // The GOAWAY comes first, so that the library does not choose this connection for its only retry.
-// Open calls continue, and the client closes the connection after them.
+// Open calls continue, and the connection ends after them.
 void http2_grpc_calls::send_elsewhere(http2_stream& s) {
   const bool is_first = !std::exchange(sent_away_, true);
   context_.shared.reconnects->on_refusal(

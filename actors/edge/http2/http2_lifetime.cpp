@@ -73,8 +73,7 @@ time_point http2_lifetime::check() {
   if (final_goaway_due_ <= context_.now) {
     final_goaway_due_ = time_point::max();
     context_.draining = drain_phase::final_notice;
-    context_.submit_goaway(nghttp2_session_get_last_proc_stream_id(context_.session),
-                           NGHTTP2_NO_ERROR);
+    submit_goaway(NGHTTP2_NO_ERROR);
   }
   return std::min({first_request_due_, settings_due_, final_goaway_due_, header_due_, idle_due,
                    check_keepalive()});
@@ -109,25 +108,32 @@ void http2_lifetime::drain() {
   settings_due_ = time_point::max();
   // Calls that are in flight when the client reads the notice are still served (RFC 9113, 6.8).
   final_goaway_due_ = context_.schedule(context_.limits.goaway_timeout);
-  if (has_sent_goaway_) // nghttp2 sends no second notice
+  if (std::exchange(has_sent_goaway_, false)) // nghttp2 sends no second notice
     on_goaway_sent();
 }
 
 // nghttp2 would send a PING before a GOAWAY that is still queued.
 void http2_lifetime::on_goaway_sent() {
-  has_sent_goaway_ = true;
-  if (context_.draining == drain_phase::announced)
+  if (!std::exchange(has_sent_goaway_, true) && !closing_)
     nghttp2_submit_ping(context_.session, NGHTTP2_FLAG_NONE, goaway_ping.data());
 }
 
+// grpc-java keeps a connection until the server closes it, which follows the final GOAWAY.
 void http2_lifetime::on_ping_ack(const nghttp2_ping& ack) {
-  if (context_.draining == drain_phase::announced
-      && std::ranges::equal(ack.opaque_data, goaway_ping))
+  if (!has_sent_goaway_ || !std::ranges::equal(ack.opaque_data, goaway_ping))
+    return;
+  if (context_.draining == drain_phase::announced)
     final_goaway_due_ = context_.schedule({});
+  else if (!context_.excludes_new_streams)
+    submit_goaway(NGHTTP2_NO_ERROR);
+}
+
+void http2_lifetime::submit_goaway(std::uint32_t error, std::string_view why) {
+  context_.submit_goaway(nghttp2_session_get_last_proc_stream_id(context_.session), error, why);
 }
 
 void http2_lifetime::close(std::uint32_t error, std::string_view why) {
-  context_.submit_goaway(nghttp2_session_get_last_proc_stream_id(context_.session), error, why);
+  submit_goaway(error, why);
   closing_ = true;
 }
 

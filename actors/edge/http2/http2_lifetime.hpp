@@ -108,6 +108,7 @@ public:
   }
 
 private:
+  void submit_goaway(std::uint32_t error, std::string_view why = {});
   time_point check_idle();
   time_point check_keepalive();
 

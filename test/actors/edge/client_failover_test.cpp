@@ -58,12 +58,24 @@ TEST(client_failover, a_refused_call_is_reset_after_a_goaway_that_spares_open_ca
   c.pass(1min);
   c.answer(message_to({7, 42, watch}, "event"));
   c.run();
-  EXPECT_THAT(c.peer.goaway_last_streams, testing::ElementsAre(INT32_MAX));
+  EXPECT_THAT(c.peer.goaway_last_streams, testing::ElementsAre(INT32_MAX, watch + 2));
   EXPECT_EQ(c.peer.of(watch).data, framed("event"));
   c.link.drain(c.now);
   c.run();
   c.pass(1ms);
   EXPECT_EQ(c.peer.of(watch).status(), "14 etcdserver: server stopped");
+}
+
+TEST(client_failover, the_server_closes_the_connection_after_its_last_call) {
+  conversation c;
+  const auto open = c.peer.call(put, framed("x"), true, jetcd);
+  c.run();
+  c.take();
+  refuse(c, put, jetcd);
+  EXPECT_FALSE(c.link.finished());
+  c.answer(reply_with({7, 42, open}, blob{}));
+  c.run();
+  EXPECT_TRUE(c.link.finished());
 }
 
 TEST(client_failover, the_c_core_gets_a_goaway_that_excludes_no_accepted_write) {

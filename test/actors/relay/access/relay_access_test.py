@@ -246,11 +246,14 @@ class OnTroupe(AnyUpstream, AccessCase):
         anonymous, lines = self.enterContext(Caller(self.relay)), self.start_etcdctl_watch("root", "a")
         anonymous.login("root").call("KV/Put", key=b"a", value=b"before")
         self.expect_put(lines, "before")
+        stale = self.watch(anonymous.login("root").token, b"a")
         for member in members:
             restart(members, member)
         # Until then the relay trusts its last check of the token.
-        checks = self.relay.metric(CHECKS) + 2
-        wait_until(lambda: self.relay.metric(CHECKS) >= checks, "two rechecks")
+        checks = self.relay.metric(CHECKS) + 4
+        wait_until(lambda: self.relay.metric(CHECKS) >= checks, "two rechecks of each token")
+        # Unlike later releases, etcdctl 3.4 would log in again after a canceled watch too.
+        self.assertEqual(stale.create(b"b"), EXPIRED)
         self.etcdctl.write("watch --rev=1 b\n")
         for key in "ba":
             anonymous.login("root").call("KV/Put", key=key.encode(), value=b"after")
