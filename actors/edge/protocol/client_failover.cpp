@@ -8,8 +8,8 @@ namespace troupe {
 
 namespace {
 
-/// The first version of gRPC's C core (gRPC 1.59) that tries its next address after 250 ms.
-constexpr int happy_eyeballs_version = 36;
+/// The first version of gRPC's C core (gRPC 1.60) that tries its next address after 250 ms.
+constexpr int happy_eyeballs_version = 37;
 
 bool is_one_address(std::string_view authority) {
   const auto address = parse_host_port(authority);
@@ -22,7 +22,7 @@ client_failover failover_of(std::string_view user_agent, std::string_view author
   using enum client_failover;
   const auto has = [&](std::string_view name) { return user_agent.find(name) != user_agent.npos; };
   // These may send the address of each connection as its authority. The others send their target.
-  if (has("grpc-go/") || has("grpc-java-") || has("grpc-dotnet/"))
+  if (has("grpc-go/") || has("grpc-java-"))
     return after_reset;
   if (is_one_address(authority))
     return none;

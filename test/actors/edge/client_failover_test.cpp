@@ -33,7 +33,7 @@ bool is_ready(conversation& c) {
 
 TEST(client_failover, depends_on_the_library_and_on_its_target) {
   using enum client_failover;
-  constexpr auto c_core = "grpc-python/1.59.0 grpc-c/36.0.0 (linux; chttp2)";
+  constexpr auto c_core = "grpc-python/1.60.0 grpc-c/37.0.0 (linux; chttp2)";
   for (const auto* address : {"10.0.0.1:2379", "[::1]:2379", "localhost:2379"}) {
     EXPECT_EQ(failover_of("app grpc-go/1.82.1", address), after_reset);
     for (const auto* agent : {c_core, old_c_core, "grpc-node-js/1.14.7"})

@@ -42,7 +42,7 @@ class Library(NamedTuple):
 
 
 def installed(troupe_driver):
-    """The libraries that need no download. Debian's grpcio is older than gRPC 1.59."""
+    """The libraries that need no download. Debian's grpcio is older than gRPC 1.60."""
     grpcio = [sys.executable, "-B", str(SOURCE / "python/driver.py")]
     streams = ("renew", "list", "watch")
     return [Library("Troupe's C++ client", [troupe_driver], ("watch",)),

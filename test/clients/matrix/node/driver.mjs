@@ -6,7 +6,7 @@ import { setTimeout } from "node:timers/promises";
 import { handleWhen, retry } from "cockatiel";
 import { Etcd3 } from "etcd3";
 
-const unapplied = /no connection (available|established)|REFUSED_STREAM/i;
+const unapplied = /no connection (available|established)|stream refused/i;
 const safe = { global: retry(handleWhen((error) => unapplied.test(error.message)), { maxAttempts: 3 }) };
 const client = new Etcd3({ hosts: process.argv[2].split(","), faultHandling: process.argv[3] === "safe" ? safe : {} });
 
