@@ -21,8 +21,8 @@ struct diagnostics_call {
   rpc_method method = rpc_method::diagnostics_status;
   access granted = access::full;
   members_applied members = {};
-  /// The caller may see the names of keys.
-  bool is_root = false;
+  /// Only with full access. Null for an anonymous caller.
+  caller_ptr sender = nullptr;
 };
 
 } // namespace troupe

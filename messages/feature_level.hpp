@@ -34,4 +34,7 @@ inline constexpr std::uint32_t stamp_feature_level = 8;
 /// The level from which a grant replaces every earlier one of its role for the same range.
 inline constexpr std::uint32_t grant_replacement_feature_level = 9;
 
+/// The level from which a full prefix takes the writes that are needed to empty it.
+inline constexpr std::uint32_t quota_drain_feature_level = 9;
+
 } // namespace troupe

@@ -149,7 +149,7 @@ constexpr auto rpc_rules = [] {
     {keys_set_quota, "troupepb.Keys", "SetQuota", unary, {"keys/set-quota"},
      proposal, root, writes, bounded, leader_required, voters, no_window, no_key},
     {keys_list_quotas, "troupepb.Keys", "ListQuotas", unary, {"keys/list-quotas"},
-     long_read, root, reads, bounded, leader_required, voters, lists, no_key},
+     long_read, key_permission, reads, bounded, leader_required, voters, lists, no_key},
     {changes_read, "troupepb.Changes", "Read", unary, {},
      long_read, root, reads, bounded, leader_required, voters, lists, no_key},
     {diagnostics_status, "troupepb.Diagnostics", "Status", unary, {"diagnostics/status"},

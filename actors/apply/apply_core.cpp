@@ -148,9 +148,9 @@ void apply_core::on(store_result result, apply_output& out) {
     auth_ = result.auth->state;
   if (result.quotas)
     quotas_.on(*result.quotas);
-  for (const auto& [folder, state] : result.verdicts)
-    quotas_.on_verdict(folder, static_cast<quota::folder_state>(state));
-  quotas_.on(result.events, store_.floor);
+  for (const auto& [folder, verdict] : result.verdicts)
+    quotas_.on_verdict(folder, verdict);
+  quotas_.on(result.events, store_.floor, store_.progress.feature_level);
   if (result.pinned)
     out.quota_scan = quotas_.start_scan(std::move(result.pinned));
   check_prefix_quotas(out);
@@ -224,7 +224,7 @@ void apply_core::check_prefix_quotas(apply_output& out) {
   if (raft_.role == raft_role::leader)
     if (auto verdicts = quotas_.take_proposal(now_))
       out.to_propose.push_back({0, entry_kind::command, std::move(*verdicts)});
-  if (auto report = quotas_.take_report(now_))
+  if (auto report = quotas_.take_report(now_, store_.revision))
     meter_->quotas.set(std::move(report));
 }
 

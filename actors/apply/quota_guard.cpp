@@ -1,6 +1,8 @@
 #include "actors/apply/quota_guard.hpp"
 
 #include "messages/command.hpp"
+#include "messages/feature_level.hpp"
+#include "messages/proto/record.pb.h"
 
 #include <algorithm>
 #include <chrono>
@@ -35,7 +37,7 @@ quota::folder_usage usage_of(const mvcc::event& change) {
 
 void quota_guard::on(const quota::quota_state& applied) {
   for (auto& [name, each] : folders_)
-    each.applied = QuotaUsage::OPEN;
+    each.applied = {};
   change_quotas(*std::exchange(table_, applied.table));
   for (const auto& [name, verdict] : applied.verdicts)
     on_verdict(name, verdict);
@@ -43,24 +45,20 @@ void quota_guard::on(const quota::quota_state& applied) {
   has_news_ = true;
 }
 
-void quota_guard::on_verdict(const std::string& name, quota::folder_state verdict) {
+void quota_guard::on_verdict(const std::string& name, const quota::verdict& verdict) {
   auto& entry = *track(name, table_->quota_of(name), true);
   entry.second.applied = verdict;
-  note_difference(entry);
+  if (verdict.margin_end_bytes != 0)
+    entry.second.margin_end_bytes = 0;
+  judge(entry);
   next_proposal_ = time_point::min();
   if (folders_.size() <= max_cheap_report_folders)
     next_report_ = time_point::min();
   has_news_ = true;
 }
 
-void quota_guard::note_difference(const folder_map::value_type& entry) {
-  if (entry.second.wanted != entry.second.applied)
-    to_propose_.insert(entry.first);
-  else if (!to_propose_.empty())
-    to_propose_.erase(entry.first);
-}
-
 void quota_guard::change_quotas(const quota::quota_table& before) {
+  folder_counts_.clear();
   for (auto it = folders_.begin(); it != folders_.end();) {
     auto& [name, each] = *it;
     const auto* previous = std::exchange(each.quota, table_->quota_of(name));
@@ -69,8 +67,9 @@ void quota_guard::change_quotas(const quota::quota_table& before) {
       it = folders_.erase(it);
       continue;
     }
+    ++folder_counts_[each.quota];
     if (each.quota->max_bytes() != previous->max_bytes())
-      each.closes_at.reset();
+      each.margin_end_bytes = 0;
     judge(*it++);
   }
   for (const auto& [prefix, added] : table_->quotas()) {
@@ -81,60 +80,76 @@ void quota_guard::change_quotas(const quota::quota_table& before) {
     if (quota::head_of(prefix) == prefix)
       track(prefix, &added);
   }
-  if (std::exchange(has_too_many_folders_, false))
-    queue_scans();
+  recheck_overflows();
 }
 
-void quota_guard::queue_scans() {
-  for (const auto& [prefix, each] : table_->quotas())
+void quota_guard::recheck_overflows() {
+  for (const auto& prefix : std::exchange(overflows_, {})) {
     to_scan_.insert(quota::head_of(prefix));
+    rechecked_overflows_.insert(prefix);
+  }
 }
 
 auto quota_guard::track(std::string_view name, const troupepb::Quota* quota, bool is_required)
   -> folder_map::value_type* {
   if (const auto found = folders_.find(name); found != folders_.end())
     return &*found;
-  if (is_required || folders_.size() < quota::max_folders || name == quota->prefix())
-    return &*folders_.emplace(name, folder{.quota = quota, .floor = floor_}).first;
-  has_too_many_folders_ = true;
-  return nullptr;
+  auto& count = folder_counts_[quota];
+  if (count >= quota::max_folders && !is_required) {
+    overflows_.insert(quota->prefix());
+    return nullptr;
+  }
+  ++count;
+  return &*folders_.emplace(name, folder{.quota = quota, .floor = floor_}).first;
 }
 
-void quota_guard::on(std::span<const mvcc::event> events, std::int64_t floor) {
+void quota_guard::on(std::span<const mvcc::event> events, std::int64_t floor,
+                     std::uint32_t feature_level) {
   if (!table_->quotas().empty())
-    for (const auto& change : events)
-      for (const auto& [name, quota] : table_->folders_of(change.kv.key)) {
-        has_news_ = true;
+    for (const auto& change : events) {
+      has_news_ = true;
+      for (const auto& [name, quota] : table_->folders_of(change.kv.key))
         if (auto* entry = track(name, quota)) {
           const auto added = usage_of(change);
           entry->second.usage += added;
           entry->second.recent += added;
           judge(*entry);
         }
-      }
-  if (std::exchange(floor_, floor) == floor)
+    }
+  const bool can_drain = feature_level >= quota_drain_feature_level;
+  if (floor == floor_ && can_drain == can_drain_)
     return;
+  floor_ = floor;
+  can_drain_ = can_drain;
   for (auto& entry : folders_)
     judge(entry);
-  if (std::exchange(has_too_many_folders_, false))
-    queue_scans();
+  recheck_overflows();
+  next_report_ = time_point::min();
+  has_news_ = true;
 }
 
 void quota_guard::judge(folder_map::value_type& entry) {
   auto& [name, each] = entry;
   const auto& usage = each.usage;
   const auto max_bytes = each.quota->max_bytes();
-  // The margin lets updates go on, with which Kubernetes begins a deletion. It starts from the live
-  // bytes at the first refusal if those are more, because no compaction can remove them.
+  auto& end = each.margin_end_bytes;
+  // The margin begins with the first refusal, so the writes that were in flight do not use it up.
   if (max_bytes == 0 || usage.bytes < max_bytes)
-    each.closes_at.reset();
-  else if (!each.closes_at && each.applied != QuotaUsage::OPEN)
-    each.closes_at = std::max(max_bytes, usage.bytes - usage.history_bytes) + (max_bytes / 4);
+    end = 0;
+  else if (end == 0 && each.applied.margin_end_bytes != 0)
+    end = std::max(each.applied.margin_end_bytes, quota::margin_end(max_bytes, 0));
+  else if (end == 0 && each.applied.state != QuotaUsage::OPEN)
+    end = quota::margin_end(max_bytes, usage.bytes - usage.history_bytes);
   const auto percent = percent_of(usage, *each.quota);
-  each.wanted = percent >= 100 ? QuotaUsage::FULL : QuotaUsage::OPEN;
-  if (each.closes_at && usage.bytes >= *each.closes_at)
-    each.wanted = QuotaUsage::CLOSED;
-  note_difference(entry);
+  each.wanted = {percent >= 100 ? QuotaUsage::FULL : QuotaUsage::OPEN, can_drain_ ? end : 0};
+  if (end != 0 && usage.bytes >= end)
+    each.wanted.state = can_drain_ && usage.bytes / quota::closing_factor < end
+                          ? QuotaUsage::LIMITED
+                          : QuotaUsage::CLOSED;
+  if (each.wanted != each.applied)
+    to_propose_.insert(name);
+  else if (!to_propose_.empty())
+    to_propose_.erase(name);
   // A scan must free a share of what it reads, unless the folder is near its limit.
   if (each.floor < floor_ && usage.history_bytes > 0
       && (usage.history_bytes >= usage.bytes / 32 || percent >= 75)) {
@@ -153,42 +168,58 @@ auto quota_guard::folders_under(const std::string& prefix)
 std::shared_ptr<quota::quota_scan>
 quota_guard::start_scan(std::shared_ptr<const mvcc::pinned> state) {
   scan_is_first_ = std::exchange(next_scan_is_first_, false);
-  for (const auto& prefix : std::exchange(to_scan_, {})) {
-    if (!scanning_.empty() && prefix.starts_with(scanning_.back()))
-      continue;
-    scanning_.push_back(prefix);
+  for (const auto& prefix : std::exchange(to_scan_, {}))
+    if (scanning_.empty() || !prefix.starts_with(scanning_.back()))
+      scanning_.push_back(prefix);
+  auto scan = std::make_shared<quota::quota_scan>(std::move(state), table_, scanning_);
+  for (const auto& prefix : scanning_)
     for (auto& [name, each] : folders_under(prefix)) {
       each.recent = {};
       each.floor = floor_;
+      scan->require(name);
     }
-  }
-  return std::make_shared<quota::quota_scan>(std::move(state), table_, scanning_);
+  return scan;
 }
 
 void quota_guard::on(const quota::scan_result& result) {
-  has_too_many_folders_ |= result.has_too_many_folders;
+  for (const auto& prefix : std::exchange(scanning_, {}))
+    take_figures(prefix, result);
+  // New folders come last, so that they can take the places of those that are gone.
   for (const auto& [name, usage] : result.folders)
-    if (const auto* quota = table_->quota_of(name))
-      track(name, quota);
-  for (const auto& prefix : std::exchange(scanning_, {})) {
-    const auto scanned = folders_under(prefix);
-    for (auto it = scanned.begin(); it != scanned.end();) {
-      auto& [name, each] = *it;
-      const auto known_bytes = std::exchange(each.usage, each.recent).bytes;
-      each.floor = result.floor;
-      if (const auto found = result.folders.find(name); found != result.folders.end())
-        each.usage += found->second;
-      if (each.usage.bytes > known_bytes)
-        each.closes_at.reset();
-      judge(*it);
-      const bool is_gone =
-        each.usage.bytes == 0 && each.applied == QuotaUsage::OPEN && name != each.quota->prefix();
-      it = is_gone ? folders_.erase(it) : std::next(it);
-    }
-  }
+    if (const auto* quota = table_->quota_of(name);
+        quota != nullptr && usage.bytes > 0 && !folders_.contains(name))
+      if (auto* entry = track(name, quota)) {
+        entry->second.usage = usage;
+        entry->second.floor = result.floor;
+        judge(*entry);
+      }
+  overflows_.insert(result.overflowing_quotas.begin(), result.overflowing_quotas.end());
+  std::erase_if(rechecked_overflows_,
+                [this](const auto& prefix) { return !to_scan_.contains(quota::head_of(prefix)); });
   scan_is_first_ = false;
   next_report_ = time_point::min();
   has_news_ = true;
+}
+
+void quota_guard::take_figures(const std::string& prefix, const quota::scan_result& result) {
+  const bool is_partial = result.unreadable_prefixes.contains(prefix);
+  const auto scanned = folders_under(prefix);
+  for (auto it = scanned.begin(); it != scanned.end();) {
+    auto& [name, each] = *it;
+    auto measured = each.recent;
+    if (const auto found = result.folders.find(name); found != result.folders.end())
+      measured += found->second;
+    if (measured.bytes > each.usage.bytes)
+      each.margin_end_bytes = 0;
+    if (!is_partial || measured.bytes > each.usage.bytes)
+      each.usage = measured;
+    each.floor = result.floor;
+    judge(*it);
+    const bool is_gone =
+      each.usage.bytes == 0 && each.applied == quota::verdict{} && name != each.quota->prefix();
+    folder_counts_[each.quota] -= is_gone ? 1 : 0;
+    it = is_gone ? folders_.erase(it) : std::next(it);
+  }
 }
 
 std::optional<blob> quota_guard::take_proposal(time_point now) {
@@ -197,10 +228,12 @@ std::optional<blob> quota_guard::take_proposal(time_point now) {
   record::QuotaVerdicts command;
   for (const auto& name : to_propose_) {
     if (const auto& each = folders_.at(name);
-        each.wanted > each.applied || !(scan_is_first_ || next_scan_is_first_)) {
+        !is_measuring()
+        || quota::strictness(each.wanted.state) > quota::strictness(each.applied.state)) {
       auto& verdict = *command.add_verdicts();
       verdict.set_folder(name);
-      verdict.set_state(each.wanted);
+      verdict.set_state(each.wanted.state);
+      verdict.set_margin_end_bytes((is_measuring() ? each.applied : each.wanted).margin_end_bytes);
     }
     if (command.verdicts_size() == max_verdicts_per_entry)
       break;
@@ -211,15 +244,20 @@ std::optional<blob> quota_guard::take_proposal(time_point now) {
   return encode_command(command_kind::quota_verdicts, command.SerializeAsString());
 }
 
-std::shared_ptr<const troupepb::ListQuotasResponse> quota_guard::take_report(time_point now) {
+std::shared_ptr<const troupepb::ListQuotasResponse>
+quota_guard::take_report(time_point now, std::int64_t revision) {
   if (now < next_report_ || !std::exchange(has_news_, false))
     return nullptr;
   next_report_ = now + std::chrono::seconds{1 + (folders_.size() / max_reported_folders)};
   const auto report = std::make_shared<troupepb::ListQuotasResponse>();
-  report->set_measuring(scan_is_first_ || next_scan_is_first_);
-  report->set_too_many_folders(has_too_many_folders_);
-  for (const auto& [prefix, each] : table_->quotas())
+  report->set_measuring(is_measuring());
+  report->set_revision(scanning_.empty() && to_scan_.empty() && to_propose_.empty() ? revision
+                                                                                    : -1);
+  for (const auto& [prefix, each] : table_->quotas()) {
     *report->add_quotas() = each;
+    if (overflows_.contains(prefix) || rechecked_overflows_.contains(prefix))
+      report->add_overflowing_quotas(prefix);
+  }
   std::vector<std::pair<std::int64_t, const folder_map::value_type*>> ranking;
   ranking.reserve(folders_.size());
   for (const auto& entry : folders_)
@@ -234,7 +272,7 @@ std::shared_ptr<const troupepb::ListQuotasResponse> quota_guard::take_report(tim
     row.set_bytes(each.usage.bytes);
     row.set_history_bytes(each.usage.history_bytes);
     row.set_percent(percent);
-    row.set_state(each.applied);
+    row.set_state(each.applied.state);
   }
   return report;
 }

@@ -27,10 +27,10 @@ class quota_guard {
 public:
   /// Replaces all quotas and verdicts.
   void on(const quota::quota_state& applied);
-  void on_verdict(const std::string& name, quota::folder_state verdict);
+  void on_verdict(const std::string& name, const quota::verdict& verdict);
 
   /// @param floor the compaction revision after the events.
-  void on(std::span<const mvcc::event> events, std::int64_t floor);
+  void on(std::span<const mvcc::event> events, std::int64_t floor, std::uint32_t feature_level);
 
   bool wants_scan() const {
     return scanning_.empty() && !to_scan_.empty();
@@ -45,8 +45,10 @@ public:
   std::optional<blob> take_proposal(time_point now);
 
   /// Returns the figures if they are due: after a second, or more with very many folders, and at
-  /// once after a scan, a new quota, or a verdict among few folders.
-  std::shared_ptr<const troupepb::ListQuotasResponse> take_report(time_point now);
+  /// once after a scan, a compaction, a new quota, or a verdict among few folders.
+  /// @param revision that of the last events.
+  std::shared_ptr<const troupepb::ListQuotasResponse> take_report(time_point now,
+                                                                  std::int64_t revision);
 
 private:
   struct folder {
@@ -56,30 +58,39 @@ private:
     quota::folder_usage recent = {};
     /// The compaction revision that `usage` accounts for.
     std::int64_t floor = 0;
-    /// While it is at its byte limit: the size from which it refuses all puts.
-    std::optional<std::int64_t> closes_at = {};
-    quota::folder_state wanted = troupepb::QuotaUsage::OPEN;
-    quota::folder_state applied = troupepb::QuotaUsage::OPEN;
+    /// As in a verdict, but also below the feature level that stores it.
+    std::int64_t margin_end_bytes = 0;
+    quota::verdict wanted = {};
+    quota::verdict applied = {};
   };
 
   using folder_map = std::map<std::string, folder, std::less<>>;
 
   void change_quotas(const quota::quota_table& before);
-  /// Returns null if there are too many folders, unless `is_required`.
+  /// Returns null if the quota has too many folders, unless `is_required`.
   folder_map::value_type* track(std::string_view name, const troupepb::Quota* quota,
                                 bool is_required = false);
   /// Returns the folders that start with `prefix`.
   std::ranges::subrange<folder_map::iterator> folders_under(const std::string& prefix);
   void judge(folder_map::value_type& entry);
-  void note_difference(const folder_map::value_type& entry);
+  /// Replaces the figures of the folders that start with a prefix that was scanned.
+  void take_figures(const std::string& prefix, const quota::scan_result& result);
   /// Finds the folders that there was no room for.
-  void queue_scans();
+  void recheck_overflows();
+
+  bool is_measuring() const {
+    return scan_is_first_ || next_scan_is_first_;
+  }
 
   std::shared_ptr<const quota::quota_table> table_ = quota::quota_state{}.table;
   folder_map folders_;
+  /// For lookups only.
+  std::map<const troupepb::Quota*, std::size_t> folder_counts_;
   /// The folders whose verdict differs from the wanted one.
   std::set<std::string> to_propose_;
   std::int64_t floor_ = 0;
+  /// The feature level has LIMITED.
+  bool can_drain_ = false;
   std::set<std::string> to_scan_;
   /// The prefixes of the scan in progress.
   std::vector<std::string> scanning_;
@@ -87,7 +98,10 @@ private:
   /// figures may be too low, so no folder is opened.
   bool next_scan_is_first_ = false;
   bool scan_is_first_ = false;
-  bool has_too_many_folders_ = false;
+  /// The prefixes of the quotas with a folder that there was no room for. They move to the second
+  /// set while a scan checks whether that still holds.
+  std::set<std::string> overflows_;
+  std::set<std::string> rechecked_overflows_;
   time_point next_proposal_ = time_point::min();
   time_point next_report_ = time_point::min();
   bool has_news_ = true;

@@ -352,6 +352,9 @@ struct node_config {
 
   /// Stores the time, the user and the client's address with each change that this member receives.
   author_recording record_authors = author_recording::on;
+
+  /// /metrics names the fullest folders with a quota. Otherwise it shows only the highest usage.
+  bool metrics_folder_names = true;
 };
 
 } // namespace troupe

@@ -3,9 +3,11 @@
 #include "actors/read/queries.hpp"
 #include "actors/runtime/log/slow_request_log.hpp"
 #include "actors/runtime/text/kubernetes_value.hpp"
+#include "storage/quota/quota_report.hpp"
 #include "storage/requests/list_query.hpp"
 #include "storage/requests/usage_query.hpp"
 
+#include <climits>
 #include <vector>
 
 namespace troupe::read {
@@ -47,14 +49,13 @@ rpc_answer answer_usage(const read_context& context, const read_call& call,
   auto response =
     measure_usage(*context.engine.snapshot(), source.compacted(),
                   granted.unrestricted ? all_keys : granted.readable, request, *context.scanned);
-  if (const auto quotas = context.meter->quotas.get())
-    for (const auto& each : quotas->folders())
-      if (response.quotas_size() < max_usage_quotas
-          && (each.folder().starts_with(request.prefix())
-              || request.prefix().starts_with(each.folder()))
-          && (granted.unrestricted
-              || granted.readable.covers(mvcc::key_range::with_prefix(each.folder()))))
-        *response.add_quotas() = each;
+  if (const auto quotas = context.meter->quotas.get()) {
+    *response.mutable_quotas() =
+      quota::visible_part(*quotas, granted, max_usage_quotas + 1, request.prefix()).folders();
+    response.set_more_quotas(response.quotas_size() > max_usage_quotas);
+    if (response.more_quotas())
+      response.mutable_quotas()->RemoveLast();
+  }
   if (granted.unrestricted)
     *response.mutable_database() =
       database_usage(context.engine.sizes(), context.identity.quota_bytes);
@@ -65,11 +66,12 @@ rpc_answer answer_usage(const read_context& context, const read_call& call,
 
 rpc_answer answer_list_quotas(const read_context& context, const read_call& call,
                               const mvcc::snapshot& source) {
-  if (const auto denial = context.auth_state->check_root(caller_of(call.sender));
-      denial != errc::none)
+  const auto& sender = caller_of(call.sender);
+  if (const auto denial = context.auth_state->check_key_caller(sender); denial != errc::none)
     return deny_read(call, denial);
-  const auto latest = context.meter->quotas.get();
-  auto response = latest ? *latest : troupepb::ListQuotasResponse{};
+  troupepb::ListQuotasResponse response;
+  if (const auto latest = context.meter->quotas.get())
+    response = quota::visible_part(*latest, context.auth_state->permissions_of(sender), INT_MAX);
   context.fill(*response.mutable_header());
   response.mutable_header()->set_revision(source.revision());
   return context.reply_within_limit(call.call, errc::none, response);

@@ -40,6 +40,9 @@ public:
     if (report.content.v2_nodes > 0)
       log::warn("a snapshot in etcd's format omits the data of the v2 API",
                 {{"v2-nodes", report.content.v2_nodes}});
+    if (report.content.quotas > 0 || report.content.has_stamps)
+      log::warn("a snapshot in etcd's format omits quotas of prefixes and authors of changes",
+                {{"quotas", report.content.quotas}});
     return {.file = std::make_shared<etcd::input_file>(output.staging_path())};
   } catch (const storage::read_error& failure) {
     return {.failure = failure, .store_is_unreadable = true};

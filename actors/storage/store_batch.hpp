@@ -8,6 +8,7 @@
 #include "messages/rpc.hpp"
 #include "messages/state_mark.hpp"
 #include "storage/mvcc/event.hpp"
+#include "storage/quota/verdict.hpp"
 #include "storage/requests/alarms.hpp"
 
 #include <cstdint>
@@ -112,8 +113,8 @@ struct store_result {
   std::optional<auth_update> auth;
   /// Set if the batch changed a quota.
   std::shared_ptr<const quota::quota_state> quotas;
-  /// Otherwise, the folders whose verdict it changed, with their `quota::folder_state`.
-  std::vector<std::pair<std::string, int>> verdicts;
+  /// Otherwise, the folders whose verdict it changed.
+  std::vector<std::pair<std::string, quota::verdict>> verdicts;
   /// The state after the batch, if it asked for that.
   std::shared_ptr<const mvcc::pinned> pinned;
   /// Set if the batch had v2 entries.

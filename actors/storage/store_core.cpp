@@ -67,22 +67,20 @@ public:
   leases_and_quotas(const mvcc::store& store, const quota::quota_store& quotas)
       : stored_leases{store}, quotas_{quotas} {}
 
-  bool is_over_quota(const mvcc::source& before, std::string_view key) const override {
-    return quotas_.refuses_put(before, key);
+  bool is_over_quota(const mvcc::source& before, const write_set& writes) const override {
+    return quotas_.refuses(before, writes);
   }
 
 private:
   const quota::quota_store& quotas_;
 };
 
-void log_verdict(const record::QuotaVerdicts::Verdict& verdict) {
-  if (verdict.state() == troupepb::QuotaUsage::OPEN)
-    log::info("prefix is below its quota again", {{"prefix", verdict.folder()}});
+void log_verdict(const std::string& folder, quota::folder_state state) {
+  if (state == troupepb::QuotaUsage::OPEN)
+    log::info("prefix is below its quota again", {{"prefix", folder}});
   else
-    log::warn(
-      "prefix has reached its quota",
-      {{"prefix", verdict.folder()},
-       {"refused", verdict.state() == troupepb::QuotaUsage::FULL ? "new keys" : "all puts"}});
+    log::warn("prefix has reached its quota",
+              {{"prefix", folder}, {"refused", quota::refused_puts(state)}});
 }
 
 } // namespace
@@ -434,11 +432,15 @@ bool store_core::passes_space_alarm(const etcdserverpb::TxnRequest& request) {
 rpc_answer store_core::apply_quota(const command& what, store_result& out) {
   if (what.kind == command_kind::quota_verdicts) {
     const auto all = parse<record::QuotaVerdicts>(what);
-    for (const auto& verdict : all.verdicts())
-      if (quotas_.apply(verdict)) {
-        log_verdict(verdict);
-        out.verdicts.emplace_back(verdict.folder(), verdict.state());
-      }
+    for (const auto& each : all.verdicts()) {
+      const quota::verdict wanted{static_cast<quota::folder_state>(each.state()),
+                                  each.margin_end_bytes()};
+      const auto before = quotas_.apply(each.folder(), wanted);
+      if (before)
+        out.verdicts.emplace_back(each.folder(), wanted);
+      if (before && before->state != wanted.state)
+        log_verdict(each.folder(), wanted.state);
+    }
   } else {
     const auto request = parse<troupepb::SetQuotaRequest>(what);
     const auto& wanted = request.quota();

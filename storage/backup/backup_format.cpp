@@ -15,7 +15,6 @@ namespace {
 
 using storage::storage_error;
 
-constexpr std::string_view magic = "troupebk";
 constexpr std::uint32_t level_0_format = 1;
 constexpr std::uint32_t leveled_format = 2;
 

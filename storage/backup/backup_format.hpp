@@ -81,6 +81,9 @@ private:
   section last_ = section::end;
 };
 
+/// The first bytes of a backup.
+inline constexpr std::string_view magic = "troupebk";
+
 /// Everything before the digest at the end is a multiple of this: how etcd's clients see that a
 /// digest is there.
 inline constexpr std::size_t file_alignment = 512;

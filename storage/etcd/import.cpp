@@ -1,6 +1,7 @@
 #include "storage/etcd/import.hpp"
 
 #include "messages/feature_level.hpp"
+#include "storage/backup/backup_format.hpp"
 #include "storage/etcd/import_check.hpp"
 #include "storage/etcd/import_plan.hpp"
 #include "storage/etcd/plain_records.hpp"
@@ -189,11 +190,10 @@ private:
 
 bool is_etcd_file(const std::string& path) {
   // A backup may contain a bbolt database as a value, where a meta page could be.
-  constexpr std::string_view backup_magic = "troupebk";
   const input_file file{path};
   std::string start;
-  file.append(0, std::min<std::uint64_t>(file.size(), backup_magic.size()), start);
-  return start != backup_magic && bbolt_reader::recognizes(file);
+  file.append(0, std::min<std::uint64_t>(file.size(), backup::magic.size()), start);
+  return start != backup::magic && bbolt_reader::recognizes(file);
 }
 
 import_report import_database(const database& from, storage::engine& to,

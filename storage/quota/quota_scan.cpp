@@ -27,6 +27,7 @@ std::optional<scan_result> quota_scan::step(std::size_t max_versions) {
                                         range.end, /*fill_cache=*/false, visit);
     } catch (const storage::read_error&) {
       // The rest of the prefix is not counted: waiting for a repair would hold back compaction.
+      result_.unreadable_prefixes.insert(prefixes_.back());
       rest_.reset();
     }
     if (!rest_)
@@ -49,10 +50,10 @@ void quota_scan::add(std::string_view key, const read::key_usage& version) {
       continue;
     if (const auto found = folders.find(folder); found != folders.end())
       found->second += usage;
-    else if (folders.size() < max_folders || folder == quota->prefix())
+    else if (found_counts_[quota]++ < max_folders)
       folders.emplace(folder, usage);
     else
-      result_.has_too_many_folders = true;
+      result_.overflowing_quotas.insert(quota->prefix());
   }
 }
 

@@ -1,9 +1,12 @@
 #include "storage/quota/quota_store.hpp"
 
 #include "messages/ensure.hpp"
+#include "messages/feature_level.hpp"
+#include "storage/quota/folder_writes.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <sstream>
 #include <utility>
 
 namespace troupe::quota {
@@ -39,7 +42,10 @@ quota_store::quota_store(mvcc::store& store) : store_{store} {
   });
   state_.table = std::make_shared<quota_table>(std::move(quotas));
   visit_records(store, family::meta, verdict_prefix, [&](const auto& folder, const auto& value) {
-    state_.verdicts[folder] = value == "2" ? QuotaUsage::CLOSED : QuotaUsage::FULL;
+    auto& stored = state_.verdicts[folder];
+    int state = 0;
+    std::istringstream{value} >> state >> stored.margin_end_bytes >> stored.revision;
+    stored.state = static_cast<folder_state>(state);
   });
 }
 
@@ -63,39 +69,48 @@ std::string quota_store::apply(const troupepb::Quota& quota) {
   for (auto it = state_.verdicts.begin(); it != state_.verdicts.end();)
     if (const auto folder = it++->first;
         limits_of(before->quota_of(folder)) != limits_of(state_.table->quota_of(folder)))
-      set_verdict(folder, QuotaUsage::OPEN);
+      set_verdict(folder, {});
   return {};
 }
 
-bool quota_store::apply(const record::QuotaVerdicts::Verdict& verdict) {
-  const auto found = state_.verdicts.find(verdict.folder());
-  if (state_.table->quota_of(verdict.folder()) == nullptr
-      || verdict.state() == (found != state_.verdicts.end() ? found->second : QuotaUsage::OPEN))
-    return false;
-  set_verdict(verdict.folder(), static_cast<folder_state>(verdict.state()));
-  return true;
+std::optional<verdict> quota_store::apply(const std::string& folder, const verdict& wanted) {
+  const auto found = state_.verdicts.find(folder);
+  const auto before = found != state_.verdicts.end() ? verdict{found->second} : verdict{};
+  if (state_.table->quota_of(folder) == nullptr || wanted == before)
+    return std::nullopt;
+  set_verdict(folder, wanted);
+  return before;
 }
 
-void quota_store::set_verdict(const std::string& folder, folder_state state) {
+void quota_store::set_verdict(const std::string& folder, const verdict& wanted) {
   const auto key = std::string{verdict_prefix} + folder;
-  if (state == QuotaUsage::OPEN) {
+  if (wanted.state == QuotaUsage::OPEN) {
     state_.verdicts.erase(folder);
     store_.erase(family::meta, key);
-  } else {
-    state_.verdicts[folder] = state;
-    store_.put(family::meta, key, std::to_string(state));
+    return;
   }
+  state_.verdicts[folder] = {wanted, store_.revision()};
+  auto value = std::to_string(wanted.state);
+  if (wanted.margin_end_bytes != 0 || wanted.state == QuotaUsage::LIMITED)
+    value += fmt::format(" {} {}", wanted.margin_end_bytes, store_.revision());
+  store_.put(family::meta, key, value);
 }
 
-bool quota_store::refuses_put(const mvcc::source& before, std::string_view key) const {
-  const auto refuses = [&](const quota_table::match& each) {
-    const auto found = state_.verdicts.find(each.folder);
-    std::optional<mvcc::key_value> existing;
-    return found != state_.verdicts.end()
-           && (found->second == QuotaUsage::CLOSED
-               || (before.get(key, before.revision(), existing) == errc::none && !existing));
-  };
-  return !state_.verdicts.empty() && std::ranges::any_of(state_.table->folders_of(key), refuses);
+bool quota_store::refuses(const mvcc::source& before, const apply::write_set& writes) const {
+  if (state_.verdicts.empty())
+    return false;
+  const bool can_drain = store_.feature_level() >= quota_drain_feature_level;
+  auto puts = writes.puts;
+  if (can_drain)
+    puts.insert(puts.end(), writes.trial_puts.begin(), writes.trial_puts.end());
+  std::map<std::string_view, folder_writes> folders;
+  for (const auto* put : puts)
+    for (const auto& [folder, quota] : state_.table->folders_of(put->key()))
+      if (const auto found = state_.verdicts.find(folder); found != state_.verdicts.end())
+        folders.try_emplace(folder, before, folder, found->second).first->second.add(*put);
+  return std::ranges::any_of(folders, [&](const auto& each) {
+    return each.second.has_refused_put() && !(can_drain && each.second.is_offset_by(writes));
+  });
 }
 
 } // namespace troupe::quota

@@ -1,11 +1,13 @@
 #pragma once
 
-#include "messages/proto/record.pb.h"
 #include "storage/mvcc/store.hpp"
 #include "storage/quota/quota_table.hpp"
+#include "storage/quota/verdict.hpp"
+#include "storage/requests/state_view.hpp"
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -14,15 +16,13 @@ namespace troupe::quota {
 /// Starts the keys of quotas in the `auth` family, which backups and the change feed carry.
 inline constexpr std::string_view record_prefix = "quota/";
 
-using folder_state = troupepb::QuotaUsage::State;
-
 /// The quotas and verdicts as of one log entry.
 struct quota_state {
   /// Never null. The same pointer while the quotas do not change.
   std::shared_ptr<const quota_table> table =
     std::make_shared<quota_table>(quota_table::quota_map{});
   /// The folders that are not open.
-  std::map<std::string, folder_state, std::less<>> verdicts = {};
+  std::map<std::string, applied_verdict, std::less<>> verdicts = {};
 };
 
 /// Keeps the quotas and the leader's verdicts in the store's open batch. Only a verdict refuses a
@@ -40,13 +40,14 @@ public:
   /// refused, or an empty text.
   std::string apply(const troupepb::Quota& quota);
 
-  /// Returns false if the verdict changes nothing, for example because its quota is gone.
-  bool apply(const record::QuotaVerdicts::Verdict& verdict);
+  /// Returns the verdict that it replaces, or nothing if it changes nothing, for example because
+  /// its quota is gone.
+  std::optional<verdict> apply(const std::string& folder, const verdict& wanted);
 
-  bool refuses_put(const mvcc::source& before, std::string_view key) const;
+  bool refuses(const mvcc::source& before, const apply::write_set& writes) const;
 
 private:
-  void set_verdict(const std::string& folder, folder_state state);
+  void set_verdict(const std::string& folder, const verdict& wanted);
 
   mvcc::store& store_;
   quota_state state_;

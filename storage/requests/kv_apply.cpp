@@ -97,10 +97,9 @@ void drop_if_too_large(read::answer_room& room, std::size_t bytes) {
     room.take(bytes);
 }
 
-errc check_state(const mvcc::source& before, const PutRequest& request, const state_view& state) {
-  if (const lease_id lease{request.lease()}; lease != lease_id{} && !state.lease_exists(lease))
-    return errc::lease_not_found;
-  return state.is_over_quota(before, request.key()) ? errc::no_space : errc::none;
+errc check_lease(const PutRequest& request, const state_view& state) {
+  const lease_id lease{request.lease()};
+  return lease != lease_id{} && !state.lease_exists(lease) ? errc::lease_not_found : errc::none;
 }
 
 /// Finds what would fail on the way a transaction takes, before anything is written.
@@ -116,7 +115,16 @@ public:
       if (auto error = run(op); error != errc::none)
         return error;
     }
+    if (request.compare().empty())
+      for (const auto& op : request.failure())
+        if (op.has_request_put())
+          writes_.trial_puts.push_back(&op.request_put());
     return errc::none;
+  }
+
+  /// Complete after a `run` without an error.
+  const write_set& writes() const {
+    return writes_;
   }
 
 private:
@@ -125,8 +133,10 @@ private:
     case RequestOp::kRequestRange:
       return run(op.request_range());
     case RequestOp::kRequestPut:
+      writes_.puts.push_back(&op.request_put());
       return run(op.request_put());
     case RequestOp::kRequestDeleteRange:
+      writes_.deletes.push_back(&op.request_delete_range());
       deleted_.add_deletion(op.request_delete_range().key(), op.request_delete_range().range_end());
       return take_deletions(before_, op.request_delete_range(), deletions_left_)
                ? errc::none
@@ -156,7 +166,7 @@ private:
         return errc::key_not_found;
     }
     ensure(state_ != nullptr, "a transaction that only reads has no puts");
-    return check_state(before_, request, *state_);
+    return check_lease(request, *state_);
   }
 
   const mvcc::source& before_;
@@ -165,6 +175,7 @@ private:
   std::int64_t deletions_left_;
   /// By the operations looked at so far.
   service::key_cover deleted_;
+  write_set writes_;
 };
 
 /// Runs the operations on the way a checked transaction takes.
@@ -231,8 +242,10 @@ private:
 
 errc apply(mvcc::write_txn& txn, PutRequest& request, PutResponse& response,
            const state_view& state, read::answer_room& room) {
-  const auto error = check_state(txn, request, state);
-  return error == errc::none ? put(txn, request, response, room) : error;
+  if (const auto error = check_lease(request, state); error != errc::none)
+    return error;
+  return state.is_over_quota(txn, {.puts = {&request}}) ? errc::no_space
+                                                        : put(txn, request, response, room);
 }
 
 errc apply(mvcc::write_txn& txn, const DeleteRangeRequest& request, DeleteRangeResponse& response,
@@ -254,8 +267,11 @@ errc apply(mvcc::write_txn& txn, TxnRequest& request, TxnResponse& response,
   ensure(plan.error() == errc::none, "the applier's own state is always readable");
   if (over_limit())
     return errc::request_too_large;
-  if (auto error = txn_check{txn, plan, &state, most}.run(request); error != errc::none)
+  txn_check check{txn, plan, &state, most};
+  if (auto error = check.run(request); error != errc::none)
     return error;
+  if (state.is_over_quota(txn, check.writes()))
+    return errc::no_space;
   drop_if_too_large(room, measure(txn, plan, request, room.left(), reads));
   if (over_limit())
     return errc::request_too_large;

@@ -1,11 +1,25 @@
 #pragma once
 
 #include "messages/ids.hpp"
+#include "messages/proto/rpc.pb.h"
 #include "storage/mvcc/source.hpp"
 
-#include <string_view>
+#include <boost/container/small_vector.hpp>
 
 namespace troupe::apply {
+
+/// The operations of a request that a quota judges.
+struct write_set {
+  template <class Request>
+  using list = boost::container::small_vector<const Request*, 4>;
+
+  /// On the branches that the request takes.
+  list<etcdserverpb::PutRequest> puts = {};
+  list<etcdserverpb::DeleteRangeRequest> deletes = {};
+  /// On the failure branch of a transaction without comparisons, which never runs. A client asks
+  /// in this way whether a put would be accepted.
+  list<etcdserverpb::PutRequest> trial_puts = {};
+};
 
 /// What a request meets in the state machine beside the keys, as of its place in the log.
 class state_view {
@@ -15,8 +29,8 @@ public:
   /// Whether the lease is granted and not revoked. @pre lease is not 0.
   virtual bool lease_exists(lease_id lease) const = 0;
 
-  /// Whether a quota refuses a put of the key into `before`.
-  virtual bool is_over_quota(const mvcc::source& /*before*/, std::string_view /*key*/) const {
+  /// Whether a quota refuses the writes to `before`.
+  virtual bool is_over_quota(const mvcc::source& /*before*/, const write_set& /*writes*/) const {
     return false;
   }
 };

@@ -120,7 +120,7 @@ CASES = [
     Case("Keys/Authors", KEYS, lambda _: {"key": KEY}),
     Case("Keys/FindRevision", IDENTITY),
     Case("Keys/SetQuota", ROOT, lambda _: {"quota": {"prefix": b"limited/", "max_keys": 1}}),
-    Case("Keys/ListQuotas", ROOT),
+    Case("Keys/ListQuotas", IDENTITY),
     Case("Changes/Read", ROOT),
     Case("Diagnostics/Status", IDENTITY),
     Case("Diagnostics/Load", ROOT),

@@ -23,6 +23,8 @@ troupe_python_test(kube_apiserver_upgrade SCRIPT kube_apiserver_test.py ARGUMENT
   LABELS long SERIAL TIMEOUT 7200)
 troupe_python_test(kube_apiserver_runaway SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Runaway
   LABELS long TIMEOUT 900)
+troupe_python_test(kube_apiserver_full_folder SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} FullFolder
+  LABELS long)
 troupe_python_test(kube_apiserver_migration SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Migration
   LABELS long TIMEOUT 900)
 troupe_python_test(kube_apiserver_events SCRIPT kube_apiserver_test.py ARGUMENTS ${programs} Events

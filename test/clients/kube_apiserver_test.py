@@ -1,6 +1,6 @@
 """Runs kube-apiserver on three members with mutual TLS. Kills their leader, restarts, upgrades or migrates them.
 
-Usage: kube_apiserver_test.py TROUPE TROUPECTL [Kubernetes|BehindRelay|RollingRestarts|Upgrade|Runaway|Migration|Events]
+Usage: kube_apiserver_test.py TROUPE TROUPECTL [CLASS ...]
 Takes kube-apiserver from KUBE_APISERVER or PATH; exits with 77 without it.
 """
 
@@ -238,6 +238,36 @@ class Runaway(ApiServerCase):
         self.assertIn("NOSPACE", self.ctl("alarm", "list"))
         self.renew_node_lease()
         self.delete_and_create(paths)
+
+
+class FullFolder(ApiServerCase):
+    api_flags = ("--etcd-compaction-interval=0", "--disable-admission-plugins=ServiceAccount")
+    ctl = Runaway.ctl
+
+    def test_pods_are_deleted_without_a_compaction(self):
+        self.ctl("quota", "set", "/registry/*/", "--bytes=2MiB")
+        self.create(["first"])  # waits for the namespace
+        pods, paths = "/api/v1/namespaces/default/pods", []
+        spec = {"nodeName": "node", "containers": [{"name": "c", "image": "i"}]}
+        for number in itertools.count():
+            metadata = {"name": f"p{number}", "annotations": {"a": "x" * 50_000}, "finalizers": ["example.com/hold"]}
+            status, body = self.server.request("POST", pods, {"metadata": metadata, "spec": spec})
+            if status != 201:
+                self.assertIn(b"database space exceeded", body)
+                break
+            paths.append(f"{pods}/p{number}")
+        self.assertGreater(len(paths), 35)
+        # What a user, a kubelet and a controller send.
+        for path in paths:
+            self.assertEqual(self.server.request("DELETE", path)[0], 200)
+        for path in paths:
+            found = self.get(path)
+            found["status"].update(phase="Succeeded", message="m" * 1000)
+            self.assertEqual(self.server.request("PUT", f"{path}/status", found)[0], 200)
+            self.assertEqual(self.server.request("DELETE", f"{path}?gracePeriodSeconds=0")[0], 200)
+            self.assertEqual(Runaway.update(self, path, lambda it: it["metadata"].pop("finalizers")), 200)
+        self.assertEqual(self.get(pods)["items"], [])
+        self.assertRegex(self.ctl("quota", "list"), r"/registry/pods/ +0 .* most updates")
 
 
 class Migration(ApiServerCase):

@@ -548,9 +548,7 @@ void service_core::start_diagnostics(const admission& attempt, service_output& o
     out.diagnostics.push_back(
       {call.call, call.method, is_stale ? unverified : restricted, member_->members});
   else if (admit(attempt, verdict, out))
-    out.diagnostics.push_back(
-      {call.call, call.method, full, member_->members,
-       member_->check_guard(rpc_guard::root, caller_of(attempt.sender)) == errc::none});
+    out.diagnostics.push_back({call.call, call.method, full, member_->members, attempt.sender});
 }
 
 } // namespace troupe::service

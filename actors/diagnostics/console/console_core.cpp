@@ -196,7 +196,8 @@ void console_core::finish_if_complete(poll_table::iterator poll, console_output&
 void console_core::finish(poll_table::iterator poll, console_output& out) {
   auto& report = poll->second.report;
   if (const auto& rpc = poll->second.rpc) {
-    out.answers.push_back(reply_with(rpc->call, diagnostics_response(*rpc, report, config_.local)));
+    out.answers.push_back(reply_with(
+      rpc->call, diagnostics_response(*rpc, report, config_.local, *config_.auth->get())));
     polls_.erase(poll);
     return;
   }

@@ -2,10 +2,10 @@
 
 #include "actors/diagnostics/findings/findings.hpp"
 #include "actors/runtime/load/load_report.hpp"
+#include "storage/quota/quota_report.hpp"
 
 #include <algorithm>
 #include <map>
-#include <ranges>
 
 namespace troupe::console {
 
@@ -74,7 +74,7 @@ members_of(const diagnostics_call& call, const cluster_report& report, const loc
 }
 
 troupepb::ClusterStatus cluster_status(const diagnostics_call& call, const cluster_report& report,
-                                       const local_sources& local) {
+                                       const local_sources& local, const auth::auth_state& auth) {
   using enum diagnostics_call::access;
   // A leader that replays its log may not have applied AuthEnable yet.
   const bool auth_disabled = std::ranges::any_of(report.details, [&](const auto& entry) {
@@ -101,17 +101,14 @@ troupepb::ClusterStatus cluster_status(const diagnostics_call& call, const clust
       raised.set_memberid(alarm.second);
     }
   }
-  if (const auto quotas = local.metrics->counters()->quotas.get()) {
-    for (const auto& each : quotas->folders() | std::views::take(10)) {
-      auto& shown = *cluster.add_quotas() = each;
-      if (!call.is_root) {
-        shown.clear_folder();
-        shown.mutable_quota()->clear_prefix();
-      }
-    }
+  const auto& sender = caller_of(call.sender);
+  if (const auto quotas = local.metrics->counters()->quotas.get(); quotas && call.granted == full) {
+    const auto visible = quota::visible_part(*quotas, auth.permissions_of(sender), 10);
+    *cluster.mutable_quotas() = visible.folders();
+    *cluster.mutable_overflowing_quotas() = visible.overflowing_quotas();
   }
   if (const auto own = report.details.find({report.status.header().member_id()});
-      call.is_root && own != report.details.end())
+      call.granted == full && auth.check_root(sender) == errc::none && own != report.details.end())
     *cluster.mutable_conflicting_roles() = own->second.conflicting_roles();
   diagnostics::assess(cluster);
   term_t led_term;
@@ -142,10 +139,10 @@ troupepb::ClusterLoad cluster_load(const diagnostics_call& call, const cluster_r
 } // namespace
 
 blob diagnostics_response(const diagnostics_call& call, const cluster_report& report,
-                          const local_sources& local) {
+                          const local_sources& local, const auth::auth_state& auth) {
   return blob{call.method == rpc_method::diagnostics_load
                 ? cluster_load(call, report, local).SerializeAsString()
-                : cluster_status(call, report, local).SerializeAsString()};
+                : cluster_status(call, report, local, auth).SerializeAsString()};
 }
 
 } // namespace troupe::console

@@ -1,6 +1,7 @@
 #include "actors/diagnostics/findings/findings.hpp"
 
 #include "actors/diagnostics/findings/witness_pair.hpp"
+#include "storage/quota/verdict.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -366,18 +367,21 @@ void check_alarms_and_quota(ClusterStatus& cluster) {
 
 void check_prefix_quotas(ClusterStatus& cluster) {
   using troupepb::QuotaUsage;
-  const remedy fix{"Delete keys there and compact, or raise the quota. To see the limits:",
-                   {"troupectl quota list"}};
   for (const auto& each : cluster.quotas()) {
-    const auto name = each.folder().empty() ? "A prefix" : fmt::format("{:?}", each.folder());
-    const auto title = fmt::format("{} uses {}% of its quota", name, each.percent());
+    const remedy fix{each.advice(), {"troupectl quota list"}};
+    const auto title = fmt::format("{:?} uses {}% of its quota", each.folder(), each.percent());
     if (each.state() != QuotaUsage::OPEN)
       add(cluster, "prefix_full", Finding::WARNING,
-          title + ", and refuses " + (each.state() == QuotaUsage::FULL ? "new keys" : "all puts"),
-          fix);
+          fmt::format("{}, and refuses {}", title, quota::refused_puts(each.state())), fix);
     else if (std::cmp_greater_equal(each.percent(), quota_warning_percent))
       add(cluster, "prefix_nearly_full", Finding::WARNING, title, fix);
   }
+  for (const auto& prefix : cluster.overflowing_quotas())
+    add(cluster, "quota_overflow", Finding::WARNING,
+        fmt::format("The quota {:?} matches over 100,000 folders, and the others have no limit",
+                    prefix),
+        {"Limit their parent folder as a whole. Deleted folders count until the next compaction.",
+         {"troupectl quota set PARENT --bytes=SIZE"}});
 }
 
 void check_roles(ClusterStatus& cluster) {

@@ -227,8 +227,8 @@ void write_alarms(const alarm_gauges& from, family_writer& to) {
   }
 }
 
-void write_quotas(const quota_figures& from, family_writer& to) {
-  constexpr int max_folders = 100;
+void write_quotas(const quota_figures& from, bool names_folders, family_writer& to) {
+  const int max_folders = names_folders ? 100 : 1;
   const auto report = from.get();
   if (!report)
     return;
@@ -236,10 +236,10 @@ void write_quotas(const quota_figures& from, family_writer& to) {
            "The share of its quota that a prefix uses, for the 100 fullest. From 1 on it refuses "
            "new keys.",
            prometheus::MetricType::Gauge);
-  for (const auto& each : report->folders() | std::views::take(max_folders))
-    to.sample(
-      {{"prefix", is_utf8(each.folder()) ? each.folder() : fmt::format("{:?}", each.folder())}},
-      static_cast<double>(each.percent()) / 100);
+  for (const auto& each : report->folders() | std::views::take(max_folders)) {
+    const auto name = is_utf8(each.folder()) ? each.folder() : fmt::format("{:?}", each.folder());
+    to.sample({{"prefix", names_folders ? name : "*"}}, static_cast<double>(each.percent()) / 100);
+  }
 }
 
 void write_maintenance(const maintenance_counters& from, family_writer& to) {

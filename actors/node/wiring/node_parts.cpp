@@ -122,7 +122,7 @@ metrics_of(const node_config& config, const opened_data& data,
   cluster_version.resize(cluster_version.rfind('.'));
   auto result = std::make_shared<metrics::node_metrics>(
     metrics::metrics_identity{data.identity.member, std::string{etcd_version}, cluster_version,
-                              config.quota_bytes},
+                              config.quota_bytes, false, config.metrics_folder_names},
     config.extensive_metrics ? metrics::metrics_detail::extensive : metrics::metrics_detail::basic,
     std::move(counters));
   result->set_store([&engine = *data.engine, &store = *data.store] {

@@ -42,7 +42,7 @@ etcdserverpb::TxnRequest witness_txn(const std::string& key, const witness_reque
     put.set_key(key);
     put.set_value(encode(*request.next));
   } else if (checks_writes) {
-    // This branch never runs, but permissions and alarms are checked for both.
+    // This branch never runs, but permissions, alarms and quotas are checked for it.
     txn.add_failure()->mutable_request_put()->set_key(key);
   }
   txn.add_success()->mutable_request_range()->set_key(key);
@@ -125,6 +125,9 @@ void witness_client::send(const witness_request& request, time_point deadline) {
         return;
       hedge_timer_.reset();
       schedule_checks(status, checks_writes);
+      // A quota may have allowed no more than this write.
+      if (request.next)
+        write_check_at_ = time_point::min();
       std::swap(attempts_.front(), attempts_[index]);
       attempts_.resize(1);
       finish(request, status, result);

@@ -335,6 +335,9 @@ constexpr server_flag own[] = {
   {"snapshot-format", text, "troupe", honoured,
    "Format of the backups that the Snapshot call sends: troupe, or etcd for jobs that use etcd's "
    "own tools."},
+  {"metrics-folder-names", boolean, "true", honoured,
+   "Name the fullest folders with a quota in /metrics, which needs no login. With false, it shows "
+   "only the highest usage."},
   {"record-authors", text, "on", honoured,
    "Store the time, user and client address of each change that this member receives: on, "
    "no-addresses or off."},

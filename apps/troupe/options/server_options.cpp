@@ -137,6 +137,7 @@ void add_checked(const settings& given, node_config& node) {
   for (auto& origin : node.cors)
     boost::algorithm::to_lower(origin);
   node.extensive_metrics = given.text("metrics") == "extensive";
+  node.metrics_folder_names = given.boolean("metrics-folder-names");
   node.etcd_snapshots = given.text("snapshot-format") == "etcd";
   if (const auto& authors = given.text("record-authors"); authors == "no-addresses")
     node.record_authors = author_recording::no_addresses;

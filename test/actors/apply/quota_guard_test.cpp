@@ -1,24 +1,98 @@
 #include "actors/apply/quota_guard.hpp"
+#include "messages/feature_level.hpp"
+#include "storage/engine/memory_engine.hpp"
 
+#include <fmt/format.h>
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace troupe::apply {
+namespace troupe::apply::quota_guard_tests {
 namespace {
 
-TEST(quota_guard, reports_a_verdict_at_once) {
-  troupepb::Quota limits;
-  limits.set_prefix("a/");
-  limits.set_max_keys(1);
+using namespace std::chrono_literals;
+
+struct measured_folders : testing::Test {
+  measured_folders() {
+    quota::quota_table::quota_map quotas;
+    for (const auto* prefix : {"many/*/", "other/*/"}) {
+      quotas[prefix].set_prefix(prefix);
+      quotas[prefix].set_max_keys(2);
+    }
+    guard.on(quota::quota_state{std::make_shared<quota::quota_table>(std::move(quotas))});
+    commit();
+  }
+
+  void put(const std::string& key) {
+    store.begin()->put(key, "v", {}, false);
+  }
+
+  /// Passes the changes to the guard, and runs the scan that it wants.
+  void commit() {
+    const auto events = store.commit({{1}, store.applied().index + 1});
+    guard.on(events, store.compacted(), supported_feature_level);
+    if (guard.wants_scan())
+      guard.on(guard.start_scan(store.pin())->step(SIZE_MAX).value_or(quota::scan_result{}));
+  }
+
+  void compact() {
+    store.compact(store.revision());
+    commit();
+  }
+
+  /// Returns the folders at their limit, and then the quotas that overflow.
+  std::vector<std::string> report() {
+    const auto all = guard.take_report(now += 1h, store.revision());
+    std::vector<std::string> names;
+    for (const auto& each : all->folders())
+      if (each.percent() >= 100)
+        names.push_back(each.folder());
+    names.insert(names.end(), all->overflowing_quotas().begin(), all->overflowing_quotas().end());
+    return names;
+  }
+
+  storage::memory_disk disk;
+  storage::memory_engine engine{disk, "state"};
+  mvcc::store store{engine};
   quota_guard guard;
-  guard.on(quota::quota_state{
-    std::make_shared<quota::quota_table>(quota::quota_table::quota_map{{"a/", limits}})});
-  const time_point now{};
-  ASSERT_NE(guard.take_report(now), nullptr);
-  guard.on_verdict("a/", troupepb::QuotaUsage::FULL);
-  const auto report = guard.take_report(now);
+  time_point now;
+};
+
+TEST_F(measured_folders, reports_a_verdict_at_once) {
+  ASSERT_NE(guard.take_report(now, 1), nullptr);
+  guard.on_verdict("many/a/", {troupepb::QuotaUsage::FULL});
+  const auto report = guard.take_report(now, 1);
   ASSERT_NE(report, nullptr);
   EXPECT_EQ(report->folders(0).state(), troupepb::QuotaUsage::FULL);
 }
 
+TEST_F(measured_folders, an_overflow_resets_no_folder_and_takes_no_room_from_another_quota) {
+  for (const auto* key : {"many/z/1", "many/z/2", "other/a/1", "other/a/2"})
+    put(key);
+  for (std::size_t number = 0; number < quota::max_folders + 10; ++number)
+    put(fmt::format("many/{}/1", number));
+  for (const auto* key : {"many/y/1", "many/y/2", "other/b/1", "other/b/2"})
+    put(key);
+  commit();
+  const auto before = report();
+  EXPECT_THAT(before, testing::ElementsAre("many/z/", "other/a/", "other/b/", "many/*/"));
+  compact();
+  EXPECT_EQ(report(), before);
+  store.begin()->delete_range(mvcc::key_range::with_prefix("many/999"));
+  commit();
+  put("unrelated");
+  compact();
+  EXPECT_THAT(report(), testing::ElementsAre("many/y/", "many/z/", "other/a/", "other/b/"));
+}
+
+TEST_F(measured_folders, keeps_the_figures_of_a_folder_that_cannot_be_read) {
+  for (const auto* key : {"many/a/1", "many/a/1", "many/a/2"})
+    put(key);
+  commit();
+  guard.on({}, store.revision(), supported_feature_level);
+  guard.start_scan(store.pin());
+  guard.on(quota::scan_result{.floor = store.revision(), .unreadable_prefixes = {"many/a/"}});
+  EXPECT_THAT(report(), testing::ElementsAre("many/a/"));
+}
+
 } // namespace
-} // namespace troupe::apply
+} // namespace troupe::apply::quota_guard_tests

@@ -9,6 +9,8 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <map>
+#include <random>
 
 namespace troupe::apply::quota_tests {
 namespace {
@@ -241,6 +243,154 @@ TEST_F(prefix_quota, records_have_the_bytes_of_the_format) {
   EXPECT_EQ(value, "\x0a\x02*/\x10\xac\x02\x18\x01");
   ASSERT_TRUE(view->get(storage::family::meta, "verdict/a/", value));
   EXPECT_EQ(value, "1");
+}
+
+const std::string move_a1_to_a9 = "success { request_delete_range { key: 'a/1' } } "
+                                  "success { request_put { key: 'a/9' } }";
+const std::string trial_put = "failure { request_put { key: 'a/1' } }";
+
+TEST_F(prefix_quota, keeps_the_rules_of_level_8_until_the_level_rises) {
+  set("prefix: 'a/' max_bytes: 400");
+  while (put("a/1", 100) == errc::none) {
+  }
+  EXPECT_EQ(txn(move_a1_to_a9), errc::no_space);
+  EXPECT_EQ(txn(trial_put), errc::none);
+  std::string value;
+  leader.engine.snapshot()->get(storage::family::meta, "verdict/a/", value);
+  EXPECT_EQ(value, "2");
+  append(encode_raise_feature_level(quota_drain_feature_level));
+  leader.engine.snapshot()->get(storage::family::meta, "verdict/a/", value);
+  EXPECT_EQ(value, "3 500 6");
+  EXPECT_EQ(put("a/2"), errc::no_space);
+  EXPECT_EQ(put("a/1", 100), errc::none);
+}
+
+struct draining_quota : prefix_quota {
+  draining_quota() {
+    append(encode_raise_feature_level(quota_drain_feature_level));
+  }
+
+  /// Returns how many puts succeed before the first refusal.
+  int overwrite(const std::string& key, std::size_t bytes) {
+    int count = 0;
+    while (count < 1000 && put(key, bytes) == errc::none)
+      ++count;
+    return count;
+  }
+
+  void restart() {
+    leader.start(raft_role::leader);
+    follower.start(raft_role::follower);
+    settle();
+  }
+
+  troupepb::QuotaUsage folder() {
+    settle();
+    return follower.meter->quotas.get()->folders(0);
+  }
+};
+
+TEST_F(draining_quota, every_key_can_be_rewritten_and_deleted_without_a_compaction) {
+  set("prefix: 'a/' max_bytes: 40000");
+  int keys = 0;
+  while (put(fmt::format("a/{}", keys), 1000) == errc::none)
+    ++keys;
+  for (std::size_t update = 1; update <= 6; ++update)
+    for (int key = 0; key < keys; ++key)
+      ASSERT_EQ(put(fmt::format("a/{}", key), 1000 + (50 * update)), errc::none) << update;
+  for (int key = 0; key < keys; ++key)
+    erase(fmt::format("a/{}", key));
+  EXPECT_EQ(folder().state(), troupepb::QuotaUsage::LIMITED);
+}
+
+TEST_F(draining_quota, stops_a_client_that_only_overwrites_but_not_the_other_keys) {
+  set("prefix: 'a/' max_bytes: 100000");
+  put("a/other", 1000);
+  EXPECT_EQ(overwrite("a/1", 10'000), 13 + 6);
+  restart();
+  EXPECT_EQ(put("a/1", 10'000), errc::no_space);
+  EXPECT_EQ(put("a/other", 1000 + 4097), errc::no_space);
+  EXPECT_EQ(put("a/other", 1000 + 4096), errc::none);
+  EXPECT_EQ(put("a/new"), errc::no_space);
+}
+
+TEST_F(draining_quota, a_compaction_renews_the_updates_of_a_folder_that_stays_limited) {
+  set("prefix: 'a/' max_bytes: 1000");
+  for (const auto bytes : {1000U, 2000U})
+    put("a/1", bytes);
+  for (int round = 0; round < 2; ++round) {
+    compact();
+    EXPECT_EQ(folder().state(), troupepb::QuotaUsage::LIMITED);
+    EXPECT_EQ(overwrite("a/1", 1300), 6);
+  }
+}
+
+TEST_F(draining_quota, takes_a_transaction_that_deletes_as_many_keys_as_it_creates) {
+  set("prefix: 'a/' max_keys: 3");
+  for (const auto* key : {"a/1", "a/2", "a/3", "b"})
+    put(key);
+  const auto deletes = [](const char* range) {
+    return fmt::format("success {{ request_delete_range {{ {} }} }} ", range);
+  };
+  const std::string creates = "success { request_put { key: 'a/0' } } ";
+  for (const auto* nothing : {"key: 'b'", "key: 'a/absent'", "key: 'a/4' range_end: 'c'"})
+    EXPECT_EQ(txn(deletes(nothing) + creates), errc::no_space) << nothing;
+  EXPECT_EQ(txn(deletes("key: 'a/1'") + deletes("key: 'a/1' range_end: 'a/2'") + creates
+                + "success { request_put { key: 'a/00' } }"),
+            errc::no_space);
+  EXPECT_EQ(txn(deletes("key: 'a/3' range_end: '\\0'") + creates
+                + "success { request_put { key: 'a/3' } }"),
+            errc::no_space);
+  EXPECT_EQ(txn(move_a1_to_a9), errc::none);
+  EXPECT_EQ(txn(deletes("key: 'a' range_end: 'a/4'") + creates), errc::none);
+  EXPECT_EQ(folder().keys(), 2);
+}
+
+TEST_F(draining_quota, moves_pass_the_margin_and_end_at_ten_times_the_limit) {
+  set("prefix: 'a/' max_bytes: 1000");
+  put("a/0", 100);
+  const auto move = [this](int from, std::size_t bytes) {
+    return txn(fmt::format("success {{ request_delete_range {{ key: 'a/{}' }} }} "
+                           "success {{ request_put {{ key: 'a/{}' value: '{}' }} }}",
+                           from, from + 1, std::string(bytes, 'v')));
+  };
+  int moves = 0;
+  for (; moves < 20; ++moves)
+    ASSERT_EQ(move(moves, 100), errc::none);
+  EXPECT_EQ(move(moves, 5000), errc::no_space);
+  while (moves < 1000 && move(moves, 100) == errc::none)
+    ++moves;
+  EXPECT_EQ(folder().state(), troupepb::QuotaUsage::CLOSED);
+  EXPECT_EQ(folder().bytes() / 1000, 10);
+}
+
+TEST_F(draining_quota, refuses_a_trial_put_exactly_when_it_refuses_the_put) {
+  set("prefix: 'a/' max_bytes: 400");
+  for (int i = 0; i < 15; ++i) {
+    const auto trial = txn(trial_put);
+    EXPECT_EQ(trial, put("a/1", 100)) << i;
+  }
+  EXPECT_EQ(txn(trial_put), errc::no_space);
+  EXPECT_EQ(txn("compare { key: 'absent' } " + trial_put), errc::none);
+}
+
+TEST_F(draining_quota, stays_bounded_under_growing_updates_compactions_and_restarts) {
+  constexpr std::int64_t max_bytes = 2000;
+  constexpr std::size_t max_step = 300;
+  set(fmt::format("prefix: 'a/' max_bytes: {}", max_bytes));
+  std::mt19937 random{1}; // NOLINT(cert-msc32-c,cert-msc51-cpp)
+  std::map<std::string, std::size_t> sizes;
+  for (int step = 0; step < 3000; ++step) {
+    const auto key = fmt::format("a/{}", random() % 8);
+    if (const auto size = sizes[key] + 3 + (random() % max_step); put(key, size) == errc::none)
+      sizes[key] = size;
+    if (random() % 4 == 0)
+      compact();
+    if (random() % 4 == 0)
+      restart();
+    ASSERT_LT(folder().bytes(), 15 * max_bytes) << step;
+  }
+  EXPECT_EQ(folder().state(), troupepb::QuotaUsage::CLOSED);
 }
 
 } // namespace

@@ -231,6 +231,28 @@ class Client(Case):
         ctl(TROUPECTL, [witness], "alarm", "disarm")
         await_witness([follower], "ready")
 
+    def test_pair_fails_over_in_a_full_folder_and_reports_when_it_no_longer_can(self):
+        witness = self.new_witness()
+        ctl(TROUPECTL, [witness], "quota", "set", "/*/", "--bytes=100KiB")
+        leader, follower = self.pair(flag_for(witness))
+        with Caller(witness) as caller:
+            while caller.status("KV/Put", key=WITNESS_KEY.encode() + b"-other", value=bytes(10_000)) == "OK":
+                pass
+            for _ in range(10):
+                self.assertIn("most updates", ctl(TROUPECTL, [witness], "quota", "list"))
+                follower.kill()
+                self.write(leader)
+                follower.start()
+                self.write(follower)
+                until(lambda: not leader.metric('troupe_witness_state{state="held"}'), leader.log_tail)
+                trial = [{"request_put": {"key": WITNESS_KEY.encode()}}]
+                if caller.status("KV/Txn", failure=trial) != "OK":
+                    break
+            await_witness([leader], "unavailable")
+            self.assertIn("use the witness, so the next failure", ctl(TROUPECTL, [leader], "status"))
+            caller.call("KV/Compact", revision=caller.call("KV/Range", key=b"k").header.revision)
+        self.assert_survives(leader, follower)
+
     def test_own_cluster_is_no_witness(self):
         members = founding(2, TROUPE, self.directory, TIMING)
         for member in members:

@@ -96,7 +96,7 @@ groups:
           description: >-
             {{ $labels.prefix }} in {{ $labels.job }} uses {{ $value | humanizePercentage }} of its quota. From 100% on
             it refuses new keys.
-          action: Run "troupectl du" on the prefix. Delete keys there and compact, or raise the quota.
+          action: Run "troupectl status", which says what fills the prefix and what to do.
 
   - name: troupe-witness
     rules:
