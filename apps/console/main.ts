@@ -10,6 +10,7 @@ import { locksView } from "./leases/locks_view";
 import { leasesView } from "./leases/view";
 import { liveView } from "./live/view";
 import { loadView } from "./load/view";
+import { logView } from "./log/view";
 import { currentRoute, type Route, type View } from "./route";
 import { createShell } from "./shell";
 import { sizeView } from "./size/view";
@@ -30,6 +31,7 @@ const PAGES: Page[] = [
   { name: "size", title: "Size", create: sizeView },
   { name: "keys", title: "Keys", create: keysView },
   { name: "live", title: "Live", create: liveView },
+  { name: "log", title: "Log", create: logView },
   { name: "leases", title: "Leases", create: leasesView },
   { name: "locks", title: "Locks", create: locksView },
 ];

@@ -1,6 +1,6 @@
 // Sends one HTTP request to the member that served the page, and classifies failures.
 
-export type Failure = "unreachable" | "unavailable" | "login" | "denied" | "compacted" | "rejected";
+export type Failure = "unreachable" | "unavailable" | "login" | "denied" | "compacted" | "full" | "rejected";
 
 /** A failed request. The message is a sentence for the user. */
 export class ApiError extends Error {
@@ -33,7 +33,7 @@ const KNOWN_ERRORS: [RegExp, Failure, string][] = [
   [/permission denied/, "denied", "Your user does not have permission for this. An administrator can grant it."],
   [/has been compacted/, "compacted", "This revision has been compacted and can no longer be read."],
   [/future revision/, "rejected", "The store has not reached this revision."],
-  [/space exceeded/, "rejected", "The store has reached its quota. Delete keys and compact the history first."],
+  [/space exceeded/, "full", "This folder or the whole store has reached its quota."],
   [/request is too large|received message larger/, "rejected", "The request is larger than --max-request-bytes."],
   [/no leader/, "unavailable", "The cluster has no leader."],
   [/timed out|deadline exceeded/, "unavailable", "The cluster did not respond in time."],

@@ -60,6 +60,7 @@ export interface Report {
 }
 
 export interface Finding {
+  kind: string;
   /** Omitted for a warning. */
   severity?: "DEGRADED" | "CRITICAL";
   title: string;

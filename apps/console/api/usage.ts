@@ -26,17 +26,19 @@ function parseUsage(wire: WireUsage) {
 export type QuotaUsage = ReturnType<typeof parseQuota>;
 
 type WireQuota = { quota?: Partial<Record<"max_bytes" | "max_keys", string>> }
-  & Partial<Record<"folder" | "keys" | "bytes" | "percent" | "state", string>>;
+  & Partial<Record<"folder" | "keys" | "bytes" | "history_bytes" | "percent" | "state" | "advice", string>>;
 
 function parseQuota(wire: WireQuota) {
   return {
     folder: atob(wire.folder ?? ""),
     keys: Number(wire.keys ?? 0),
     bytes: Number(wire.bytes ?? 0),
+    historyBytes: Number(wire.history_bytes ?? 0),
     maxKeys: Number(wire.quota?.max_keys ?? 0),
     maxBytes: Number(wire.quota?.max_bytes ?? 0),
     percent: Number(wire.percent ?? 0),
     state: wire.state ?? "OPEN",
+    advice: wire.advice ?? "",
   };
 }
 
@@ -48,12 +50,14 @@ export async function measure(prefix: Bytes, limit: number, signal: AbortSignal)
     compacted_bytes?: string;
     database?: Record<string, string>;
     quotas?: WireQuota[];
+    more_quotas?: boolean;
   }>("keys/usage", { prefix: btoa(prefix), limit }, signal);
   return {
     entries: (reply.entries ?? []).map(parseUsage),
     total: { ...parseUsage(reply.total ?? {}), key: prefix },
     compactedBytes: Number(reply.compacted_bytes ?? 0),
     quotas: (reply.quotas ?? []).map(parseQuota),
+    moreQuotas: reply.more_quotas ?? false,
     /** Only for root. */
     database: reply.database,
   };

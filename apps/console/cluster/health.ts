@@ -20,6 +20,17 @@ export function healthLabel(): [Tone, string] {
   return worst ? [toneOf(worst), health.degraded ? "Degraded" : "Needs attention"] : ["good", "Healthy"];
 }
 
+function findingNotice(finding: Finding): Child {
+  return notice(toneOf(finding), visibleText(finding.title), visibleText(finding.advice ?? ""),
+    finding.commands && h("pre", {}, visibleText(finding.commands.join("\n"))));
+}
+
+/** Explains a write that a quota has refused. */
+export function spaceNotices(): Child {
+  const full = monitor.health?.findings?.filter(({ kind }) => kind === "prefix_full" || kind === "alarm_nospace");
+  return full?.length ? full.map(findingNotice) : h("p", {}, "The Size view shows the quotas of your folders.");
+}
+
 export function healthNotices(): Child {
   if (!monitor.health) return undefined;
   const { error, findings = [], failures_tolerated: spare = 0 } = monitor.health;
@@ -33,8 +44,7 @@ export function healthNotices(): Child {
       : "It tolerates no failure. Production needs three voting members, or two and a ready witness.");
   }
   return [
-    findings.map((finding) => notice(toneOf(finding), visibleText(finding.title), visibleText(finding.advice ?? ""),
-      finding.commands && h("pre", {}, visibleText(finding.commands.join("\n"))))),
+    findings.map(findingNotice),
     spare >= 0 && h("p", { class: "muted" }, tolerance),
   ];
 }

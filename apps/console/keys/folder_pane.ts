@@ -65,6 +65,7 @@ export function folderPane(signal: AbortSignal, prefix: Bytes, changed: () => vo
       + (readsAll ? "" : " that you may read");
     patch(header, pathHeader("keys", prefix, summary,
       h("a", { class: "button", href: href("size", { prefix }) }, "Size map"),
+      h("a", { class: "button", href: href("log", { prefix }) }, "Log"),
       readsAll && h("a", { class: "button", href: href("live", { prefix }) }, "Follow"),
       prefix !== "" && count > 0 && readsAll && covers(writable, range)
       && button("Delete all…", () => { confirmDeletePrefix(prefix, written); }, "danger"),

@@ -1,11 +1,13 @@
 // The latest changes, newest first. When a bound is reached, the oldest are dropped.
 
+import { readLog } from "../api/authors";
+import type { KeyRange } from "../api/key_range";
 import type { KeyValue } from "../api/kv";
 import { href } from "../route";
 import { type Bytes, label, preview } from "../text/bytes";
 import { formatClock, formatSize } from "../text/format";
 import { h } from "../ui/dom";
-import { badge } from "../ui/widgets";
+import { changeBadge } from "../ui/widgets";
 
 const MAX_ROWS = 500;
 /** Of keys and values together. The newest change is kept whatever its size. */
@@ -18,6 +20,7 @@ interface Item {
   receivedAt: number;
   /** Created at the next render, so a change that is dropped before then costs no element. */
   row?: HTMLElement;
+  hasAuthor?: boolean;
 }
 
 function sizeOf({ content }: Item): number {
@@ -25,15 +28,15 @@ function sizeOf({ content }: Item): number {
 }
 
 function rowOf({ content, receivedAt }: Item): HTMLElement {
-  if (typeof content === "string") return h("tr", { class: "gap" }, h("td", { colspan: "6" }, content));
+  if (typeof content === "string") return h("tr", { class: "gap" }, h("td", { colspan: "7" }, content));
   const { key, value, version, modRevision } = content;
-  const put = version === 1n ? badge("good", "Create") : badge("info", "Update");
   return h("tr", {},
     h("td", { class: "muted" }, formatClock(receivedAt)),
     h("td", { class: "number" }, `${modRevision}`),
-    h("td", {}, version === 0n ? badge("bad", "Delete") : put),
+    h("td", {}, changeBadge(["DELETE", "CREATE"][Number(version)] ?? "UPDATE")),
     h("td", {}, h("a", { class: "key", href: href("keys", { key, rev: `${modRevision}` }) }, label(key))),
     h("td", { class: "key muted" }, preview(value)),
+    h("td", { class: "muted author" }),
     h("td", { class: "number muted" }, version !== 0n && formatSize(value.length)));
 }
 
@@ -45,10 +48,14 @@ export class EventTable {
   private items: Item[] = [];
   private bytes = 0;
   private timer: number | undefined;
+  private readsAuthors = false;
 
   /** `rendered` gets the numbers of changes that are kept, and that match the filter. */
-  constructor(private filter: Bytes, private readonly rendered: (kept: number, matching: number) => void) {
-    const columns = ["Received", "Revision", "Change", "Key", "Value", "Size"];
+  constructor(
+    private readonly signal: AbortSignal, private readonly range: KeyRange, private filter: Bytes,
+    private readonly rendered: (kept: number, matching: number) => void,
+  ) {
+    const columns = ["Received", "Revision", "Change", "Key", "Value", "Author", "Size"];
     const head = h("tr", {}, columns.map((name) => h("th", { class: /Revision|Size/.test(name) && "number" }, name)));
     this.element = h("div", { class: "scroll" },
       h("table", { "class": "changes", "aria-label": "changes" }, h("thead", {}, head), this.body));
@@ -95,5 +102,26 @@ export class EventTable {
     }
     this.element.hidden = matching === 0 && kept === this.items.length;
     this.rendered(kept, matching);
+    void this.loadAuthors();
+  }
+
+  /** Has one request in flight. If it fails, its rows stay without authors. */
+  private async loadAuthors(): Promise<void> {
+    if (this.readsAuthors) return;
+    const missing = this.items.flatMap((item) => {
+      const { content, row, hasAuthor } = item;
+      if (typeof content === "string" || !row || hasAuthor) return [];
+      item.hasAuthor = true;
+      return [{ revision: content.modRevision, cell: row.querySelector(".author") }];
+    });
+    const [first, last] = [missing[0]?.revision, missing.at(-1)?.revision];
+    if (first === undefined || last === undefined) return;
+    this.readsAuthors = true;
+    const authors = new Map<bigint, string>();
+    await readLog(this.range, first, last, this.signal, ({ revision, author }) => authors.set(revision, author))
+      .catch(() => undefined);
+    for (const { revision, cell } of missing) cell?.append(authors.get(revision) ?? "");
+    this.readsAuthors = false;
+    void this.loadAuthors();
   }
 }

@@ -39,7 +39,7 @@ export function liveView(signal: AbortSignal, { prefix = "", filter = "" }: Rout
   const empty = h("div");
   let running = true;
 
-  const events = new EventTable(filter, (kept, matching) => {
+  const events = new EventTable(signal, prefixRange(prefix), filter, (kept, matching) => {
     const total = plural(events.received, "change");
     patch(counts,
       matching < kept && `${formatNumber(matching)} matching, of `,

@@ -8,7 +8,7 @@ import { href, type Route, type View } from "../route";
 import { label } from "../text/bytes";
 import { formatClock, formatNumber, formatSize, plural } from "../text/format";
 import { type Child, h, patch, replace } from "../ui/dom";
-import { badge, button, card, emptyState, gauge, notice, table } from "../ui/widgets";
+import { badge, button, card, emptyState, gauge, keyText, notice, table } from "../ui/widgets";
 import { sizeMap, usageLink } from "./map";
 
 const MAP_ENTRIES = 300;
@@ -23,6 +23,10 @@ const DATABASE_PARTS = {
   memtable_bytes: "Recent writes in memtables",
 };
 
+const REFUSALS: Partial<Record<string, string>> = {
+  FULL: "Refuses new keys", LIMITED: "Refuses new keys and most updates", CLOSED: "Refuses all puts",
+};
+
 function databaseCard(database: Record<string, string>): Child {
   const size = (field: string) => Number(database[field] ?? 0);
   const [total, quota] = [size("total_bytes"), size("quota_bytes")];
@@ -33,20 +37,25 @@ function databaseCard(database: Record<string, string>): Child {
     table("database", ["Part", ">Size"], rows));
 }
 
-function quotaCard(quotas: QuotaUsage[]): Child {
+function quotaCard(quotas: QuotaUsage[], more: boolean): Child {
   const share = (used: number, limit: number, format: (value: number) => string) => (
     limit > 0 ? `${format(used)} of ${format(limit)}` : format(used)
   );
-  const rows = quotas.map(({ folder, keys, maxKeys, bytes, maxBytes, percent, state }) => [
+  const rows = quotas.map(({ folder, keys, maxKeys, bytes, maxBytes, historyBytes, percent, state }) => [
     h("a", { class: "key folder", href: href("size", { prefix: folder }) }, label(folder)),
     share(keys, maxKeys, formatNumber),
     share(bytes, maxBytes, formatSize),
+    formatSize(historyBytes),
     gauge(percent, 100, (value) => `${value}%`),
-    state === "OPEN"
-      ? percent >= 80 && badge("warn", "Nearly full")
-      : badge("bad", state === "FULL" ? "Refuses new keys" : "Refuses all puts"),
+    state === "OPEN" ? percent >= 80 && badge("warn", "Nearly full") : badge("bad", REFUSALS[state] ?? state),
   ]);
-  return rows.length > 0 && card("Quotas", null, table("quotas", ["Folder", ">Keys", ">Size", ">Used", "State"], rows));
+  const note = more && h("span", { class: "muted" }, `The ${rows.length} fullest; troupectl quota list shows more.`);
+  return [
+    quotas.filter(({ state }) => state !== "OPEN").slice(0, 3)
+      .map(({ folder, advice }) => notice("warn", [keyText(folder), " is full"], advice)),
+    rows.length > 0
+    && card("Quotas", note, table("quotas", ["Folder", ">Keys", ">Size", ">History", ">Used", "State"], rows)),
+  ];
 }
 
 function usageCards(total: Usage, entries: Usage[], quotas: QuotaUsage[]): Child {
@@ -64,7 +73,6 @@ function usageCards(total: Usage, entries: Usage[], quotas: QuotaUsage[]): Child
   ]);
   return [
     card("Size map", legend, sizeMap(total, entries, quotas)),
-    quotaCard(quotas),
     card("Largest folders and keys", null,
       table("entries", ["Name", ">Keys", ">Old versions", ">Live", ">History", ">Total"], rows)),
   ];
@@ -83,11 +91,13 @@ export function sizeView(signal: AbortSignal, { prefix = "" }: Route): View {
     busy = true;
     summarize("Measuring…");
     try {
-      const { total, entries, compactedBytes, database, quotas } = await measure(prefix, MAP_ENTRIES, signal);
+      const measured = await measure(prefix, MAP_ENTRIES, signal);
+      const { total, entries, compactedBytes, database, quotas, moreQuotas } = measured;
       summarize(plural(total.keys, "key"), !monitor.report?.auth.root && " that you may read",
         compactedBytes > 0 && ` · ${formatSize(compactedBytes)} compacted, but not yet removed from storage`,
         ` · measured at ${formatClock(Date.now())}`);
-      replace(content, usageCards(total, entries, quotas), prefix === "" && database && databaseCard(database));
+      replace(content, quotaCard(quotas, moreQuotas), usageCards(total, entries, quotas),
+        prefix === "" && database && databaseCard(database));
     } catch (error) {
       summarize("Not measured");
       replace(content, notice("bad", messageOf(error)));

@@ -35,6 +35,13 @@ export function formatClock(unixMs: number): string {
   return new Date(unixMs).toTimeString().slice(0, 8);
 }
 
+const times = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "medium" });
+
+/** The local date and time, with the zone's offset. */
+export function formatTime(unixMs: number): string {
+  return `${times.format(unixMs)} ${new Date(unixMs).toTimeString().slice(12, 17)}`;
+}
+
 /** Hexadecimal, as etcdctl prints it. */
 export function formatLease(id: bigint): string {
   return id < 0n ? id.toString(16) : id.toString(16).padStart(16, "0");

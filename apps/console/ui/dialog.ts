@@ -1,7 +1,8 @@
 // A modal dialog around one write.
 
-import { ApiError, messageOf } from "../api/http";
+import { ApiError, failedWith, messageOf } from "../api/http";
 import { isReadOnly } from "../api/read_only";
+import { spaceNotices } from "../cluster/health";
 import { type Child, h, replace } from "./dom";
 import { button, notice } from "./widgets";
 
@@ -75,7 +76,7 @@ export class Dialog {
       this.show(error instanceof ApiError && error.transient
         ? notice("warn", "The outcome is unknown", `${error.message} The change may or may not have been applied. `
           + "It is safe to try again: a retry never overwrites a newer change.")
-        : notice("bad", "Nothing was changed", messageOf(error)));
+        : notice("bad", "Nothing was changed", messageOf(error)), failedWith(error, "full") && spaceNotices());
     }
     this.setBusy(false);
   }

@@ -16,6 +16,12 @@ export function badge(tone: Tone, text: string): HTMLElement {
   return h("span", { class: `badge ${tone}` }, text);
 }
 
+/** `type` is CREATE, UPDATE or DELETE. */
+export function changeBadge(type: string): HTMLElement {
+  if (type === "DELETE") return badge("bad", "Delete");
+  return type === "CREATE" ? badge("good", "Create") : badge("info", "Update");
+}
+
 export function notice(tone: Tone, title: Child, body: Child = "", ...more: Child[]): HTMLElement {
   return h("div", { class: `notice ${tone}` }, h("strong", {}, title), body && h("p", {}, body), more);
 }

@@ -212,7 +212,7 @@ class Console(unittest.TestCase):
         first_tab = self.browser.current_window_handle
         self.browser.switch_to.new_window()
         self.browser.get(f"{self.page.url}?read-only#/keys?prefix=/frozen/")
-        self.page.see_all(".pane .tools > *", ["Size map", "Follow"])
+        self.page.see_all(".pane .tools > *", ["Size map", "Log", "Follow"])
         self.browser.close()
         self.browser.switch_to.window(first_tab)
         self.page.see("#banner", "not access control")
@@ -264,7 +264,36 @@ class Console(unittest.TestCase):
         self.page.see(".versions .author", "127.0.0.1")
         self.client.call("lease/revoke", ID=lease)
         self.page.see(".versions .author", "127.0.0.1 · lease revoked")
-        self.assertRegex(self.page.texts(".versions .author")[1], r"^20\d\d-\d\d-\d\d \d\d:\d\d:\d\d · 127.0.0.1$")
+        self.assertRegex(self.page.texts(".versions .author")[1], r"^20\d\d-\d\d-\d\d [\d:]{8} [+-]\d{4} · 127.0.0.1$")
+
+    def test_size_says_that_more_folders_have_a_quota(self):
+        self.limit("/many/*/", [f"/many/{n}/k" for n in range(21)])
+        self.page.open("size", prefix="/many/")
+        self.page.see(".card header", "The 20 fullest")
+
+    def limit(self, pattern, keys):
+        """Fills the folders of the keys, and waits until the page's member knows that."""
+        self.client.put_all(keys)
+        self.client.call("keys/set-quota", quota={"prefix": encode(pattern), "max_keys": 1})
+        self.addCleanup(self.client.call, "keys/set-quota", quota={"prefix": encode(pattern)})
+        wait_until(lambda: [each.get("state") for each in Gateway(self.members[0]).call("keys/list-quotas")
+                            .get("folders", [])] == ["FULL"] * len(keys), "the verdicts")
+
+    def test_log_and_live_show_who_changed_what_under_a_prefix(self):
+        self.page.open("live", prefix="/logged/")
+        self.page.see("#follow-state", "Following")
+        self.client.put(f"/logged/{MARKUP}", "v")
+        self.page.see(".changes .author", "127.0.0.1")
+        for number in range(300):
+            self.client.put(f"/logged/{number}" if number >= 100 else "/not-logged", "v")
+        self.client.call("kv/deleterange", key=encode("/logged/100"))
+        self.page.open("keys", prefix="/logged/")
+        self.page.click("Log", ".pane a")
+        self.page.see(".log td", "Delete")
+        self.assertEqual(self.page.texts(".log td")[2:5], ["Delete", "/logged/100", "127.0.0.1"])
+        self.page.click("Older")
+        self.page.see_all(".log a", ["/logged/100", f"/logged/{MARKUP}"])
+        self.assert_no_markup()
 
     def test_load_names_a_lister_on_another_member(self):
         self.client.put_all([f"/{MARKUP}/{n}" for n in range(100)])
@@ -429,8 +458,32 @@ class Console(unittest.TestCase):
         self.client.token = call("auth/authenticate", name="root", password="secret")["token"]
         self.addCleanup(self.browser.get, "about:blank")
         self.addCleanup(Gateway(self.members[0]).get, "/")  # waits until the page's member has disabled auth
+        self.addCleanup(call, "auth/role/delete", role="team")
+        for user in "root", MARKUP:
+            self.addCleanup(call, "auth/user/delete", name=user)
         self.addCleanup(setattr, self.client, "token", None)
         self.addCleanup(call, "auth/disable")
+
+    def test_a_restricted_user_learns_why_its_folder_refuses_a_key(self):
+        self.limit("/team/*/", ["/team/own/a", "/team/secret/c"])
+        self.enable_auth()
+        self.page.open("size")
+        self.page.log_in(MARKUP, "secret")
+        self.page.see(".notice", "too many keys")
+        self.page.see_all(".quotas a", ["/team/own/"])
+        self.page.open("cluster")
+        self.page.see(".notice", '"/team/own/" uses 100%')
+        self.assertNotIn("secret", self.page.texts("main")[0])
+        self.page.open("keys", prefix="/team/own/")
+        self.page.click("New key")
+        self.page.fill("dialog.write input", "/team/own/new")
+        self.page.click("Create", "dialog.write button")
+        self.page.see("dialog.write .notice", '"/team/own/" uses 100%')
+        self.page.confirm("Cancel")
+        self.page.open("log", prefix="/team/")
+        self.page.see("footer", "Only the role root sees authors")
+        self.assertNotIn("secret", self.page.texts("main")[0])
+        self.page.click("Log out")
 
     def test_a_restricted_user_sees_and_changes_only_its_keys(self):
         self.client.put_all(["/team/own/a", "/team/shared/b", "/team/secret/c"], "old")
