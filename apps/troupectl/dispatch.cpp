@@ -1,5 +1,6 @@
 #include "apps/troupectl/dispatch.hpp"
 
+#include "actors/grpc/status_table.hpp"
 #include "actors/runtime/text/nearest.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/help.hpp"
@@ -141,6 +142,9 @@ void print_connection_error(const invocation& how, const terminal& streams, std:
   print_error(how, streams, "Error: ", text);
   if (!how.as_etcdctl() && !detail.empty())
     print_error(how, streams, "No connection: ", detail);
+  if (!how.as_etcdctl() && text == status_of(errc::no_space).text)
+    streams.err
+      << "The store or a prefix is full. 'troupectl status' says which, and what to do.\n";
 }
 
 bool equal_but_for_capitals(std::string_view a, std::string_view b) {

@@ -3,6 +3,7 @@
 Usage: quotas_and_authors_test.py TROUPECTL TROUPE Kept|WrongClock
 """
 
+import subprocess
 import time
 
 from backup_case import TROUPE, YEAR_SECONDS, BackupCase, SteppedClock, main, member_flags, time_text
@@ -110,6 +111,23 @@ class WrongClock(BackupCase):
         self.assertIn("key\n0\n", read(first, 0))
         for moment in list(moments)[1:]:
             self.assertIn("a clock was wrong", read(moment, 1))
+
+    def test_ago_counts_on_the_clock_of_the_cluster(self):
+        member, clock = self.running_troupe(), SteppedClock(self.home / "offset")
+
+        def run(offset_seconds, *arguments):
+            clock.set_offset(offset_seconds)
+            command = [*clock.command, f"--endpoints={member.address}", *arguments]
+            return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+        self.put(member, b"good")
+        between = time.time() + 2
+        time.sleep(4)
+        self.put(member, b"bad")
+        for offset_seconds in -30, 45:
+            ago = f"--rev={time.time() - between:.3f}s ago"
+            self.assertEqual(run(offset_seconds, "get", "key", ago), "key\ngood\n")
+            self.assertEqual(run(20 * offset_seconds, "log", "--since=5m").count("revision"), 2)
 
 
 if __name__ == "__main__":

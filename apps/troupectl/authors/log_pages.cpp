@@ -33,7 +33,11 @@ troupepb::LogResponse for_each_log_entry(client& server, const paged_range& keys
 }
 
 bool is_by(const troupepb::Author& author, const std::string& who) {
-  return author.name() == who.substr(0, stamp::max_name_bytes) || author.address() == who;
+  const auto is_name = [&](std::size_t size) {
+    return author.name() == who.substr(0, std::min(size, stamp::max_name_bytes));
+  };
+  return is_name(who.size()) || author.address() == who
+         || (who.ends_with("@" + author.address()) && is_name(who.rfind('@')));
 }
 
 } // namespace troupe::ctl

@@ -18,7 +18,7 @@ troupepb::LogResponse for_each_log_entry(client& server, const paged_range& keys
                                          std::int64_t first, std::int64_t last, bool needs_authors,
                                          const std::function<void(troupepb::LogEntry&)>& visit);
 
-/// Whether `who` is the author's name or address.
+/// Whether `who` is the author's name, its address, or both as NAME@ADDRESS.
 bool is_by(const troupepb::Author& author, const std::string& who);
 
 } // namespace troupe::ctl

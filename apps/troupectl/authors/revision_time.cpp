@@ -6,6 +6,7 @@
 #include "apps/troupectl/text/safe_text.hpp"
 #include "messages/proto/diagnostics.pb.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <fmt/format.h>
 #include <ostream>
@@ -14,12 +15,20 @@ namespace troupe::ctl {
 
 namespace {
 
-/// Stamps alone cannot show a wrong clock that has made all of them.
-std::string clock_problem(context& it) {
-  constexpr std::int64_t max_difference_s = 60;
+troupepb::ClusterStatus fetch_clocks(context& it) {
   client server{it.connection()};
-  const auto cluster = call_own<troupepb::ClusterStatus>(
-    server, rpc_method::diagnostics_status, troupepb::ClusterStatusRequest{}, "times of changes");
+  return call_own<troupepb::ClusterStatus>(server, rpc_method::diagnostics_status,
+                                           troupepb::ClusterStatusRequest{}, "times of changes");
+}
+
+/// The cluster reports whole seconds, so a local clock that agrees is more precise.
+std::int64_t now_ms_of(const troupepb::ClusterStatus& cluster) {
+  return std::clamp(wall_clock_ms(), cluster.time() * 1000, (cluster.time() + 1) * 1000);
+}
+
+/// Stamps alone cannot show a wrong clock that has made all of them.
+std::string clock_problem(const troupepb::ClusterStatus& cluster) {
+  constexpr std::int64_t max_difference_s = 60;
   for (const auto& finding : cluster.findings())
     if (finding.kind() == "clock_difference")
       return "the members' clocks differ; see 'troupectl status'";
@@ -30,6 +39,10 @@ std::string clock_problem(context& it) {
 }
 
 } // namespace
+
+std::int64_t cluster_now_ms(context& it) {
+  return now_ms_of(fetch_clocks(it));
+}
 
 troupepb::FindRevisionResponse find_revision(context& it, std::int64_t time_ms) {
   troupepb::FindRevisionRequest request;
@@ -45,11 +58,13 @@ troupepb::FindRevisionResponse find_revision(context& it, std::int64_t time_ms) 
 }
 
 std::int64_t revision_at(context& it, const std::string& typed) {
-  const auto now_ms = wall_clock_ms();
+  parse_time(typed, wall_clock_ms()); // A typing error needs no server.
+  const auto cluster = fetch_clocks(it);
+  const auto now_ms = now_ms_of(cluster);
   const auto time_ms = parse_time(typed, now_ms);
-  if (time_ms > now_ms)
+  auto problem = clock_problem(cluster);
+  if (problem.empty() && time_ms > now_ms)
     throw command_failed(exit_bad_arguments, time_text(time_ms) + " is in the future");
-  auto problem = clock_problem(it);
   const auto found = find_revision(it, time_ms);
   if (problem.empty())
     problem = found.problem();

@@ -9,6 +9,9 @@
 /// Selects revisions by time.
 namespace troupe::ctl {
 
+/// Returns the time by the cluster's clock, which stamps the changes, to within a second.
+std::int64_t cluster_now_ms(context& it);
+
 /// Returns the server's view of a time, without a check of the clocks.
 troupepb::FindRevisionResponse find_revision(context& it, std::int64_t time_ms);
 

@@ -15,19 +15,27 @@ namespace troupe::ctl {
 namespace {
 
 const std::vector<flag> log_flags{
-  {"since", flag_kind::text, "", "Show changes after this time, or of this period: 1h, 14:05"},
+  {"since", flag_kind::text, "",
+   "Show changes after this time, or of this period: 1h, 14:05, yesterday"},
   {"until", flag_kind::text, "", "Show changes up to this time, or this long ago"},
-  {"by", flag_kind::text, "", "Show changes by this user, certificate name or address"},
+  {"by", flag_kind::text, "",
+   "Show changes by this user or certificate name, address, or NAME@ADDRESS"},
   {"limit", flag_kind::count, "0", "Maximum number of revisions to show; 0 means no limit", 'n'},
   {"follow", flag_kind::boolean, "false", "Show the oldest first, and wait for more", 'f'},
 };
 
-std::int64_t time_flag(const context& it, std::string_view name, std::int64_t otherwise) {
+std::int64_t time_flag(context& it, std::string_view name, std::int64_t otherwise) {
   if (!it.flags().given(name))
     return otherwise;
   const auto& typed = it.flags().text(name);
-  const auto period = parse_period(typed);
-  return period ? wall_clock_ms() - period->count() : parse_time(typed, wall_clock_ms());
+  const auto now_ms = cluster_now_ms(it);
+  if (const auto period = parse_period(typed))
+    return now_ms - period->count();
+  const bool is_start = name == "since";
+  const auto time_ms = parse_time(typed, now_ms, is_start);
+  if (is_start && time_ms > now_ms)
+    throw command_failed(exit_bad_arguments, "--since " + time_text(time_ms) + " is in the future");
+  return time_ms;
 }
 
 /// One run of the command.
@@ -50,6 +58,8 @@ public:
     if (const auto compacted = print_backwards(first, current, floor);
         left_ > 0 && compacted >= first)
       it_.err << "The changes before revision " << compacted << " are compacted.\n";
+    if (printed_ == 0 && it_.flags().given("by"))
+      it_.err << "No change is by " << it_.shown(it_.flags().text("by")) << ".\n";
   }
 
 private:
@@ -84,16 +94,37 @@ private:
   }
 
   void follow(std::int64_t first) {
-    while (left_ > 0) {
-      const auto page = read(first, 0, [this](const auto& entry) { print(entry); });
-      if (page.compact_revision() > first)
-        it_.err << "Warning: changes before revision " << page.compact_revision()
-                << " may be missing, because they were compacted\n";
-      first = page.header().revision() + 1;
+    for (bool is_away = false; left_ > 0;) {
+      try {
+        first = print_from(first);
+        is_away = false;
+      } catch (const call_failed& error) {
+        const auto code = static_cast<grpc_code>(error.status);
+        if (code != grpc_code::unavailable && code != grpc_code::deadline_exceeded)
+          throw;
+        if (!std::exchange(is_away, true))
+          it_.err << "Warning: " << it_.with_cause(error) << "; retrying\n";
+        first = std::max(first, printed_);
+      }
       it_.out.flush();
       it_.check_output();
       std::this_thread::sleep_for(std::chrono::milliseconds{200});
     }
+  }
+
+  /// Returns the next revision. If `first` was printed in part, it prints only the rest.
+  std::int64_t print_from(std::int64_t first) {
+    auto repeated = first == printed_ ? printed_changes_ : 0;
+    const auto page = read(first, 0, [&](auto& entry) {
+      const auto count = entry.revision() == first ? std::min(repeated, entry.changes_size()) : 0;
+      entry.mutable_changes()->DeleteSubrange(0, count);
+      repeated -= count;
+      print(entry);
+    });
+    if (page.compact_revision() > first)
+      it_.err << "Warning: changes before revision " << page.compact_revision()
+              << " may be missing, because they were compacted\n";
+    return std::max(first, page.header().revision() + 1);
   }
 
   void print(const troupepb::LogEntry& entry) {
@@ -102,10 +133,12 @@ private:
         return;
       --left_;
       printed_ = entry.revision();
+      printed_changes_ = 0;
       if (!json_)
         it_.out << fmt::format("revision {}  {}  {}\n", printed_, time_of(entry.author()),
                                author_text(it_, entry.author()));
     }
+    printed_changes_ += entry.changes_size();
     for (const auto& change : entry.changes()) {
       const auto action = lower_case(troupepb::LogChange::Type_Name(change.type()));
       if (json_)
@@ -126,7 +159,9 @@ private:
   /// The revisions that may still be shown.
   std::uint64_t left_;
   const bool json_;
+  /// The last revision that was printed, and how many of its changes.
   std::int64_t printed_ = 0;
+  int printed_changes_ = 0;
   bool has_warned_ = false;
 };
 

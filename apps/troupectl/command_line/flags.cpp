@@ -136,4 +136,11 @@ parsed_arguments parse_arguments(std::span<const std::string> arguments,
   return result;
 }
 
+bool looks_like_time(std::string_view text) {
+  const auto lower = lower_case(text);
+  const bool has_number = text.find_first_of("0123456789") == 0;
+  return text.find_first_of(": ") != text.npos || lower == "today" || lower == "yesterday"
+         || (has_number && (lower.ends_with("am") || lower.ends_with("pm") || text.find('-') == 4));
+}
+
 } // namespace troupe::ctl

@@ -38,9 +38,7 @@ inline bool is_revision_flag(const flag& which) {
 }
 
 /// Every time has a colon or a space, and no number has.
-inline bool looks_like_time(std::string_view text) {
-  return text.find_first_of(": ") != std::string_view::npos;
-}
+bool looks_like_time(std::string_view text);
 
 inline constexpr const char* time_hint = "a time such as '10m ago' or 14:05";
 

@@ -218,7 +218,7 @@ std::optional<std::chrono::milliseconds> parse_period(std::string_view typed) {
   return std::chrono::milliseconds{static_cast<std::int64_t>(total_ms)};
 }
 
-std::int64_t parse_time(const std::string& text, std::int64_t now_ms) {
+std::int64_t parse_time(const std::string& text, std::int64_t now_ms, bool takes_day) {
   const auto refusal = [&](const char* why) {
     return command_failed(exit_bad_arguments, fmt::format("the time {} {}", go::quote(text), why));
   };
@@ -231,6 +231,11 @@ std::int64_t parse_time(const std::string& text, std::int64_t now_ms) {
   bool valid = true;
   for (std::string_view rest = lower; valid && !rest.empty(); take_any_of(rest, ", "))
     valid = typed.take_part(rest);
+  if (valid && !typed.clock && (typed.date || typed.days_back)) {
+    if (!takes_day)
+      throw refusal("is a whole day; add a time, such as 00:00 or 23:59");
+    typed.clock.emplace();
+  }
   if (!valid || !typed.is_complete())
     throw refusal("is not valid; write it like '10m ago', '14:05', '2026-03-01 14:05:30' or "
                   "'2026-03-01T13:05:30Z'");

@@ -152,7 +152,9 @@ int du(context& it) {
            << " is compacted, but not yet removed from storage.\n";
   if (!usage.quotas().empty()) {
     it.out << '\n';
-    print_quota_usage(it, usage.quotas());
+    print_quota_usage(it, usage.quotas(), it.out);
+    if (usage.more_quotas())
+      it.out << "More folders have a quota; see 'troupectl quota list'.\n";
   }
   if (usage.has_database())
     print_database_usage(it.out, usage.database());

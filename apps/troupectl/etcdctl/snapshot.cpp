@@ -1,10 +1,12 @@
 #include "actors/node/data/etcd_files.hpp"
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/encryption/age_cipher.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
 #include "apps/troupectl/etcdctl/snapshot_input.hpp"
+#include "apps/troupectl/quota/fetch_quotas.hpp"
 #include "apps/troupectl/system/interrupt.hpp"
 #include "apps/troupectl/system/output_path.hpp"
 #include "apps/troupectl/system/scratch_directory.hpp"
@@ -59,6 +61,16 @@ std::string snapshot_endpoint(context& it) {
   return *healthy;
 }
 
+/// A member with --snapshot-format etcd leaves out what only Troupe stores.
+void warn_of_etcd_format(context& it, client& source) try {
+  const auto quotas = fetch_quotas(source, {});
+  if (quotas.has_header())
+    it.err << "Warning: the snapshot has etcd's format, so it omits the authors of changes and "
+           << count_text(quotas.quotas_size(), "quota") << "; 'troupectl backup run' keeps both\n";
+} catch (const call_failed&) {
+  // The snapshot is saved. The member may lack a quorum, and logs the same warning.
+}
+
 /// Receives a snapshot. @returns what the server calls the version of its storage.
 std::string receive(context& it, const std::string& path,
                     const std::vector<age::recipient>& recipients) {
@@ -87,7 +99,9 @@ std::string receive(context& it, const std::string& path,
     cipher.emplace(recipients);
     file.write(cipher->header_with(cipher->stanzas()));
   }
+  std::string start;
   const auto write = [&](std::string_view bytes) {
+    start += bytes.substr(0, backup::magic.size() - start.size());
     file.write(cipher ? std::string_view{cipher->add(bytes)} : bytes);
   };
   std::string version;
@@ -103,6 +117,8 @@ std::string receive(context& it, const std::string& path,
   if (cipher)
     file.write(cipher->finish());
   file.commit(path);
+  if (start != backup::magic)
+    warn_of_etcd_format(it, *source);
   return version;
 }
 
@@ -225,6 +241,9 @@ int snapshot_restore(context& it) try {
                      << it.for_out(order.data_dir) << '\n';
   print_restored(it, made);
   warn_of_single_member(it, order, made);
+  if (made.imported)
+    it.err << "Note: a snapshot in etcd's format has no quotas of prefixes and no authors of "
+              "changes. If it is from Troupe, set its quotas again.\n";
   if (made.imported && order.skip_digest)
     it.err
       << "Warning: without its hash, damage to the file's values cannot be detected. A copy of "

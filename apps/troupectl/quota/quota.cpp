@@ -1,13 +1,18 @@
 #include "actors/cli/value_text.hpp"
+#include "actors/runtime/text/count_text.hpp"
+#include "actors/runtime/text/lower_case.hpp"
 #include "apps/troupectl/connection/own_call.hpp"
 #include "apps/troupectl/quota/commands.hpp"
+#include "apps/troupectl/quota/fetch_quotas.hpp"
 #include "apps/troupectl/text/go_json.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 #include "apps/troupectl/text/size_text.hpp"
 #include "apps/troupectl/text/table.hpp"
 #include "storage/quota/quota_table.hpp"
+#include "storage/quota/verdict.hpp"
 
-#include <array>
+#include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace troupe::ctl {
@@ -17,7 +22,7 @@ namespace {
 const std::vector<flag> quota_set_flags{
   {"bytes", flag_kind::text, "",
    "Limit for the keys and values with their history, such as 500MiB"},
-  {"keys", flag_kind::integer, "0", "Limit for the number of keys"},
+  {"keys", flag_kind::text, "", "Limit for the number of keys, such as 500, 10k or 2M"},
 };
 
 troupepb::Quota quota_of_argument(const context& it) {
@@ -29,17 +34,63 @@ troupepb::Quota quota_of_argument(const context& it) {
   return quota;
 }
 
-void send_quota(context& it, const troupepb::Quota& wanted, const char* done) {
+/// Returns 0 unless `text` is a number, with an optional k or M for thousands or millions.
+std::int64_t parse_key_count(std::string_view text) {
+  const auto lower = lower_case(text);
+  const std::int64_t unit = lower.ends_with('k') ? 1000 : lower.ends_with('m') ? 1'000'000 : 1;
+  const auto count = cli::parse_integer(text.substr(0, text.size() - (unit > 1 ? 1 : 0)));
+  return count > 0 && count <= INT64_MAX / unit ? count.value_or(0) * unit : 0;
+}
+
+std::string limits_text(const troupepb::Quota& limits) {
+  if (limits.max_bytes() == 0 && limits.max_keys() == 0)
+    return "no quota";
+  return (limits.max_bytes() > 0 ? size_text(static_cast<std::uint64_t>(limits.max_bytes()))
+                                 : "any size")
+         + " and "
+         + (limits.max_keys() > 0 ? count_text(limits.max_keys(), "key") : "any number of keys");
+}
+
+/// Sets or removes the quota, and returns the one that it replaces.
+troupepb::Quota send_quota(context& it, const troupepb::Quota& wanted, const std::string& done) {
   if (const auto problem = quota::problem_of(wanted); !problem.empty())
     throw command_failed(exit_bad_arguments, problem);
   const bool json = it.json_lines();
+  const auto all = fetch_quotas(it.client(), {});
+  const auto found = std::ranges::find(all.quotas(), wanted.prefix(), &troupepb::Quota::prefix);
+  auto before = found != all.quotas().end() ? *found : troupepb::Quota{};
   troupepb::SetQuotaRequest request;
   *request.mutable_quota() = wanted;
   call_own<troupepb::SetQuotaResponse>(it.client(), rpc_method::keys_set_quota, request, "quotas");
   if (json)
     it.out << go::json(wanted, it.form()) << '\n';
+  (json ? it.err : it.out) << "Quota of " << it.shown(wanted.prefix()) << ' ' << done
+                           << " (before: " << limits_text(before) << ")" << std::endl;
+  return before;
+}
+
+void print_quota_notes(context& it, const troupepb::ListQuotasResponse& all) {
+  if (all.measuring())
+    it.err << "The member is still measuring, so the figures may be too low.\n";
+  for (const auto& prefix : all.overflowing_quotas())
+    it.err << "Warning: " << it.shown(prefix)
+           << " matches over 100,000 folders, and the others have no limit\n";
+}
+
+void print_effect(context& it, const troupepb::Quota& limits) try {
+  constexpr int max_rows = 10;
+  const auto all = fetch_quotas(it.client());
+  google::protobuf::RepeatedPtrField<troupepb::QuotaUsage> folders;
+  for (const auto& each : all.folders())
+    if (each.quota().prefix() == limits.prefix() && folders.size() < max_rows)
+      *folders.Add() = each;
+  if (folders.empty())
+    it.err << "No folder matches it yet.\n";
   else
-    it.out << "Quota of " << it.shown(wanted.prefix()) << ' ' << done << '\n';
+    print_quota_usage(it, folders, it.json_lines() ? it.err : it.out);
+  print_quota_notes(it, all);
+} catch (const call_failed& error) {
+  it.err << "Warning: cannot read the usage: " << it.for_err(error.what()) << '\n';
 }
 
 int quota_set(context& it) {
@@ -54,10 +105,16 @@ int quota_set(context& it) {
                            "--bytes must be a positive size such as 500MiB, not "
                              + go::quote(flags.text("bytes")));
   }
-  wanted.set_max_keys(flags.integer("keys"));
+  wanted.set_max_keys(parse_key_count(flags.text("keys")));
   if (flags.given("keys") && wanted.max_keys() <= 0)
-    throw command_failed(exit_bad_arguments, "--keys must be positive");
-  send_quota(it, wanted, "set");
+    throw command_failed(exit_bad_arguments,
+                         "--keys must be positive and whole, such as 500 or 10k, not "
+                           + go::quote(flags.text("keys")));
+  const auto before = send_quota(it, wanted, "set to " + limits_text(wanted));
+  if ((before.max_bytes() > 0 && !flags.given("bytes"))
+      || (before.max_keys() > 0 && !flags.given("keys")))
+    it.err << "Warning: the other limit is removed; to keep both, give --bytes and --keys\n";
+  print_effect(it, wanted);
   return exit_success;
 }
 
@@ -84,34 +141,36 @@ int quota_list(context& it) {
   if (all.folders().empty())
     it.err << "No prefix has a quota.\n";
   else
-    print_quota_usage(it, all.folders());
-  if (all.measuring())
-    it.err << "The member is still measuring, so the figures may be too low.\n";
-  if (all.too_many_folders())
-    it.err << "Warning: a * matches over 100,000 folders, and the others have no limit\n";
+    print_quota_usage(it, all.folders(), it.out);
+  print_quota_notes(it, all);
   return exit_success;
 }
 
 } // namespace
 
 void print_quota_usage(context& it,
-                       const google::protobuf::RepeatedPtrField<troupepb::QuotaUsage>& folders) {
-  constexpr std::array states{"open", "refuses new keys", "refuses all puts"};
+                       const google::protobuf::RepeatedPtrField<troupepb::QuotaUsage>& folders,
+                       std::ostream& out) {
   const auto size = [](std::int64_t bytes) { return size_text(static_cast<std::uint64_t>(bytes)); };
   std::vector<table_row> rows{{"QUOTA", "FOLDER", "KEYS", "SIZE", "HISTORY", "USED", "STATE"}};
   for (const auto& each : folders) {
     const auto& limits = each.quota();
     const auto known = [&](const std::string& text) { return each.folder().empty() ? "-" : text; };
-    rows.push_back(
-      {it.shown(limits.prefix()), known(it.shown(each.folder())),
-       known(std::to_string(each.keys()))
-         + (limits.max_keys() > 0 ? " of " + std::to_string(limits.max_keys()) : ""),
-       known(size(each.bytes()))
-         + (limits.max_bytes() > 0 ? " of " + size(limits.max_bytes()) : ""),
-       known(size(each.history_bytes())), known(std::to_string(each.percent()) + "%"),
-       known(troupepb::QuotaUsage::State_IsValid(each.state()) ? states.at(each.state()) : "?")});
+    rows.push_back({it.shown(limits.prefix()), known(it.shown(each.folder())),
+                    known(std::to_string(each.keys()))
+                      + (limits.max_keys() > 0 ? " of " + std::to_string(limits.max_keys()) : ""),
+                    known(size(each.bytes()))
+                      + (limits.max_bytes() > 0 ? " of " + size(limits.max_bytes()) : ""),
+                    known(size(each.history_bytes())), known(std::to_string(each.percent()) + "%"),
+                    known(each.state() == troupepb::QuotaUsage::OPEN
+                            ? "open"
+                            : "refuses " + std::string{quota::refused_puts(each.state())})});
   }
-  print_aligned(it.out, rows);
+  print_aligned(out, rows);
+  out.flush();
+  for (const auto& each : folders | std::views::take(3))
+    if (each.state() != troupepb::QuotaUsage::OPEN && !each.advice().empty())
+      it.err << it.shown(each.folder()) << ": " << it.for_err(each.advice()) << '\n';
 }
 
 std::vector<command> quota_commands() {
@@ -121,15 +180,17 @@ std::vector<command> quota_commands() {
      quota_set_flags,
      "quota set /uploads/ --bytes=500MiB --keys=100000\n"
      "quota set '/registry/*/' --bytes=500MiB",
-     "Replaces the limits of that prefix. One * stands for each folder, which is then limited by\n"
-     "itself. A full prefix refuses new keys with etcd's NOSPACE error, and all puts after it has\n"
-     "grown by another quarter. History counts until it is compacted. Requires the role root."},
+     "Replaces both limits of that prefix, and shows its usage. One * stands for each folder,\n"
+     "which is then limited by itself. A full prefix refuses new keys with etcd's NOSPACE error,\n"
+     "and most updates after it has grown by another quarter. History counts until it is\n"
+     "compacted. Requires the role root."},
     {"quota list",
      "",
      "Shows the quotas and their 10,000 fullest folders",
      quota_list,
      {},
-     "quota list"},
+     "quota list",
+     "A user without the role root sees the folders in which it may read or write a key."},
     {"quota remove",
      "<prefix>",
      "Removes the quota of a prefix",

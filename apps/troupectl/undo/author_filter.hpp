@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 
 namespace troupe::ctl {
@@ -13,8 +14,8 @@ class author_filter {
 public:
   struct authors {
     bool has_wanted = false;
-    /// Also the end of a lease, and an unknown author.
-    bool has_other = false;
+    /// The last other author, who may be unknown; null if there is none.
+    std::shared_ptr<const troupepb::Author> other = nullptr;
   };
 
   /// @throws command_failed if the changes are compacted, and as `for_each_log_entry`.
@@ -22,9 +23,16 @@ public:
                 const std::string& who) {
     const auto last = for_each_log_entry(server, keys, after + 1, 0, true, [&](const auto& entry) {
       const bool is_wanted = is_by(entry.author(), who);
+      has_wanted_ = has_wanted_ || is_wanted;
       has_unknown_ = has_unknown_ || entry.author().time_ms() == 0;
+      const auto other = std::make_shared<troupepb::Author>(entry.author());
+      // The end of a lease counts for the author who attached the key.
+      const bool ends_lease = entry.author().cause() != troupepb::Author::WRITE;
       for (const auto& change : entry.changes())
-        (is_wanted ? changed_[change.key()].has_wanted : changed_[change.key()].has_other) = true;
+        if (is_wanted)
+          changed_[change.key()].has_wanted = true;
+        else if (!ends_lease || !changed_.contains(change.key()))
+          changed_[change.key()].other = other;
     });
     revision_ = last.header().revision();
     if (last.compact_revision() > after)
@@ -35,6 +43,10 @@ public:
   /// The last revision that it knows.
   std::int64_t revision() const {
     return revision_;
+  }
+
+  bool has_wanted() const {
+    return has_wanted_;
   }
 
   /// Whether a change has no recorded author.
@@ -50,6 +62,7 @@ public:
 private:
   std::map<std::string, authors> changed_;
   std::int64_t revision_ = 0;
+  bool has_wanted_ = false;
   bool has_unknown_ = false;
 };
 

@@ -1,5 +1,6 @@
 #include "actors/grpc/status_table.hpp"
 #include "actors/runtime/text/count_text.hpp"
+#include "apps/troupectl/authors/author_text.hpp"
 #include "apps/troupectl/authors/revision_time.hpp"
 #include "apps/troupectl/backup/scratch_store.hpp"
 #include "apps/troupectl/backup/timeline_consent.hpp"
@@ -8,6 +9,7 @@
 #include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/progress.hpp"
+#include "apps/troupectl/quota/fetch_quotas.hpp"
 #include "apps/troupectl/system/interrupt.hpp"
 #include "apps/troupectl/text/go_json.hpp"
 #include "apps/troupectl/text/go_text.hpp"
@@ -15,11 +17,13 @@
 #include "apps/troupectl/undo/author_filter.hpp"
 #include "apps/troupectl/undo/commands.hpp"
 #include "apps/troupectl/undo/history_match.hpp"
+#include "apps/troupectl/undo/quota_forecast.hpp"
 #include "apps/troupectl/undo/undo_plan.hpp"
 #include "apps/troupectl/undo/undo_writer.hpp"
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <functional>
 #include <optional>
 #include <set>
@@ -48,7 +52,7 @@ const std::vector<flag> undo_flags{
    "Also change or delete the keys that have been attached to a lease since then"},
   {"dry-run", flag_kind::boolean, "false", "Print the preview and write nothing"},
   {"yes", flag_kind::boolean, "false", "Write without asking for confirmation", 'y'},
-  {"resume", flag_kind::text, "", "Path to the saved plan of an interrupted undo, to finish it"},
+  {"resume", flag_kind::text, "", "Path to the saved plan of a stopped undo, to finish it"},
   {"max-txn-ops", flag_kind::integer, "128",
    "Maximum number of keys per transaction; at most the server's --max-txn-ops"},
 };
@@ -130,6 +134,8 @@ std::string selection_arguments(const context& it) {
   return text;
 }
 
+constexpr const char* general_remedy = "Make room as 'troupectl status' says";
+
 /// One run of the command: plans, previews, asks and writes.
 class undo_run {
 public:
@@ -149,12 +155,19 @@ public:
       plan_from_history();
     release_signals();
     preview();
+    check_quotas();
     if (it_.flags().boolean("dry-run") || (step_count_ == 0 && !resumed_))
       return exit_success;
-    if (!it_.flags().boolean("yes") && !confirm(it_, "Write these changes?"))
-      throw command_failed(exit_error, "not confirmed, so nothing was written; --yes confirms");
+    if (!it_.flags().boolean("yes") && !is_refused()) {
+      if (!confirm(it_, "Write these changes?"))
+        throw command_failed(exit_error, "not confirmed, so nothing was written; --yes confirms");
+      check_quotas();
+    }
     if (!resumed_)
-      finish_plan();
+      save_plan();
+    if (is_refused())
+      throw command_failed(exit_error,
+                           "a quota would stop the undo, so nothing was written" + space_remedy());
     print_commands();
     write_plan();
     return report();
@@ -168,9 +181,11 @@ private:
                                          + ", but --endpoints leads to " + go::hex(cluster_id));
   }
 
-  pb::ResponseHeader current_header() {
+  /// @param revision fails the call if it is compacted.
+  pb::ResponseHeader current_header(std::int64_t revision = 0) {
     pb::RangeRequest request;
-    request.set_key(ranges_.front().key);
+    request.set_key(resumed_ ? first_key_ : ranges_.front().key);
+    request.set_revision(revision);
     request.set_count_only(true);
     return it_.client().call(request).header();
   }
@@ -212,11 +227,19 @@ private:
                  "earlier one with the same ID; check the preview\n";
   }
 
+  std::int64_t now_ms() {
+    try {
+      return cluster_now_ms(it_);
+    } catch (const command_failed&) {
+      return wall_clock_ms(); // etcd does not report its time.
+    }
+  }
+
   backup_moment find_in_backup(backup_restorer& from) {
     moment_query query{.timeline = it_.flags().count("timeline"),
                        .accept_nearby = it_.flags().boolean("accept-nearby")};
     if (it_.flags().given("to-time"))
-      query.time_ms = parse_time(it_.flags().text("to-time"), wall_clock_ms());
+      query.time_ms = parse_time(it_.flags().text("to-time"), now_ms());
     else
       query.revision = it_.flags().integer("to-revision");
     if (query.time_ms)
@@ -265,10 +288,12 @@ private:
     const auto& flags = it_.flags();
     const auto revision = flags.given("to-time") ? revision_at(it_, flags.text("to-time"))
                                                  : flags.integer("to-revision");
+    bool has_author = !flags.given("by");
     try {
       for (auto range : ranges_) {
         if (flags.given("by"))
           range.revision = authors_.emplace(reader, range, revision, flags.text("by")).revision();
+        has_author = has_author || (authors_ && authors_->has_wanted());
         if (authors_ && authors_->has_unknown())
           it_.err << "Warning: some changes have no recorded author, and are not undone\n";
         range_pages history{reader, {range.key, range.end, revision}};
@@ -280,6 +305,9 @@ private:
       throw command_failed(exit_error, "revision " + std::to_string(revision)
                                          + " is compacted; read it from a backup with --from");
     }
+    if (!has_author)
+      it_.err << "Warning: no change of these keys since then is by " << it_.shown(flags.text("by"))
+              << "; 'troupectl log' shows the authors\n";
   }
 
   void plan_difference(const paged_range& range, const page_source& earlier, client& reader) {
@@ -295,10 +323,10 @@ private:
       const auto authors = authors_ ? authors_->of(step.kv().key()) : author_filter::authors{true};
       if (!authors.has_wanted)
         return;
-      const auto reason = authors.has_other
-                            ? "others have changed it too"
-                            : reason_to_spare(change, it_.flags().boolean("include-leased"));
-      if (!reason.empty())
+      const auto reason = reason_to_spare(change, it_.flags().boolean("include-leased"));
+      if (authors.other)
+        report_skip(step, "others have changed it too: " + author_text(it_, *authors.other));
+      else if (!reason.empty())
         report_skip(step, reason);
       else if (!writer_.skip_if_lease_ended(step))
         plan_.add(step);
@@ -327,8 +355,10 @@ private:
     undo_batcher batcher{it_.flags().integer("max-txn-ops")};
     plan_.for_each([&](const undo_step& step) {
       print_step(step);
-      ++step_count_;
+      if (step_count_++ == 0)
+        first_key_ = step.kv().key();
       transaction_count_ += batcher.add(step) ? 1 : 0;
+      has_puts_ = has_puts_ || step.type() == undo_step::PUT;
       attaches_leases_ = attaches_leases_ || step.kv().lease() != 0;
     });
     it_.out.flush();
@@ -342,39 +372,112 @@ private:
               << " transactions. This is not atomic: clients can see a partial undo.\n";
   }
 
-  void finish_plan() {
+  void for_each_batch(const std::function<void(std::vector<undo_step>)>& visit) {
+    undo_batcher batcher{it_.flags().integer("max-txn-ops")};
+    std::vector<undo_step> batch;
+    plan_.for_each([&](const undo_step& step) {
+      if (batcher.add(step) && !batch.empty())
+        visit(std::exchange(batch, {}));
+      batch.push_back(step);
+    });
+    visit(std::move(batch));
+  }
+
+  bool is_store_full() {
+    try {
+      const auto raised = it_.client().call(pb::AlarmRequest{});
+      return std::ranges::count(raised.alarms(), pb::NOSPACE, &pb::AlarmMember::alarm) > 0;
+    } catch (const call_failed&) {
+      return false; // Some releases of etcd list alarms only for root.
+    }
+  }
+
+  void check_quotas() {
+    quota_remedy_.clear();
+    if (has_puts_ && transaction_count_ > 1 && is_store_full()) {
+      it_.err << "Warning: the store is full, so it has no room for this undo\n";
+      quota_remedy_ = general_remedy;
+      return;
+    }
+    const auto quotas = has_puts_ ? fetch_quotas(it_.client()) : troupepb::ListQuotasResponse{};
+    if (quotas.quotas().empty())
+      return;
+    const auto size_of = [this](const std::string& key) {
+      pb::RangeRequest request;
+      request.set_key(key);
+      const auto found = it_.client().call(request);
+      return found.kvs().empty() ? 0 : std::ssize(found.kvs(0).value());
+    };
+    quota_forecast now{quotas, false, size_of};
+    quota_forecast compacted{quotas, true, size_of};
+    for_each_batch([&](const std::vector<undo_step>& batch) {
+      now.add(batch);
+      compacted.add(batch);
+    });
+    writer_.waits_for_quota = now.refusing_folder().empty();
+    if (writer_.waits_for_quota)
+      return;
+    it_.err << "Warning: the quota of " << it_.shown(now.refusing_folder())
+            << (transaction_count_ > 1 ? " has" : " may have") << " no room for this undo\n";
+    quota_remedy_ = compacted.refusing_folder().empty()
+                      ? "Compact up to the current revision, or raise the quota"
+                      : "Raise the quota of " + it_.shown(compacted.refusing_folder());
+  }
+
+  /// A single transaction is atomic, so the server may decide.
+  bool is_refused() const {
+    return !quota_remedy_.empty() && transaction_count_ > 1;
+  }
+
+  std::string space_remedy() {
+    return ".\nThe saved plan holds the old values, so a compaction does not lose them.\n"
+           + (quota_remedy_.empty() ? general_remedy : quota_remedy_)
+           + ", and then run: " + command_with("--resume=" + shell_word(plan_.path()));
+  }
+
+  void save_plan() {
     // This revision includes what other clients wrote while the question was open.
     const auto now = current_header();
     plan_.header = {now.cluster_id(), "--to-revision=" + std::to_string(now.revision())
                                         + (attaches_leases_ ? " --include-leased" : "")
                                         + selection_arguments(it_)};
-    if (transaction_count_ > 1)
-      plan_.save();
+    plan_.save();
+  }
+
+  std::string command_with(const std::string& arguments) {
+    auto command = it_.how.program + connection_arguments(it_) + " undo ";
+    if (it_.flags().given("max-txn-ops"))
+      command += "--max-txn-ops=" + std::to_string(it_.flags().integer("max-txn-ops")) + " ";
+    return safe_line(command + arguments);
   }
 
   /// Runs before the first write, so that even a killed process has printed them.
   void print_commands() {
-    auto command = it_.how.program + connection_arguments(it_) + " undo ";
-    if (it_.flags().given("max-txn-ops"))
-      command += "--max-txn-ops=" + std::to_string(it_.flags().integer("max-txn-ops")) + " ";
-    it_.err << "To undo this: " << safe_line(command + plan_.header.inverse_arguments) << '\n';
-    if (!plan_.path().empty())
-      it_.err << "If interrupted: " << safe_line(command + "--resume=" + shell_word(plan_.path()))
-              << '\n';
+    auto inverse = plan_.header.inverse_arguments;
+    const auto* title = "To undo this: ";
+    if (const auto now = resumed_ && step_count_ > 0 ? revision_if_start_is_compacted() : 0) {
+      inverse.replace(0, inverse.find(' '), "--to-revision=" + std::to_string(now));
+      title = "To undo this, except what an earlier attempt wrote: ";
+    }
+    it_.err << title << command_with(inverse)
+            << "\nIf interrupted: " << command_with("--resume=" + shell_word(plan_.path())) << '\n';
+  }
+
+  /// Returns the current revision if the one at which the plan was saved is compacted, or else 0.
+  std::int64_t revision_if_start_is_compacted() {
+    const auto& inverse = plan_.header.inverse_arguments;
+    try {
+      current_header(std::strtoll(inverse.substr(inverse.find('=') + 1).c_str(), nullptr, 10));
+      return 0;
+    } catch (const call_failed& error) {
+      return error.message == status_of(errc::compacted).text ? current_header().revision() : 0;
+    }
   }
 
   void write_plan() {
-    undo_batcher batcher{it_.flags().integer("max-txn-ops")};
-    std::vector<undo_step> batch;
-    plan_.for_each([&](const undo_step& step) {
-      if (batcher.add(step))
-        write_batch(std::exchange(batch, {}));
-      batch.push_back(step);
-    });
-    write_batch(std::move(batch));
+    for_each_batch(std::bind_front(&undo_run::write_batch, this));
     progress_.hide();
-    if (!plan_.path().empty())
-      std::remove(plan_.path().c_str());
+    std::remove(plan_.path().c_str());
   }
 
   void write_batch(std::vector<undo_step> batch) {
@@ -385,16 +488,14 @@ private:
       const bool too_large = error.message == status_of(errc::too_many_ops).text
                              || error.message == status_of(errc::request_too_large).text
                              || error.message.find("larger than max") != std::string::npos;
-      std::string remedy;
+      std::string remedy = "; resume it as shown above";
       if (error.message == status_of(errc::no_space).text)
-        remedy = " after you have freed space or raised the quota";
+        remedy = space_remedy();
       else if (too_large)
-        remedy = count > 1 ? " with a lower --max-txn-ops" : " without --max-request-bytes";
-      throw command_failed(
-        exit_error, "undo stopped with " + std::to_string(writer_.done_count) + " of "
-                      + count_text(step_count_, "key") + " acknowledged: " + it_.with_cause(error)
-                      + (plan_.path().empty() ? "; run it again" : "; resume it as shown above")
-                      + remedy);
+        remedy += count > 1 ? " with a lower --max-txn-ops" : " without --max-request-bytes";
+      throw command_failed(exit_error, "undo stopped with " + std::to_string(writer_.done_count)
+                                         + " of " + count_text(step_count_, "key")
+                                         + " acknowledged: " + it_.with_cause(error) + remedy);
     }
     plan_.mark_finished(count);
     progress_.update(writer_.done_count, step_count_);
@@ -423,6 +524,10 @@ private:
   std::int64_t transaction_count_ = 0;
   std::int64_t skipped_count_ = 0;
   bool attaches_leases_ = false;
+  bool has_puts_ = false;
+  std::string first_key_;
+  /// Empty unless a quota is expected to refuse a transaction.
+  std::string quota_remedy_;
 };
 
 int undo(context& it) {
@@ -453,7 +558,8 @@ std::vector<command> undo_commands() {
      "Previews the changes, asks for confirmation, and prints the command that reverts them.\n"
      "Newer keys are deleted. Locks and the keys of ended leases are skipped. So is a key that\n"
      "changes after the preview, and the exit status is then 1. An undo that needs several\n"
-     "transactions is not atomic; it saves its plan in $TMPDIR or /var/tmp for --resume."},
+     "transactions is not atomic. Before it writes, it saves its plan in $TMPDIR or /var/tmp for\n"
+     "--resume, and checks that it fits into the quotas of its prefixes."},
   };
 }
 

@@ -80,8 +80,7 @@ void undo_plan::save() {
 
 void undo_plan::mark_finished(std::size_t count) const {
   // No fsync: a repeated step fails its guard, unless its key is absent again.
-  if (!path_.empty()
-      && !(std::ofstream{path_, std::ios::app} << std::string(count, '.') << std::flush))
+  if (!(std::ofstream{path_, std::ios::app} << std::string(count, '.') << std::flush))
     fail_plan("write " + path_);
 }
 

@@ -31,7 +31,7 @@ public:
   /// Stores a new plan durably under a new name in $TMPDIR, with mode 0600.
   void save();
 
-  /// Records that the next `count` steps need not be repeated, if the plan is saved.
+  /// Records that the next `count` steps need not be repeated. @pre the plan is saved.
   void mark_finished(std::size_t count) const;
 
   /// Empty unless the plan is saved.

@@ -3,6 +3,9 @@
 #include "actors/grpc/status_table.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 
+#include <chrono>
+#include <thread>
+
 namespace troupe::ctl {
 
 bool undo_writer::skip_if_lease_ended(const undo_step& step) {
@@ -23,8 +26,15 @@ bool undo_writer::skip_if_lease_ended(const undo_step& step) {
 }
 
 void undo_writer::write(std::vector<undo_step> steps) {
-  while (!steps.empty())
-    attempt(steps);
+  for (int retries = waits_for_quota ? 30 : 0; !steps.empty();) {
+    try {
+      attempt(steps);
+    } catch (const call_failed& error) {
+      if (error.message != status_of(errc::no_space).text || retries-- == 0)
+        throw;
+      std::this_thread::sleep_for(std::chrono::milliseconds{100});
+    }
+  }
 }
 
 void undo_writer::attempt(std::vector<undo_step>& steps) {

@@ -21,6 +21,8 @@ public:
   /// ended.
   void write(std::vector<undo_step> steps);
 
+  /// Retries a refusal for a few seconds: a folder reopens a moment after it has room.
+  bool waits_for_quota = false;
   /// The steps whose result is in the store.
   std::int64_t done_count = 0;
   /// The steps that were skipped for another reason than an ended lease.

@@ -11,7 +11,7 @@ from command_case import CommandCase, main
 # isort: split
 from auth_client import CHEAP_HASHES, Caller, password_of, prefix
 from pki import Authority
-from server_process import Server
+from server_process import Server, wait_until
 
 
 def mark():
@@ -50,6 +50,11 @@ class Authors(CommandCase):
         self.assertEqual(self.log(self.as_root, "c/", f"--since={moment}"), changes[:3])
         self.assertEqual(self.log(self.as_root, f"--until={moment}"), changes[3:])
         self.assertEqual(self.log(self.as_root, "--by=alice", "--since=1h"), [changes[0], changes[3]])
+        self.assertEqual(self.log(self.as_root, "--by=alice@127.0.0.1", "--since=yesterday"), [changes[0], changes[3]])
+        for command in ("log",), ("undo", "c/1", "--to-revision=1"):
+            self.assertRegex(self.ctl(*command, self.as_root, "--by=alice@10.0.0.7")[1], "o change .*is by alice@10")
+        for flag, error in ("--since=2999-01-01", "in the future"), ("--until=yesterday", "whole day"):
+            self.assertIn(error, self.ctl("log", self.as_root, flag, code=128)[1])
         self.assertRegex(self.ctl("log", self.as_root, "-n1")[0],
                          r"^revision 5  20.*  alice@127.0.0.1\n    delete c/2\n$")
 
@@ -74,6 +79,18 @@ class Authors(CommandCase):
         self.assertEqual([(line["key"], line.get("cause"), line.get("address")) for line in lines], [
             ("revoked", None, "127.0.0.1"), ("revoked", "lease revoked", "127.0.0.1"),
             ("expired", None, "127.0.0.1"), ("expired", "lease expired", None)])
+
+    def test_follow_continues_after_its_member_was_away(self):
+        self.start().call("KV/Put", key=b"before")
+        command = [self.troupectl, f"--endpoints={self.server.address}", "--command-timeout=2s", "log", "--follow",
+                   "--since=1h", "-o", "json", "-n2"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as follower:
+            self.addCleanup(follower.kill)
+            self.assertEqual(json.loads(follower.stdout.readline())["key"], "before")
+            self.server.kill()
+            self.assertIn("retrying", follower.stderr.readline())
+            self.enterContext(Caller(self.enterContext(self.server))).call("KV/Put", key=b"after")
+            self.assertEqual([json.loads(line)["key"] for line in follower.stdout], ["after"])
 
     def test_history_shows_a_certificate_name_as_text_after_a_compaction(self):
         authority = Authority(self.home / "pki")
@@ -109,23 +126,27 @@ class Authors(CommandCase):
         self.assertEqual(self.ctl("compaction", mark())[0], "compacted revision 4\n")
         for typed, code, error in (
             (too_early, 1, "no earlier change"), (moment, 1, "compacted"), ("2999-01-01 00:00", 128, "in the future"),
-            ("25:99", 128, "25:99"), ("yesterday", 1, "10m ago"),
+            ("25:99", 128, "25:99"), ("soon", 1, "10m ago"), ("yesterday", 128, "whole day"),
+            ("2026-05-04", 128, "whole day"), ("13pm", 128, "is not valid"),
         ):
             self.assertIn(error, self.ctl("get", "k", f"--rev={typed}", code=code)[1])
 
     def test_undo_by_reverts_one_user_and_spares_what_others_changed(self):
         alice, bob, root = self.start_with_users()
-        for key in b"c/changed", b"c/deleted", b"c/shared", b"c/bobs":
+        for key in b"c/changed", b"c/deleted", b"c/leased", b"c/shared", b"c/bobs":
             revision = root.call("KV/Put", key=key, value=b"root").header.revision
         for key in b"c/changed", b"c/created", b"c/shared":
             alice.call("KV/Put", key=key, value=b"alice")
         alice.call("KV/DeleteRange", key=b"c/deleted")
         for key in b"c/shared", b"c/bobs":
             bob.call("KV/Put", key=key, value=b"bob")
+        alice.call("KV/Put", key=b"c/leased", lease=alice.call("Lease/LeaseGrant", TTL=1).ID)
+        wait_until(lambda: not root.call("KV/Range", key=b"c/leased").kvs, "the end of the lease")
         output = self.ctl("undo", self.as_root, "c/", "--prefix", f"--to-revision={revision}", "--by=alice", "--yes")
-        self.assertIn("others have changed it too", "".join(output))
+        self.assertIn("others have changed it too: bob@127.0.0.1", "".join(output))
         self.assertEqual({kv.key: kv.value for kv in root.call("KV/Range", key=b"c/", range_end=b"c0").kvs},
-                         {b"c/changed": b"root", b"c/deleted": b"root", b"c/shared": b"bob", b"c/bobs": b"bob"})
+                         {b"c/changed": b"root", b"c/deleted": b"root", b"c/leased": b"root",
+                          b"c/shared": b"bob", b"c/bobs": b"bob"})
 
 
 if __name__ == "__main__":

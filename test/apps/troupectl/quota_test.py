@@ -7,7 +7,7 @@ import sys
 from command_case import CommandCase, main
 
 # isort: split
-from auth_client import CHEAP_HASHES, OK, Caller, prefix
+from auth_client import CHEAP_HASHES, OK, Caller, password_of, prefix
 from server_process import ETCD, Server, founding, wait_until
 
 NO_SPACE = "RESOURCE_EXHAUSTED etcdserver: mvcc: database space exceeded"
@@ -48,6 +48,11 @@ class Quotas(CommandCase):
         self.ctl("quota", "remove", "/*/")
         self.assertNotIn("quotas", json.loads(self.ctl("quota", "list", "-o", "json")[0]))
 
+    def test_a_number_of_keys_may_have_a_decimal_unit(self):
+        for typed, keys in ("10k", 10_000), ("2M", 2_000_000), ("7", 7):
+            self.ctl("quota", "set", "a/", f"--keys={typed}")
+            self.see(f" of {keys} ", "quota", "list")
+
     def test_a_new_leader_keeps_a_prefix_full_and_reopens_it(self):
         members = self.enterContext(founding(3, sys.argv[2], self.home / "three"))
         leader, *others = members.leader_first()
@@ -61,16 +66,58 @@ class Quotas(CommandCase):
         callers[1].call("KV/DeleteRange", key=b"a/1")
         wait_until(lambda: callers[0].status("KV/Put", key=b"a/2") == OK, "the prefix to reopen")
 
-    def test_a_user_sees_only_the_names_of_folders_that_it_may_read(self):
+    def test_set_shows_the_old_and_new_limits_and_their_effect(self):
+        for _ in range(20):
+            self.caller.call("KV/Put", key=b"a/1", value=bytes(1021))
+        shown, notes = self.ctl("quota", "set", "a/", "--bytes=10KiB")
+        self.assertIn("set to 10 KiB and any number of keys (before: no quota)", shown)
+        self.assertRegex(shown, "20 KiB of 10 KiB +19 KiB +200% +refuses new keys and most updates")
+        self.assertIn("Its history fills it", notes)
+        shown, notes = self.ctl("quota", "set", "a/", "--keys=1k")
+        self.assertRegex(shown, r"(?s)any size and 1000 keys \(before: 10 KiB and any number of keys\).* open")
+        self.assertIn("the other limit is removed", notes)
+        self.assertIn("No folder matches", self.ctl("quota", "set", "b/*/", "--keys=1")[1])
+
+    def test_a_user_learns_which_of_its_folders_is_full_and_nothing_of_others(self):
         root = self.caller.enable_auth()
-        alice = root.add_user("alice", prefix("READ", b"mine/"))
-        root.call("Keys/SetQuota", quota={"prefix": b"*/", "max_keys": 1})
+        alice = root.add_user("alice", prefix("READWRITE", b"mine/sub/"))
         for key in b"mine/1", b"secret/1":
             root.call("KV/Put", key=key)
-        wait_until(lambda: len(root.call("Keys/Usage").quotas) == 2, "the measurement")
-        self.assertEqual([each.folder for each in alice.call("Keys/Usage").quotas], [b"mine/"])
-        self.assertNotIn(b"secret", alice.call("Diagnostics/Status").SerializeToString())
-        self.assertIn(b"secret", root.call("Diagnostics/Status").SerializeToString())
+        for pattern in "*/", "secret/inner/":
+            self.ctl("quota", "set", pattern, "--keys=1", f"--user=root:{password_of('root')}")
+        as_alice = f"--user=alice:{password_of('alice')}"
+        self.assertIn("'troupectl status' says which", self.ctl("put", "mine/sub/1", "v", as_alice, code=1)[1])
+        for command in ("status",), ("quota", "list"), ("du", "mine/sub/"):
+            self.assertRegex("".join(self.ctl(*command, as_alice)), "(?s)mine/.*refuses new keys.*too many keys")
+        for method in "Diagnostics/Status", "Keys/ListQuotas", "Keys/Usage":
+            self.assertNotIn(b"secret", alice.call(method).SerializeToString())
+            self.assertIn(b"secret", root.call(method).SerializeToString())
+        self.assertEqual(list(root.add_user("bob").call("Diagnostics/Status").findings), [])
+
+    def test_metrics_can_omit_the_names_of_folders(self):
+        with Server(sys.argv[2], self.home / "nameless", ["--metrics-folder-names=false"]) as server:
+            for key in "secret/1", "secret/2", "private/1":
+                self.ctl("put", key, "v", endpoints=server.address)
+            self.ctl("quota", "set", "*/", "--keys=4", endpoints=server.address)
+            self.assertEqual([line for line in server.metrics().splitlines() if line.startswith("troupe_prefix")],
+                             ['troupe_prefix_quota_usage_ratio{prefix="*"} 0.5'])
+
+    def test_status_reports_a_quota_with_too_many_folders(self):
+        self.ctl("quota", "set", "/*/", "--keys=10")
+        for first in range(0, 100_100, 128):
+            self.caller.call("KV/Txn", success=[{"request_put": {"key": b"/%d/" % (first + n)}} for n in range(128)])
+        self.ctl("quota", "set", "/", "--bytes=1GiB")
+        self.see('The quota "/*/" matches over 100,000 folders', "status")
+        self.assertIn("More folders have a quota", self.ctl("du")[0])
+
+    def test_a_snapshot_in_the_format_of_etcd_says_what_it_omits(self):
+        with Server(sys.argv[2], self.home / "converting", ["--snapshot-format=etcd"]) as server:
+            self.ctl("quota", "set", "a/", "--keys=1", endpoints=server.address)
+            self.assertIn("omits the authors of changes and 1 quota",
+                          self.ctl("snapshot", "save", "etcd.db", endpoints=server.address)[1])
+            wait_until(lambda: "omits quotas" in server.log_path.read_text(), server.log_tail)
+        self.assertIn("no quotas", self.ctl("snapshot", "restore", "etcd.db", "--data-dir=restored")[1])
+        self.assertNotIn("omits", self.ctl("snapshot", "save", "troupe.db")[1])
 
     def test_a_folder_name_stays_text(self):
         self.ctl("quota", "set", "*/", "--keys=1")
@@ -85,6 +132,8 @@ class Quotas(CommandCase):
             "set a/ --bytes=lots": "positive size",
             "set a/ --bytes=0": "positive size",
             "set a/ --keys=-1": "must be positive",
+            "set a/ --keys=1.5k": "such as 500 or 10k",
+            "set a/ --keys=99999999999999M": "must be positive",
             "set a/ b/ --keys=1": "in quotes",
             "set a*/ --keys=1": "whole folder",
             "set */*/ --keys=1": "more than one *",

@@ -81,6 +81,16 @@ TEST_F(typed_times, accepts_the_spellings_of_people_and_of_date) {
   EXPECT_EQ(understood("2026-10-25 02:30 CEST"), "2026-10-25T02:30:00.000+02:00");
 }
 
+TEST_F(typed_times, takes_a_day_as_its_start_only_where_that_is_asked_for) {
+  const auto now = parse_time("2026-03-01T12:00Z", 0);
+  for (const auto* text : {"yesterday", "2026-02-28", "Feb 28", "Sat 28 Feb 2026"}) {
+    EXPECT_EQ(time_text(parse_time(text, now, true)), "2026-02-28T00:00:00.000+01:00") << text;
+    EXPECT_THROW(parse_time(text, now), command_failed) << text;
+  }
+  for (const auto* text : {"", "Friday", "yesterday 2026-02-28", "2026-02-30", "yesterday soon"})
+    EXPECT_THROW(parse_time(text, now, true), command_failed) << text;
+}
+
 TEST_F(typed_times, rejects_malformed_contradictory_skipped_and_repeated_times) {
   for (const auto* text : {"",
                            " ago",

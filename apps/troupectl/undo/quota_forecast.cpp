@@ -1,0 +1,64 @@
+#include "apps/troupectl/undo/quota_forecast.hpp"
+
+#include "storage/quota/verdict.hpp"
+
+#include <utility>
+
+namespace troupe::ctl {
+
+namespace {
+
+quota::quota_table::quota_map quotas_by_prefix(const troupepb::ListQuotasResponse& all) {
+  quota::quota_table::quota_map quotas;
+  for (const auto& each : all.quotas())
+    quotas[each.prefix()] = each;
+  return quotas;
+}
+
+} // namespace
+
+quota_forecast::quota_forecast(const troupepb::ListQuotasResponse& quotas, bool after_compaction,
+                               size_reader size_of)
+    : table_{quotas_by_prefix(quotas)}, size_of_{std::move(size_of)} {
+  for (const auto& each : quotas.folders()) {
+    const auto live_bytes = each.bytes() - each.history_bytes();
+    folders_[each.folder()] = {each.keys(), after_compaction ? live_bytes : each.bytes(),
+                               live_bytes,
+                               !after_compaction && each.state() > troupepb::QuotaUsage::FULL};
+  }
+}
+
+void quota_forecast::add(std::span<const undo_step> steps) {
+  std::map<std::string, folder> added;
+  for (const auto& step : steps)
+    for (const auto& [name, limits] : table_.folders_of(step.kv().key())) {
+      auto& sum = added[std::string{name}];
+      sum.keys += step.type() == undo_step::DELETE ? -1 : step.kv().mod_revision() == 0 ? 1 : 0;
+      sum.bytes += std::ssize(step.kv().key()) + std::ssize(step.kv().value());
+    }
+  for (const auto& step : steps)
+    for (const auto& [view, limits] : table_.folders_of(step.kv().key()))
+      if (const std::string name{view}; refusing_folder_.empty() && step.type() == undo_step::PUT
+                                        && refuses(folders_[name], *limits, step, added[name].keys))
+        refusing_folder_ = name;
+  for (const auto& [name, sum] : added) {
+    folders_[name].keys += sum.keys;
+    folders_[name].bytes += sum.bytes;
+  }
+}
+
+bool quota_forecast::refuses(const folder& usage, const troupepb::Quota& limits,
+                             const undo_step& step, std::int64_t added_keys) const {
+  const bool is_at_bytes = limits.max_bytes() > 0 && usage.bytes >= limits.max_bytes();
+  const bool is_at_keys = limits.max_keys() > 0 && usage.keys >= limits.max_keys();
+  if (usage.was_limited || ((is_at_bytes || is_at_keys) && added_keys > 0))
+    return true;
+  const auto end = quota::margin_end(limits.max_bytes(), usage.live_bytes_at_start);
+  if (!is_at_bytes || usage.bytes < end)
+    return false;
+  const auto growth = std::ssize(step.kv().value()) - quota::max_limited_growth_bytes;
+  return step.kv().mod_revision() == 0 || usage.bytes / quota::closing_factor >= end
+         || (growth > 0 && growth > size_of_(step.kv().key()));
+}
+
+} // namespace troupe::ctl

@@ -1,0 +1,52 @@
+#pragma once
+
+#include "apps/troupectl/undo/undo_step.hpp"
+#include "storage/quota/quota_table.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace troupe::ctl {
+
+/// Predicts whether a quota refuses one of an undo's transactions, if no other client writes. It
+/// assumes that each verdict takes effect at once, and in doubt it predicts a refusal.
+class quota_forecast {
+public:
+  /// Returns the size of a key's current value.
+  using size_reader = std::function<std::int64_t(const std::string& key)>;
+
+  /// @param after_compaction predicts as if the whole history were compacted first.
+  quota_forecast(const troupepb::ListQuotasResponse& quotas, bool after_compaction,
+                 size_reader size_of);
+
+  /// Adds the next transaction.
+  void add(std::span<const undo_step> steps);
+
+  /// The first folder that would refuse a transaction, or an empty text.
+  const std::string& refusing_folder() const {
+    return refusing_folder_;
+  }
+
+private:
+  struct folder {
+    std::int64_t keys = 0;
+    std::int64_t bytes = 0;
+    std::int64_t live_bytes_at_start = 0;
+    /// Its keys may have no updates left.
+    bool was_limited = false;
+  };
+
+  bool refuses(const folder& usage, const troupepb::Quota& limits, const undo_step& step,
+               std::int64_t added_keys) const;
+
+  quota::quota_table table_;
+  size_reader size_of_;
+  std::map<std::string, folder, std::less<>> folders_;
+  std::string refusing_folder_;
+};
+
+} // namespace troupe::ctl
