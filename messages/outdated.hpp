@@ -20,7 +20,8 @@ public:
           "is that another member voted after it was started on an old copy of its data directory "
           "or its disk lost synced writes. This data directory may have the only copy of those "
           "acknowledged writes: do not delete it. To read them, start a copy of it on other ports "
-          "with --force-new-cluster. Then replace this member") {}
+          "with --force-new-cluster. If its log is elsewhere, copy that too and pass the copy as "
+          "--wal-dir. Then move this directory away and replace this member") {}
 };
 
 } // namespace troupe

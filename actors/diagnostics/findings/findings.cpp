@@ -135,10 +135,11 @@ void report_stopped_pair(ClusterStatus& cluster, const pair_member& member) {
     if (other.learner() && other.commit_index() > newest->commit_index())
       newest = &other;
   const remedy fix{
-    fmt::format("Start {0} or repair the network. Check its status first: it may still be serving. "
-                "Only if it is lost for good, restart {1} as below, which "
-                "loses all writes that {0} committed alone:",
-                peer, display_name(*newest)),
+    fmt::format(
+      "Start {0} or repair the network. Check its status first: it may still be serving. "
+      "Only if it is lost for good, restart {1} as below, which "
+      "loses all writes that {0} committed alone. With --config-file, set the flag there:",
+      peer, display_name(*newest)),
     {"troupe ITS_USUAL_FLAGS --force-new-cluster"}};
   if (member.self.witness() == MemberStatus::WITNESS_HELD_BY_PEER)
     add(cluster, "locked_out", Finding::CRITICAL, member.self,
@@ -191,7 +192,7 @@ void check_quorum(ClusterStatus& cluster) {
       {"Start the others or repair the network. Check their status first: they may have a "
        "quorum without this member. Only if they are lost for good, restart the survivor with the "
        "least lag as below, which can lose acknowledged writes and splits the cluster if they "
-       "return:",
+       "return. With --config-file, set the flag there:",
        {server_program(cluster) + " ITS_USUAL_FLAGS --force-new-cluster"}});
   else if (cluster.members_size() > 1 && std::ranges::none_of(cluster.members(), may_be_intact))
     add(
@@ -235,7 +236,7 @@ void check_election_timeout(ClusterStatus& cluster) {
       fmt::format("has a round-trip time of {} ms, too long for an election timeout of {} ms",
                   round_trip_ms(farthest), cluster.election_timeout_ms()),
       {"The timeout should be at least 10 round trips. Unless the link is only congested, restart "
-       "the members one at a time with:",
+       "the members one at a time with this flag, or set it in their --config-file:",
        {fmt::format("troupe ITS_OTHER_FLAGS --election-timeout={}", advised_ms)}});
 }
 
@@ -299,7 +300,9 @@ void check_progress(ClusterStatus& cluster, const MemberStatus& member) {
   else if (member.recent_fsyncs() >= min_fsyncs && member.fsync_us() > max_fsync_us)
     add(cluster, "slow_disk", Finding::WARNING, member,
         fmt::format("has a slow disk: an fsync takes {} ms", member.fsync_us() / 1000),
-        relieve(cluster, member, "Put its log on a faster disk with --wal-dir."));
+        relieve(cluster, member,
+                "Stop it, move its log directory to a faster disk, and start it with --wal-dir set "
+                "to that place."));
   if (member.learner() && !member.awaits_promotion() && is_working(member)
       && member.lag() <= max_lag)
     add(cluster, "forgotten_learner", Finding::WARNING, member,
@@ -330,8 +333,9 @@ void check_certificate(ClusterStatus& cluster, const MemberStatus& member,
 
 remedy free_space(const ClusterStatus& cluster) {
   const auto& newest = highest(cluster, &MemberStatus::revision);
-  remedy fix{"See what fills it, and discard the history. If live keys fill it, delete some first, "
-             "or raise --quota-backend-bytes:",
+  remedy fix{"See what fills it, and discard the history. That ends all undo without a backup. If "
+             "live keys fill it, raise --quota-backend-bytes, or delete some and get the status "
+             "again for a newer revision:",
              {"troupectl du"}};
   if (newest.revision() > newest.compact_revision())
     fix.commands.push_back(fmt::format("troupectl compaction --physical {}", newest.revision()));
@@ -346,11 +350,16 @@ void check_alarms_and_quota(ClusterStatus& cluster) {
   const bool corrupt = types.erase(etcdserverpb::CORRUPT) != 0;
   if (corrupt)
     add(cluster, "alarm_corrupt", Finding::CRITICAL, "All writes are refused (CORRUPT alarm)",
-        {"A member's data is corrupt, or a migration has fenced this cluster. Replace a member "
-         "whose hash differs, and only then run 'troupectl alarm disarm'. To compare them:",
+        {"A member's data is corrupt, or a migration has fenced this cluster; keep that fence "
+         "unless you abandon the migration. Start any stopped member: a majority repairs the wrong "
+         "one. Of two members, compare the keys, remove the wrong one while it runs, and keep its "
+         "directory. Restore a lone member from a backup. Only then run 'troupectl alarm disarm'. "
+         "To compare them:",
          {"troupectl endpoint hashkv --cluster"}});
   const auto& fullest = highest(cluster, quota_percent);
   auto fix = free_space(cluster);
+  if (corrupt)
+    fix.advice = "Clear the CORRUPT alarm first. " + fix.advice;
   if (types.erase(etcdserverpb::NOSPACE) != 0) {
     if (!corrupt) // The command clears all alarms.
       fix.commands.emplace_back("troupectl alarm disarm");

@@ -100,8 +100,10 @@ storage_error damage_error(const std::string& what, const std::string& data_dir)
   return {errc::data_damaged,
           what
             + ". If the other members have a quorum, run `troupectl member replace` and start this "
-              "one with an empty data directory. Otherwise run `troupectl salvage` on "
-            + data_dir + " to save what is readable"};
+              "one with an empty data directory. Otherwise keep "
+            + data_dir
+            + ", and start the stopped members or restart an intact one with --force-new-cluster. "
+              "If none is intact, run `troupectl salvage` on the directories of all members"};
 }
 
 bool is_member_file(std::string_view name) {
@@ -130,11 +132,12 @@ std::optional<data_identity> data_directory::identity() const {
                           + " holds an incomplete snapshot restore: run `troupectl snapshot "
                             "restore` again, which replaces its content"};
   if (has(disowned_name))
-    throw storage_error{errc::data_outdated,
-                        path_
-                          + " was emptied or is an old copy, and can no longer be used: remove the "
-                            "member from the cluster, delete the directory, then add the member "
-                            "again"};
+    throw storage_error{
+      errc::data_outdated,
+      path_
+        + " was emptied or is an old copy, and can no longer be used: remove the "
+          "member from the cluster, delete the directory, then add the member "
+          "again. If the others have no quorum without it, see `troupectl status` there"};
   if (!has(identity_name)) {
     for (const char* name : {"log", "state"})
       if (has(name))

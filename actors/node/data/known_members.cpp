@@ -69,7 +69,8 @@ void check_not_removed(const configuration& known, member_id own, const std::str
     throw storage::storage_error{
       errc::data_foreign,
       directory
-        + ": the member has been permanently removed from the cluster: delete the directory, add "
+        + ": the member has been permanently removed from the cluster: move the directory away, "
+          "add "
           "the member again (etcdctl member add), and start it with --initial-cluster-state "
           "existing"};
 }

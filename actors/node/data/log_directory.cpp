@@ -36,13 +36,13 @@ bool is_same(const fs::path& a, const fs::path& b) {
 }
 
 [[noreturn]] void refuse_missing_log(const fs::path& place, const fs::path& recorded) {
-  throw storage_error{
-    errc::data_damaged,
-    "the Raft log (WAL) of this member is missing from " + place.string()
-      + (place == recorded ? "" : " (it was last in " + recorded.string() + ")")
-      + ": mount its volume or set --wal-dir to its place. If the log is lost, "
-        "remove the member and add it again with an empty data directory. Without "
-        "other members, `troupectl salvage` saves its state"};
+  throw storage_error{errc::data_damaged,
+                      "the Raft log (WAL) of this member is missing from " + place.string()
+                        + (place == recorded ? "" : " (it was last in " + recorded.string() + ")")
+                        + ": mount its volume or set --wal-dir to its place. If the log is lost, "
+                          "remove the member and add it again with an empty data directory. If the "
+                          "others have no quorum without it, see `troupectl status` there. "
+                          "If no member has its log, `troupectl salvage` saves its state"};
 }
 
 } // namespace

@@ -162,7 +162,8 @@ void open_nothing(opened_data& data, quarantine_record why, const node_config& c
   log::error(
     why.is_for_good()
       ? "member is permanently quarantined after repeated state corruption; check its disk and "
-        "memory, then remove the member and add it again"
+        "memory, then stop it, run `troupectl member replace` and start it with an empty data "
+        "directory"
       : "member is quarantined: its state is corrupt; waiting for a snapshot from another member. "
         "If all members log this again and again, see `troupectl salvage --help`",
     {{"reason", why.reason}, {"rebuilds", std::uint64_t{why.rebuilds}}});

@@ -60,7 +60,8 @@ check_directory(const node_config& config, const directory_summary& own,
       return storage::storage_error{
         errc::data_outdated,
         fmt::format("peer {} rejected this member: {}; {} was emptied or is an old copy: run "
-                    "`troupectl member replace {}` and start it with an empty data directory",
+                    "`troupectl member replace {}` and start it with an empty data directory. If "
+                    "the others have no quorum without it, see `troupectl status` there",
                     hex(reply.description->member), evidence, path, config.name)};
   }
   for (const auto& reply : replies)

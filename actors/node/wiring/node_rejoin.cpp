@@ -112,6 +112,11 @@ void node::parts::check_force() {
   if (!own || !known)
     return;
   const bool is_copy = member_with_own_urls(config, known->now) != own->member;
+  if (const auto log = data_directory{*files, root}.log_path();
+      is_copy && config.wal_dir.empty() && !is_within(log, root))
+    throw launch_error{
+      root + " has other peer URLs than before, so it may be a copy, and its Raft log is in " + log
+      + ", which this start would change; copy the log too, and pass its place as --wal-dir"};
   if (is_copy && !witness_settings)
     return;
   known->now.members.erase(own->member);

@@ -103,7 +103,9 @@ std::string advice_on(hello_refusal reason, const std::string& data_dir) {
   case hello_refusal::bad_id:
     return "no two members may have the same peer URLs";
   case hello_refusal::removed:
-    return "delete " + data_dir + "; to rejoin, add the member again (etcdctl member add)";
+    return "move " + data_dir
+           + " away: after --force-new-cluster on another member, it may have the only copy of "
+             "some writes. To rejoin, add the member again (etcdctl member add)";
   case hello_refusal::older_boot:
     return data_dir
            + " was emptied or is an old copy: remove the member from the cluster, remove the "

@@ -102,7 +102,11 @@ std::int64_t unmeasured_since(const troupepb::BackupBase& base, std::int64_t unm
 const troupepb::BackupBase& oldest_needed_base(const std::vector<backup_span>& spans,
                                                std::int64_t since_ms, std::int64_t unmeasured_ms) {
   const auto span = std::find_if(spans.begin(), spans.end() - 1, [&](const backup_span& each) {
-    return each.end.time_ms() + unmeasured_since(each.end.base(), unmeasured_ms) >= since_ms;
+    // The end of a timeline may be the only copy of a lost cluster, so it ages from its successor.
+    const auto& next = std::next(&each)->bases.front();
+    return each.end.time_ms() + unmeasured_since(each.end.base(), unmeasured_ms) >= since_ms
+           || (next.timeline() != each.timeline()
+               && next.first_time_ms() + unmeasured_since(next, unmeasured_ms) >= since_ms);
   });
   return *std::find_if(span->bases.rbegin(), span->bases.rend() - 1, [&](const auto& base) {
     return base.first_time_ms() + unmeasured_since(base, unmeasured_ms) <= since_ms;

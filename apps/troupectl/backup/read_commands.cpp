@@ -368,7 +368,7 @@ void restore_member(context& it, backup_restorer& from, const moment_query& quer
     it.out << "Restore the other members with " << repeatable_flags(moment, order.rules)
            << (it.flags().given("kubernetes") && !order.rules.mark_compacted ? " --kubernetes=false"
                                                                              : "")
-           << '\n';
+           << "\nThese flags replace --time, --revision and --kubernetes.\n";
   warn_of_partial_base(it, moment, made.from.revision);
   warn_of_single_member(it, order, made);
 }
@@ -417,7 +417,8 @@ int backup_export(context& it) {
                                 read_raised_revision(from.files(), moment, {}).revision)
                        - moment.revision;
     notes << "For Kubernetes, add --bump-revision="
-          << later + std::stoll(std::string{default_revision_margin}) << " --mark-compacted\n";
+          << later + std::stoll(std::string{default_revision_margin}) << " --mark-compacted\n"
+          << "If etcd's tool lacks these flags, restart all of Kubernetes' components instead.\n";
     warn_of_partial_base(it, moment, moment.bases.back().position().revision());
   });
 }

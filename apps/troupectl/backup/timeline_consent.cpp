@@ -51,7 +51,7 @@ void check_new_timeline(backup_files& files, const troupepb::SegmentHeader& last
   throw backup_refused(fmt::format(
     "the backup belongs to cluster {0:x} at revision {1}, but the endpoints serve another cluster "
     "({2:x}{3}) at revision {4}; use another location, or add --accept-cluster={2:x}{5} to "
-    "continue on a new timeline",
+    "continue on a new timeline; the earlier one then expires after --keep",
     before.cluster_id(), before.revision(), id, cause, now.revision(),
     was_accepted ? fmt::format(":{}", timeline) : ""));
 }

@@ -86,7 +86,7 @@ command export_command() {
     "Writes the keys of one revision in key order. Text is written as strings, and binary data "
     "as\n"
     "{\"base64\":\"...\"}; --base64 encodes everything. A key with a lease includes the lease's\n"
-    "granted TTL."};
+    "granted TTL. History, quotas and the authors of changes are not exported."};
 }
 
 } // namespace troupe::ctl

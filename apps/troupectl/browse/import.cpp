@@ -108,7 +108,8 @@ void importer::warn_about_base64(const record_reader& reader) {
   progress_.hide();
   if (reader.suspects_base64())
     it_.err << "Warning: the keys and values look like base64, as 'etcdctl get -w json' writes "
-               "them, but are imported undecoded; pass --base64 to decode them\n";
+               "them, but are imported undecoded; to decode them, delete the imported keys and "
+               "import again with --base64\n";
 }
 
 /// False if the key went with its lease.

@@ -126,7 +126,8 @@ void print_space_advice(context& it, const troupepb::UsageResponse& usage) {
   const auto program = "  troupectl" + it.for_out(connection_arguments(it));
   const bool compacts = history > tenth / 2;
   it.out << "\nTo remove " << du_size(compacts ? obsolete : usage.compacted_bytes())
-         << " of old versions for good:\n";
+         << " of old versions for good"
+         << (compacts ? ", so that no undo can reach them:\n" : ":\n");
   if (compacts)
     it.out << program << " compaction " << usage.header().revision() << '\n';
   it.out << program << " defrag --cluster"

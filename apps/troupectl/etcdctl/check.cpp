@@ -66,10 +66,13 @@ void refuse_existing_keys(context& it, const std::string& prefix, const std::str
   request.set_key(prefix);
   request.set_range_end(prefix_end(prefix));
   request.set_limit(1);
-  if (!it.client().call(request).kvs().empty())
-    throw command_failed(exit_invalid_input,
-                         "prefix " + go::quote(prefix) + " has keys. Delete with " + quotes
-                           + "etcdctl del --prefix " + prefix + quotes + " first");
+  if (it.client().call(request).kvs().empty())
+    return;
+  const auto advice =
+    it.how.as_etcdctl()
+      ? ". Delete with " + quotes + "etcdctl del --prefix " + prefix + quotes + " first"
+      : ", and the check deletes all keys of its prefix; choose an unused --prefix";
+  throw command_failed(exit_invalid_input, "prefix " + go::quote(prefix) + " has keys" + advice);
 }
 
 constexpr std::chrono::seconds cleaning_timeout{30};

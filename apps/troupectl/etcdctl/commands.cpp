@@ -229,7 +229,8 @@ std::vector<command> etcdctl_commands() {
     {"make-mirror", "[options] <destination>", "Copies keys and their changes to another cluster",
      make_mirror, make_mirror_flags,
      "make-mirror 10.0.0.9:2379 --prefix /services/\n"
-     "make-mirror 10.0.0.9:2379 --prefix a/ --dest-prefix b/"},
+     "make-mirror 10.0.0.9:2379 --prefix a/ --dest-prefix b/",
+     "Leases, quotas and the authors of changes are not copied."},
     {"check", "<subcommand>", "Load tests of a running cluster"},
     {"check perf", "[options]", "Checks write throughput and latency under a fixed load",
      check_perf, check_perf_flags, "check perf --load=m --auto-compact"},

@@ -45,10 +45,11 @@ int request_downgrade(context& it, pb::DowngradeRequest::DowngradeAction action,
   it.out.flush();
   if (action != pb::DowngradeRequest::CANCEL && !it.how.as_etcdctl()
       && is_troupe_cluster(it.connection()))
-    it.err << "Warning: this cluster runs Troupe, which only records a downgrade. Its data format "
-              "and feature level do not change.\n"
-              "To return to an older release of Troupe, restore a backup taken with that release. "
-              "To move to etcd, use snapshot convert.\n";
+    it.err
+      << "Warning: this cluster runs Troupe, which only records a downgrade. Its data format "
+         "and feature level do not change.\n"
+         "To move to etcd or an older release of Troupe, use snapshot convert, which leaves out "
+         "quotas, authors and v2 keys.\n";
   return exit_success;
 }
 

@@ -39,17 +39,26 @@ int alarm_disarm(context& it) {
 int defrag(context& it) {
   bool failed = false;
   for (const auto& endpoint : chosen_endpoints(it)) {
-    auto connection = it.client_of({endpoint});
     auto start = std::chrono::steady_clock::now();
     auto took = [&] { return go::duration(std::chrono::steady_clock::now() - start); };
-    try {
-      connection->call(pb::DefragmentRequest{});
-      it.out << "Finished defragmenting etcd member[" << endpoint << "]. took " << took()
-             << std::endl;
-    } catch (const call_failed& error) {
+    const auto report = [&](const auto& error) {
       it.err << "Failed to defragment etcd member[" << endpoint << "]. took " << took() << ". ("
              << it.for_err(it.with_cause(error)) << ")\n";
       failed = true;
+    };
+    try {
+      // A defragmentation needs a long timeout, which a member that is down would use up.
+      if (!it.how.as_etcdctl() && it.flags().boolean("cluster"))
+        probe_client(it, endpoint).call(pb::StatusRequest{});
+      it.client_of({endpoint})->call(pb::DefragmentRequest{});
+      it.out << "Finished defragmenting etcd member[" << endpoint << "]. took " << took()
+             << std::endl;
+    } catch (const call_failed& error) {
+      report(error);
+    } catch (const login_failed& error) {
+      if (it.how.as_etcdctl())
+        throw;
+      report(error);
     }
   }
   return failed ? exit_error : exit_success;

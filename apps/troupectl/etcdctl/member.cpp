@@ -104,8 +104,10 @@ void refuse_if_running(context& it, const pb::Member& member) {
   endpoints.insert(it.connection().endpoints.begin(), it.connection().endpoints.end());
   for (const auto& endpoint : endpoints)
     if (answers_at(it, endpoint, member.id()))
-      throw command_failed(exit_error, fmt::format("member {:x} still answers at {}; stop it first",
-                                                   member.id(), endpoint));
+      throw command_failed(exit_error,
+                           fmt::format("member {:x} still answers at {}; stop it first, but only "
+                                       "if the other voters keep a quorum (see 'troupectl status')",
+                                       member.id(), endpoint));
 }
 
 /// Retries once after a timeout: etcd 3.4 can drop a membership change that closely follows

@@ -56,7 +56,8 @@ std::string snapshot_endpoint(context& it) {
   const auto healthy = first_healthy_endpoint(it);
   if (!healthy)
     throw command_failed(exit_interrupted, "no endpoint is healthy; to save a member's data even "
-                                           "if it is stale, pass only its endpoint");
+                                           "if it is stale, pass only its endpoint. If that fails "
+                                           "too, stop the member and use 'troupectl salvage'");
   it.err << "Saving from endpoint " << it.for_err(*healthy) << '\n';
   return *healthy;
 }

@@ -55,8 +55,8 @@ void print_converted(context& it, const etcd::export_report& report, const std::
          << (content.auth_enabled ? "enabled" : "disabled") << '\n'
          << "Snapshot saved at " << it.for_out(path) << " (" << size_text(report.bytes) << ")\n"
          << "HashKV at revision " << report.source.revision << ": " << report.kv_hash << '\n'
-         << "Next, restore it on each etcd member, with that member's name and URLs (etcd 3.4: "
-            "use etcdctl):\n"
+         << "Next, restore it on each etcd member with etcd's own etcdutl (3.4: etcdctl), and that "
+            "member's name and URLs:\n"
          << "  etcdutl snapshot restore "
          << it.for_out(shell_word(path.starts_with('-') ? "./" + path : path))
          << " --data-dir=default.etcd\n";

@@ -79,11 +79,12 @@ void live_copy::compare(context& it, const std::string& endpoint, std::int64_t e
       range.end = page.kvs().rbegin()->key() + '\0';
     advance_to(page.header().revision());
     if (!has_page(range, page))
-      throw command_failed(exit_error,
-                           endpoint + " differs from the imported data at revision "
-                             + std::to_string(replayer_.revision())
-                             + "; look for a corrupt member with 'troupectl endpoint hashkv', and "
-                               "leave it out of --endpoints");
+      throw command_failed(
+        exit_error,
+        endpoint + " differs from the imported data at revision "
+          + std::to_string(replayer_.revision())
+          + "; look for a corrupt member with 'troupectl endpoint hashkv --cluster', and "
+            "leave it out of --endpoints");
     done += page.kvs_size();
     shown.update(done, std::max(done, expected_keys));
     first_key = range.end;

@@ -294,16 +294,17 @@ int migrate_serving_cluster(context& it, restore_order order) {
   print_restored(it, made);
   warn_of_single_member(it, order, made);
   const auto own = std::ranges::find(order.initial_cluster, order.name, &founding_member::name);
-  it.out << (order.initial_cluster.size() > 1
-               ? "\nWhen this command has succeeded for every member:\n"
-               : "\nNext:\n")
-         << "1. Stop every etcd member. A fenced etcd still serves reads and renews leases.\n"
-            "2. Start Troupe. Add etcd's flags for listening and TLS:\n"
-         << it.for_out("  troupe " + own_flags(*own) + " --data-dir=" + shell_word(order.data_dir)
-                       + repeated_flags(it, {"wal-dir", "initial-cluster"})
-                       + quota_flag_for(made.store_bytes))
-         << "\nTo stay with etcd instead, delete the new data directories and lift the fence:\n"
-         << it.for_out(lift_fence_command(it)) << '\n';
+  it.out
+    << (order.initial_cluster.size() > 1 ? "\nWhen this command has succeeded for every member:\n"
+                                         : "\nNext:\n")
+    << "1. Stop every etcd member. A fenced etcd still serves reads and renews leases.\n"
+       "2. Start Troupe. Add etcd's flags for listening and TLS:\n"
+    << it.for_out("  troupe " + own_flags(*own) + " --data-dir=" + shell_word(order.data_dir)
+                  + repeated_flags(it, {"wal-dir", "initial-cluster"})
+                  + quota_flag_for(made.store_bytes))
+    << "\nUntil Troupe has accepted a write, you can go back: stop Troupe, delete the new data "
+       "directories, start etcd, and lift the fence:\n"
+    << it.for_out(lift_fence_command(it)) << '\n';
   return exit_success;
 }
 

@@ -1,6 +1,7 @@
 #include "apps/troupectl/migrate/running_source.hpp"
 
 #include "apps/troupectl/changes/etcd_queries.hpp"
+#include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/migrate/outage.hpp"
 #include "apps/troupectl/transfer/metrics_page.hpp"
 #include "apps/troupectl/transfer/range_pages.hpp"
@@ -149,7 +150,8 @@ void running_source::download(const snapshot_sink& write) {
   at_endpoint(first_endpoint(), [&] {
     // This also renews an expired token.
     catch_up(member);
-    download_snapshot(it_, *member.open(rpc_method::maintenance_snapshot, long_timeout_), write);
+    download_snapshot(it_, *member.open(rpc_method::maintenance_snapshot, long_timeout_), write,
+                      /*troupe_format=*/true);
   });
 }
 
@@ -180,11 +182,12 @@ void running_source::compare(const std::string& path, const etcd::import_report&
       file_keys = sum_of_file_keys(path, imported, shown_);
     const auto member_keys = [&] { return sum_of_member_keys(it_, *member, imported.revision); };
     if (by_hash ? theirs.hash() != file.hash : at_endpoint(endpoint, member_keys) != file_keys)
-      throw command_failed(exit_error,
-                           endpoint + " differs from the snapshot of " + first_endpoint()
-                             + " at revision " + std::to_string(imported.revision)
-                             + "; nothing was migrated.\nOne of them is corrupt. Find it with "
-                               "'troupectl endpoint hashkv', and leave it out of --endpoints.");
+      throw command_failed(
+        exit_error, endpoint + " differs from the snapshot of " + first_endpoint() + " at revision "
+                      + std::to_string(imported.revision)
+                      + "; nothing was migrated.\nOne of them is corrupt. Find it with 'troupectl"
+                      + connection_arguments(it_)
+                      + " endpoint hashkv --cluster', and leave it out of --endpoints.");
     it_.out << "Compared with " << it_.for_out(endpoint) << ": "
             << (by_hash ? "the hash matches" : "the keys match") << '\n'
             << std::flush;

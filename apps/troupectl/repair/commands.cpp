@@ -49,7 +49,7 @@ int salvage(context& it) try {
   it.json_lines(); // refuses other formats before the work
   refuse_member_files(output);
   if (std::filesystem::exists(output))
-    throw command_failed(exit_error, output + " already exists; remove it or choose another name");
+    throw command_failed(exit_error, output + " already exists; choose another name");
   log::configure({.least = log::level::error}); // The replay would log each change of users.
   restore_progress shown{it};
   const interrupt on_signal{[&] { shown.cancel(); }};

@@ -66,9 +66,9 @@ std::string default_data_dir(const context& it, const std::string& name) {
   if (!it.how.as_etcdutl())
     return name + ".troupe";
   if (std::filesystem::exists(name + ".troupe"))
-    throw command_failed(exit_error, name
-                                       + ".troupe exists, and the server would use it instead of "
-                                       + name + ".etcd; remove it, or set --data-dir");
+    throw command_failed(exit_error,
+                         name + ".troupe exists, and the server would use it instead of " + name
+                           + ".etcd; stop its member and move it aside, or set --data-dir");
   return name + ".etcd";
 }
 

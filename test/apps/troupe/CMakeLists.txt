@@ -44,6 +44,8 @@ troupe_python_test(troupe_kubeadm SCRIPT kubeadm_test.py ARGUMENTS $<TARGET_FILE
 set(rollback SCRIPT kubeadm_rollback_test.py ARGUMENTS $<TARGET_FILE:troupe>)
 troupe_python_test(troupe_kubeadm_rollback ${rollback} Rollback Layout WAITS COST 25)
 troupe_python_test(troupe_kubeadm_rollback_to_release ${rollback} FromRelease LABELS release TIMEOUT 7200)
+troupe_python_test(troupe_advice SCRIPT advice_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>
+  WAITS COST 30)
 troupe_python_test(troupe_rotation SCRIPT rotation_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 10)
 troupe_python_test(troupe_program SCRIPT program_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(troupe_service SCRIPT service_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS)

@@ -208,8 +208,11 @@ class Members(Case):
         before = contents(leader.directory)
         copy = Server(PROGRAM, self.directory / "copy", ["--force-new-cluster"])
         shutil.copytree(leader.data_dir, copy.data_dir)
-        if "--wal-dir" in advice:
-            copy.arguments.append(f"--wal-dir={shutil.copytree(leader.directory / 'wal', copy.directory / 'wal')}")
+        self.assertIn("--wal-dir", advice)
+        copy.start()
+        self.assertEqual(copy.wait_end(), 1)
+        self.advice(copy, "copy the log too")
+        copy.arguments.append(f"--wal-dir={shutil.copytree(leader.directory / 'wal', copy.directory / 'wal')}")
         self.assert_serves(*self.start([copy]), "late")
         self.assertEqual([path for path, now in contents(leader.directory).items() if now != before.get(path)], [])
 

@@ -40,6 +40,7 @@ troupe_python_test(troupectl_status_outages SCRIPT status_test.py
 set(programs $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>)
 troupe_python_test(troupectl_status_pair SCRIPT status_test.py ARGUMENTS ${programs} -k commits_alone WAITS COST 10)
 troupe_python_test(troupectl_status_pair_long SCRIPT status_test.py ARGUMENTS ${programs} Pair LABELS long)
+troupe_python_test(troupectl_advice SCRIPT advice_test.py ARGUMENTS ${programs} WAITS COST 30)
 troupe_python_test(undo_with_quotas SCRIPT undo_quota_test.py ARGUMENTS ${programs} Cases Model WAITS COST 25)
 troupe_python_test(undo_with_quotas_long SCRIPT undo_quota_test.py ARGUMENTS ${programs} LongModel LABELS long)
 troupe_python_test(leader_priority SCRIPT priority_test.py ARGUMENTS ${programs} Settings WAITS COST 10)

@@ -58,9 +58,7 @@ groups:
           summary: The CORRUPT alarm stops all writes to a Troupe cluster.
           description: >-
             The cluster {{ $labels.job }} has corrupt state that it cannot repair, or a client raised the alarm.
-          action: >-
-            Find the corrupt member in the logs. Replace it if a healthy member exists, otherwise restore a backup. Then
-            run "troupectl alarm disarm".
+          action: Run "troupectl status" for the fix.
 
   - name: troupe-health
     rules:
@@ -141,7 +139,7 @@ groups:
             through this member wait or time out.
           action: >-
             Check the disk of its data directory for errors and saturation. Until it recovers, point clients at other
-            members, and if it leads, run "troupectl move-leader".
+            members, and if it leads, run "troupectl move-leader --find-leader OTHER_MEMBER".
 
       - alert: TroupeWriteStalls
         expr: rate(troupe_rocksdb_write_stall_seconds_total[5m]) > 0.1
