@@ -16,8 +16,8 @@ std::string advice_for(const troupepb::QuotaUsage& folder) {
   if (!is_near(folder.bytes(), limits.max_bytes()))
     return "It has too many keys. Delete some, or have an administrator raise the quota.";
   std::string advice = "Its history fills it, until the next compaction.";
-  if (is_near(folder.bytes() - folder.history_bytes(), limits.max_bytes())
-      || is_near(folder.keys(), limits.max_keys()))
+  if (folder.bytes() - folder.history_bytes() >= limits.max_bytes()
+      || folder.history_bytes() < folder.bytes() / 4)
     advice = "Its keys fill it. Delete some; the next compaction frees their space.";
   return advice
          + " If you need old values back, run 'troupectl undo' before that. An administrator can "

@@ -19,6 +19,13 @@ std::size_t folder_size(std::string_view key, std::string_view prefix, std::size
   return matches ? name_end + tail.size() : 0;
 }
 
+quota_table::quota_map by_prefix(const google::protobuf::RepeatedPtrField<troupepb::Quota>& all) {
+  quota_table::quota_map quotas;
+  for (const auto& each : all)
+    quotas[each.prefix()] = each;
+  return quotas;
+}
+
 } // namespace
 
 std::string problem_of(const troupepb::Quota& quota) {
@@ -50,6 +57,9 @@ quota_table::quota_table(quota_map quotas) : quotas_{std::move(quotas)} {
     heads_.emplace_hint(heads_.end(), text, std::move(each));
   }
 }
+
+quota_table::quota_table(const google::protobuf::RepeatedPtrField<troupepb::Quota>& quotas)
+    : quota_table{by_prefix(quotas)} {}
 
 // Each head that the key starts with is also a start of the greatest head up to the key.
 auto quota_table::longest_head(std::string_view key) const

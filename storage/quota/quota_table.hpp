@@ -38,6 +38,7 @@ public:
 
   /// @param quotas by prefix.
   explicit quota_table(quota_map quotas);
+  explicit quota_table(const google::protobuf::RepeatedPtrField<troupepb::Quota>& quotas);
 
   quota_table(const quota_table&) = delete;
   quota_table& operator=(const quota_table&) = delete;

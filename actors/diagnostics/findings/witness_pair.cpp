@@ -39,7 +39,8 @@ std::optional<witness_problem> witness_problem_of(const MemberStatus& member) {
   case MemberStatus::WITNESS_UNAVAILABLE:
     return {{"witness_unavailable",
              "It does not respond, or refuses requests. Start it, or repair the network or the "
-             "credentials. The log has the error under \"cannot take the witness's lock\"."}};
+             "credentials, or see its own status for a full quota. The log has the error under "
+             "\"cannot take the witness's lock\"."}};
   case MemberStatus::WITNESS_MISSING:
     return {{"witness_missing", "Its key does not exist. The leader creates it once both members "
                                 "run. If this lasts, check that they have the same --witness."}};

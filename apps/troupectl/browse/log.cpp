@@ -51,6 +51,7 @@ public:
     const auto newest = read(INT64_MAX, 0, [](auto&) {});
     const auto current = newest.header().revision();
     const auto floor = newest.compact_revision();
+    cluster_ = newest.header().cluster_id();
     const auto first =
       it_.flags().given("since") ? find_revision(it_, since_ms_).first_later_revision() : 1;
     if (it_.flags().boolean("follow"))
@@ -121,6 +122,9 @@ private:
       repeated -= count;
       print(entry);
     });
+    if (page.header().cluster_id() != cluster_ || page.header().revision() < first - 1)
+      throw command_failed(exit_error, "the cluster was restored or replaced, so changes that were "
+                                       "shown may be undone; run the command again");
     if (page.compact_revision() > first)
       it_.err << "Warning: changes before revision " << page.compact_revision()
               << " may be missing, because they were compacted\n";
@@ -162,6 +166,7 @@ private:
   /// The last revision that was printed, and how many of its changes.
   std::int64_t printed_ = 0;
   int printed_changes_ = 0;
+  std::uint64_t cluster_ = 0;
   bool has_warned_ = false;
 };
 

@@ -57,15 +57,18 @@ troupepb::Quota send_quota(context& it, const troupepb::Quota& wanted, const std
     throw command_failed(exit_bad_arguments, problem);
   const bool json = it.json_lines();
   const auto all = fetch_quotas(it.client(), {});
-  const auto found = std::ranges::find(all.quotas(), wanted.prefix(), &troupepb::Quota::prefix);
-  auto before = found != all.quotas().end() ? *found : troupepb::Quota{};
+  // This also finds a * whose place the quota takes.
+  const quota::quota_table table{all.quotas()};
+  const auto* found = table.quota_of(wanted.prefix());
+  auto before = found != nullptr ? *found : troupepb::Quota{};
   troupepb::SetQuotaRequest request;
   *request.mutable_quota() = wanted;
   call_own<troupepb::SetQuotaResponse>(it.client(), rpc_method::keys_set_quota, request, "quotas");
   if (json)
     it.out << go::json(wanted, it.form()) << '\n';
   (json ? it.err : it.out) << "Quota of " << it.shown(wanted.prefix()) << ' ' << done
-                           << " (before: " << limits_text(before) << ")" << std::endl;
+                           << " (before: " << limits_text(before) << ")\n"
+                           << std::flush;
   return before;
 }
 

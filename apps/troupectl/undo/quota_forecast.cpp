@@ -6,20 +6,9 @@
 
 namespace troupe::ctl {
 
-namespace {
-
-quota::quota_table::quota_map quotas_by_prefix(const troupepb::ListQuotasResponse& all) {
-  quota::quota_table::quota_map quotas;
-  for (const auto& each : all.quotas())
-    quotas[each.prefix()] = each;
-  return quotas;
-}
-
-} // namespace
-
 quota_forecast::quota_forecast(const troupepb::ListQuotasResponse& quotas, bool after_compaction,
                                size_reader size_of)
-    : table_{quotas_by_prefix(quotas)}, size_of_{std::move(size_of)} {
+    : table_{quotas.quotas()}, size_of_{std::move(size_of)} {
   for (const auto& each : quotas.folders()) {
     const auto live_bytes = each.bytes() - each.history_bytes();
     folders_[each.folder()] = {each.keys(), after_compaction ? live_bytes : each.bytes(),

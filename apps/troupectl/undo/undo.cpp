@@ -53,6 +53,8 @@ const std::vector<flag> undo_flags{
   {"dry-run", flag_kind::boolean, "false", "Print the preview and write nothing"},
   {"yes", flag_kind::boolean, "false", "Write without asking for confirmation", 'y'},
   {"resume", flag_kind::text, "", "Path to the saved plan of a stopped undo, to finish it"},
+  {"overwrite", flag_kind::boolean, "false",
+   "With --resume, also write the plan's keys that others have changed since its preview"},
   {"max-txn-ops", flag_kind::integer, "128",
    "Maximum number of keys per transaction; at most the server's --max-txn-ops"},
 };
@@ -72,6 +74,7 @@ void check_undo_arguments(const context& it) {
       require(!flags.given(name), "--" + name + " cannot be used with --resume");
     return;
   }
+  require(!flags.given("overwrite"), "--overwrite needs --resume");
   const auto& keys = it.arguments;
   require(flags.boolean("prefix") ? !keys.empty()
           : keys.empty()          ? !flags.list("exact").empty()
@@ -148,7 +151,7 @@ public:
 
   int run() {
     if (resumed_)
-      check_cluster();
+      resume();
     else if (it_.flags().given("from"))
       plan_from_backup();
     else
@@ -163,7 +166,7 @@ public:
         throw command_failed(exit_error, "not confirmed, so nothing was written; --yes confirms");
       check_quotas();
     }
-    if (!resumed_)
+    if (plan_.path().empty())
       save_plan();
     if (is_refused())
       throw command_failed(exit_error,
@@ -174,11 +177,29 @@ public:
   }
 
 private:
-  void check_cluster() {
+  void resume() {
     const auto cluster_id = it_.client().call(pb::MemberListRequest{}).header().cluster_id();
     if (plan_.header.cluster_id != cluster_id)
       throw command_failed(exit_error, "the plan is for cluster " + go::hex(plan_.header.cluster_id)
                                          + ", but --endpoints leads to " + go::hex(cluster_id));
+    if (!it_.flags().boolean("overwrite"))
+      return;
+    auto earlier = std::exchange(plan_, undo_plan{});
+    plan_.header = earlier.header;
+    earlier.rewind();
+    earlier.for_each([&](const undo_step& step) {
+      const auto found = read_key(step.kv().key());
+      const key_difference change{step.type() == undo_step::PUT ? &step.kv() : nullptr,
+                                  found.kvs().empty() ? nullptr : &found.kvs(0)};
+      if (!is_done(step, found))
+        plan_change(change);
+    });
+  }
+
+  pb::RangeResponse read_key(const std::string& key) {
+    pb::RangeRequest request;
+    request.set_key(key);
+    return it_.client().call(request);
   }
 
   /// @param revision fails the call if it is compacted.
@@ -318,20 +339,22 @@ private:
       progress_.update(compared += page.kvs_size(), current.count());
       return more;
     };
-    for_each_difference(earlier, next_page, [&](const key_difference& change) {
-      const auto step = step_to_undo(change);
-      const auto authors = authors_ ? authors_->of(step.kv().key()) : author_filter::authors{true};
-      if (!authors.has_wanted)
-        return;
-      const auto reason = reason_to_spare(change, it_.flags().boolean("include-leased"));
-      if (authors.other)
-        report_skip(step, "others have changed it too: " + author_text(it_, *authors.other));
-      else if (!reason.empty())
-        report_skip(step, reason);
-      else if (!writer_.skip_if_lease_ended(step))
-        plan_.add(step);
-    });
+    for_each_difference(earlier, next_page, std::bind_front(&undo_run::plan_change, this));
     progress_.hide();
+  }
+
+  void plan_change(const key_difference& change) {
+    const auto step = step_to_undo(change);
+    const auto authors = authors_ ? authors_->of(step.kv().key()) : author_filter::authors{true};
+    if (!authors.has_wanted)
+      return;
+    const auto reason = reason_to_spare(change, it_.flags().boolean("include-leased"));
+    if (authors.other)
+      report_skip(step, "others have changed it too: " + author_text(it_, *authors.other));
+    else if (!reason.empty())
+      report_skip(step, reason);
+    else if (!writer_.skip_if_lease_ended(step))
+      plan_.add(step);
   }
 
   void report_skip(const undo_step& step, std::string_view reason) {
@@ -403,9 +426,7 @@ private:
     if (quotas.quotas().empty())
       return;
     const auto size_of = [this](const std::string& key) {
-      pb::RangeRequest request;
-      request.set_key(key);
-      const auto found = it_.client().call(request);
+      const auto found = read_key(key);
       return found.kvs().empty() ? 0 : std::ssize(found.kvs(0).value());
     };
     quota_forecast now{quotas, false, size_of};
@@ -420,8 +441,10 @@ private:
     it_.err << "Warning: the quota of " << it_.shown(now.refusing_folder())
             << (transaction_count_ > 1 ? " has" : " may have") << " no room for this undo\n";
     quota_remedy_ = compacted.refusing_folder().empty()
-                      ? "Compact up to the current revision, or raise the quota"
-                      : "Raise the quota of " + it_.shown(compacted.refusing_folder());
+                      ? "Stop the client that fills it. Compact up to the current revision, which "
+                        "needs root and ends all other undos, or raise the quota"
+                      : "Raise the quota of " + it_.shown(compacted.refusing_folder())
+                          + ", or delete keys there and compact";
   }
 
   /// A single transaction is atomic, so the server may decide.
@@ -436,6 +459,8 @@ private:
   }
 
   void save_plan() {
+    if (resumed_)
+      return plan_.save();
     // This revision includes what other clients wrote while the question was open.
     const auto now = current_header();
     plan_.header = {now.cluster_id(), "--to-revision=" + std::to_string(now.revision())
@@ -477,7 +502,15 @@ private:
   void write_plan() {
     for_each_batch(std::bind_front(&undo_run::write_batch, this));
     progress_.hide();
-    std::remove(plan_.path().c_str());
+    // The history may be gone by now, so the plan may have the only copy of the skipped values.
+    const bool keeps_plan = resumed_ && writer_.failed_count > 0;
+    if (resumed_ && !keeps_plan)
+      std::remove(it_.flags().text("resume").c_str());
+    if (keeps_plan)
+      it_.err << "The plan is kept. To write the skipped keys too: "
+              << command_with("--overwrite --resume=" + shell_word(plan_.path())) << '\n';
+    else
+      std::remove(plan_.path().c_str());
   }
 
   void write_batch(std::vector<undo_step> batch) {

@@ -28,6 +28,11 @@ public:
   /// Visits the steps that were not finished when the plan was opened.
   void for_each(const std::function<void(const undo_step&)>& visit);
 
+  /// Makes `for_each` visit all steps.
+  void rewind() {
+    finished_count_ = 0;
+  }
+
   /// Stores a new plan durably under a new name in $TMPDIR, with mode 0600.
   void save();
 

@@ -2,6 +2,7 @@
 
 import datetime
 import json
+import shutil
 import subprocess
 import sys
 import time
@@ -91,6 +92,17 @@ class Authors(CommandCase):
             self.assertIn("retrying", follower.stderr.readline())
             self.enterContext(Caller(self.enterContext(self.server))).call("KV/Put", key=b"after")
             self.assertEqual([json.loads(line)["key"] for line in follower.stdout], ["after"])
+
+    def test_follow_ends_if_the_store_has_lost_its_history(self):
+        self.start().call("KV/Put", key=b"before")
+        command = [self.troupectl, f"--endpoints={self.server.address}", "log", "--follow", "--since=1h"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as follower:
+            self.addCleanup(follower.kill)
+            follower.stdout.readline()
+            self.server.kill()
+            shutil.rmtree(self.server.data_dir)
+            self.enterContext(self.server)
+            self.assertIn("restored or replaced", follower.stderr.read())
 
     def test_history_shows_a_certificate_name_as_text_after_a_compaction(self):
         authority = Authority(self.home / "pki")

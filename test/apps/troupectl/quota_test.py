@@ -77,6 +77,7 @@ class Quotas(CommandCase):
         self.assertRegex(shown, r"(?s)any size and 1000 keys \(before: 10 KiB and any number of keys\).* open")
         self.assertIn("the other limit is removed", notes)
         self.assertIn("No folder matches", self.ctl("quota", "set", "b/*/", "--keys=1")[1])
+        self.assertIn("the other limit is removed", self.ctl("quota", "set", "b/c/", "--bytes=1MiB")[1])
 
     def test_a_user_learns_which_of_its_folders_is_full_and_nothing_of_others(self):
         root = self.caller.enable_auth()

@@ -84,6 +84,20 @@ class Cases(UndoCase):
         self.store.call("KV/DeleteRange", **FOLDERS)
         self.assert_completes_after_a_compaction(arguments, wanted)
 
+    def test_a_resumed_undo_keeps_the_values_that_it_skips(self):
+        wanted, arguments = self.put_keys(10, 1)
+        self.put_keys(5, 2)
+        self.store.call("KV/DeleteRange", key=b"/t/005", range_end=b"/t0")
+        self.ctl("quota", "set", "/t/", "--keys=5")
+        refusal = self.finish(*arguments, "--max-txn-ops=2")[1]
+        self.ctl("quota", "remove", "/t/")
+        self.put_keys(2, 3)
+        self.compact()
+        code, output = self.finish(*self.printed_arguments(refusal))
+        self.assertEqual((code, self.state()[b"/t/000"][0]), (1, b"vvv"))
+        code, output = self.finish(*self.printed_arguments(output))
+        self.assertEqual((code, self.state(), list(self.plans.iterdir())), (0, wanted, []), output)
+
     def test_names_the_quota_to_raise_if_a_compaction_cannot_help(self):
         _, arguments = self.put_keys(10, 1)
         self.store.call("KV/DeleteRange", **FOLDERS)
